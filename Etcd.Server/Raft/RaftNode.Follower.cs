@@ -69,9 +69,13 @@ internal sealed partial class RaftNode
         if (_log.TryAppend(message.Index, message.LogTerm, message.Entries.Span))
         {
             LogIndex last = message.Index + (ulong)message.Entries.Length;
+            LogIndex committed = _log.Committed;
             // Behind the message's last entry, this log may still differ from the leader's.
             _log.CommitTo(message.Commit < last ? message.Commit : last);
-            Send(new Message { Type = MessageType.AppResp, To = message.From, Index = last });
+            // The mere news of a commit needs no answer. A leader that wanted one asks again after a heartbeat, and then the commit is no news.
+            if (!message.Entries.IsEmpty || _log.Committed == committed)
+                Send(new Message { Type = MessageType.AppResp, To = message.From, Index = last });
+
             return StepResult.Accepted;
         }
 
