@@ -12,7 +12,9 @@ namespace Etcd.Server.Wal;
 internal sealed class SegmentPipeline : IDisposable
 {
     internal const int StepBytes = 1024 * 1024;
-    private static readonly byte[] Zeros = new byte[StepBytes];
+
+    // Linux caches a file in pieces as large as the writes that made them, and each later write and sync goes through its whole piece.
+    private static readonly byte[] Zeros = new byte[64 * 1024];
     private readonly Lock _lock = new();
     private readonly IFileSystem _files;
     private readonly string _directory;
@@ -28,7 +30,8 @@ internal sealed class SegmentPipeline : IDisposable
     }
 
     /// <summary>Does the next step. Returns whether another one can follow now.</summary>
-    public bool RunOnce()
+    /// <param name="zeroedBytes">How much of the file is to be filled with zeros for now.</param>
+    public bool RunOnce(long zeroedBytes = long.MaxValue)
     {
         lock (_lock)
         {
@@ -38,7 +41,7 @@ internal sealed class SegmentPipeline : IDisposable
                 return true;
             }
 
-            if (_next.ZeroedTo >= _options.SegmentBytes)
+            if (_next.ZeroedTo >= Math.Min(zeroedBytes, _options.SegmentBytes))
                 return false;
 
             try
@@ -65,7 +68,9 @@ internal sealed class SegmentPipeline : IDisposable
     internal static long ZeroStep(IDataFile file, long position, WalOptions options)
     {
         int bytes = (int)Math.Min(StepBytes, options.SegmentBytes - position);
-        file.WriteAt(Zeros.AsSpan(0, bytes), position);
+        for (int at = 0; at < bytes; at += Zeros.Length)
+            file.WriteAt(Zeros.AsSpan(0, Math.Min(Zeros.Length, bytes - at)), position + at);
+
         if (options.SyncMode == SyncMode.Full)
         {
             // Sync each step, so that the log's own syncs never queue behind a whole segment of zeros.

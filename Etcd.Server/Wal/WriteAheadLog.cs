@@ -145,14 +145,16 @@ internal sealed partial class WriteAheadLog : IDisposable
 
     /// <summary>
     /// Does one small step of preparation: fills the rest of this segment, then the next one, with zeros (<see cref="SegmentPipeline"/>
-    /// explains why). Returns whether there is more to do.
+    /// explains why). Returns whether there is more to do. The zeros lead by as much as the log has written since it was opened, so a member that
+    /// has little to do does not fill two segments at each start.
     /// </summary>
     public bool RunOnce()
     {
         ThrowIfUnusable();
         _zeroedTo = Math.Max(_zeroedTo, _writer.Offset);
-        if (_zeroedTo >= _options.SegmentBytes)
-            return PrepareNextSegment();
+        long wanted = _writer.Offset + BytesWritten + (SegmentPipeline.StepBytes / 2);
+        if (_zeroedTo >= Math.Min(wanted, _options.SegmentBytes))
+            return PrepareNextSegment(wanted - _options.SegmentBytes);
 
         try
         {
@@ -258,14 +260,14 @@ internal sealed partial class WriteAheadLog : IDisposable
     }
 
     /// <summary>An error here, usually a full disk, affects only the next segment: the log continues in this one, and the cut tries again.</summary>
-    private bool PrepareNextSegment()
+    private bool PrepareNextSegment(long zeroedBytes)
     {
         if (_couldNotPrepare)
             return false;
 
         try
         {
-            return Pipeline.RunOnce();
+            return Pipeline.RunOnce(zeroedBytes);
         }
         catch (FileSystemException)
         {

@@ -90,6 +90,36 @@ public sealed class HotPathTests : WalTest
         Assert.DoesNotContain("1.tmp", disk.List(Dir));
     }
 
+    [Fact]
+    public void Zeros_are_written_as_far_ahead_as_the_log_has_grown()
+    {
+        const int Step = SegmentPipeline.StepBytes;
+        int syncs = 0;
+        SimDisk disk = new(new SimDiskOptions { Syncing = _ => syncs++ });
+        WalOptions options = new() { SegmentBytes = 6 * Step };
+        using var wal = WriteAheadLog.Create(disk, Dir, Metadata, options);
+        Assert.Equal(1, StepsOfZeros());
+        Assert.Contains("0.tmp", disk.List(Dir));
+
+        Entry large = NewEntry(1, data: new string('x', 4 * Step));
+        wal.Append(null, [large]);
+        wal.Sync();
+
+        // Two to the end of this segment, three in the next.
+        Assert.Equal(5, StepsOfZeros());
+        wal.Close();
+        AssertSame([large], WriteAheadLog.OpenForAppend(disk, Dir, WalSnapshotMark.Beginning, options).Entries);
+
+        int StepsOfZeros()
+        {
+            syncs = 0;
+            while (wal.RunOnce())
+                Assert.True(syncs < 100);
+
+            return syncs;
+        }
+    }
+
     /// <summary>Takes everything, keeps nothing.</summary>
     private sealed class NullDisk : IFileSystem
     {
