@@ -25,35 +25,53 @@ internal sealed class MeteredMethods<TService>(TService service, Action<ServiceB
     /// <inheritdoc/>
     public void OnServiceMethodDiscovery(ServiceMethodProviderContext<Metered<TService>> context) => bind(new Binder(context, metrics), service);
 
+    /// <summary>
+    /// To gRPC, all messages are of the type <see cref="object"/>. It makes dozens of generic types for each pair of request and response, which would
+    /// take a third of a native member's start.
+    /// </summary>
     private sealed class Binder(ServiceMethodProviderContext<Metered<TService>> context, GrpcMetrics metrics) : ServiceBinderBase
     {
         public override void AddMethod<TRequest, TResponse>(
-            Method<TRequest, TResponse> method, UnaryServerMethod<TRequest, TResponse>? handler) =>
-            context.AddUnaryMethod(Counted(method), [], (_, request, call) => CallErrors.TranslateAsync(handler!(request, call)));
+            Method<TRequest, TResponse> method, UnaryServerMethod<TRequest, TResponse>? handler) => context.AddUnaryMethod(
+            Counted(method, method.RequestMarshaller.ContextualDeserializer),
+            [],
+            (_, request, call) => CallErrors.TranslateAsync(UntypedAsync(handler!((TRequest)request, call), ResultOf<TResponse>)));
 
         public override void AddMethod<TRequest, TResponse>(
-            Method<TRequest, TResponse> method, ClientStreamingServerMethod<TRequest, TResponse>? handler) =>
-            context.AddClientStreamingMethod(Counted(method), [], (_, requests, call) => handler!(requests, call));
+            Method<TRequest, TResponse> method, ClientStreamingServerMethod<TRequest, TResponse>? handler) => context.AddClientStreamingMethod(
+            Counted(method, method.RequestMarshaller.ContextualDeserializer),
+            [],
+            (_, requests, call) => UntypedAsync(handler!(new Requests<TRequest>(requests), call), ResultOf<TResponse>));
 
         public override void AddMethod<TRequest, TResponse>(
-            Method<TRequest, TResponse> method, ServerStreamingServerMethod<TRequest, TResponse>? handler) =>
-            context.AddServerStreamingMethod(Counted(method), [], (_, request, responses, call) => CallErrors.TranslateAsync(handler!(request, responses, call), call));
+            Method<TRequest, TResponse> method, ServerStreamingServerMethod<TRequest, TResponse>? handler) => context.AddServerStreamingMethod(
+            Counted(method, method.RequestMarshaller.ContextualDeserializer),
+            [],
+            (_, request, responses, call) => CallErrors.TranslateAsync(handler!((TRequest)request, responses, call), call));
 
         public override void AddMethod<TRequest, TResponse>(
-            Method<TRequest, TResponse> method, DuplexStreamingServerMethod<TRequest, TResponse>? handler) =>
-            context.AddDuplexStreamingMethod(Counted(method), [], (_, requests, responses, call) => CallErrors.TranslateAsync(handler!(requests, responses, call), call));
+            Method<TRequest, TResponse> method, DuplexStreamingServerMethod<TRequest, TResponse>? handler) => context.AddDuplexStreamingMethod(
+            Counted(method, method.RequestMarshaller.ContextualDeserializer),
+            [],
+            (_, requests, responses, call) => CallErrors.TranslateAsync(handler!(new Requests<TRequest>(requests), responses, call), call));
 
-        private Method<TRequest, TResponse> Counted<TRequest, TResponse>(Method<TRequest, TResponse> method)
-            where TRequest : class
-            where TResponse : class
+        private static object ResultOf<TResponse>(Task answered)
+            where TResponse : class => ((Task<TResponse>)answered).Result;
+
+        private static async Task<object> UntypedAsync(Task answering, Func<Task, object> result)
+        {
+            await answering;
+            return result(answering);
+        }
+
+        private Method<object, object> Counted(IMethod method, Func<DeserializationContext, object> read)
         {
             MethodMetrics counted = metrics.Of(method);
-            Func<DeserializationContext, TRequest> read = method.RequestMarshaller.ContextualDeserializer;
-            return new Method<TRequest, TResponse>(
+            return new Method<object, object>(
                 method.Type,
                 method.ServiceName,
                 method.Name,
-                new Marshaller<TRequest>(method.RequestMarshaller.ContextualSerializer, payload =>
+                new Marshaller<object>(static (_, _) => throw new NotSupportedException("a server does not write requests"), payload =>
                 {
                     metrics.ReceivedBytes.Add(payload.PayloadLength);
                     counted.CountReceived();
@@ -66,13 +84,13 @@ internal sealed class MeteredMethods<TService>(TService service, Action<ServiceB
                         throw method.Type == MethodType.Unary ? MalformedRequest.Error(malformed) : MalformedRequest.StreamError(malformed);
                     }
                 }),
-                new Marshaller<TResponse>(
+                new Marshaller<object>(
                     (message, payload) =>
                     {
                         counted.CountSent();
                         metrics.SentBytes.Add(Write((IMessage)message, payload));
                     },
-                    method.ResponseMarshaller.ContextualDeserializer));
+                    static _ => throw new NotSupportedException("a server does not read responses")));
         }
 
         /// <summary>Same as the generated code, but returns the size.</summary>
@@ -84,5 +102,12 @@ internal sealed class MeteredMethods<TService>(TService service, Action<ServiceB
             payload.Complete();
             return size;
         }
+    }
+
+    private sealed class Requests<TRequest>(IAsyncStreamReader<object> requests) : IAsyncStreamReader<TRequest>
+    {
+        public TRequest Current => (TRequest)requests.Current;
+
+        public Task<bool> MoveNext(CancellationToken cancellationToken) => requests.MoveNext(cancellationToken);
     }
 }
