@@ -13,7 +13,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Etcd.Server.Hosting;
 
-/// <summary>Runs a member in this process: a thread per step, a timer for the ticks, and HTTP to the other members.</summary>
+/// <summary>Runs a member in this process: a thread per step, one for the ticks, and HTTP to the other members.</summary>
 internal sealed class MemberThreads : IMemberHost
 {
     private static readonly MemberStep[] Steps = Enum.GetValues<MemberStep>();
@@ -21,7 +21,7 @@ internal sealed class MemberThreads : IMemberHost
     private readonly Func<PeerIdentity, Action, IPeerConnections> _connect;
     private readonly WorkerThread[] _threads;
     private EtcdMember? _member;
-    private ITimer? _ticker;
+    private IAsyncDisposable? _ticker;
 
     /// <summary>Nothing runs before <see cref="Start"/>.</summary>
     public MemberThreads(IFileSystem files, TimeProvider clock, ILogger log, Func<PeerIdentity, Action, IPeerConnections> connect)
@@ -87,20 +87,14 @@ internal sealed class MemberThreads : IMemberHost
         foreach (MemberStep step in Enumerable.Reverse(Steps).Where(s => s != MemberStep.Archive || member.HasArchive))
             _threads[(int)step].Start();
 
-        _ticker = Clock.CreateTimer(_ => Tick(member), null, member.TickInterval, member.TickInterval);
+        _ticker = Ticker.Start(() => Tick(member), member.TickInterval, Clock);
     }
 
     /// <inheritdoc/>
     public void Wake(MemberStep step) => _threads[(int)step].Wake();
 
     /// <inheritdoc/>
-    public void RunLong(Action work) => _ = LongWork.RunAsync(
-        () =>
-        {
-            work();
-            return true;
-        },
-        CancellationToken.None);
+    public void RunLong(Action work) => _ = LongWork.RunAsync(work, CancellationToken.None);
 
     /// <inheritdoc/>
     public async ValueTask StopAsync()

@@ -20,6 +20,10 @@ internal abstract class Sleeper : IDisposable
 
     /// <inheritdoc/>
     public abstract void Dispose();
+
+    /// <summary>Rounds up: a thread that wakes too early would spin through the rest of the millisecond.</summary>
+    protected static int Milliseconds(TimeSpan time) =>
+        time < TimeSpan.Zero ? Timeout.Infinite : (int)Math.Min(int.MaxValue, Math.Ceiling(time.TotalMilliseconds));
 }
 
 /// <summary>
@@ -55,8 +59,7 @@ internal sealed partial class EventFileSleeper : Sleeper
             _file.DangerousAddRef(ref isHeld);
             int file = (int)_file.DangerousGetHandle();
             var wanted = new PollEntry { File = file, Events = Readable };
-            int milliseconds = atMost < TimeSpan.Zero ? -1 : (int)Math.Min(int.MaxValue, Math.Ceiling(atMost.TotalMilliseconds));
-            if (Poll(ref wanted, 1, milliseconds) > 0)
+            if (Poll(ref wanted, 1, Milliseconds(atMost)) > 0)
             {
                 // Reset the counter, or the next sleep would end at once.
                 Read(file, out _, sizeof(ulong));
@@ -114,7 +117,7 @@ internal sealed class MonitorSleeper : Sleeper
     private readonly SemaphoreSlim _wakes = new(0);
 
     /// <inheritdoc/>
-    public override void Sleep(TimeSpan atMost) => _wakes.Wait(atMost);
+    public override void Sleep(TimeSpan atMost) => _wakes.Wait(Milliseconds(atMost));
 
     /// <inheritdoc/>
     public override void Wake() => _wakes.Release();

@@ -12,6 +12,17 @@ internal static class LongWork
     private static TaskScheduler Scheduler =>
         SynchronizationContext.Current is null ? TaskScheduler.Default : TaskScheduler.FromCurrentSynchronizationContext();
 
+    /// <summary>Runs an action.</summary>
+    /// <param name="work">The action.</param>
+    /// <param name="cancellation">Takes effect before it begins.</param>
+    public static Task RunAsync(Action work, CancellationToken cancellation) => RunAsync(
+        () =>
+        {
+            work();
+            return true;
+        },
+        cancellation);
+
     /// <summary>Runs a function.</summary>
     /// <param name="work">The function.</param>
     /// <param name="cancellation">Takes effect before it begins.</param>

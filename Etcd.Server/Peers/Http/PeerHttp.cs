@@ -37,7 +37,7 @@ internal sealed class PeerHttp : IDisposable
         _connections = NewConnections();
     }
 
-    /// <summary>Sends requests for streams.</summary>
+    /// <summary>Sends requests for streams, each on a <see cref="BlockingConnection"/>.</summary>
     public HttpMessageInvoker Streams => Newest().Streams;
 
     /// <summary>Sends all other requests.</summary>
@@ -83,9 +83,10 @@ internal sealed class PeerHttp : IDisposable
         return first;
     }
 
-    private Connections NewConnections() => new(_tls.Shown, new HttpMessageInvoker(NewHandler()), new HttpMessageInvoker(NewHandler()));
+    private Connections NewConnections() =>
+        new(_tls.Shown, new HttpMessageInvoker(NewHandler(blocks: true)), new HttpMessageInvoker(NewHandler(blocks: false)));
 
-    private SocketsHttpHandler NewHandler() => new()
+    private SocketsHttpHandler NewHandler(bool blocks) => new()
     {
         UseProxy = false,
         UseCookies = false,
@@ -97,7 +98,7 @@ internal sealed class PeerHttp : IDisposable
         // Close a cancelled stream instead of reading it to its end, which never comes.
         MaxResponseDrainSize = 0,
         MaxResponseHeadersLength = 64,
-        ConnectCallback = ConnectAsync,
+        ConnectCallback = (context, cancellation) => ConnectAsync(context, blocks, cancellation),
     };
 
     /// <summary>HTTP needs a host name, which a unix socket does not have, so this makes one up and remembers the socket's path for it.</summary>
@@ -113,13 +114,13 @@ internal sealed class PeerHttp : IDisposable
     }
 
     /// <summary>Opens a connection, with TLS if the URL requires it. The handler's own TLS would not report why it failed.</summary>
-    private async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken cancellation)
+    private async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, bool blocks, CancellationToken cancellation)
     {
         string host = context.DnsEndPoint.Host;
         (EndPoint target, IPAddress[] addresses) = _unixPaths.TryGetValue(host, out string? path)
             ? (new UnixDomainSocketEndPoint(path), [])
             : await ResolveAsync(host, context.DnsEndPoint.Port, cancellation);
-        NetworkStream connection = await DialAsync(target, addresses, cancellation);
+        NetworkStream connection = await DialAsync(target, addresses, blocks, cancellation);
         return context.InitialRequestMessage.RequestUri?.Scheme == Uri.UriSchemeHttps
             ? await _tls.StartAsync(connection, host, target.ToString()!, cancellation)
             : connection;
@@ -142,7 +143,7 @@ internal sealed class PeerHttp : IDisposable
             : throw new ConnectionFailure("dial tcp: " + Cause.OfLookUp(null, host));
     }
 
-    private async Task<NetworkStream> DialAsync(EndPoint target, IPAddress[] addresses, CancellationToken cancellation)
+    private async Task<NetworkStream> DialAsync(EndPoint target, IPAddress[] addresses, bool blocks, CancellationToken cancellation)
     {
         Socket socket = target is UnixDomainSocketEndPoint ? new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified)
             : _from is null ? new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true }
@@ -151,15 +152,21 @@ internal sealed class PeerHttp : IDisposable
         {
             if (target is not IPEndPoint ip)
             {
-                await socket.ConnectAsync(target, cancellation);
-                return Connected(socket);
+                // Closing a unix socket does not end its wait for room in the listener's queue.
+                socket.SendTimeout = (int)(_dialTimeout.TotalMilliseconds / 2);
+                await (blocks
+                    ? BlockingConnection.RunAsync(() => socket.Connect(target), socket, cancellation)
+                    : socket.ConnectAsync(target, cancellation).AsTask());
+                return Connected(socket, blocks);
             }
 
             if (_from is not null)
                 socket.Bind(new IPEndPoint(_from, 0));
 
-            await socket.ConnectAsync(addresses, ip.Port, cancellation);
-            return Connected(socket);
+            await (blocks
+                ? BlockingConnection.RunAsync(() => socket.Connect(addresses, ip.Port), socket, cancellation)
+                : socket.ConnectAsync(addresses, ip.Port, cancellation).AsTask());
+            return Connected(socket, blocks);
         }
         catch (Exception e)
         {
@@ -173,12 +180,12 @@ internal sealed class PeerHttp : IDisposable
         }
     }
 
-    private static NetworkStream Connected(Socket socket)
+    private static NetworkStream Connected(Socket socket, bool blocks)
     {
         // .NET's HTTP client asks for this address too. If the other end has reset the connection by then, the request would fail with an exception that
         // no caller of an HTTP client expects. The socket asks only once.
         _ = socket.RemoteEndPoint;
-        return new NetworkStream(socket, ownsSocket: true);
+        return blocks ? new BlockingConnection(socket) : new NetworkStream(socket, ownsSocket: true);
     }
 
     private sealed record Connections(SslStreamCertificateContext? Shown, HttpMessageInvoker Streams, HttpMessageInvoker Requests) : IDisposable

@@ -4,6 +4,7 @@ using Etcd.Server.Hosting.Listeners;
 using Etcd.Server.Tls;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 
@@ -26,6 +27,8 @@ internal static class PeerServer
         builder.Services.AddRoutingCore();
         builder.Services.Configure<EtcdListenerOptions>(listeners => listeners.IsForPeers = true);
         builder.Services.Configure<KestrelServerOptions>(kestrel => kestrel.Limits.MaxResponseBufferSize = ConnectionBufferBytes);
+        // The thread that has a message sends it, instead of waking one of the pool for that. Requests still arrive on the pool's threads.
+        builder.Services.Configure<SocketTransportOptions>(static sockets => sockets.UnsafePreferInlineScheduling = true);
         return builder.Build();
     }
 }

@@ -61,7 +61,8 @@ internal sealed class StreamReader(PeerContext context, PeerLink link, StreamKin
             _reading = reading;
             link.Activate();
             PeerLog.StreamOpened(context.Log, AttachedStream.Name(kind), context.Identity.Self.ToString(), link.Member.ToString());
-            await ReadAsync(answer, reading.Token);
+            Stream body = await answer.Content.ReadAsStreamAsync(reading.Token);
+            await BlockingConnection.RunReaderAsync(() => Read(body), reading.Token);
             Lost("EOF");
         }
         catch (Exception) when (stopping.IsCancellationRequested)
@@ -137,9 +138,8 @@ internal sealed class StreamReader(PeerContext context, PeerLink link, StreamKin
             ? version
             : new Version(2, 0);
 
-    private async Task ReadAsync(HttpResponseMessage answer, CancellationToken cancellation)
+    private void Read(Stream body)
     {
-        Stream body = await answer.Content.ReadAsStreamAsync(cancellation);
         IStreamDecoder decoder = kind == StreamKind.MsgApp
             ? new MsgAppStreamDecoder(context.Identity.Self, link.Member)
             : new MessageStreamDecoder();
@@ -147,7 +147,7 @@ internal sealed class StreamReader(PeerContext context, PeerLink link, StreamKin
         while (true)
         {
             Volatile.Write(ref _lastRead, context.Clock.GetTimestamp());
-            int read = await body.ReadAsync(buffer.Free(), cancellation);
+            int read = body.Read(buffer.Free().Span);
             if (read == 0)
                 return;
 
