@@ -23,8 +23,6 @@ namespace Etcd.Server.Hosting;
 /// </summary>
 internal static class EtcdProgram
 {
-    private const long SmallHeapBytes = 64L << 20;
-
     private static readonly TimeSpan StopTimeout = TimeSpan.FromMilliseconds(500);
 
     // Requests that are still pending after this wait for something remote: a quorum, or a leader that may never come.
@@ -161,14 +159,16 @@ internal static class EtcdProgram
         }
 
         await Task.WhenAny(member.Serving, member.Failed, member.Removed, stop.Task);
+        IDisposable? freeing = null;
         if (member.Serving.IsCompletedSuccessfully)
         {
             LogAddresses(log, options, clients, peers);
             ServiceManager.Notify(ServiceState.Ready, log);
-            FreeStartMemory();
+            freeing = IdleMemory.OfProcess.Start(TimeSpan.FromMilliseconds(options.ElectionMilliseconds), TimeProvider.System);
         }
 
         Task ended = await Task.WhenAny(member.Failed, StartFailure(member.Started), member.Removed, stop.Task);
+        freeing?.Dispose();
         if (ended == stop.Task)
         {
             HostingLog.SignalReceived(log, await stop.Task);
@@ -216,16 +216,6 @@ internal static class EtcdProgram
 
         HostingLog.Closed(log, options.Name, options.EffectiveDataDir);
         return 0;
-    }
-
-    /// <summary>
-    /// A start leaves garbage, several times what an empty member needs, and an idle one would keep it for hours. With much data the pause would be felt,
-    /// and the rest of the memory would make the gain small.
-    /// </summary>
-    private static void FreeStartMemory()
-    {
-        if (GC.GetTotalMemory(forceFullCollection: false) < SmallHeapBytes)
-            GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
     }
 
     private static async Task<EtcdMember> OpenAsync(ServerOptions options, PeerPort peers, ILogger log)
