@@ -39,7 +39,8 @@ internal static class CompareCommand
         var command = new Command(
             "compare",
             "Measures the real etcd and our server in turn: a fresh server each, same flags, fsync on. "
-            + "For a single member, the command light follows, unless this one is narrowed. The real one is taken from $ETCD_REFERENCE or ~/.cache/etcd-reference; .ci/get-etcd brings it.")
+            + "For a single member, the native executable is measured too and the command light follows, unless this one is narrowed. "
+            + "The real one is taken from $ETCD_REFERENCE or ~/.cache/etcd-reference; .ci/get-etcd brings it.")
         {
             Workloads, Clients, Passes, WarmUp, Members, Target, PutRate, RangeRate, Json, Markdown,
         };
@@ -56,7 +57,9 @@ internal static class CompareCommand
 
     private static int Run(CompareOptions options, CancellationToken cancellationToken)
     {
-        List<Side> sides = Side.Choose(options.RunEtcd, options.RunOurs, options.ServerPath, cancellationToken);
+        List<Side> sides = options.WithLightLoads
+            ? Side.ChooseWithNative(options.RunEtcd, options.RunOurs, options.ServerPath, cancellationToken)
+            : Side.Choose(options.RunEtcd, options.RunOurs, options.ServerPath, cancellationToken);
         string folder = WorkFolder.Create(options.WorkFolder);
         options = options with { WorkFolder = folder };
         bool failed = false;

@@ -32,17 +32,10 @@ internal static class LightCommand
 
     private static int Run(LightOptions options, CancellationToken cancellationToken)
     {
-        List<Side> sides = Side.Choose(options.RunEtcd, options.RunOurs, options.ServerPath, cancellationToken);
-        if (options is { RunOurs: true, ServerPath: null })
-            sides.Add(new Side("native", OurServer.BuildNative(cancellationToken)));
+        List<Side> sides = Side.ChooseWithNative(options.RunEtcd, options.RunOurs, options.ServerPath, cancellationToken);
         string folder = WorkFolder.Create(options.WorkFolder);
         var machine = MachineFacts.Collect(folder);
-        var found = new List<(string Side, LightFigures Figures)>();
-        foreach (Side side in sides)
-        {
-            Console.WriteLine($"{side.Name} ...");
-            found.Add((side.Name, new LightRun(options, side, folder).Run(cancellationToken)));
-        }
+        IReadOnlyList<LightFigures> found = new LightRun(options, sides, folder, cancellationToken).Run();
 
         // Delete the folder only on success: otherwise the logs help to find the cause.
         Directory.Delete(folder, recursive: true);

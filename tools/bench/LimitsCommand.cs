@@ -22,6 +22,7 @@ internal static class LimitsCommand
     private static readonly Option<string[]> Measures =
         Values.Names("--measures", "what there is ten times of, and what is refused", [.. Limit.All.Select(limit => limit.Name), RefusalsName]);
 
+    private static readonly Option<int> Passes = Values.Whole("--passes", "passes, of which the report has the medians", 3);
     private static readonly Option<int> Divisor = Values.Whole("--divisor", "divides all numbers of items, for a short try", 1, 1, 1000);
     private static readonly Option<string> Markdown = CommandOptions.Markdown("by default tools/bench/RESULTS-limits.md if nothing is narrowed");
 
@@ -32,7 +33,7 @@ internal static class LimitsCommand
             "Measures what each key, watcher, connection, revision, byte of a value and key of a lease costs: with as many as the other results have, and "
             + "with ten times as many. Connections are measured with the real etcd too; it takes too long for the rest, but can be measured as --server.")
         {
-            Measures, Divisor, Markdown, ServerOptions.OursOnly,
+            Measures, Passes, Divisor, Markdown, ServerOptions.OursOnly,
         };
         command.AddServer();
         command.SetAction((typed, stop) => Task.FromResult(Run(Read(typed), stop)));
@@ -76,8 +77,14 @@ internal static class LimitsCommand
         void AddRows(Limit limit, Side of)
         {
             int usual = Math.Max(1, limit.Usual / options.Divisor);
-            List<LimitFigure> few = Measure(limit, of, usual), many = Measure(limit, of, usual * Factor);
-            report.Rows.AddRange(few.Zip(many, (one, ten) => new LimitRow(limit.Items, usual, one, ten) { IsOfEtcd = of == etcd }));
+            List<LimitFigure> few = [], many = [];
+            for (int pass = 0; pass < options.Passes; pass++)
+            {
+                few.AddRange(Measure(limit, of, usual));
+                many.AddRange(Measure(limit, of, usual * Factor));
+            }
+
+            report.Rows.AddRange(MediansOf(few).Zip(MediansOf(many), (one, ten) => new LimitRow(limit.Items, usual, one, ten) { IsOfEtcd = of == etcd }));
         }
 
         List<LimitFigure> Measure(Limit limit, Side of, int count)
@@ -104,9 +111,14 @@ internal static class LimitsCommand
         }
     }
 
+    private static IEnumerable<LimitFigure> MediansOf(List<LimitFigure> passes) => passes.GroupBy(
+        figure => figure.What,
+        (what, same) => new LimitFigure(what, Medians.Of(same, figure => figure.Microseconds), Medians.Of(same, figure => figure.Bytes)));
+
     internal static LimitsOptions Read(ParseResult typed) => new()
     {
         Measures = typed.GetValue(Measures)!,
+        Passes = typed.GetValue(Passes),
         Divisor = typed.GetValue(Divisor),
         WithEtcd = !typed.GetValue(ServerOptions.OursOnly) && typed.GetValue(ServerOptions.Server) is null,
         ServerPath = typed.GetValue(ServerOptions.Server)?.FullName,

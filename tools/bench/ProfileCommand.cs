@@ -15,7 +15,10 @@ internal static class ProfileCommand
 
     public static Command Create()
     {
-        var command = new Command("profile", "Divides our server's processor time among the steps of a request. Needs Linux's perf.") { Seconds, Markdown };
+        var command = new Command("profile", "Divides our server's processor time among the steps of a request. Needs Linux's perf.")
+        {
+            Seconds, Markdown, ServerOptions.OursOnly,
+        };
         command.AddServer();
         command.SetAction((typed, stop) => Task.FromResult(Run(typed, stop)));
         return command;
@@ -23,22 +26,25 @@ internal static class ProfileCommand
 
     private static int Run(ParseResult typed, CancellationToken cancellationToken)
     {
-        Side side = Side.Choose(etcd: false, ours: true, typed.GetValue(ServerOptions.Server)?.FullName, cancellationToken)[0];
+        bool withEtcd = !typed.GetValue(ServerOptions.OursOnly);
+        List<Side> sides = Side.Choose(withEtcd, ours: true, typed.GetValue(ServerOptions.Server)?.FullName, cancellationToken);
         string folder = WorkFolder.Create(ServerOptions.WorkFolderOf(typed));
         var machine = MachineFacts.Collect(folder);
         StackSampler.LetServersBeSampled();
-        var found = new List<Dictionary<ServerStep, double>>();
+        using var echo = new EchoServer(sides[^1].Executable);
+        ProfiledLoad.WarmUp(echo, cancellationToken);
+        var found = new List<LoadProfile>();
         foreach (ProfiledLoad load in ProfiledLoad.All)
         {
             Console.WriteLine($"{load.Title} ...");
-            found.Add(load.Run(side, TimeSpan.FromSeconds(typed.GetValue(Seconds)), folder, cancellationToken));
+            found.Add(load.Run(sides[^1], withEtcd ? sides[0] : null, echo, TimeSpan.FromSeconds(typed.GetValue(Seconds)), folder, cancellationToken));
         }
 
         Directory.Delete(folder, recursive: true);
         string table = Table(found);
         Console.WriteLine();
         Console.WriteLine(table);
-        bool whole = !typed.HasAny(Seconds, ServerOptions.Server);
+        bool whole = !typed.HasAny(Seconds, ServerOptions.Server, ServerOptions.OursOnly);
         if ((typed.GetValue(Markdown) ?? (whole ? ResultsFile.OfProfiles : null)) is string markdown)
         {
             ResultsFile.Write(markdown, null, Report(typed, machine, table));
@@ -56,24 +62,30 @@ internal static class ProfileCommand
 
         - Machine: {machine.Processor}, {machine.Processors} processors, {machine.Memory}; {machine.System}; {machine.Runtime}; load average before the run {machine.LoadBefore}.
         - Disk: {machine.Disk}.
-        - Values have 256 bytes; ranges read one key, linearizable. The sampling itself costs a few percent.
+        - Values have 256 bytes; ranges read one key, linearizable.
+        - Our server, the echo and etcd are measured in turns, without sampling; the figures are medians. The samples only divide the sum. For their sake .NET runs with `DOTNET_EnableWriteXorExecute=0`, which makes compiling cheaper.
+        - The echo is one process of Kestrel with the server's settings, without the gRPC library and without any work. A single client calls it as often as our server has answered.
+        - Bare syncs are a write and a sync for each member, at the pace of the puts. With many clients, puts share them.
 
         {table}
         """;
 
-    private static string Table(IReadOnlyList<Dictionary<ServerStep, double>> found)
+    private static string Table(IReadOnlyList<LoadProfile> found)
     {
         var text = new StringBuilder();
         Row("step", ProfiledLoad.All.Select(load => load.Title));
         Row("---", found.Select(_ => "---:"));
         foreach (ServerStep step in ServerStep.All)
-            Row(step.Name, found.Select(steps => Number(steps.GetValueOrDefault(step))));
+            Row(step.Name, found.Select(load => Number(load.Steps.GetValueOrDefault(step))));
 
-        Row("all", found.Select(steps => Number(steps.Values.Sum())));
+        Row("**all**", found.Select(load => Number(load.Steps.Values.Sum())));
+        Row("limit: a bare echo on Kestrel", found.Select(load => Number(load.Echo)));
+        Row("limit: bare syncs", found.Select(load => Number(load.Syncs)));
+        Row("etcd", found.Select(load => Number(load.Etcd)));
         return text.ToString();
 
         void Row(string title, IEnumerable<string> cells) => text.Append("| ").Append(title).Append(" | ").AppendJoin(" | ", cells).AppendLine(" |");
     }
 
-    private static string Number(double value) => value.ToString(value < 100 ? "0.0" : "0", CultureInfo.InvariantCulture);
+    private static string Number(double? value) => value?.ToString(value < 100 ? "0.0" : "0", CultureInfo.InvariantCulture) ?? "";
 }

@@ -61,9 +61,9 @@ internal static class JsonReport
                 WriteFigures(json, null, pass);
             json.WriteEndArray();
             json.WriteEndObject();
+            if (medians.Count > 1)
+                WriteRatios(json, medians.Count == 2 ? "ratio" : side.Name + "Ratio", medians[0], median);
         }
-        if (medians.Count == 2)
-            WriteRatios(json, medians[0], medians[1]);
         json.WriteEndObject();
     }
 
@@ -80,9 +80,9 @@ internal static class JsonReport
         json.WriteEndObject();
     }
 
-    private static void WriteRatios(Utf8JsonWriter json, Measurement first, Measurement second)
+    private static void WriteRatios(Utf8JsonWriter json, string name, Measurement first, Measurement second)
     {
-        json.WriteStartObject("ratio");
+        json.WriteStartObject(name);
         foreach (Figure figure in Report.Figures)
         {
             double ratio = figure.Of(second) / figure.Of(first);

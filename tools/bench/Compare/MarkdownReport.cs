@@ -34,7 +34,7 @@ internal static class MarkdownReport
         text.AppendLine(CultureInfo.InvariantCulture, $"""
             {(options.Members == 1 ? "## One member under load" : $"## {options.Members} members beside the real etcd")}
 
-            Written by `{options.Command}` on {machine.Time}. Medians of {options.Passes} passes; each pass starts a fresh server with an empty data folder, one {(options.Members == 1 ? "server" : "cluster")} at a time, the sides in turn. Ratios are {report.Sides[^1].Name} / {report.Sides[0].Name}.
+            Written by `{options.Command}` on {machine.Time}. Medians of {options.Passes} passes; each pass starts a fresh server with an empty data folder, one {(options.Members == 1 ? "server" : "cluster")} at a time, the sides in turn. A ratio is the row above it divided by that of {report.Sides[0].Name}.
 
             - Machine: {machine.Processor}, {machine.Processors} processors, {machine.Memory}; {machine.System}; {machine.Runtime}; load average before the run {machine.LoadBefore}. Generator and server share the processors.
             - Disk: {machine.Disk}.
@@ -63,9 +63,9 @@ internal static class MarkdownReport
             medians.Add(median);
             Row(text, [name, side.Name, .. Report.Figures.Select(figure => Number(figure.Of(median), figure.Format)), Number(median.Errors, "0")]);
             name = "";
+            if (medians.Count > 1)
+                Row(text, ["", "**ratio**", .. Report.Figures.Select(figure => $"**{Number(figure.Of(median) / figure.Of(medians[0]), "0.00")}**"), ""]);
         }
-        if (medians.Count == 2)
-            Row(text, ["", "**ratio**", .. Report.Figures.Select(figure => $"**{Number(figure.Of(medians[1]) / figure.Of(medians[0]), "0.00")}**"), ""]);
     }
 
     private static void Row(StringBuilder text, IEnumerable<string> cells) =>

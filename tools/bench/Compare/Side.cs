@@ -10,6 +10,8 @@ internal sealed record Side(string Name, string Executable)
     {
         get
         {
+            if (field is not null)
+                return field;
             string library = Executable + ".dll";
             if (File.Exists(library))
                 return FileVersionInfo.GetVersionInfo(library).ProductVersion ?? "";
@@ -18,6 +20,8 @@ internal sealed record Side(string Name, string Executable)
             process.WaitForExit();
             return text.Split('\n')[0].Split(' ')[^1];
         }
+
+        private init;
     }
 
     public Dictionary<Cell, List<Measurement>> Passes { get; } = [];
@@ -37,6 +41,15 @@ internal sealed record Side(string Name, string Executable)
             sides.Add(new Side("etcd", EtcdReference.Executable()));
         if (ours)
             sides.Add(new Side("ours", serverPath ?? OurServer.Build(cancellationToken)));
+        return sides;
+    }
+
+    /// <summary>The same, and also the native executable if our server is built here.</summary>
+    public static List<Side> ChooseWithNative(bool etcd, bool ours, string? serverPath, CancellationToken cancellationToken)
+    {
+        List<Side> sides = Choose(etcd, ours, serverPath, cancellationToken);
+        if (ours && serverPath is null)
+            sides.Add(new Side("native", OurServer.BuildNative(cancellationToken)) { Version = sides[^1].Version });
         return sides;
     }
 

@@ -6,36 +6,41 @@ namespace Etcd.Bench.Light;
 
 internal static class LightReport
 {
-    public static string Render(LightOptions options, MachineFacts machine, IReadOnlyList<(string Side, LightFigures Figures)> found) => string.Create(
+    public static string Render(LightOptions options, MachineFacts machine, IReadOnlyList<LightFigures> found) => string.Create(
         CultureInfo.InvariantCulture,
         $"""
         ## What the server costs when little is asked
 
-        Written by `{options.Command}` on {machine.Time}. The sides ran one after the other.
+        Written by `{options.Command}` on {machine.Time}. In brackets: the ratio to the first column.
 
         - Machine: {machine.Processor}, {machine.Processors} processors, {machine.Memory}; {machine.System}; {machine.Runtime}; load average before the run {machine.LoadBefore}.
         - Disk: {machine.Disk}.
-        - Starts: one member with an empty folder, until it answers with a leader; medians of {options.Starts}. Memory is its resident set five seconds later.
-        - Load: three members, measured for {options.Duration.TotalSeconds:0.#} s after as long a time under load; ten clients put values of 256 bytes through all members. Processor time is of the three together, in percent of one core.
-        - ours: as `dotnet publish` builds it, with ReadyToRun code. native: the same server as a native executable.
+        - Starts: one member with an empty folder, until it answers with a leader; medians of {options.Starts}.
+        - Memory: the resident set of one member, five seconds after its start; and after {LightRun.CallsForMemory:N0} puts and as many reads of 100,000 keys, by 500 clients. An idle etcd collects its garbage only after two minutes, later than this looks.
+        - Load: three members, warmed up for {options.Duration.TotalSeconds:0.#} s at {LightRun.PutsPerSecond[^1]} puts a second; then the mean of {LightRun.Turns} turns of {options.Duration.TotalSeconds / LightRun.Turns:0.#} s, while the clusters of the other sides are idle. Ten clients put values of 256 bytes through all members. Processor time is of the three together, in percent of one core.
+        - ours: run by .NET, published with ReadyToRun code. native: the same server as a native executable.
 
         {Table(found)}
         """);
 
-    public static string Table(IReadOnlyList<(string Side, LightFigures Figures)> found)
+    public static string Table(IReadOnlyList<LightFigures> found)
     {
         var text = new StringBuilder();
         Row(text, "", found.Select(side => side.Side));
         Row(text, "---", found.Select(_ => "---:"));
         Numbers("start, ms", figures => figures.StartMilliseconds);
         Numbers("processor time of a start, ms", figures => figures.StartCpuMilliseconds);
-        Numbers("memory of an empty member, MB", figures => figures.ResidentMegabytes);
+        Numbers("memory of an empty member, MB", figures => figures.Memory.Empty / 1e6);
+        Numbers("of that, files of the program, which members share", figures => figures.Memory.EmptyFiles / 1e6);
+        Numbers("memory after 100,000 keys under load, MB", figures => figures.Memory.Loaded / 1e6);
+        Numbers($"the same {LightRun.Rest.TotalSeconds:0} s later", figures => figures.Memory.Rested / 1e6);
         foreach (int rate in LightRun.PutsPerSecond)
             Numbers(rate == 0 ? "three idle members, % of a core" : $"the same with {rate} puts a second", figures => figures.CpuPercents[rate], "0.0");
         return text.ToString();
 
         void Numbers(string title, Func<LightFigures, double> of, string format = "0") =>
-            Row(text, title, found.Select(side => of(side.Figures).ToString(format, CultureInfo.InvariantCulture)));
+            Row(text, title, found.Select((side, i) => of(side).ToString(format, CultureInfo.InvariantCulture)
+                + (i == 0 ? "" : string.Create(CultureInfo.InvariantCulture, $" ({of(side) / of(found[0]):0.00})"))));
     }
 
     private static void Row(StringBuilder text, string title, IEnumerable<string> cells) =>

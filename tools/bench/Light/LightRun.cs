@@ -4,60 +4,112 @@ using Etcd.Bench.Load;
 
 namespace Etcd.Bench.Light;
 
-/// <summary>Measures one side: starts of a single member, then a cluster at rest and with few puts.</summary>
-internal sealed class LightRun(LightOptions options, Side side, string folder)
+/// <summary>
+/// Measures starts and memory of a single member, then a cluster at rest and with few puts. The sides take short turns, because what a wake-up costs on
+/// a shared machine changes from minute to minute.
+/// </summary>
+internal sealed class LightRun(LightOptions options, IReadOnlyList<Side> sides, string folder, CancellationToken stop)
 {
+    public const int Turns = 5;
+
+    /// <summary>The puts, and then the reads, before memory is measured: the same for all sides, so that they hold the same revisions.</summary>
+    public const int CallsForMemory = 500_000;
+
     /// <summary>The loads, in puts per second; at 0 the cluster is idle.</summary>
     public static readonly IReadOnlyList<int> PutsPerSecond = [0, 50, 500];
+
+    public static readonly TimeSpan Rest = TimeSpan.FromSeconds(30);
 
     private const int Members = 3;
     private const int Clients = 10;
     private static readonly TimeSpan Settling = TimeSpan.FromSeconds(5);
 
-    public LightFigures Run(CancellationToken cancellationToken)
+    public IReadOnlyList<LightFigures> Run()
     {
-        var starts = new List<(double Wall, double Cpu)>();
-        double resident = 0;
-        for (int i = 0; i < options.Starts; i++)
+        Console.WriteLine("starts ...");
+        List<(double Wall, double Cpu)>[] starts = InTurns(sides, options.Starts, MeasureStart);
+        Console.WriteLine("memory ...");
+        MemberMemory[] memory = [.. sides.Select(MeasureMemory)];
+        Console.WriteLine("clusters ...");
+        Dictionary<int, List<double>[]> percents = MeasureClusters();
+        return [.. sides.Select((side, i) => new LightFigures(
+            side.Name,
+            Medians.Of(starts[i], start => start.Wall),
+            Medians.Of(starts[i], start => start.Cpu),
+            memory[i],
+            percents.ToDictionary(load => load.Key, load => load.Value[i].Average())))];
+    }
+
+    private static List<TFigure>[] InTurns<T, TFigure>(IReadOnlyList<T> subjects, int turns, Func<T, TFigure> measure)
+    {
+        List<TFigure>[] found = [.. subjects.Select(_ => new List<TFigure>())];
+        for (int i = 0; i < turns * subjects.Count; i++)
+            found[i % subjects.Count].Add(measure(subjects[i % subjects.Count]));
+        return found;
+    }
+
+    private static LoadOptions LoadOf(RunningServer server) => new() { Host = "127.0.0.1", Ports = server.Ports(LoadTarget.All) };
+
+    private (double Wall, double Cpu) MeasureStart(Side side)
+    {
+        long begun = Stopwatch.GetTimestamp();
+        using var server = RunningServer.StartHealthy(side, 1, folder, $"{side.Name}-start", stop);
+        return (Stopwatch.GetElapsedTime(begun).TotalMilliseconds, ProcessFacts.CpuTime(server.ProcessIds[0]).TotalMilliseconds);
+    }
+
+    private MemberMemory MeasureMemory(Side side)
+    {
+        using var server = RunningServer.StartHealthy(side, 1, folder, $"{side.Name}-memory", stop);
+        int process = server.ProcessIds[0];
+        Sleep(Settling);
+        (long empty, long files) = (ProcessFacts.ResidentBytes(process), ProcessFacts.ResidentFileBytes(process));
+        LoadOptions puts = LoadOf(server).ForPreload() with { CallsMax = CallsForMemory };
+        Run(server, puts);
+        Run(server, puts with { Workload = WorkloadKind.Range, KeyOrder = KeyOrder.Random });
+        long loaded = ProcessFacts.ResidentBytes(process);
+        Sleep(Rest);
+        return new MemberMemory(empty, files, loaded, ProcessFacts.ResidentBytes(process));
+    }
+
+    private Dictionary<int, List<double>[]> MeasureClusters()
+    {
+        var clusters = new List<RunningServer>();
+        try
         {
-            long begun = Stopwatch.GetTimestamp();
-            using var server = RunningServer.StartHealthy(side, 1, folder, $"{side.Name}-start", cancellationToken);
-            starts.Add((Stopwatch.GetElapsedTime(begun).TotalMilliseconds, ProcessFacts.CpuTime(server.ProcessIds[0]).TotalMilliseconds));
-            if (i != options.Starts - 1)
-                continue;
-            Sleep(Settling, cancellationToken);
-            resident = ProcessFacts.ResidentBytes(server.ProcessIds[0]) / 1e6;
+            foreach (Side side in sides)
+            {
+                clusters.Add(RunningServer.StartHealthy(side, Members, folder, $"{side.Name}-cluster", stop));
+                // .NET compiles what runs often, so puts come first and the rest is measured as it stays.
+                _ = Percent(clusters[^1], PutsPerSecond[^1], options.Duration);
+            }
+
+            Sleep(Settling);
+            return PutsPerSecond.ToDictionary(rate => rate, rate => InTurns(clusters, Turns, cluster => Percent(cluster, rate, options.Duration / Turns)));
         }
-
-        return new LightFigures(
-            Medians.Of(starts, start => start.Wall), Medians.Of(starts, start => start.Cpu), resident, MeasureCluster(cancellationToken));
+        finally
+        {
+            clusters.ForEach(cluster => cluster.Dispose());
+        }
     }
 
-    private Dictionary<int, double> MeasureCluster(CancellationToken cancellationToken)
+    private double Percent(RunningServer cluster, int rate, TimeSpan duration)
     {
-        using var cluster = RunningServer.StartHealthy(side, Members, folder, $"{side.Name}-cluster", cancellationToken);
-        var load = new LoadOptions { Host = "127.0.0.1", Ports = cluster.Ports(LoadTarget.All), Clients = Clients, Duration = options.Duration };
-        // An idle member of .NET compiles what runs often, so the puts come first and the rest is measured as it stays.
-        _ = LoadGenerator.Run(load with { Rate = PutsPerSecond[^1] }, cluster.ProcessIds, cancellationToken);
-        return PutsPerSecond.ToDictionary(rate => rate, rate => rate == 0
-            ? MeasureIdle(cluster, cancellationToken)
-            : Percent(LoadGenerator.Run(load with { Rate = rate }, cluster.ProcessIds, cancellationToken)));
+        if (rate == 0)
+            return 100 * IdleLoad.Cores(cluster.ProcessIds, duration, stop);
+
+        LoadResult result = Run(cluster, LoadOf(cluster) with { Clients = Clients, Rate = rate, Duration = duration });
+        return 100 * result.ServerCpu.GetValueOrDefault() / result.Elapsed;
     }
 
-    private double MeasureIdle(RunningServer cluster, CancellationToken cancellationToken)
+    private LoadResult Run(RunningServer server, LoadOptions load)
     {
-        Sleep(Settling, cancellationToken);
-        var before = CpuSample.Take(cluster.ProcessIds);
-        Sleep(options.Duration, cancellationToken);
-        var after = CpuSample.Take(cluster.ProcessIds);
-        return 100 * (after.Server - before.Server).GetValueOrDefault() / Stopwatch.GetElapsedTime(before.Timestamp, after.Timestamp);
+        LoadResult result = LoadGenerator.Run(load, server.ProcessIds, stop);
+        return result.Errors.Total == 0 ? result : throw server.Explain(result.Errors.MostFrequent.First().Key);
     }
 
-    private static double Percent(LoadResult result) => 100 * result.ServerCpu.GetValueOrDefault() / result.Elapsed;
-
-    private static void Sleep(TimeSpan time, CancellationToken cancellationToken)
+    private void Sleep(TimeSpan time)
     {
-        cancellationToken.WaitHandle.WaitOne(time);
-        cancellationToken.ThrowIfCancellationRequested();
+        stop.WaitHandle.WaitOne(time);
+        stop.ThrowIfCancellationRequested();
     }
 }

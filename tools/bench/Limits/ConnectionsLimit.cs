@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Etcd.Bench.Load;
 
 namespace Etcd.Bench.Limits;
@@ -7,12 +6,6 @@ namespace Etcd.Bench.Limits;
 internal sealed class ConnectionsLimit : Limit
 {
     private const int ReadsPerSecond = 5000;
-
-    // Long enough for the runtime to free what closed connections have left.
-    private static readonly TimeSpan Reading = TimeSpan.FromSeconds(8);
-
-    // The opening ones still need more for a moment.
-    private static readonly TimeSpan Opening = TimeSpan.FromSeconds(2);
 
     public override string Name => "connections";
 
@@ -26,25 +19,29 @@ internal sealed class ConnectionsLimit : Limit
     {
         LoadOptions load = run.Load with { Connections = run.Count, Clients = run.Count, KeySpace = 1 };
         run.Run(load with { Workload = WorkloadKind.Put, Connections = 1, CallsMax = 1 });
-        long before = run.Memory(), least = long.MaxValue;
+        // Memory comes first: what closed connections leave would count too, until the runtime collects it.
+        long before = run.Memory(), open = 0;
+        bool GoesOn()
+        {
+            open = run.Memory();
+            return false;
+        }
+
+        LoadResult reads = LoadGenerator.Run(load with { Workload = WorkloadKind.Range, Rate = ReadsPerSecond, GoesOn = GoesOn }, run.Server.ProcessIds, run.Stop);
+        if (reads.Errors.Total > 0)
+            throw run.Server.Explain(reads.Errors.MostFrequent.First().Key);
+
+        // Until the server has closed these, they count towards its limit of open files.
+        run.Settle();
         double opened = run.Time(() =>
         {
             run.Run(load with { Workload = WorkloadKind.Range, CallsMax = run.Count });
             return Task.CompletedTask;
         });
-        // Until the server has closed these, they count towards its limit of open files.
-        run.Settle();
-        long began = Stopwatch.GetTimestamp();
-        bool GoesOn()
-        {
-            least = Math.Min(least, run.Memory());
-            return Stopwatch.GetElapsedTime(began) < Reading;
-        }
-
-        LoadResult reads = LoadGenerator.Run(
-            load with { Workload = WorkloadKind.Range, Rate = ReadsPerSecond, Duration = Opening, GoesOn = GoesOn }, run.Server.ProcessIds, run.Stop);
-        yield return new LimitFigure("opened, used once and closed", opened, Math.Max(0, least - before) / (double)run.Count);
+        yield return new LimitFigure("opened, used once and closed", opened);
         yield return new LimitFigure(
-            $"{ReadsPerSecond} reads a second while all are open, server CPU of a read", reads.ServerMicrosecondsPerCall.GetValueOrDefault());
+            $"{ReadsPerSecond} reads a second while all are open, server CPU of a read",
+            reads.ServerMicrosecondsPerCall.GetValueOrDefault(),
+            Math.Max(0, open - before) / (double)run.Count);
     }
 }

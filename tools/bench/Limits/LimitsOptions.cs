@@ -2,6 +2,8 @@ namespace Etcd.Bench.Limits;
 
 internal sealed record LimitsOptions
 {
+    public int Passes { get; init; } = 1;
+
     /// <summary>The names of the limits to measure.</summary>
     public required IReadOnlyList<string> Measures { get; init; }
 

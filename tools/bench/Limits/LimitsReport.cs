@@ -33,7 +33,7 @@ internal sealed class LimitsReport(LimitsOptions options, MachineFacts machine, 
         $"""
         # Ten times what the other results measure
 
-        Written by `{options.Command}` on {machine.Time}.
+        Written by `{options.Command}` on {machine.Time}. Medians of {options.Passes} passes, in which the two numbers of items take turns.
 
         - Server: `{Path.GetFileName(side.Executable)}` {side.Version}, one member, with an empty folder for each number of items.{(etcd is null ? "" : $" Beside it: etcd {etcd.Version}.")}
         - Machine: {machine.Processor}, {machine.Processors} processors, {machine.Memory}; {machine.System}; {machine.Runtime}; load average before the run {machine.LoadBefore}. Client and server share the processors.
@@ -83,7 +83,7 @@ internal sealed class LimitsReport(LimitsOptions options, MachineFacts machine, 
         if (Rows.Any(row => row.Items == Keys && row.AtUsual.What.Contains("read at random", StringComparison.Ordinal) && Grows(row.TimeGrowth)))
             text.AppendLine("- Among ten times the keys, a read takes longer. The index is as deep, but less of it and of the records is in the processor's caches, and fewer records are in the server's memory.");
         if (Rows.Any(row => row.Items == Connections))
-            text.AppendLine("- Memory of connections is that of open ones, most of them idle. It is the least within some seconds: .NET frees what closed ones have left only now and then.");
+            text.AppendLine("- Memory of connections is that of open ones, most of them idle.");
 
         return text.ToString();
     }

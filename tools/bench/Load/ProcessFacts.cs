@@ -8,7 +8,7 @@ internal static class ProcessFacts
     // USER_HZ: the unit of the times in /proc, 100 per second on every architecture that .NET runs on.
     private const long TicksPerSecond = 100;
 
-    public static TimeSpan CpuTime(int processId) => CpuTimeIn($"/proc/{processId}/stat");
+    public static TimeSpan CpuTime(int processId) => CpuClock.Of(processId);
 
     /// <summary>The CPU time of a process's threads with a name; zero if there are none.</summary>
     public static TimeSpan CpuTime(int processId, string thread) => Directory.GetDirectories($"/proc/{processId}/task")
@@ -27,6 +27,9 @@ internal static class ProcessFacts
     public static TimeSpan Ticks(string text) => TimeSpan.FromTicks(Number(text) * (TimeSpan.TicksPerSecond / TicksPerSecond));
 
     public static long ResidentBytes(int processId) => StatusBytes(processId, "VmRSS:");
+
+    /// <summary>The part of the resident set that is mapped from files, and shared with other processes that map them.</summary>
+    public static long ResidentFileBytes(int processId) => StatusBytes(processId, "RssFile:");
 
     /// <summary>The most that it has had at once so far.</summary>
     public static long MostResidentBytes(int processId) => StatusBytes(processId, "VmHWM:");

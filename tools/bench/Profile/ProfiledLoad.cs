@@ -23,33 +23,73 @@ internal sealed record ProfiledLoad(string Title, int Members, WorkloadKind Work
         new("a second of three idle members", 3, WorkloadKind.Put, Clients: 0),
     ];
 
+    private const int Turns = 5;
+
+    // With more clients, several puts share a sync.
+    private const int FewClients = 10;
+
     // By then, the compiler has done most of its work.
-    private static readonly TimeSpan s_warmUp = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan s_warmUp = TimeSpan.FromSeconds(15);
 
     private bool IsIdle => Clients == 0;
 
-    /// <returns>The microseconds of each step per call, or per second if there are none, of all members together.</returns>
-    public Dictionary<ServerStep, double> Run(Side side, TimeSpan duration, string folder, CancellationToken cancellationToken)
+    /// <summary>
+    /// Both servers get the same keys, and ours time to compile. Measures it, the echo and etcd in turns.
+    /// Only then are stacks sampled, because that changes how many calls share a wake-up.
+    /// </summary>
+    public LoadProfile Run(Side ours, Side? etcd, EchoServer echo, TimeSpan duration, string folder, CancellationToken stop)
     {
-        using var server = RunningServer.StartHealthy(side, Members, folder, $"profile-{Members}-{Workload}", cancellationToken);
-        var load = new LoadOptions { Host = "127.0.0.1", Ports = server.Ports(LoadTarget.All), Workload = Workload, Clients = Clients, Rate = Rate };
-        LoadOptions busy = IsIdle ? load with { Clients = 10, Rate = 500 } : load;
-        _ = LoadGenerator.Run(busy.ForPreload(), [], cancellationToken);
-        _ = LoadGenerator.Run(busy with { Duration = s_warmUp }, [], cancellationToken);
+        using var server = RunningServer.StartHealthy(ours, Members, folder, ours.Name, stop);
+        using RunningServer? original = etcd is null ? null : RunningServer.StartHealthy(etcd, Members, folder, etcd.Name, stop);
+        var load = new LoadOptions
+        {
+            Host = "127.0.0.1",
+            Ports = server.Ports(LoadTarget.All),
+            Workload = Workload,
+            Clients = Clients,
+            Rate = Rate,
+            Duration = duration / Turns,
+        };
+        LoadOptions? ofEtcd = original is null ? null : load with { Ports = original.Ports(LoadTarget.All) };
+        if (ofEtcd is not null)
+            _ = LoadGenerator.Run(ofEtcd.ForPreload(), [], stop);
+        _ = LoadGenerator.Run(load.ForPreload(), [], stop);
+        LoadResult warm = LoadGenerator.Run((Members > 1 ? load with { Clients = FewClients, Rate = 500 } : load) with { Duration = s_warmUp }, [], stop);
+        // A lone client would call the echo so often that its threads never sleep.
+        LoadOptions ofEcho = load with { Ports = [echo.Port], Rate = Clients == 1 ? warm.CallsPerSecond : Rate };
+
+        List<double> all = [], echoed = [], originals = [];
+        for (int turn = 0; turn < Turns; turn++)
+        {
+            all.Add(Microseconds(load, server.ProcessIds, stop));
+            if (!IsIdle)
+                echoed.Add(Microseconds(ofEcho, [echo.ProcessId], stop));
+            if (ofEtcd is not null)
+                originals.Add(Microseconds(ofEtcd, original!.ProcessIds, stop));
+        }
+
+        double? syncs = IsIdle || Clients > FewClients ? null : Members * BareSync.Microseconds(folder, TimeSpan.FromSeconds(Rate > 0 ? 1 / Rate : 0));
         using var sampler = new StackSampler(server.ProcessIds, folder);
-        double microseconds = IsIdle
-            ? PerIdleSecond(server, duration, cancellationToken)
-            : LoadGenerator.Run(load with { Duration = duration }, server.ProcessIds, cancellationToken).ServerMicrosecondsPerCall.GetValueOrDefault();
-        Dictionary<ServerStep, int> samples = sampler.Stop(cancellationToken);
-        double all = samples.Values.Sum();
-        return samples.ToDictionary(step => step.Key, step => microseconds * step.Value / all);
+        _ = Microseconds(load with { Duration = duration }, server.ProcessIds, stop);
+        Dictionary<ServerStep, int> samples = sampler.Stop(stop);
+        double perSample = Median(all)!.Value / samples.Values.Sum();
+        return new LoadProfile(samples.ToDictionary(step => step.Key, step => perSample * step.Value), Median(echoed), syncs, Median(originals));
     }
 
-    private static double PerIdleSecond(RunningServer server, TimeSpan duration, CancellationToken cancellationToken)
+    /// <summary>Lets .NET compile what the echo runs.</summary>
+    public static void WarmUp(EchoServer echo, CancellationToken stop) =>
+        LoadGenerator.Run(new LoadOptions { Host = "127.0.0.1", Ports = [echo.Port], Duration = s_warmUp }, [], stop);
+
+    private static double? Median(List<double> values) => values.Count == 0 ? null : Medians.Of(values, value => value);
+
+    private double Microseconds(LoadOptions load, IReadOnlyList<int> processIds, CancellationToken stop)
     {
-        var before = CpuSample.Take(server.ProcessIds);
-        cancellationToken.WaitHandle.WaitOne(duration);
-        cancellationToken.ThrowIfCancellationRequested();
-        return (CpuSample.Take(server.ProcessIds).Server - before.Server).GetValueOrDefault().TotalMicroseconds / duration.TotalSeconds;
+        if (IsIdle)
+            return 1e6 * IdleLoad.Cores(processIds, load.Duration, stop);
+
+        LoadResult result = LoadGenerator.Run(load, processIds, stop);
+        return result.Errors.Total == 0
+            ? result.ServerMicrosecondsPerCall.GetValueOrDefault()
+            : throw new LoadFailedException($"{Title}: {result.Errors.MostFrequent.First().Key}");
     }
 }

@@ -6,7 +6,7 @@ namespace Etcd.Bench.Profile;
 /// <summary>Samples the stacks of processes with Linux's <c>perf</c> from its creation until <see cref="Stop"/>.</summary>
 internal sealed class StackSampler : IDisposable
 {
-    private const int SamplesPerSecond = 499;
+    private const int SamplesPerSecond = 1999;
 
     private readonly string _file;
     private readonly Process _recording;
