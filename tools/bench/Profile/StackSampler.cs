@@ -7,6 +7,9 @@ namespace Etcd.Bench.Profile;
 internal sealed class StackSampler : IDisposable
 {
     private const int SamplesPerSecond = 1999;
+    private const int AttemptsMax = 3;
+
+    private static readonly TimeSpan Attaching = TimeSpan.FromSeconds(1);
 
     private readonly string _file;
     private readonly Process _recording;
@@ -14,8 +17,14 @@ internal sealed class StackSampler : IDisposable
     public StackSampler(IEnumerable<int> processIds, string folder)
     {
         _file = Path.Combine(folder, "stacks.perf");
-        // What it complains of goes to the terminal.
-        _recording = Start(reads: false, "record", "-q", "-g", "-F", $"{SamplesPerSecond}", "-o", _file, "-p", string.Join(',', processIds));
+        // perf gives up if a thread ends while it attaches, as idle ones of the pool do.
+        for (int attempt = 1; ; attempt++)
+        {
+            _recording = Start(reads: false, "record", "-q", "-g", "-F", $"{SamplesPerSecond}", "-o", _file, "-p", string.Join(',', processIds));
+            if (!_recording.WaitForExit(Attaching) || attempt == AttemptsMax)
+                break;
+            _recording.Dispose();
+        }
     }
 
     /// <summary>Settings with which .NET tells <c>perf</c> the names of compiled methods.</summary>
