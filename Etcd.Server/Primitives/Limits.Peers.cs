@@ -45,6 +45,9 @@ internal static partial class Limits
     /// <summary>Minimum time between two attempts to open the same stream, milliseconds (etcd: DialRetryFrequency).</summary>
     public const int PeerRedialMilliseconds = 100;
 
+    /// <summary>While attempts to open a stream fail, the time between them doubles, up to so many times the minimum.</summary>
+    public const int PeerRedialIntervalsMax = 10;
+
     /// <summary>Interval between measurements of a peer's round-trip time, milliseconds (etcd: proberInterval).</summary>
     public const int PeerProbeMilliseconds = 4000;
 

@@ -108,6 +108,9 @@ internal sealed class PeerLink : IAsyncDisposable
     /// <summary>Reports that the member was reached.</summary>
     public void Activate()
     {
+        foreach (StreamReader reader in _readers)
+            reader.OnReached();
+
         if (_status.Activate())
         {
             Traffic.BecameActive();

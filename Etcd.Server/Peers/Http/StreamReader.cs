@@ -8,27 +8,37 @@ namespace Etcd.Server.Peers.Http;
 
 /// <summary>
 /// Opens a stream to another member, delivers the received messages, and reopens the stream when it ends. A stream without data for longer than the
-/// heartbeat interval allows is considered dead.
+/// heartbeat interval allows is considered dead. Attempts that fail become rarer, until the member shows that it is back: it opens its own streams, or
+/// takes a single request, as which raft's messages travel meanwhile.
 /// </summary>
 internal sealed class StreamReader(PeerContext context, PeerLink link, StreamKind kind)
 {
     private static readonly Version OldestWithStreams = new(2, 1);
 
     private volatile CancellationTokenSource? _reading;
+    private volatile TaskCompletionSource _reached = TaskSource.New();
     private long _lastRead;
 
     /// <summary>Runs until stopped.</summary>
     public async Task RunAsync(CancellationToken stopping)
     {
+        TimeSpan least = context.Options.RedialInterval;
+        TimeSpan interval = least;
         while (!stopping.IsCancellationRequested)
         {
+            Task reached = (_reached = TaskSource.New()).Task;
             long dialed = context.Clock.GetTimestamp();
-            await DialAndReadAsync(stopping);
-            TimeSpan pause = context.Options.RedialInterval - context.Clock.GetElapsedTime(dialed);
-            if (pause > TimeSpan.Zero)
-                await Task.Delay(pause, context.Clock, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            bool wasOpen = await DialAndReadAsync(stopping);
+            await PauseAsync(least, dialed, stopping);
+            if (!wasOpen)
+                await Task.WhenAny(reached, PauseAsync(interval, dialed, stopping));
+
+            interval = wasOpen || reached.IsCompleted ? least : TimeSpan.FromTicks(Math.Min(2 * interval.Ticks, least.Ticks * Limits.PeerRedialIntervalsMax));
         }
     }
+
+    /// <summary>The member was reached in another way, so the next attempt need not wait for long.</summary>
+    public void OnReached() => _reached.TrySetResult();
 
     /// <summary>Called periodically: closes a silent connection.</summary>
     public void Tick()
@@ -47,7 +57,15 @@ internal sealed class StreamReader(PeerContext context, PeerLink link, StreamKin
         }
     }
 
-    private async Task DialAndReadAsync(CancellationToken stopping)
+    private async Task PauseAsync(TimeSpan interval, long since, CancellationToken stopping)
+    {
+        TimeSpan left = interval - context.Clock.GetElapsedTime(since);
+        if (left > TimeSpan.Zero)
+            await Task.Delay(left, context.Clock, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    /// <returns>Whether the stream was opened.</returns>
+    private async Task<bool> DialAndReadAsync(CancellationToken stopping)
     {
         string url = link.Urls.Pick();
         string action = "dial";
@@ -88,6 +106,8 @@ internal sealed class StreamReader(PeerContext context, PeerLink link, StreamKin
             _reading = null;
             Volatile.Write(ref _lastRead, 0);
         }
+
+        return action != "dial";
     }
 
     private void Lost(string reason) => PeerLog.StreamLost(

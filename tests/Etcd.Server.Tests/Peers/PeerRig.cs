@@ -121,6 +121,8 @@ internal sealed class LoopbackRig : IPeerRig
     /// <summary>Where members put the snapshots that they receive.</summary>
     public IFileSystem Files { get; set; } = OsFileSystem.Instance;
 
+    public TimeProvider Clock { get; set; } = TimeProvider.System;
+
     public TimeSpan StreamTimeout { get; set; } = TimeSpan.FromMilliseconds(Limits.PeerStreamTimeoutMilliseconds);
 
     public async Task<IPeerSide> StartAsync(ulong id, ulong cluster, ClaimedVersion? version)
@@ -141,7 +143,7 @@ internal sealed class LoopbackRig : IPeerRig
                 OnRemoved = () => removed.Value = true,
             },
             Files,
-            TimeProvider.System,
+            Clock,
             Logging.CreateLogger("peers"));
         var server = new PeerPort(options, Logging);
         await server.ServeAsync(transport, Services, TestContext.Current.CancellationToken);
