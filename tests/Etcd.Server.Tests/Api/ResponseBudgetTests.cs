@@ -68,8 +68,15 @@ public sealed class ResponseBudgetTests : IAsyncLifetime
             Assert.All(pieces, p => Assert.Single(p.Kvs));
         }
 
-        // The server may hold the last piece a moment longer than its client waits for it, and other tests share the memory of this process.
-        await ApiHost.UntilAsync("larger pieces", async () => (await StreamAsync()).Select(p => p.Kvs.Count).SequenceEqual([10, 20, 10]));
+        // The server may hold the last piece a moment longer than its client waits for it.
+        await ApiHost.UntilAsync("larger pieces", async () =>
+        {
+            // Other tests of this process leave gigabytes of garbage, which counts as memory in use.
+            if (Server.Api.Calls.MemoryLoad.IsScarce)
+                GC.Collect();
+
+            return (await StreamAsync()).Select(p => p.Kvs.Count).SequenceEqual([10, 20, 10]);
+        });
         await UntilFreeAsync();
     }
 
