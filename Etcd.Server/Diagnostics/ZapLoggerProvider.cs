@@ -3,6 +3,7 @@ using System.Collections.Concurrent;
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
+using Etcd.Server.Primitives;
 using Microsoft.Extensions.Logging;
 
 namespace Etcd.Server.Diagnostics;
@@ -14,11 +15,15 @@ namespace Etcd.Server.Diagnostics;
 /// </summary>
 internal sealed class ZapLoggerProvider : ILoggerProvider
 {
+    private const int WaitingMax = 10_000;
+
     private readonly ConcurrentDictionary<string, ILogger> _loggers = new(StringComparer.Ordinal);
     private readonly IReadOnlyList<ILogOutput> _outputs;
     private readonly LogFormat _format;
     private readonly TimeProvider _clock;
     private readonly Lock _gate = new();
+    private readonly ConcurrentQueue<Line> _waiting = new();
+    private int _isDrainQueued;
 
     /// <summary>Writes to the given outputs.</summary>
     /// <param name="outputs">"default" and "stderr", "stdout", "systemd/journal", or paths of files to append to.</param>
@@ -41,6 +46,7 @@ internal sealed class ZapLoggerProvider : ILoggerProvider
     {
         lock (_gate)
         {
+            Drain();
             foreach (ILogOutput output in _outputs)
                 output.Dispose();
         }
@@ -76,17 +82,31 @@ internal sealed class ZapLoggerProvider : ILoggerProvider
         }
 
         line.Write("\n"u8);
+        _waiting.Enqueue(new Line(level, caller, line.WrittenMemory));
+        // An output may block, and the thread of a trampoline must not. It waits only if the pool cannot keep up: no line is dropped.
+        if (!Trampoline.IsRunning || _waiting.Count > WaitingMax)
+            Drain();
+        else if (Interlocked.Exchange(ref _isDrainQueued, 1) == 0)
+            ThreadPool.UnsafeQueueUserWorkItem(static provider => provider.Drain(), this, preferLocal: false);
+    }
+
+    private void Drain()
+    {
         lock (_gate)
         {
-            foreach (ILogOutput output in _outputs)
+            Interlocked.Exchange(ref _isDrainQueued, 0);
+            while (_waiting.TryDequeue(out Line line))
             {
-                try
+                foreach (ILogOutput output in _outputs)
                 {
-                    output.Write(level, caller, line.WrittenSpan);
-                }
-                catch (Exception e) when (e is IOException or UnauthorizedAccessException or ObjectDisposedException)
-                {
-                    // The reader of the log is gone, or the program is ending. The member continues; there is nowhere left to report it.
+                    try
+                    {
+                        output.Write(line.Level, line.Caller, line.Bytes.Span);
+                    }
+                    catch (Exception e) when (e is IOException or UnauthorizedAccessException or ObjectDisposedException)
+                    {
+                        // The reader of the log is gone, or the program is ending. The member continues; there is nowhere left to report it.
+                    }
                 }
             }
         }
@@ -197,6 +217,8 @@ internal sealed class ZapLoggerProvider : ILoggerProvider
 
         return text.ToString();
     }
+
+    private readonly record struct Line(LogLevel Level, string Caller, ReadOnlyMemory<byte> Bytes);
 
     private sealed class ZapLogger(ZapLoggerProvider provider, string caller) : ILogger
     {

@@ -4,6 +4,7 @@ using Etcd.Server.Api.Calls;
 using Etcd.Server.Api.Http;
 using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Hosting.Listeners;
+using Etcd.Server.Hosting.SocketThread;
 using Etcd.Server.Primitives;
 using Etcd.Server.Tls;
 using Microsoft.AspNetCore.Builder;
@@ -24,28 +25,35 @@ internal static class ClientServer
     private const int FilesSpared = 64;
 
     /// <summary>The server on --listen-client-urls: gRPC and HTTP. Requests wait until the member has started.</summary>
-    public static WebApplication Build(ServerOptions options, EtcdMember member, ILoggerFactory logging)
+    /// <param name="options">The flags.</param>
+    /// <param name="member">The member.</param>
+    /// <param name="logging">Creates its loggers.</param>
+    /// <param name="load">Decides which threads serve calls; null for that of the process.</param>
+    public static WebApplication Build(ServerOptions options, EtcdMember member, ILoggerFactory logging, SocketThreadLoad? load = null)
     {
         bool separates = options.ListenClientHttpUrls.Count > 0;
         TlsPort? tls = ClientTls.For(options, [.. options.ListenClientUrls, .. options.ListenClientHttpUrls]);
+        var socketThread = new SocketThreadCalls(load ?? SocketThreadLoad.OfProcess, logging.CreateLogger("Etcd.Server.Listeners"));
         WebApplicationBuilder builder = NewBuilder(
-            logging, options.ListenClientUrls, options, tls, listen => ConfigurePort(listen, options, separates ? new PortTraffic(IsGrpc: true) : null));
+            logging, options.ListenClientUrls, options, tls, listen => ConfigurePort(listen, options, socketThread, separates ? new PortTraffic(IsGrpc: true) : null));
         if (separates)
         {
             builder.WebHost.ConfigureKestrel((_, kestrel) => kestrel.ListenAdmitting(
-                [.. options.ListenClientHttpUrls.Select(EtcdEndpoint.From)], tls, listen => ConfigurePort(listen, options, new PortTraffic(IsGrpc: false))));
+                [.. options.ListenClientHttpUrls.Select(EtcdEndpoint.From)], tls, listen => ConfigurePort(listen, options, socketThread, new PortTraffic(IsGrpc: false))));
         }
 
         builder.Services.Configure<EtcdListenerOptions>(listeners =>
         {
             listeners.ConnectionsMax = FileLimit.ConnectionsMax(options);
             listeners.FilesSpared = FilesSpared;
+            listeners.PrepareConnections = socketThread.Prepare;
         });
         builder.AddServerTelemetry(options.DistributedTracing);
         ApiContext api = member.Api;
         builder.Services.AddEtcdApi(api);
         WebApplication app = builder.Build();
         app.UseStreamReuseWorkaround();
+        socketThread.Prepare(app);
         if (separates)
             PortTraffic.Separate(app);
 
@@ -110,7 +118,7 @@ internal static class ClientServer
         return builder;
     }
 
-    private static void ConfigurePort(ListenOptions listen, ServerOptions options, PortTraffic? traffic)
+    private static void ConfigurePort(ListenOptions listen, ServerOptions options, SocketThreadCalls socketThread, PortTraffic? traffic)
     {
         if (traffic is not null)
         {
@@ -124,6 +132,8 @@ internal static class ClientServer
         listen.Use(AnyAuthority.On);
         if (options.GrpcKeepAliveMinTime > TimeSpan.Zero)
             listen.Use(new PingLimit(options.GrpcKeepAliveMinTime, TimeProvider.System).On);
+
+        socketThread.Prepare(listen);
     }
 
     /// <summary>Holds requests back until the member has recovered, as etcd leaves them in the listener's queue.</summary>

@@ -67,7 +67,7 @@ internal sealed class MemberThreads : IMemberHost
             Leases = settings.Leases with { Clock = leaseClock },
             Watches = settings.Watches with
             {
-                ThreadPreemptions = ThreadPreemptions.OfThisThread,
+                ThreadPreemptions = ThreadSwitches.Preemptions,
                 RunNotifications = static work => ThreadPool.UnsafeQueueUserWorkItem(work, preferLocal: false),
             },
         };

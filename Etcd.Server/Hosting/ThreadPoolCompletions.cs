@@ -1,10 +1,14 @@
 using Etcd.Server.Node;
+using Etcd.Server.Primitives;
 
 namespace Etcd.Server.Hosting;
 
-/// <summary>Completes requests on the thread pool, where Kestrel runs too.</summary>
+/// <summary>Completes requests on the thread pool, where Kestrel runs too; short ones on the thread that has applied them.</summary>
 internal sealed class ThreadPoolCompletions : ICompletions
 {
     /// <inheritdoc/>
     public void Post(IThreadPoolWorkItem work) => ThreadPool.UnsafeQueueUserWorkItem(work, preferLocal: false);
+
+    /// <inheritdoc/>
+    public void RunShort(IThreadPoolWorkItem work) => Trampoline.Run(static work => ((IThreadPoolWorkItem)work!).Execute(), work);
 }

@@ -17,9 +17,8 @@ internal sealed class AnswerBatch : IThreadPoolWorkItem
     public const int Size = 16;
 
     private readonly IAnswer[] _answers;
-    private int _count;
 
-    private AnswerBatch(int capacity) => _answers = new IAnswer[capacity];
+    private AnswerBatch(IAnswer[] answers) => _answers = answers;
 
     /// <summary>Posts answers in batches.</summary>
     public static void Post<T>(ICompletions completions, List<T> answers)
@@ -27,26 +26,24 @@ internal sealed class AnswerBatch : IThreadPoolWorkItem
     {
         for (int from = 0; from < answers.Count; from += Size)
         {
-            int count = Math.Min(Size, answers.Count - from);
-            var batch = new AnswerBatch(count);
-            for (int i = 0; i < count; i++)
-                batch._answers[batch._count++] = answers[from + i];
+            var batch = new IAnswer[Math.Min(Size, answers.Count - from)];
+            for (int i = 0; i < batch.Length; i++)
+                batch[i] = answers[from + i];
 
-            completions.Post(batch);
+            completions.Post(new AnswerBatch(batch));
         }
     }
 
-    public static void Post(ICompletions completions, IAnswer answer)
-    {
-        var batch = new AnswerBatch(1);
-        batch._answers[batch._count++] = answer;
-        completions.Post(batch);
-    }
+    /// <summary>Delivers one batch of answers whose continuations are short; see <see cref="ICompletions.RunShort"/>.</summary>
+    public static void RunShort<T>(ICompletions completions, List<T> answers)
+        where T : class, IAnswer => completions.RunShort(new AnswerBatch([.. answers]));
+
+    public static void Post(ICompletions completions, IAnswer answer) => completions.Post(new AnswerBatch([answer]));
 
     /// <inheritdoc/>
     public void Execute()
     {
-        for (int i = 0; i < _count; i++)
-            _answers[i].Give();
+        foreach (IAnswer answer in _answers)
+            answer.Give();
     }
 }

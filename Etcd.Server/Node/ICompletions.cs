@@ -1,11 +1,14 @@
 namespace Etcd.Server.Node;
 
 /// <summary>
-/// Runs the continuations of completed requests: never inside the step that completed them, because they are the callers'
+/// Runs the continuations of completed requests: not inside the step that completed them, because they are the callers'
 /// code. The host uses the thread pool; the simulator runs them in an order of its own.
 /// </summary>
 internal interface ICompletions
 {
     /// <summary>Runs a work item soon, on a thread that only the item itself can block.</summary>
     void Post(IThreadPoolWorkItem work);
+
+    /// <summary>As <see cref="Post"/>, for work that is fit for a <see cref="Primitives.Trampoline"/>: the host may run it at once.</summary>
+    void RunShort(IThreadPoolWorkItem work) => Post(work);
 }

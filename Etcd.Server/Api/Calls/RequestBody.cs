@@ -3,6 +3,7 @@ using System.Buffers.Binary;
 using System.IO.Pipelines;
 using System.Runtime.CompilerServices;
 using Etcd.Protocol.Errors;
+using Etcd.Server.Primitives;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
@@ -78,7 +79,23 @@ internal sealed class RequestBody(RequestBudget budget, bool isCall) : PipeReade
     public override void Complete(Exception? exception = null) => _body.Complete(exception);
 
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
-    private async ValueTask<ReadResult> AwaitAsync(ValueTask<ReadResult> read) => Counted(await read);
+    private async ValueTask<ReadResult> AwaitAsync(ValueTask<ReadResult> read)
+    {
+        bool isShort = false;
+        try
+        {
+            ReadResult result = Counted(await read);
+            // The end of the body may come by itself, after a long request.
+            isShort = _held == 0;
+            return result;
+        }
+        finally
+        {
+            // The thread that has received the bytes, or the reset of the stream, continues here.
+            if (Trampoline.IsRunning && !(isShort && ShortCalls.Has(_http.Request)))
+                await Trampoline.LeaveAsync();
+        }
+    }
 
     private ReadResult Counted(in ReadResult read)
     {

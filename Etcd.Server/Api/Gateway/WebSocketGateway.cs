@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.IO.Pipelines;
 using System.Net.WebSockets;
+using Etcd.Server.Primitives;
 using Grpc.Core;
 using Microsoft.AspNetCore.Http;
 
@@ -59,6 +60,8 @@ internal static class WebSocketGateway
             while (true)
             {
                 ValueWebSocketReceiveResult part = await socket.ReceiveAsync(body.GetMemory(ReadBytes), closed.Token);
+                // Over HTTP/2, the thread that has received the bytes continues here.
+                await Trampoline.LeaveAsync();
                 if (part.MessageType == WebSocketMessageType.Close)
                     break;
 

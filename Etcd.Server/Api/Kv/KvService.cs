@@ -10,6 +10,7 @@ using Etcd.Server.Auth;
 using Etcd.Server.Auth.Permissions;
 using Etcd.Server.Commands;
 using Etcd.Server.Commands.Requests;
+using Etcd.Server.Primitives;
 using Etcd.Server.Storage;
 using Etcd.Server.Storage.Disk;
 using Grpc.Core;
@@ -35,6 +36,9 @@ internal sealed class KvService(ApiContext api)
         if (error is not null)
             return Task.FromException<RangeExchange>(error.ToException());
 
+        if (Trampoline.IsRunning && !IsShort(query))
+            return OnPoolAsync(Range, exchange, context);
+
         if (query.Serializable)
             return Read(exchange, query, context, began, began);
 
@@ -53,6 +57,9 @@ internal sealed class KvService(ApiContext api)
         if (RequestChecks.Put(put) is { } error)
             return Task.FromException<ApplyOutcome>(error.ToException());
 
+        if (Trampoline.IsRunning && put.PrevKv)
+            return OnPoolAsync(Put, command, context);
+
         _written.Reserve(put, context);
         return api.ProposeAsync(command, context);
     }
@@ -62,6 +69,9 @@ internal sealed class KvService(ApiContext api)
         var delete = new DeleteRangeRequestView(command.Payload.Span);
         if (RequestChecks.DeleteRange(delete) is { } error)
             return Task.FromException<ApplyOutcome>(error.ToException());
+
+        if (Trampoline.IsRunning && delete.PrevKv)
+            return OnPoolAsync(DeleteRange, command, context);
 
         _written.Reserve(delete, context);
         return api.ProposeAsync(command, context);
@@ -76,6 +86,9 @@ internal sealed class KvService(ApiContext api)
 
         if (RequestChecks.Txn(txn, api.Options.MaxTxnOps) is { } error)
             return Task.FromException<ApplyOutcome>(error.ToException());
+
+        if (Trampoline.IsRunning && (txn.IsReadOnly || WriteResponseBudget.Reads(txn)))
+            return OnPoolAsync(Txn, command, context);
 
         if (txn.IsReadOnly)
             return ReadOnlyAsync(txn, command.Payload, context);
@@ -115,6 +128,17 @@ internal sealed class KvService(ApiContext api)
 
         return (revision, physical);
     }
+
+    /// <summary>Begins anew with a request that has passed its checks, and that may take too long for a <see cref="Trampoline"/>.</summary>
+    private static async Task<TResponse> OnPoolAsync<TRequest, TResponse>(
+        Func<TRequest, ServerCallContext, Task<TResponse>> serve, TRequest request, ServerCallContext context)
+    {
+        await Trampoline.LeaveAsync();
+        return await serve(request, context);
+    }
+
+    private bool IsShort(in RangeQuery query) =>
+        query.RangeEnd.IsEmpty && query.Revision <= 0 && api.Reads.Store.IsInMemory(query.Key, ResponseBudget.SmallBytes);
 
     private async Task<ApplyOutcome> CompactAsRootAsync(RaftCommand command, ServerCallContext context)
     {

@@ -13,6 +13,9 @@ namespace Etcd.Server.Api.Kv;
 /// </summary>
 internal sealed class WriteResponseBudget(ApiContext api)
 {
+    /// <summary>Whether the response to a transaction may contain keys, so that reserving memory for it reads the store.</summary>
+    public static bool Reads(TxnRequestTree txn) => txn.Success.Any(Reads) || txn.Failure.Any(Reads);
+
     /// <summary>Reserves memory for the response to a put, until the call ends.</summary>
     /// <exception cref="RpcException">There is not enough memory.</exception>
     public void Reserve(in PutRequestView put, ServerCallContext call) => Take(BytesOf(put), call);
@@ -24,6 +27,14 @@ internal sealed class WriteResponseBudget(ApiContext api)
     /// <summary>Reserves memory for the response to a transaction.</summary>
     /// <inheritdoc cref="Reserve(in PutRequestView, ServerCallContext)"/>
     public void Reserve(TxnRequestTree txn, ServerCallContext call) => Take(BytesOf(txn), call);
+
+    private static bool Reads(TxnOp op) => op.Kind switch
+    {
+        TxnOpKind.Put => new PutRequestView(op.Payload.Span).PrevKv,
+        TxnOpKind.DeleteRange => new DeleteRangeRequestView(op.Payload.Span).PrevKv,
+        TxnOpKind.Txn => Reads(op.Nested!),
+        _ => true,
+    };
 
     private void Take(long bytes, ServerCallContext call)
     {

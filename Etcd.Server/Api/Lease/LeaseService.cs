@@ -136,6 +136,8 @@ internal sealed class LeaseService(ApiContext api) : Protocol.Etcdserverpb.Lease
     /// <summary>Refuses anonymous callers, and users without the given access to all keys of the leases.</summary>
     private async ValueTask CheckAsync(KeyAccess access, IReadOnlyList<LeaseId> leases, ServerCallContext context)
     {
+        // A lease may have any number of keys.
+        await Trampoline.LeaveAsync();
         AuthInfo? who = await api.Auth.IdentifyAsync(context);
         AuthSnapshot rights = api.Auth.Current;
         if (!rights.IsEnabled)

@@ -1,3 +1,5 @@
+using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
+
 namespace Etcd.Server.Hosting.Listeners;
 
 /// <summary>The purpose of a shared-port listener, and its limits.</summary>
@@ -32,4 +34,7 @@ internal sealed class EtcdListenerOptions
     /// for the other members, whatever uses up the files.
     /// </summary>
     public int FilesSpared { get; set; } = 32;
+
+    /// <summary>Changes how the connections of a socket are created, before it listens; null for no change.</summary>
+    public Action<SocketConnectionContextFactory>? PrepareConnections { get; set; }
 }

@@ -44,6 +44,7 @@ internal sealed class SocketListener : IConnectionListener
         _line = new LogThrottle(time);
         _logger = loggers.CreateLogger("Etcd.Server.Listeners");
         _connections = new SocketConnectionContextFactory(Settings(transport), loggers.CreateLogger("Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets"));
+        options.PrepareConnections?.Invoke(_connections);
         EndPoint = socket.LocalEndPoint!;
         socket.Listen(transport.Backlog);
     }

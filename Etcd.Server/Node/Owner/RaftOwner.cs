@@ -1,6 +1,7 @@
 using Etcd.Protocol.Errors;
 using Etcd.Server.Node.Apply;
 using Etcd.Server.Node.Requests;
+using Etcd.Server.Primitives;
 
 namespace Etcd.Server.Node.Owner;
 
@@ -99,7 +100,8 @@ internal sealed class RaftOwner(SharedParts shared, ApplyLoop apply, StateRepair
             return false;
 
         bool logWaits = _shared.Log.IsLogThread && (_shared.Log.HasJobs || _shared.Proposals.HasRequests);
-        if (toApply != CommittedWork.SmallBatch || logWaits)
+        // Applying may read files, which the thread of a trampoline must not.
+        if (toApply != CommittedWork.SmallBatch || logWaits || Trampoline.IsRunning)
         {
             _shared.Parts.Events.OnApplyWork();
             return true;

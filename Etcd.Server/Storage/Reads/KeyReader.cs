@@ -39,6 +39,13 @@ internal sealed class KeyReader(PublishedState published, LongReads longReads)
         return false;
     }
 
+    public bool IsInMemory(ReadOnlySpan<byte> key, int bytesMax)
+    {
+        using EpochGate.Pin pin = published.Enter(out StoreState state);
+        return !RangeExecutor.TryFind(state.Index, new IndexReader(state.Index, state.Root), key, state.Revision, out _, out KeyVersion version)
+            || RecordFetch.IsInMemory(state.Segments, version.Modified, bytesMax);
+    }
+
     public TResult Read<TArg, TResult>(TArg argument, SnapshotReader<TArg, TResult> body)
     {
         using EpochGate.Pin pin = published.Enter(out StoreState state);

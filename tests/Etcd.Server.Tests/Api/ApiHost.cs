@@ -6,6 +6,7 @@ using Etcd.Server.Api;
 using Etcd.Server.Hosting;
 using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Hosting.Listeners;
+using Etcd.Server.Hosting.SocketThread;
 using Etcd.Server.Io.Os;
 using Etcd.Server.Primitives;
 using Etcd.TestKit.Network;
@@ -47,13 +48,17 @@ internal sealed class ApiHost : IAsyncDisposable
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     public static async Task<ApiHost> StartAsync(
-        Func<ServerOptions, ServerOptions>? configure = null, TimeProvider? clock = null, ILogger? log = null, ILoggerFactory? serverLog = null)
+        Func<ServerOptions, ServerOptions>? configure = null,
+        TimeProvider? clock = null,
+        ILogger? log = null,
+        ILoggerFactory? serverLog = null,
+        SocketThreadLoad? load = null)
     {
         DirectoryInfo folder = Directory.CreateTempSubdirectory("etcd-api-");
         var options = new ServerOptions { DataDir = folder.FullName, ListenClientUrls = [EtcdUrl.Parse("http://127.0.0.1:0")], UnsafeNoFsync = true };
         options = configure?.Invoke(options) ?? options;
         EtcdMember member = MemberThreads.Open(options, OsFileSystem.Instance, clock ?? TimeProvider.System, log ?? NullLogger.Instance);
-        WebApplication server = ClientServer.Build(options, member, serverLog ?? NullLoggerFactory.Instance);
+        WebApplication server = ClientServer.Build(options, member, serverLog ?? NullLoggerFactory.Instance, load);
         await server.StartAsync(Cancel);
         member.Start();
         await member.Started.WaitAsync(Cancel);
@@ -133,7 +138,8 @@ internal sealed class ApiHost : IAsyncDisposable
         return Http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellation);
     }
 
-    private static byte[] Frame(byte[] message)
+    /// <summary>A message with the prefix of gRPC.</summary>
+    public static byte[] Frame(byte[] message)
     {
         byte[] frame = new byte[5 + message.Length];
         BinaryPrimitives.WriteInt32BigEndian(frame.AsSpan(1), message.Length);

@@ -1,8 +1,10 @@
 using System.Buffers.Binary;
 using System.IO.Compression;
+using System.IO.Pipes;
 using System.Net.Sockets;
 using System.Text;
 using Etcd.Server.Diagnostics;
+using Etcd.Server.Primitives;
 using Etcd.TestKit.Processes;
 using Microsoft.Extensions.Logging;
 
@@ -32,6 +34,27 @@ public sealed class LogOutputTests : IDisposable
         Assert.Equal(
             [("etcd-2026-01-01T00-00-00.000.log", "first\n2nd\n"), ("etcd-2026-01-01T00-00-01.000.log", "third\n"), ("etcd-2026-01-01T00-00-01.001.log", "a line that is longer than a file\n")],
             Old().Select(path => (Path.GetFileName(path), System.IO.File.ReadAllText(path))));
+    }
+
+    [Fact]
+    public async Task An_output_that_is_not_read_holds_no_trampoline_and_loses_no_line()
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "It needs a name for the end of a pipe.");
+        var pipe = new AnonymousPipeServerStream(PipeDirection.In);
+        using var provider = new ZapLoggerProvider([$"/proc/self/fd/{pipe.GetClientHandleAsString()}"], LogFormat.Json, _clock);
+        pipe.DisposeLocalCopyOfClientHandle();
+        // Closed before the provider, whose writes then fail instead of waiting.
+        using var reader = new StreamReader(pipe);
+        ILogger log = provider.CreateLogger("test");
+        // Far more than a pipe holds.
+        string[] lines = [.. Enumerable.Range(0, 1000).Select(i => $"{i} {new string('x', 1000)}")];
+        CancellationToken cancel = TestContext.Current.CancellationToken;
+
+        await Task.Run(() => Trampoline.Run(_ => Array.ForEach(lines, line => log.Log(LogLevel.Warning, default, line, null, (text, _) => text)), null), cancel)
+            .WaitAsync(TimeSpan.FromSeconds(60), cancel);
+
+        foreach (string line in lines)
+            Assert.Contains($"\"{line}\"", await reader.ReadLineAsync(cancel), StringComparison.Ordinal);
     }
 
     [Fact]

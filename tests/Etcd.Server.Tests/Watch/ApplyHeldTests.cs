@@ -51,10 +51,10 @@ public sealed class ApplyHeldTests
         int seen = 0;
         Thread[] threads = [.. Enumerable.Range(0, 2 * Environment.ProcessorCount).Select(_ => new Thread(() =>
         {
-            long before = ThreadPreemptions.OfThisThread();
+            long before = ThreadSwitches.Preemptions();
             while (Environment.TickCount64 < deadline)
             {
-                if (ThreadPreemptions.OfThisThread() > before)
+                if (ThreadSwitches.Preemptions() > before)
                 {
                     Interlocked.Increment(ref seen);
                     return;

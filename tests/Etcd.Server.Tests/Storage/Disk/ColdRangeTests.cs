@@ -93,6 +93,26 @@ public sealed class ColdRangeTests
     }
 
     [Fact]
+    public void A_key_that_is_said_to_be_in_memory_is_read_without_the_disk()
+    {
+        using var rig = new DiskRig(_disk);
+        Assert.True(rig.Store.IsInMemory("missing"u8, 0));
+        foreach ((string name, string value) in _second)
+        {
+            byte[] key = Encoding.ASCII.GetBytes(name);
+            long before = _disk.Reads;
+            bool wasInMemory = rig.Store.IsInMemory(key, int.MaxValue);
+            Assert.Equal(before, _disk.Reads);
+
+            Assert.True(rig.Store.TryGet(key, out ReadOnlyMemory<byte> record, out _));
+            Assert.Equal(wasInMemory, _disk.Reads == before);
+            // The cache has room for all, but keeps no record of more than two pages.
+            Assert.True(rig.Store.IsInMemory(key, record.Length) || value.Length > StoreFormat.PageBytes);
+            Assert.False(rig.Store.IsInMemory(key, record.Length - 1));
+        }
+    }
+
+    [Fact]
     public void A_hash_reads_each_run_once()
     {
         using var rig = new DiskRig(_disk);

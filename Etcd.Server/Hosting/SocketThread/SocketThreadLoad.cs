@@ -1,0 +1,81 @@
+namespace Etcd.Server.Hosting.SocketThread;
+
+/// <summary>
+/// Decides whether the thread that polls the sockets also serves calls. With much to do, the pool is faster: it has all processors, and its threads are
+/// awake anyway. What the pool does is not measured here, so the socket thread tries again after a rest, which doubles while the load lasts.
+/// Thread-safe.
+/// </summary>
+/// <param name="clock">The time.</param>
+/// <param name="sleeps">Counts how often the calling thread has slept; null if that is not known.</param>
+internal sealed class SocketThreadLoad(TimeProvider clock, Func<long?> sleeps)
+{
+    /// <summary>The load is judged by intervals of this length. It is also the shortest rest.</summary>
+    public static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(5);
+
+    /// <summary>The longest rest.</summary>
+    public static readonly TimeSpan RestMax = TimeSpan.FromMilliseconds(320);
+
+    /// <summary>
+    /// A thread that works for more than this share of an interval keeps calls waiting. So does one that never sleeps: its time for receiving is not
+    /// counted.
+    /// </summary>
+    public const double ShareMax = 0.9;
+
+    /// <summary>From 40,000 calls a second on, many share each wake-up of the pool. Writes get there before this thread is short of time.</summary>
+    public const int CallsMax = 200;
+
+    private readonly Lock _gate = new();
+    private long? _began;
+    private long _worked;
+    private long? _slept;
+    private int _calls;
+    private volatile bool _hasReturns;
+    private TimeSpan _rest;
+    private long _restsUntil;
+
+    /// <summary>.NET polls the sockets of all servers in a process with the same thread. Only very large machines have several; their loads add up.</summary>
+    public static SocketThreadLoad OfProcess { get; } = new(TimeProvider.System, ThreadSwitches.Sleeps);
+
+    /// <summary>The clock's timestamp.</summary>
+    public long Now => clock.GetTimestamp();
+
+    /// <summary>Whether the socket thread is to serve calls at a timestamp.</summary>
+    public bool IsLightAt(long now) => now >= Volatile.Read(ref _restsUntil);
+
+    /// <summary>Counts a call that begins on the socket thread.</summary>
+    public void CountCall() => Interlocked.Increment(ref _calls);
+
+    /// <summary>A connection comes back after a rest, with its next call. Until all have, the socket thread has not seen the whole load.</summary>
+    public void CountReturn() => _hasReturns = true;
+
+    /// <summary>Counts the socket thread's work between a timestamp and now.</summary>
+    public void CountWork(long since)
+    {
+        long now = Now;
+        lock (_gate)
+        {
+            if (_began is not { } began)
+                (_began, began, _worked, _slept) = (since, since, 0, sleeps());
+
+            _worked += now - since;
+            TimeSpan length = clock.GetElapsedTime(began, now);
+            if (length < Interval)
+                return;
+
+            double share = (double)_worked / (now - began);
+            int calls = Interlocked.Exchange(ref _calls, 0);
+            if (calls > CallsMax * (length / Interval) || share > ShareMax || (share > 0.5 && _slept is not null && _slept == sleeps()))
+            {
+                _rest = TimeSpan.FromTicks(Math.Clamp(2 * _rest.Ticks, Interval.Ticks, RestMax.Ticks));
+                Volatile.Write(ref _restsUntil, now + (long)(_rest.TotalSeconds * clock.TimestampFrequency));
+            }
+            else if (!_hasReturns)
+            {
+                // Not to zero: one light interval may be a pause of the clients.
+                _rest /= 2;
+            }
+
+            (_began, _hasReturns) = (null, false);
+        }
+    }
+}

@@ -1,0 +1,95 @@
+using System.Runtime.CompilerServices;
+
+namespace Etcd.Server.Primitives;
+
+/// <summary>
+/// Lets one thread do the steps of a call, one after the other. Handing a step to the pool wakes a thread, and with little to do that costs more
+/// than the step. A step never runs inside the one that queued it, so the locks of that one are free by then, as they are for the pool.
+/// <para>The threads that do this are needed elsewhere: they poll the sockets, or write the log. So code on a trampoline must call
+/// <see cref="LeaveAsync"/> before it blocks, reads a file, or does work that grows with the store.</para>
+/// </summary>
+internal static class Trampoline
+{
+    /// <summary>The pool takes the steps after these: so many are worth a second thread, and a busy connection must not keep this one.</summary>
+    public const int StepsMax = 32;
+
+    [ThreadStatic]
+    private static Steps? s_steps;
+
+    /// <summary>Whether this thread is running a step.</summary>
+    public static bool IsRunning => s_steps is { IsRunning: true };
+
+    /// <summary>Runs a step, and then those that it queues. Within another step, it only queues it.</summary>
+    public static void Run(Action<object?> step, object? state)
+    {
+        Steps steps = s_steps ??= new Steps();
+        steps.Enqueue(new Step(step, state));
+        if (steps.IsRunning)
+            return;
+
+        steps.IsRunning = true;
+        SynchronizationContext? outer = SynchronizationContext.Current;
+        try
+        {
+            for (int done = 0; done < StepsMax && steps.TryDequeue(out Step next); done++)
+            {
+                SynchronizationContext.SetSynchronizationContext(null);
+                next.Work(next.State);
+            }
+        }
+        finally
+        {
+            SynchronizationContext.SetSynchronizationContext(outer);
+            steps.IsRunning = false;
+            while (steps.TryDequeue(out Step left))
+                ThreadPool.UnsafeQueueUserWorkItem(left.Work, left.State, preferLocal: false);
+        }
+    }
+
+    /// <summary>Queues a step for this thread, if that is running one.</summary>
+    /// <returns>False if it is not: the caller must find another thread.</returns>
+    public static bool TryQueue(Action<object?> step, object? state)
+    {
+        if (s_steps is not { IsRunning: true } steps)
+            return false;
+
+        steps.Enqueue(new Step(step, state));
+        return true;
+    }
+
+    /// <summary>Continues on the pool if this thread is running a step, and else at once.</summary>
+    public static Hop LeaveAsync() => new(IsCompleted: !IsRunning, Stays: false);
+
+    /// <summary>Lets the caller's callers go on first.</summary>
+    /// <param name="stays">Whether to continue as a later step of this thread, if that is running one. Otherwise the pool continues.</param>
+    public static Hop YieldAsync(bool stays) => new(IsCompleted: false, stays);
+
+    /// <summary>Can be awaited.</summary>
+    internal readonly record struct Hop(bool IsCompleted, bool Stays) : ICriticalNotifyCompletion
+    {
+        private static readonly Action<object?> Continue = static continuation => ((Action)continuation!)();
+        private static readonly Action<object?> ContinueOnPool = static continuation => ThreadPool.UnsafeQueueUserWorkItem(Continue, continuation, preferLocal: false);
+
+        public Hop GetAwaiter() => this;
+
+        public void GetResult()
+        {
+        }
+
+        public void OnCompleted(Action continuation) => ThreadPool.QueueUserWorkItem(Continue, (object?)continuation, preferLocal: false);
+
+        public void UnsafeOnCompleted(Action continuation)
+        {
+            // The pool gets it after this step. If it finished before the step's callers await it, they would go on with its result here.
+            if (!TryQueue(Stays ? Continue : ContinueOnPool, continuation))
+                ContinueOnPool(continuation);
+        }
+    }
+
+    private readonly record struct Step(Action<object?> Work, object? State);
+
+    private sealed class Steps : Queue<Step>
+    {
+        public bool IsRunning { get; set; }
+    }
+}

@@ -1,0 +1,209 @@
+using System.Collections.Concurrent;
+using Etcd.Protocol.Etcdserverpb;
+using Etcd.Server.Hosting.Flags;
+using Etcd.Server.Hosting.SocketThread;
+using Etcd.Server.Primitives;
+using Etcd.Server.Tests.Api;
+using Etcd.TestKit.Processes;
+using Google.Protobuf;
+using Grpc.Core;
+using Grpc.Net.Client;
+using Microsoft.Extensions.Logging;
+
+namespace Etcd.Server.Tests.Hosting.SocketThread;
+
+/// <summary>
+/// Goal: short calls need no thread of the pool, no other request runs without one, and no answer is lost when the threads take turns. Method: a whole
+/// member; the log of Kestrel and gRPC tells which thread does what. These tests also fail if a new version of Kestrel has moved a switch.
+/// </summary>
+public sealed class SocketThreadCallsTests : IDisposable
+{
+    private const string FrameSent = "Http2FrameSending";
+    private const string RequestRead = "ReceivedMessage";
+    private const string ResponseWritten = "SendingMessage";
+    private const string Compressed = "a request that may be compressed";
+
+    private static readonly ByteString Key = ByteString.CopyFromUtf8("k");
+
+    private readonly Witness _witness = new();
+
+    public static bool HasSocketThread => !OperatingSystem.IsWindows();
+
+    public static TheoryData<string> LongRequests => [.. Requests.Keys];
+
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    /// <summary>With the event of gRPC from which on they must be on the pool.</summary>
+    private static Dictionary<string, (string Method, IMessage Request, string Event)> Requests => new()
+    {
+        ["a range"] = ("KV/Range", new RangeRequest { Key = Key, RangeEnd = ByteString.CopyFromUtf8("z") }, ResponseWritten),
+        ["a past revision"] = ("KV/Range", new RangeRequest { Key = Key, Revision = 2 }, ResponseWritten),
+        ["a long request"] = ("KV/Range", new RangeRequest { Key = ByteString.CopyFrom(new byte[100_000]) }, ResponseWritten),
+        [Compressed] = ("KV/Range", new RangeRequest { Key = Key }, ResponseWritten),
+        ["a put with the last value"] = ("KV/Put", new PutRequest { Key = Key, PrevKv = true }, ResponseWritten),
+        ["a delete with the last value"] = ("KV/DeleteRange", new DeleteRangeRequest { Key = Key, PrevKv = true }, ResponseWritten),
+        ["a transaction that only reads"] = ("KV/Txn", new TxnRequest { Compare = { new Compare { Key = Key } } }, ResponseWritten),
+        ["a transaction that also reads"] = ("KV/Txn", new TxnRequest
+        {
+            Success = { new RequestOp { RequestPut = new PutRequest { Key = Key } } },
+            Failure = { new RequestOp { RequestTxn = new TxnRequest { Success = { new RequestOp { RequestRange = new RangeRequest { Key = Key } } } } } },
+        }, ResponseWritten),
+        ["another method"] = ("Lease/LeaseLeases", new LeaseLeasesRequest(), RequestRead),
+    };
+
+    [Theory(Skip = "Windows completes socket operations on the pool", SkipUnless = nameof(HasSocketThread))]
+    [InlineData("http")]
+    [InlineData("https")]
+    public async Task A_short_call_is_read_served_and_answered_without_the_pool(string scheme)
+    {
+        using var authority = new TestAuthority();
+        TestCertificate certificate = authority.Issue("server", ["127.0.0.1"]);
+        await using ApiHost host = await StartAsync(o => scheme == "http" ? o
+            : o with { ListenClientUrls = [EtcdUrl.Parse("https://127.0.0.1:0")], CertFile = certificate.File, KeyFile = certificate.Key });
+        using var handler = new SocketsHttpHandler();
+        handler.SslOptions.RemoteCertificateValidationCallback = (_, shown, _, _) => certificate.Certificate.Equals(shown);
+        using var channel = GrpcChannel.ForAddress(host.Http.BaseAddress!, new GrpcChannelOptions { HttpHandler = handler });
+        var kv = new KV.KVClient(channel);
+        var put = new PutRequest { Key = Key, Value = Key };
+
+        await WithoutPoolAsync(async () => await kv.PutAsync(put, cancellationToken: Cancel));
+        await WithoutPoolAsync(async () => Assert.Equal(Key, (await kv.RangeAsync(new RangeRequest { Key = Key }, cancellationToken: Cancel)).Kvs[0].Value));
+        await WithoutPoolAsync(async () => await kv.TxnAsync(new TxnRequest { Success = { new RequestOp { RequestPut = put } } }, cancellationToken: Cancel));
+        await WithoutPoolAsync(async () => await kv.DeleteRangeAsync(new DeleteRangeRequest { Key = Key }, cancellationToken: Cancel));
+
+        using AsyncDuplexStreamingCall<LeaseKeepAliveRequest, LeaseKeepAliveResponse> renewals =
+            new Protocol.Etcdserverpb.Lease.LeaseClient(channel).LeaseKeepAlive(cancellationToken: Cancel);
+        await WithoutPoolAsync(async () =>
+        {
+            await renewals.RequestStream.WriteAsync(new LeaseKeepAliveRequest { ID = 1 }, Cancel);
+            Assert.True(await renewals.ResponseStream.MoveNext(Cancel));
+        });
+    }
+
+    [Theory(Skip = "Windows completes socket operations on the pool", SkipUnless = nameof(HasSocketThread))]
+    [MemberData(nameof(LongRequests))]
+    public async Task What_may_take_long_goes_to_the_pool_whenever_its_request_comes(string name)
+    {
+        (string method, IMessage request, string from) = Requests[name];
+        await using ApiHost host = await StartAsync();
+        using RawClient client = await RawClient.ConnectAsync(host);
+        int stream = -1;
+        await WithoutPoolAsync(async () =>
+        {
+            await client.CallAsync(stream += 2, "/etcdserverpb.KV/Put", new PutRequest { Key = Key }, isLast: true);
+            await client.ReceiveEndAsync(stream);
+        });
+
+        // The first part has all three, or lacks the end of the body, or the body too.
+        foreach ((int first, string? awaited) in ((int, string?)[])[(3, null), (2, "DeserializingMessage"), (1, "ReadingMessage")])
+        {
+            _witness.Seen.Clear();
+            stream += 2;
+            (string, string)[] encoding = name == Compressed ? [("grpc-encoding", "gzip")] : [];
+            byte[][] parts =
+            [
+                RawClient.Frame(RawClient.Headers, RawClient.EndHeaders, stream, RawClient.Call("/etcdserverpb." + method, encoding)),
+                [.. ApiHost.Frame(request.ToByteArray()).Chunk(16_000).SelectMany(piece => RawClient.Frame(RawClient.Data, 0, stream, piece))],
+                RawClient.Frame(RawClient.Data, RawClient.EndStream, stream, []),
+            ];
+            await client.SendRawAsync([.. parts[..first].SelectMany(part => part)], isSlow: false);
+            if (awaited is not null)
+            {
+                await ApiHost.UntilAsync("the call to wait for the rest", () => _witness.Seen.Any(seen => seen.Event == awaited));
+                await client.SendRawAsync([.. parts[first..].SelectMany(part => part)], isSlow: false);
+            }
+
+            await client.ReceiveEndAsync(stream);
+            Assert.True(Assert.Single(_witness.Seen, seen => seen.Event == from).IsOnPool);
+        }
+    }
+
+    [Fact(Skip = "Windows completes socket operations on the pool", SkipUnless = nameof(HasSocketThread))]
+    public async Task A_watch_is_read_and_ended_on_the_pool()
+    {
+        await using ApiHost host = await StartAsync();
+        await WithoutPoolAsync(async () => await new KV.KVClient(host.Channel).RangeAsync(new RangeRequest { Key = Key }, cancellationToken: Cancel));
+        _witness.Seen.Clear();
+
+        using (AsyncDuplexStreamingCall<WatchRequest, WatchResponse> watch = new Protocol.Etcdserverpb.Watch.WatchClient(host.Channel).Watch(cancellationToken: Cancel))
+        {
+            for (int i = 0; i < 3; i++)
+            {
+                await watch.RequestStream.WriteAsync(new WatchRequest { CreateRequest = new WatchCreateRequest { Key = Key } }, Cancel);
+                Assert.True(await watch.ResponseStream.MoveNext(Cancel));
+            }
+        }
+
+        await ApiHost.UntilAsync("the end of the call", () => _witness.Seen.Any(seen => seen.Event == "RpcConnectionError"));
+        Assert.All(_witness.Seen.Where(seen => seen.Event is RequestRead or "RpcConnectionError"), seen => Assert.True(seen.IsOnPool));
+    }
+
+    [Fact]
+    public async Task Each_call_gets_its_own_answer_while_the_threads_take_turns()
+    {
+        // Time passes as fast as it is read: light and busy phases follow each other every few calls.
+        var clock = new FakeTimeProvider { AutoAdvanceAmount = TimeSpan.FromMilliseconds(2) };
+        await using ApiHost host = await ApiHost.StartAsync(serverLog: _witness, load: new SocketThreadLoad(clock, () => 0));
+        var kv = new KV.KVClient(host.Channel);
+
+        await Task.WhenAll(Enumerable.Range(0, 8).Select(seed => Task.Run(() => CallAsync(seed), Cancel))).WaitAsync(TimeSpan.FromMinutes(2), Cancel);
+
+        Assert.Equal(HasSocketThread ? 2 : 1, _witness.Seen.Where(seen => seen.Event == RequestRead).DistinctBy(seen => seen.IsOnPool).Count());
+        Assert.DoesNotContain(_witness.Seen, seen => seen.Level >= LogLevel.Warning);
+        Assert.DoesNotContain(_witness.Seen, seen => seen.Event is RequestRead or ResponseWritten && seen.HasContext);
+
+        async Task CallAsync(int seed)
+        {
+            var random = new Random(seed);
+            var key = ByteString.CopyFromUtf8($"key-{seed}");
+            for (int round = 0; round < 100; round++)
+            {
+                byte[] value = new byte[random.Next(10) == 0 ? random.Next(300_000) : random.Next(100)];
+                random.NextBytes(value);
+                await kv.PutAsync(new PutRequest { Key = key, Value = ByteString.CopyFrom(value) }, cancellationToken: Cancel);
+                // Its client gives up, wherever it is by then.
+                using (kv.RangeAsync(new RangeRequest { Key = key }, cancellationToken: Cancel))
+                    await Task.Yield();
+
+                RangeResponse read = await kv.RangeAsync(new RangeRequest { Key = key }, cancellationToken: Cancel);
+                Assert.Equal(value, read.Kvs[0].Value.Span);
+            }
+        }
+    }
+
+    public void Dispose() => _witness.Dispose();
+
+    /// <summary>On a clock that stands still, the load is always small.</summary>
+    private Task<ApiHost> StartAsync(Func<ServerOptions, ServerOptions>? configure = null) =>
+        ApiHost.StartAsync(configure, serverLog: _witness, load: new SocketThreadLoad(new FakeTimeProvider(), () => null));
+
+    /// <summary>The first calls of a connection use the pool, and so does one that finds a thread of the pool still at work for it.</summary>
+    private Task WithoutPoolAsync(Func<Task> call) => ApiHost.UntilAsync("a call without the pool", async () =>
+    {
+        _witness.Seen.Clear();
+        await call();
+        return ((string[])[RequestRead, ResponseWritten, FrameSent]).All(step =>
+            _witness.Seen.Any(seen => seen.Event == step) && !_witness.Seen.Any(seen => seen.Event == step && seen.IsOnPool));
+    });
+
+    private sealed class Witness : ILoggerFactory, ILogger
+    {
+        public ConcurrentQueue<(string? Event, LogLevel Level, bool IsOnPool, bool HasContext)> Seen { get; } = new();
+
+        public ILogger CreateLogger(string categoryName) => this;
+
+        public bool IsEnabled(LogLevel logLevel) => true;
+
+        public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
+            Seen.Enqueue((eventId.Name, logLevel, Thread.CurrentThread.IsThreadPoolThread, SynchronizationContext.Current is not null));
+
+        public IDisposable? BeginScope<TState>(TState state)
+            where TState : notnull => null;
+
+        public void AddProvider(ILoggerProvider provider) => throw new NotSupportedException();
+
+        public void Dispose()
+        {
+        }
+    }
+}
