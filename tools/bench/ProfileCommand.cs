@@ -64,7 +64,7 @@ internal static class ProfileCommand
         - Disk: {machine.Disk}.
         - Values have 256 bytes; ranges read one key, linearizable.
         - Our server, the echo and etcd are measured in turns, without sampling; the figures are medians. The samples only divide the sum. For their sake .NET runs with `DOTNET_EnableWriteXorExecute=0`, which makes compiling cheaper.
-        - The echo is one process of Kestrel with the server's settings, without the gRPC library and without any work. A single client calls it as often as our server has answered.
+        - The echo is one process of Kestrel with the server's settings and threads, without the gRPC library and without any work. A single client calls it as often as our server has answered.
         - Bare syncs are a write and a sync for each member, at the pace of the puts. With many clients, puts share them.
 
         {table}

@@ -1,20 +1,21 @@
 using System.Buffers.Binary;
 using System.CommandLine;
 using System.IO.Pipelines;
-using System.Net;
 using Etcd.Server.Hosting.Listeners;
+using Etcd.Server.Hosting.SocketThread;
+using Etcd.Server.Primitives;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
-using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Etcd.Bench.Profile;
 
 /// <summary>
-/// The hidden command <c>echo</c>: Kestrel with the server's settings and nothing behind it, not even the gRPC library. It prints its port, and answers
+/// The hidden command <c>echo</c>: Kestrel with the server's settings and threads, and nothing behind it, not even the gRPC library. It prints its port, and answers
 /// each call with a message as long as that of a range.
 /// </summary>
 internal static class EchoCommand
@@ -37,15 +38,19 @@ internal static class EchoCommand
         BinaryPrimitives.WriteInt32BigEndian(answer.AsSpan(1), MessageBytes);
         WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.Services.Configure<SocketTransportOptions>(KestrelDefaults.Apply);
-        builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel =>
+        builder.WebHost.UseKestrelCore();
+        var socketThread = new SocketThreadCalls(SocketThreadLoad.OfProcess, NullLogger.Instance);
+        builder.Services.AddEtcdListeners(listeners => listeners.PrepareConnections = socketThread.Prepare);
+        builder.WebHost.ConfigureKestrel(kestrel =>
         {
             KestrelDefaults.Apply(kestrel);
-            kestrel.Listen(IPAddress.Loopback, 0, listen => listen.Protocols = HttpProtocols.Http2);
+            kestrel.ListenAdmitting([EtcdEndpoint.From(EtcdUrl.Parse("http://127.0.0.1:0"))], tls: null, socketThread.Prepare);
         });
         await using WebApplication app = builder.Build();
+        socketThread.Prepare(app);
         app.Run(http => AnswerAsync(http, answer));
         await app.StartAsync(stop);
-        Console.WriteLine(new Uri(app.Urls.Single()).Port);
+        Console.WriteLine(app.Services.GetRequiredService<IBoundEndpoints>().Endpoints[0].Port);
         await app.WaitForShutdownAsync(stop);
     }
 

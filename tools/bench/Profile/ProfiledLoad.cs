@@ -15,8 +15,9 @@ internal sealed record ProfiledLoad(string Title, int Members, WorkloadKind Work
     [
         new("put, 100 clients", 1, WorkloadKind.Put, 100),
         new("range, 100 clients", 1, WorkloadKind.Range, 100),
-        new("put, 16,000 a second", 1, WorkloadKind.Put, 100, 16_000),
-        new("range, 25,000 a second", 1, WorkloadKind.Range, 100, 25_000),
+        // About half of etcd's maximum on two processors.
+        new("put, 14,000 a second", 1, WorkloadKind.Put, 100, 14_000),
+        new("range, 17,000 a second", 1, WorkloadKind.Range, 100, 17_000),
         new("put, 1 client", 1, WorkloadKind.Put, 1),
         new("500 puts a second, three members", 3, WorkloadKind.Put, 10, 500),
         new("50 puts a second, three members", 3, WorkloadKind.Put, 10, 50),

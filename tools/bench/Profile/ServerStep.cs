@@ -10,7 +10,7 @@ internal sealed record ServerStep(string Name, params string[] Frames)
     public static readonly IReadOnlyList<ServerStep> All =
     [
         new("sockets: receive and send", "Microsoft.AspNetCore.Server.Kestrel.Transport", "Etcd.Server.Hosting.Listeners", "System.Net.Sockets", "recv", "send", "epoll"),
-        new("HTTP/2 and gRPC", "Microsoft.AspNetCore", "Grpc", "System.Net.Http"),
+        new("HTTP/2 and gRPC", "Microsoft.AspNetCore", "Grpc", "System.Net.Http", "Etcd.Server.Hosting.SocketThread"),
         new("read the request, check it, write the answer", "Etcd.Server.Api", "Etcd.Server.Auth", "Etcd.Protocol"),
         new("raft", "Etcd.Server.Raft", "Etcd.Server.Node"),
         new("messages of the members", "Etcd.Server.Peers"),
