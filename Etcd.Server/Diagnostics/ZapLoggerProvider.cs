@@ -3,6 +3,7 @@ using System.Collections.Concurrent;
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
+using Etcd.Server.Hosting.SocketThread;
 using Etcd.Server.Primitives;
 using Microsoft.Extensions.Logging;
 
@@ -15,7 +16,7 @@ namespace Etcd.Server.Diagnostics;
 /// </summary>
 internal sealed class ZapLoggerProvider : ILoggerProvider
 {
-    private const int WaitingMax = 10_000;
+    private const int WaitingMax = 1024;
 
     private readonly ConcurrentDictionary<string, ILogger> _loggers = new(StringComparer.Ordinal);
     private readonly IReadOnlyList<ILogOutput> _outputs;
@@ -83,8 +84,8 @@ internal sealed class ZapLoggerProvider : ILoggerProvider
 
         line.Write("\n"u8);
         _waiting.Enqueue(new Line(level, caller, line.WrittenMemory));
-        // An output may block, and the thread of a trampoline must not. It waits only if the pool cannot keep up: no line is dropped.
-        if (!Trampoline.IsRunning || _waiting.Count > WaitingMax)
+        // An output may block, and these threads are needed elsewhere. They wait only if the pool cannot keep up: no line is dropped.
+        if (!(Trampoline.IsRunning || ReceiveScheduler.IsOnSocketThread) || _waiting.Count > WaitingMax)
             Drain();
         else if (Interlocked.Exchange(ref _isDrainQueued, 1) == 0)
             ThreadPool.UnsafeQueueUserWorkItem(static provider => provider.Drain(), this, preferLocal: false);
@@ -95,7 +96,8 @@ internal sealed class ZapLoggerProvider : ILoggerProvider
         lock (_gate)
         {
             Interlocked.Exchange(ref _isDrainQueued, 0);
-            while (_waiting.TryDequeue(out Line line))
+            // Later lines bring their own call, and must not keep this thread.
+            for (int left = _waiting.Count; left > 0 && _waiting.TryDequeue(out Line line); left--)
             {
                 foreach (ILogOutput output in _outputs)
                 {

@@ -8,14 +8,13 @@ namespace Etcd.Server.Hosting.SocketThread;
 /// <param name="load">How much the socket thread has to do.</param>
 internal sealed class ReceiveScheduler(PipeScheduler otherwise, SocketThreadLoad load) : StepScheduler(otherwise)
 {
-    /// <summary>.NET's name for the thread.</summary>
-    public const string ThreadName = ".NET Sockets";
+    /// <summary>Whether the calling thread is one with which .NET polls sockets.</summary>
+    public static bool IsOnSocketThread => Thread.CurrentThread is { IsThreadPoolThread: false, Name: ".NET Sockets" };
 
     /// <inheritdoc/>
     public override void Schedule(Action<object?> action, object? state)
     {
-        bool mayBegin = Thread.CurrentThread is { IsThreadPoolThread: false, Name: ThreadName } && !Trampoline.IsRunning;
-        if (mayBegin && load.Now is var began && load.IsLightAt(began))
+        if (IsOnSocketThread && !Trampoline.IsRunning && load.Now is var began && load.IsLightAt(began))
         {
             Trampoline.Run(action, state);
             load.CountWork(began);

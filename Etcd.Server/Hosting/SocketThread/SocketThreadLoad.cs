@@ -33,7 +33,10 @@ internal sealed class SocketThreadLoad(TimeProvider clock, Func<long?> sleeps)
     private TimeSpan _rest;
     private long _restsUntil;
 
-    /// <summary>.NET polls the sockets of all servers in a process with the same thread. Only very large machines have several; their loads add up.</summary>
+    /// <summary>
+    /// .NET polls the sockets of all servers in a process with the same thread. From 45 processors on, or 12 on Arm, it has several. Their work and calls
+    /// then add up, and their sleeps tell nothing.
+    /// </summary>
     public static SocketThreadLoad OfProcess { get; } = new(TimeProvider.System, ThreadSwitches.Sleeps);
 
     /// <summary>The clock's timestamp.</summary>

@@ -12,11 +12,10 @@ internal class StepScheduler(PipeScheduler otherwise) : PipeScheduler
     public override void Schedule(Action<object?> action, object? state)
     {
         // With a request as the state, Kestrel cancels its token. That continues whatever waits for it, in any service.
-        if (Trampoline.IsRunning && state is not IFeatureCollection)
-        {
-            Trampoline.Run(action, state);
-        }
-        else if (otherwise == ThreadPool)
+        if (state is not IFeatureCollection && Trampoline.TryQueue(action, state))
+            return;
+
+        if (otherwise == ThreadPool)
         {
             // As a pipe does with the pool's own scheduler: this allocates nothing.
             System.Threading.ThreadPool.UnsafeQueueUserWorkItem(action, state, preferLocal: false);

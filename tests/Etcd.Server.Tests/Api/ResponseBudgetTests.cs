@@ -69,11 +69,15 @@ public sealed class ResponseBudgetTests : IAsyncLifetime
         }
 
         // The server may hold the last piece a moment longer than its client waits for it.
+        int collections = 0;
         await ApiHost.UntilAsync("larger pieces", async () =>
         {
             // Other tests of this process leave gigabytes of garbage, which counts as memory in use.
-            if (Server.Api.Calls.MemoryLoad.IsScarce)
+            if (Server.Api.Calls.MemoryLoad.IsScarce && collections++ < 3)
+            {
                 GC.Collect();
+                Server.Api.Calls.MemoryLoad.Sample();
+            }
 
             return (await StreamAsync()).Select(p => p.Kvs.Count).SequenceEqual([10, 20, 10]);
         });

@@ -54,7 +54,21 @@ public sealed class LogOutputTests : IDisposable
             .WaitAsync(TimeSpan.FromSeconds(60), cancel);
 
         foreach (string line in lines)
-            Assert.Contains($"\"{line}\"", await reader.ReadLineAsync(cancel), StringComparison.Ordinal);
+            Assert.Contains($"\"{line}\"", await reader.ReadLineAsync(cancel).AsTask().WaitAsync(TimeSpan.FromSeconds(60), cancel), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void All_lines_of_a_trampoline_are_written_by_the_end()
+    {
+        string path = _folder.File("etcd.log");
+        using (var provider = new ZapLoggerProvider([path], LogFormat.Json, _clock))
+        {
+            ILogger log = provider.CreateLogger("test");
+            for (int i = 0; i < 5000; i++)
+                Trampoline.Run(number => log.Log(LogLevel.Warning, default, $"line {number}", null, (text, _) => text), i);
+        }
+
+        Assert.Equal(Enumerable.Range(0, 5000).Select(i => $"line {i}\"}}"), System.IO.File.ReadLines(path).Select(line => line[line.IndexOf("line ", StringComparison.Ordinal)..]));
     }
 
     [Fact]

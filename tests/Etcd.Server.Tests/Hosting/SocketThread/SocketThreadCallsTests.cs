@@ -23,6 +23,7 @@ public sealed class SocketThreadCallsTests : IDisposable
     private const string ResponseWritten = "SendingMessage";
     private const string Compressed = "a request that may be compressed";
 
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
     private static readonly ByteString Key = ByteString.CopyFromUtf8("k");
 
     private readonly Witness _witness = new();
@@ -130,7 +131,7 @@ public sealed class SocketThreadCallsTests : IDisposable
             for (int i = 0; i < 3; i++)
             {
                 await watch.RequestStream.WriteAsync(new WatchRequest { CreateRequest = new WatchCreateRequest { Key = Key } }, Cancel);
-                Assert.True(await watch.ResponseStream.MoveNext(Cancel));
+                Assert.True(await watch.ResponseStream.MoveNext(Cancel).WaitAsync(Patience, Cancel));
             }
         }
 
@@ -146,7 +147,7 @@ public sealed class SocketThreadCallsTests : IDisposable
         await using ApiHost host = await ApiHost.StartAsync(serverLog: _witness, load: new SocketThreadLoad(clock, () => 0));
         var kv = new KV.KVClient(host.Channel);
 
-        await Task.WhenAll(Enumerable.Range(0, 8).Select(seed => Task.Run(() => CallAsync(seed), Cancel))).WaitAsync(TimeSpan.FromMinutes(2), Cancel);
+        await Task.WhenAll(Enumerable.Range(0, 8).Select(seed => Task.Run(() => CallAsync(seed), Cancel))).WaitAsync(Patience, Cancel);
 
         Assert.Equal(HasSocketThread ? 2 : 1, _witness.Seen.Where(seen => seen.Event == RequestRead).DistinctBy(seen => seen.IsOnPool).Count());
         Assert.DoesNotContain(_witness.Seen, seen => seen.Level >= LogLevel.Warning);
@@ -181,7 +182,7 @@ public sealed class SocketThreadCallsTests : IDisposable
     private Task WithoutPoolAsync(Func<Task> call) => ApiHost.UntilAsync("a call without the pool", async () =>
     {
         _witness.Seen.Clear();
-        await call();
+        await call().WaitAsync(Patience, Cancel);
         return ((string[])[RequestRead, ResponseWritten, FrameSent]).All(step =>
             _witness.Seen.Any(seen => seen.Event == step) && !_witness.Seen.Any(seen => seen.Event == step && seen.IsOnPool));
     });
