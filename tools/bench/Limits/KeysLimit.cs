@@ -5,7 +5,9 @@ namespace Etcd.Bench.Limits;
 
 internal sealed class KeysLimit : Limit
 {
-    private const int Reads = 100_000;
+    // For several seconds: in the first one, the server still writes and collects what the puts have left.
+    private const int Reads = 1_000_000;
+    private const int WarmReads = 100_000;
 
     // So few that hardly a page of the smaller store is read twice.
     private const int DiskReads = 5000;
@@ -42,7 +44,7 @@ internal sealed class KeysLimit : Limit
         }));
 
         // The server has no records in its memory now.
-        run.Run(read with { KeySpace = WarmKeys, CallsMax = Reads });
+        run.Run(read with { KeySpace = WarmKeys, CallsMax = WarmReads });
         SystemCache.Drop(member);
         yield return new LimitFigure($"{DiskReads} read at random from the disk, a read", run.Run(read with { CallsMax = DiskReads }).TotalMicroseconds / DiskReads);
     }
