@@ -50,7 +50,7 @@ internal static class CompareCommand
         {
             CompareOptions options = Read(typed);
             int code = Run(options, stop);
-            return Task.FromResult(code == 0 && options.WithLightLoads ? LightCommand.RunWhole(options.WorkFolder, options.MarkdownPath, stop) : code);
+            return Task.FromResult(code == 0 && options.WithLightLoads ? LightCommand.RunWhole(options.WorkFolder, options.MarkdownPath, typed.Command(), stop) : code);
         });
         return command;
     }

@@ -26,9 +26,10 @@ internal static class LightCommand
     /// <summary>Runs all of it.</summary>
     /// <param name="folder">A folder on the disk that is measured.</param>
     /// <param name="markdown">The file for the table.</param>
+    /// <param name="command">The command line that has asked for it.</param>
     /// <param name="cancellationToken">Ends it.</param>
-    public static int RunWhole(string folder, string? markdown, CancellationToken cancellationToken) =>
-        Run(Read(Create().Parse([])) with { WorkFolder = folder, MarkdownPath = markdown }, cancellationToken);
+    public static int RunWhole(string folder, string? markdown, string command, CancellationToken cancellationToken) =>
+        Run(Read(Create().Parse([])) with { WorkFolder = folder, MarkdownPath = markdown, Command = command }, cancellationToken);
 
     private static int Run(LightOptions options, CancellationToken cancellationToken)
     {
