@@ -77,41 +77,52 @@ internal static class LimitsCommand
         void AddRows(Limit limit, Side of)
         {
             int usual = Math.Max(1, limit.Usual / options.Divisor);
-            List<LimitFigure> few = [], many = [];
+            List<(LimitFigure Few, LimitFigure Many)> pairs = [];
             for (int pass = 0; pass < options.Passes; pass++)
             {
-                few.AddRange(Measure(limit, of, usual));
-                many.AddRange(Measure(limit, of, usual * Factor));
+                Console.WriteLine(string.Create(CultureInfo.InvariantCulture, $"{usual:N0} {limit.Items} and ten times as many, {of.Name}"));
+                using RunningServer few = Start(limit, of, usual), many = Start(limit, of, usual * Factor);
+                foreach (RunningServer server in (RunningServer[])[few, many])
+                    Explained(server, limit, limit.WarmUp(new LimitRun(server, Math.Max(1, usual / Factor), WarmUpKeyBytes, cancellationToken)).Count);
+
+                // The speed of a shared machine changes from minute to minute. So the two servers take turns, figure by figure.
+                pairs.AddRange(Measure(limit, few, usual).Zip(Measure(limit, many, usual * Factor)));
             }
 
-            report.Rows.AddRange(MediansOf(few).Zip(MediansOf(many), (one, ten) => new LimitRow(limit.Items, usual, one, ten) { IsOfEtcd = of == etcd }));
+            report.Rows.AddRange(MediansOf(pairs.Select(pair => pair.Few))
+                .Zip(MediansOf(pairs.Select(pair => pair.Many)), (one, ten) => new LimitRow(limit.Items, usual, one, ten) { IsOfEtcd = of == etcd }));
         }
 
-        List<LimitFigure> Measure(Limit limit, Side of, int count)
-        {
-            using var server = RunningServer.StartHealthy(of, 1, folder, $"{of.Name}-{limit.Name}-{count}", cancellationToken, flags: [Quota]);
-            Console.WriteLine(string.Create(CultureInfo.InvariantCulture, $"{count:N0} {limit.Items}, {of.Name}"));
-            try
-            {
-                limit.WarmUp(new LimitRun(server, Math.Max(1, limit.Usual / options.Divisor / Factor), WarmUpKeyBytes, cancellationToken));
-                var figures = new List<LimitFigure>();
-                foreach (LimitFigure figure in limit.Measure(new LimitRun(server, count, KeyBytes, cancellationToken)))
-                {
-                    string memory = double.IsNaN(figure.Bytes) ? "" : string.Create(CultureInfo.InvariantCulture, $", {figure.Bytes:0.0} bytes each");
-                    Console.WriteLine(string.Create(CultureInfo.InvariantCulture, $"  {figure.What}: {figure.Microseconds:0.0000} us{memory}"));
-                    figures.Add(figure);
-                }
+        RunningServer Start(Limit limit, Side of, int count) =>
+            RunningServer.StartHealthy(of, 1, folder, $"{of.Name}-{limit.Name}-{count}", cancellationToken, flags: [Quota]);
 
-                return figures;
-            }
-            catch (Exception failure) when (failure is IOException or Grpc.Core.RpcException)
+        IEnumerable<LimitFigure> Measure(Limit limit, RunningServer server, int count)
+        {
+            using IEnumerator<LimitFigure> figures = limit.Measure(new LimitRun(server, count, KeyBytes, cancellationToken)).GetEnumerator();
+            while (Explained(server, limit, figures.MoveNext))
             {
-                throw server.Explain($"{count} {limit.Items}: {failure.Message}");
+                LimitFigure figure = figures.Current;
+                string memory = double.IsNaN(figure.Bytes) ? "" : string.Create(CultureInfo.InvariantCulture, $", {figure.Bytes:0.0} bytes each");
+                Console.WriteLine(string.Create(CultureInfo.InvariantCulture, $"  {count,10:N0}: {figure.What}: {figure.Microseconds:0.0000} us{memory}"));
+                yield return figure;
             }
         }
     }
 
-    private static IEnumerable<LimitFigure> MediansOf(List<LimitFigure> passes) => passes.GroupBy(
+    /// <summary>Adds the server's log to a step that fails.</summary>
+    private static T Explained<T>(RunningServer server, Limit limit, Func<T> step)
+    {
+        try
+        {
+            return step();
+        }
+        catch (Exception failure) when (failure is IOException or Grpc.Core.RpcException)
+        {
+            throw server.Explain($"{limit.Items}: {failure.Message}");
+        }
+    }
+
+    private static IEnumerable<LimitFigure> MediansOf(IEnumerable<LimitFigure> passes) => passes.GroupBy(
         figure => figure.What,
         (what, same) => new LimitFigure(what, Medians.Of(same, figure => figure.Microseconds), Medians.Of(same, figure => figure.Bytes)));
 

@@ -7,6 +7,9 @@ internal sealed class ConnectionsLimit : Limit
 {
     private const int ReadsPerSecond = 5000;
 
+    // The usual number is opened within a fraction of a second, which alone would be chance.
+    private const int Turns = 3;
+
     public override string Name => "connections";
 
     public override string Items => "connections";
@@ -31,14 +34,17 @@ internal sealed class ConnectionsLimit : Limit
         if (reads.Errors.Total > 0)
             throw run.Server.Explain(reads.Errors.MostFrequent.First().Key);
 
-        // Until the server has closed these, they count towards its limit of open files.
-        run.Settle();
-        double opened = run.Time(() =>
+        for (int turn = 0; turn < Turns; turn++)
         {
-            run.Run(load with { Workload = WorkloadKind.Range, CallsMax = run.Count });
-            return Task.CompletedTask;
-        });
-        yield return new LimitFigure("opened, used once and closed", opened);
+            // Until the server has closed those before, they count towards its limit of open files.
+            run.Settle();
+            yield return new LimitFigure("opened, used once and closed", run.Time(() =>
+            {
+                run.Run(load with { Workload = WorkloadKind.Range, CallsMax = run.Count });
+                return Task.CompletedTask;
+            }));
+        }
+
         yield return new LimitFigure(
             $"{ReadsPerSecond} reads a second while all are open, server CPU of a read",
             reads.ServerMicrosecondsPerCall.GetValueOrDefault(),

@@ -5,8 +5,9 @@ namespace Etcd.Bench.Limits;
 
 internal sealed class KeysLimit : Limit
 {
-    // For several seconds: in the first one, the server still writes and collects what the puts have left.
-    private const int Reads = 1_000_000;
+    // In several turns: in the first one, the server still writes and collects what the puts have left.
+    private const int Turns = 5;
+    private const int Reads = 200_000;
     private const int WarmReads = 100_000;
 
     // So few that hardly a page of the smaller store is read twice.
@@ -22,7 +23,7 @@ internal sealed class KeysLimit : Limit
     public override int Usual => 1_000_000;
 
     // Without the restart, after which the server would be cold again.
-    public override void WarmUp(LimitRun run) => _ = Measure(run).Take(2).Count();
+    public override IEnumerable<LimitFigure> WarmUp(LimitRun run) => Measure(run).Take(1 + Turns);
 
     public override IEnumerable<LimitFigure> Measure(LimitRun run)
     {
@@ -32,8 +33,13 @@ internal sealed class KeysLimit : Limit
 
         ServerMember member = run.Server.Members[0];
         LoadOptions read = run.Load with { Workload = WorkloadKind.Range, KeySpace = run.Count, KeyOrder = KeyOrder.Random };
-        SystemCache.Fill(member);
-        yield return new LimitFigure($"{Reads} read at random, a read", run.Run(read with { CallsMax = Reads }).TotalMicroseconds / Reads);
+        for (int turn = 0; turn < Turns; turn++)
+        {
+            SystemCache.Fill(member);
+            // Each turn reads other keys.
+            TimeSpan reads = run.Run(read with { CallsMax = Reads, Seed = (ulong)turn * Reads });
+            yield return new LimitFigure($"{Reads} read at random, a read", reads.TotalMicroseconds / Reads);
+        }
 
         member.KillAndWait();
         yield return new LimitFigure("restart", run.Time(() =>

@@ -32,11 +32,11 @@ internal abstract class Limit
         new ValueLimit("value", "bytes of a value", 256, 50_000), new ValueLimit("large-value", "bytes of a large value", 100_000, 500), new LeaseLimit(),
     ];
 
-    /// <summary>Measures step by step: what a figure stands for is done when it is asked for.</summary>
+    /// <summary>Measures step by step: what a figure stands for is done when it is asked for. Of figures with the same name, the report has the median.</summary>
     public abstract IEnumerable<LimitFigure> Measure(LimitRun run);
 
-    /// <summary>Does all that is measured once, so that the just-in-time compiler optimizes it.</summary>
-    public virtual void WarmUp(LimitRun run) => _ = Measure(run).Count();
+    /// <summary>The steps that do all that is measured once, so that the just-in-time compiler optimizes it.</summary>
+    public virtual IEnumerable<LimitFigure> WarmUp(LimitRun run) => Measure(run);
 }
 
 /// <summary>One number of items on a fresh server. Runs on the same server have keys of different length, and so keys of their own.</summary>

@@ -33,9 +33,9 @@ internal sealed class LimitsReport(LimitsOptions options, MachineFacts machine, 
         $"""
         # Ten times what the other results measure
 
-        Written by `{options.Command}` on {machine.Time}. Medians of {options.Passes} passes, in which the two numbers of items take turns.
+        Written by `{options.Command}` on {machine.Time}. Medians of {options.Passes} passes. The two numbers of items have a server each, and these take turns.
 
-        - Server: `{Path.GetFileName(side.Executable)}` {side.Version}, one member, with an empty folder for each number of items.{(etcd is null ? "" : $" Beside it: etcd {etcd.Version}.")}
+        - Server: `{Path.GetFileName(side.Executable)}` {side.Version}, one member, with an empty folder in each pass.{(etcd is null ? "" : $" Beside it: etcd {etcd.Version}.")}
         - Machine: {machine.Processor}, {machine.Processors} processors, {machine.Memory}; {machine.System}; {machine.Runtime}; load average before the run {machine.LoadBefore}. Client and server share the processors.
         - Disk: {machine.Disk}.
         - Time is that of the whole, divided by the items, with the client's part; before it, the server did the same with a tenth of the usual number. Memory is what the server's resident set grew by, divided by the items.
