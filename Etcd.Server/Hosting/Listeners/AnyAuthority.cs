@@ -14,21 +14,8 @@ internal static class AnyAuthority
 {
     /// <summary>Wraps a connection's transport.</summary>
     /// <param name="next">Serves the connection.</param>
-    public static ConnectionDelegate On(ConnectionDelegate next) => async connection =>
-    {
-        IDuplexPipe transport = connection.Transport;
-        connection.Transport = new PeekedPipe(new Incoming(transport.Input), transport.Output);
-        try
-        {
-            await next(connection);
-        }
-        finally
-        {
-            connection.Transport = transport;
-        }
-    };
-
-    private sealed record PeekedPipe(PipeReader Input, PipeWriter Output) : IDuplexPipe;
+    public static ConnectionDelegate On(ConnectionDelegate next) => connection =>
+        new WrappedTransport(new Incoming(connection.Transport.Input), connection.Transport.Output).ServeAsync(next, connection);
 
     private sealed class Incoming(PipeReader inner) : PipeReader
     {

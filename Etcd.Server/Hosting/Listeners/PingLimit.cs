@@ -15,22 +15,11 @@ internal sealed class PingLimit(TimeSpan interval, TimeProvider clock)
 {
     /// <summary>Adds the limit to a connection.</summary>
     /// <param name="next">Serves the connection.</param>
-    public ConnectionDelegate On(ConnectionDelegate next) => async connection =>
+    public ConnectionDelegate On(ConnectionDelegate next) => connection =>
     {
-        IDuplexPipe transport = connection.Transport;
         var strikes = new PingStrikes(interval, clock);
-        connection.Transport = new Limited(new Incoming(transport.Input, strikes), new Outgoing(transport.Output, strikes));
-        try
-        {
-            await next(connection);
-        }
-        finally
-        {
-            connection.Transport = transport;
-        }
+        return new WrappedTransport(new Incoming(connection.Transport.Input, strikes), new Outgoing(connection.Transport.Output, strikes)).ServeAsync(next, connection);
     };
-
-    private sealed record Limited(PipeReader Input, PipeWriter Output) : IDuplexPipe;
 
     /// <summary>The state shared by a connection's reader and writer.</summary>
     private sealed class PingStrikes(TimeSpan interval, TimeProvider clock)

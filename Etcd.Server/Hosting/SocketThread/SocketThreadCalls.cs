@@ -55,19 +55,10 @@ internal sealed class SocketThreadCalls(SocketThreadLoad load, ILogger logger)
     private static PipeOptions With(PipeOptions pipe, PipeScheduler reader) => new(
         pipe.Pool, reader, pipe.WriterScheduler, pipe.PauseWriterThreshold, pipe.ResumeWriterThreshold, pipe.MinimumSegmentSize, pipe.UseSynchronizationContext);
 
-    private async Task ServeAsync(ConnectionDelegate next, ConnectionContext connection, Socket socket)
+    private Task ServeAsync(ConnectionDelegate next, ConnectionContext connection, Socket socket)
     {
-        IDuplexPipe transport = connection.Transport;
-        connection.Transport = new Transport(transport.Input, FrameWriterContext.Around(transport.Output));
         connection.Features.Set(new Switch(socket, load));
-        try
-        {
-            await next(connection);
-        }
-        finally
-        {
-            connection.Transport = transport;
-        }
+        return new WrappedTransport(connection.Transport.Input, FrameWriterContext.Around(connection.Transport.Output)).ServeAsync(next, connection);
     }
 
     /// <summary>Gets off the stack of the loop that reads the frames. That loop then reads the request's body, so the call need not wait for it.</summary>
@@ -106,8 +97,6 @@ internal sealed class SocketThreadCalls(SocketThreadLoad load, ILogger logger)
             ListenerLog.CallsStayOnPool(logger, e.Message);
         }
     }
-
-    private sealed record Transport(PipeReader Input, PipeWriter Output) : IDuplexPipe;
 
     /// <summary>Whether a connection is served by the socket thread. Thread-safe.</summary>
     private sealed class Switch(Socket socket, SocketThreadLoad load)

@@ -1,0 +1,23 @@
+using System.IO.Pipelines;
+using Microsoft.AspNetCore.Connections;
+
+namespace Etcd.Server.Hosting.Listeners;
+
+/// <summary>What a connection reads from and writes to while a middleware stands in between.</summary>
+internal sealed record WrappedTransport(PipeReader Input, PipeWriter Output) : IDuplexPipe
+{
+    /// <summary>Serves a connection through this transport, and then gives it its own back.</summary>
+    public async Task ServeAsync(ConnectionDelegate next, ConnectionContext connection)
+    {
+        IDuplexPipe own = connection.Transport;
+        connection.Transport = this;
+        try
+        {
+            await next(connection);
+        }
+        finally
+        {
+            connection.Transport = own;
+        }
+    }
+}
