@@ -3,7 +3,7 @@ using Etcd.Server.Primitives;
 
 namespace Etcd.Server.Hosting;
 
-/// <summary>Completes requests on the thread pool, where Kestrel runs too; short ones on the thread that has applied them.</summary>
+/// <summary>Completes requests on the thread pool, where Kestrel runs too; short ones on the thread that has applied or confirmed them.</summary>
 internal sealed class ThreadPoolCompletions : ICompletions
 {
     /// <inheritdoc/>

@@ -3,6 +3,9 @@ namespace Etcd.Server.Node;
 /// <summary>A request whose answer is known and is delivered later, outside the step that produced it.</summary>
 internal interface IAnswer
 {
+    /// <summary>Whether the request was made on a <see cref="Primitives.Trampoline"/>, so that its caller is fit to continue on one.</summary>
+    bool IsShort => false;
+
     /// <summary>Completes the request. Runs the caller's continuations.</summary>
     void Give();
 }
@@ -15,6 +18,9 @@ internal sealed class AnswerBatch : IThreadPoolWorkItem
     /// cost of queuing negligible.
     /// </summary>
     public const int Size = 16;
+
+    // Answers that a thread gives itself, which saves a wake-up. More would keep the next entries or messages waiting.
+    private const int ShortMax = 8;
 
     private readonly IAnswer[] _answers;
 
@@ -34,9 +40,10 @@ internal sealed class AnswerBatch : IThreadPoolWorkItem
         }
     }
 
-    /// <summary>Delivers one batch of answers whose continuations are short; see <see cref="ICompletions.RunShort"/>.</summary>
-    public static void RunShort<T>(ICompletions completions, List<T> answers)
-        where T : class, IAnswer => completions.RunShort(new AnswerBatch([.. answers]));
+    /// <summary>The answers as one batch for <see cref="ICompletions.RunShort"/>; null unless they are few, and all short.</summary>
+    public static AnswerBatch? IfShort<T>(List<T> answers)
+        where T : class, IAnswer =>
+        answers.Count is > 0 and <= ShortMax && answers.TrueForAll(static answer => answer.IsShort) ? new AnswerBatch([.. answers]) : null;
 
     public static void Post(ICompletions completions, IAnswer answer) => completions.Post(new AnswerBatch([answer]));
 

@@ -36,9 +36,6 @@ internal sealed class KvService(ApiContext api)
         if (error is not null)
             return Task.FromException<RangeExchange>(error.ToException());
 
-        if (Trampoline.IsRunning && !IsShort(query))
-            return OnPoolAsync(Range, exchange, context);
-
         if (query.Serializable)
             return Read(exchange, query, context, began, began);
 
@@ -148,6 +145,9 @@ internal sealed class KvService(ApiContext api)
 
     private Task<RangeExchange> Read(RangeExchange exchange, in RangeQuery query, ServerCallContext context, long began, long readBegan)
     {
+        if (Trampoline.IsRunning && !IsShort(query))
+            return ReadOnPoolAsync(exchange, context, began, readBegan);
+
         EtcdError? error = api.Auth.IsEnabled ? null : ReadStore(query, exchange.Result);
         // Auth may have been enabled during the read: check permissions for what was written since.
         if (api.Auth.IsEnabled)
@@ -158,6 +158,12 @@ internal sealed class KvService(ApiContext api)
 
         api.Metrics.CountRange(began, readBegan, exchange, error);
         return Answer(exchange, error, context);
+    }
+
+    private async Task<RangeExchange> ReadOnPoolAsync(RangeExchange exchange, ServerCallContext context, long began, long readBegan)
+    {
+        await Trampoline.LeaveAsync();
+        return await Read(exchange, RangeRequestReader.Read(exchange.Request), context, began, readBegan);
     }
 
     private Task<RangeExchange> Answer(RangeExchange exchange, EtcdError? error, ServerCallContext context)

@@ -23,8 +23,9 @@ namespace Etcd.Server.Hosting.SocketThread;
 /// and HTTP/1.1 stay on the pool. With a version of Kestrel that lacks one of the switches, all calls do, and the log says so.
 /// </summary>
 /// <param name="load">How much the socket thread has to do.</param>
+/// <param name="hasPeers">Whether the cluster has other members now.</param>
 /// <param name="logger">The log.</param>
-internal sealed class SocketThreadCalls(SocketThreadLoad load, ILogger logger)
+internal sealed class SocketThreadCalls(SocketThreadLoad load, Func<bool> hasPeers, ILogger logger)
 {
     // Windows completes socket operations on the pool.
     private volatile bool _isOff = OperatingSystem.IsWindows();
@@ -77,7 +78,7 @@ internal sealed class SocketThreadCalls(SocketThreadLoad load, ILogger logger)
 
         bool isStep = Trampoline.IsRunning;
         if (isStep)
-            load.CountCall();
+            load.CountCall(hasPeers());
 
         return wasOn || isStep ? YieldAsync(next, http, stays: isStep && ShortCalls.Has(http.Request)) : next(http);
     }

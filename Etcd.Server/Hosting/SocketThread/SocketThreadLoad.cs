@@ -24,6 +24,12 @@ internal sealed class SocketThreadLoad(TimeProvider clock, Func<long?> sleeps)
     /// <summary>From 40,000 calls a second on, many share each wake-up of the pool. Writes get there before this thread is short of time.</summary>
     public const int CallsMax = 200;
 
+    /// <summary>
+    /// A call counts so many times on a member with peers. The socket thread sends them a message for each, while the pool lets calls share one. With
+    /// STM, the pool was faster at 30,000 calls a second; reads were about level at 19,000.
+    /// </summary>
+    public const int WeightWithPeers = 3;
+
     private readonly Lock _gate = new();
     private long? _began;
     private long _worked;
@@ -46,7 +52,7 @@ internal sealed class SocketThreadLoad(TimeProvider clock, Func<long?> sleeps)
     public bool IsLightAt(long now) => now >= Volatile.Read(ref _restsUntil);
 
     /// <summary>Counts a call that begins on the socket thread.</summary>
-    public void CountCall() => Interlocked.Increment(ref _calls);
+    public void CountCall(bool hasPeers) => Interlocked.Add(ref _calls, hasPeers ? WeightWithPeers : 1);
 
     /// <summary>A connection comes back after a rest, with its next call. Until all have, the socket thread has not seen the whole load.</summary>
     public void CountReturn() => _hasReturns = true;

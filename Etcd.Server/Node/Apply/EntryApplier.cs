@@ -23,9 +23,6 @@ internal sealed class EntryApplier(SharedParts shared, NoSpaceAlarm noSpace)
     /// </summary>
     private const int BatchMax = 1024;
 
-    /// <summary>Answers that this thread gives itself, which saves a wake-up. More would keep the next entries waiting.</summary>
-    private const int ShortAnswersMax = 8;
-
     private readonly IStateMachine _machine = shared.Parts.Machine;
     private readonly ICompletions _completions = shared.Parts.Completions;
     private readonly TimeProvider _clock = shared.Parts.Clock;
@@ -90,8 +87,8 @@ internal sealed class EntryApplier(SharedParts shared, NoSpaceAlarm noSpace)
 
         _progress.Advance(last, term, revision);
         shared.Waiters.Release(last);
-        if (_done.Count is > 0 and <= ShortAnswersMax && _done.TrueForAll(static proposal => proposal.IsShort))
-            AnswerBatch.RunShort(_completions, _done);
+        if (AnswerBatch.IfShort(_done) is { } few)
+            _completions.RunShort(few);
         else
             AnswerBatch.Post(_completions, _done);
 

@@ -64,9 +64,15 @@ internal sealed class OwnerStep
     /// <inheritdoc cref="ReadyHandler.TakeToApply"/>
     public CommittedWork TakeToApply() => _ready.TakeToApply();
 
+    /// <inheritdoc cref="ReadRounds.TakeShort"/>
+    public AnswerBatch? TakeShortReads() => _reads.TakeShort();
+
     /// <summary>Fails everything that waits for raft. The last call: no thread gets in any more.</summary>
     public void End(EtcdError why)
     {
+        if (_reads.TakeShort() is { } confirmed)
+            _shared.Parts.Completions.Post(confirmed);
+
         _reads.Fail(why);
         _shared.Reads.Fail(why);
         _shared.Reports.Answer();

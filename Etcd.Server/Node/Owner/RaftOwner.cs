@@ -53,7 +53,12 @@ internal sealed class RaftOwner(SharedParts shared, ApplyLoop apply, StateRepair
             return false;
         }
 
-        return HandOver() | any;
+        any |= HandOver();
+        // Outside of the step, because their callers continue on this thread.
+        if (_step.TakeShortReads() is { } reads)
+            _shared.Parts.Completions.RunShort(reads);
+
+        return any;
     }
 
     /// <summary>Applies committed entries, and lets the owner see the news at once.</summary>

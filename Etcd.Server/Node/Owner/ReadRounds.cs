@@ -21,6 +21,7 @@ internal sealed class ReadRounds(SharedParts shared)
     private readonly NodeMetrics _metrics = shared.Metrics;
     private readonly List<ulong> _contexts = [];
     private List<IRead> _asking = [];
+    private AnswerBatch? _short;
     private int _ticks;
 
     /// <summary>Whether the next request can be sent.</summary>
@@ -65,7 +66,8 @@ internal sealed class ReadRounds(SharedParts shared)
         List<IRead> reads = TakeAsking();
         if (_progress.Applied >= state.Index)
         {
-            AnswerBatch.Post(_parts.Completions, reads);
+            if (AnswerBatch.IfShort(reads) is not { } few || Interlocked.CompareExchange(ref _short, few, null) is not null)
+                AnswerBatch.Post(_parts.Completions, reads);
         }
         else
         {
@@ -76,6 +78,9 @@ internal sealed class ReadRounds(SharedParts shared)
 
         reads.Clear();
     }
+
+    /// <summary>Takes the confirmed reads that need not wake the pool, for the caller to answer. Any thread.</summary>
+    public AnswerBatch? TakeShort() => Volatile.Read(ref _short) is null ? null : Interlocked.Exchange(ref _short, null);
 
     /// <summary>The leader changed: the request in progress may have gone to the previous one.</summary>
     public void LeaderChanged()

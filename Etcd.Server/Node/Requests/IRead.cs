@@ -45,6 +45,8 @@ internal sealed class ClientRead : TaskCompletionSource, IRead
 
     public long Deadline { get; }
 
+    public bool IsShort { get; } = Trampoline.IsRunning;
+
     public bool IsGone => Task.IsCompleted;
 
     public EtcdError? Error { get; set; }

@@ -32,7 +32,7 @@ internal class Proposal(ulong id, EntryType type, ReadOnlyMemory<byte> data, lon
     /// <summary>The field number of its command; zero for a membership change.</summary>
     public int Field { get; init; }
 
-    /// <summary>Whether it was made on a <see cref="Trampoline"/>, so that its caller is fit to continue on one.</summary>
+    /// <inheritdoc/>
     public bool IsShort { get; } = Trampoline.IsRunning;
 
     /// <summary>The only term in which the leader may propose it; zero for any.</summary>

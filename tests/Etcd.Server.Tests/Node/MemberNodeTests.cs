@@ -131,6 +131,17 @@ public sealed class MemberNodeTests : IMemberEvents
     }
 
     [Fact]
+    public void A_trampoline_leaves_applying_to_the_apply_thread()
+    {
+        Lead();
+        _ = _node.ProposeAsync(Command("a"));
+        _applyWoken = false;
+        Trampoline.Run(_ => _node.RunLogOnce(), null);
+        Assert.True(_applyWoken);
+        Assert.Equal(["append 2", "sync"], _trace);
+    }
+
+    [Fact]
     public async Task A_failed_sync_answers_nobody_with_success_and_ends_the_member()
     {
         Lead();

@@ -39,7 +39,7 @@ internal static class EchoCommand
         WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.Services.Configure<SocketTransportOptions>(KestrelDefaults.Apply);
         builder.WebHost.UseKestrelCore();
-        var socketThread = new SocketThreadCalls(SocketThreadLoad.OfProcess, NullLogger.Instance);
+        var socketThread = new SocketThreadCalls(SocketThreadLoad.OfProcess, static () => false, NullLogger.Instance);
         builder.Services.AddEtcdListeners(listeners => listeners.PrepareConnections = socketThread.Prepare);
         builder.WebHost.ConfigureKestrel(kestrel =>
         {

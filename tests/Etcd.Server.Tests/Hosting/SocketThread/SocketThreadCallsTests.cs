@@ -1,14 +1,27 @@
 using System.Collections.Concurrent;
+using System.Net;
+using System.Net.Http.Headers;
+using System.Net.WebSockets;
+using System.Text;
 using Etcd.Protocol.Etcdserverpb;
+using Etcd.Server.Hosting;
 using Etcd.Server.Hosting.Flags;
+using Etcd.Server.Hosting.Listeners;
 using Etcd.Server.Hosting.SocketThread;
 using Etcd.Server.Primitives;
 using Etcd.Server.Tests.Api;
+using Etcd.Server.Tests.Clusters;
 using Etcd.TestKit.Processes;
 using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Net.Client;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Hosting.Server;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Etcd.Server.Tests.Hosting.SocketThread;
 
@@ -139,6 +152,97 @@ public sealed class SocketThreadCallsTests : IDisposable
         Assert.All(_witness.Seen.Where(seen => seen.Event is RequestRead or "RpcConnectionError"), seen => Assert.True(seen.IsOnPool));
     }
 
+    [Fact(Skip = "Windows completes socket operations on the pool", SkipUnless = nameof(HasSocketThread))]
+    public async Task In_a_cluster_short_calls_need_no_pool_either_and_a_range_is_read_there()
+    {
+        // A busy machine must not end a call with an election.
+        await using InProcessCluster cluster = await InProcessCluster.StartAsync(3, static o => o with { ElectionMilliseconds = 5000 });
+        foreach (RunningMember member in (RunningMember[])[await cluster.WaitForLeaderAsync(), await cluster.WaitForFollowerAsync()])
+        {
+            var options = new ServerOptions { ListenClientUrls = [EtcdUrl.Parse("http://127.0.0.1:0")] };
+            await using WebApplication server = ClientServer.Build(options, member.Member, _witness, AlwaysSmall());
+            await server.StartAsync(Cancel);
+            using var channel = GrpcChannel.ForAddress(AddressOf(server));
+            var kv = new KV.KVClient(channel);
+
+            await WithoutPoolAsync(async () => await kv.PutAsync(new PutRequest { Key = Key, Value = Key }, cancellationToken: Cancel));
+            await WithoutPoolAsync(async () => Assert.Equal(Key, (await kv.RangeAsync(new RangeRequest { Key = Key }, cancellationToken: Cancel)).Kvs[0].Value));
+
+            _witness.Seen.Clear();
+            await kv.RangeAsync((RangeRequest)Requests["a range"].Request, cancellationToken: Cancel);
+            Assert.True(Assert.Single(_witness.Seen, seen => seen.Event == ResponseWritten).IsOnPool);
+        }
+    }
+
+    [Fact(Skip = "Windows completes socket operations on the pool", SkipUnless = nameof(HasSocketThread))]
+    public async Task The_rights_of_a_renewal_are_checked_on_the_pool()
+    {
+        await using ApiHost host = await StartAsync(static o => o with { BcryptCost = 4 });
+        var auth = new Protocol.Etcdserverpb.Auth.AuthClient(host.Channel);
+        await auth.UserAddAsync(new AuthUserAddRequest { Name = "root", Password = "pw" }, cancellationToken: Cancel);
+        await auth.UserGrantRoleAsync(new AuthUserGrantRoleRequest { User = "root", Role = "root" }, cancellationToken: Cancel);
+        await auth.AuthEnableAsync(new AuthEnableRequest(), cancellationToken: Cancel);
+        var root = new Grpc.Core.Metadata { { "token", (await auth.AuthenticateAsync(new AuthenticateRequest { Name = "root", Password = "pw" }, cancellationToken: Cancel)).Token } };
+        using AsyncDuplexStreamingCall<LeaseKeepAliveRequest, LeaseKeepAliveResponse> renewals =
+            new Protocol.Etcdserverpb.Lease.LeaseClient(host.Channel).LeaseKeepAlive(root, cancellationToken: Cancel);
+
+        await ApiHost.UntilAsync("a renewal that is read without the pool", async () =>
+        {
+            _witness.Seen.Clear();
+            await renewals.RequestStream.WriteAsync(new LeaseKeepAliveRequest { ID = 1 }, Cancel);
+            Assert.True(await renewals.ResponseStream.MoveNext(Cancel).WaitAsync(Patience, Cancel));
+            return _witness.Seen.Any(seen => seen is { Event: RequestRead, IsOnPool: false });
+        });
+
+        Assert.True(Assert.Single(_witness.Seen, seen => seen.Event == ResponseWritten).IsOnPool);
+    }
+
+    [Fact(Skip = "Windows completes socket operations on the pool", SkipUnless = nameof(HasSocketThread))]
+    public async Task A_web_socket_on_the_connection_of_short_calls_is_served_on_the_pool()
+    {
+        await using ApiHost host = await StartAsync();
+        using var channel = GrpcChannel.ForAddress(host.Http.BaseAddress!, new GrpcChannelOptions { HttpClient = host.Http });
+        await WithoutPoolAsync(async () => await new KV.KVClient(channel).RangeAsync(new RangeRequest { Key = Key }, cancellationToken: Cancel));
+        using var socket = new ClientWebSocket { Options = { HttpVersion = HttpVersion.Version20, HttpVersionPolicy = HttpVersionPolicy.RequestVersionExact } };
+        await socket.ConnectAsync(new UriBuilder(new Uri(host.Http.BaseAddress!, "/v3/lease/keepalive")) { Scheme = "ws" }.Uri, host.Http, Cancel);
+        _witness.Seen.Clear();
+
+        byte[] answer = new byte[1000];
+        for (int id = 1; id <= 3; id++)
+        {
+            await socket.SendAsync(Encoding.UTF8.GetBytes($$"""{"ID":{{id}}}"""), WebSocketMessageType.Text, endOfMessage: true, Cancel);
+            int length = (await socket.ReceiveAsync(answer, Cancel).WaitAsync(Patience, Cancel)).Count;
+            Assert.Contains($"\"ID\":\"{id}\"", Encoding.UTF8.GetString(answer, 0, length), StringComparison.Ordinal);
+        }
+
+        Assert.Equal([true, true, true], _witness.Seen.Where(seen => seen.Event == RequestRead).Select(seen => seen.IsOnPool));
+    }
+
+    [Fact(Skip = "Windows completes socket operations on the pool", SkipUnless = nameof(HasSocketThread))]
+    public async Task With_an_unknown_server_the_pool_serves_all_calls_and_the_log_says_so()
+    {
+        var calls = new SocketThreadCalls(AlwaysSmall(), static () => false, _witness);
+        WebApplicationBuilder builder = ClientServer.NewBuilder(NullLoggerFactory.Instance, [EtcdUrl.Parse("http://127.0.0.1:0")], new ServerOptions(), tls: null, calls.Prepare);
+        builder.Services.Configure<EtcdListenerOptions>(listeners => listeners.PrepareConnections = calls.Prepare);
+        await using WebApplication server = builder.Build();
+        await using ServiceProvider unknown = new ServiceCollection().AddSingleton<IServer, UnknownServer>().BuildServiceProvider();
+        var app = new ApplicationBuilder(unknown);
+        calls.Prepare(app);
+        app.Run(static http => http.Response.WriteAsync(Thread.CurrentThread.IsThreadPoolThread ? "pool" : "socket thread"));
+        ((IApplicationBuilder)server).Run(app.Build());
+        await server.StartAsync(Cancel);
+        using var client = new HttpClient { DefaultRequestVersion = HttpVersion.Version20, DefaultVersionPolicy = HttpVersionPolicy.RequestVersionExact };
+
+        for (int i = 0; i < 20; i++)
+        {
+            using var call = new StringContent("", new MediaTypeHeaderValue("application/grpc"));
+            using HttpResponseMessage answer = await client.PostAsync(new Uri(AddressOf(server), "/etcdserverpb.KV/Range"), call, Cancel);
+            Assert.Equal("pool", await answer.Content.ReadAsStringAsync(Cancel));
+        }
+
+        Assert.Equal(nameof(ListenerLog.CallsStayOnPool), Assert.Single(_witness.Seen).Event);
+    }
+
     [Fact]
     public async Task Each_call_gets_its_own_answer_while_the_threads_take_turns()
     {
@@ -175,8 +279,11 @@ public sealed class SocketThreadCallsTests : IDisposable
     public void Dispose() => _witness.Dispose();
 
     /// <summary>On a clock that stands still, the load is always small.</summary>
-    private Task<ApiHost> StartAsync(Func<ServerOptions, ServerOptions>? configure = null) =>
-        ApiHost.StartAsync(configure, serverLog: _witness, load: new SocketThreadLoad(new FakeTimeProvider(), () => null));
+    private static SocketThreadLoad AlwaysSmall() => new(new FakeTimeProvider(), () => null);
+
+    private static Uri AddressOf(WebApplication server) => new(server.Services.GetRequiredService<IBoundEndpoints>().Endpoints[0].ToString());
+
+    private Task<ApiHost> StartAsync(Func<ServerOptions, ServerOptions>? configure = null) => ApiHost.StartAsync(configure, serverLog: _witness, load: AlwaysSmall());
 
     /// <summary>The first calls of a connection use the pool, and so does one that finds a thread of the pool still at work for it.</summary>
     private Task WithoutPoolAsync(Func<Task> call) => ApiHost.UntilAsync("a call without the pool", async () =>
@@ -186,6 +293,20 @@ public sealed class SocketThreadCallsTests : IDisposable
         return ((string[])[RequestRead, ResponseWritten, FrameSent]).All(step =>
             _witness.Seen.Any(seen => seen.Event == step) && !_witness.Seen.Any(seen => seen.Event == step && seen.IsOnPool));
     });
+
+    private sealed class UnknownServer : IServer
+    {
+        public IFeatureCollection Features { get; } = new FeatureCollection();
+
+        public Task StartAsync<TContext>(IHttpApplication<TContext> application, CancellationToken cancellationToken)
+            where TContext : notnull => throw new NotSupportedException();
+
+        public Task StopAsync(CancellationToken cancellationToken) => throw new NotSupportedException();
+
+        public void Dispose()
+        {
+        }
+    }
 
     private sealed class Witness : ILoggerFactory, ILogger
     {

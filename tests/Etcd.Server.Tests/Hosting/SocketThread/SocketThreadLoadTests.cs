@@ -27,6 +27,13 @@ public sealed class SocketThreadLoadTests
         Assert.InRange(ShareServed(workMicroseconds, pauseMicroseconds, calls, sleeps), 0, 0.04);
 
     [Fact]
+    public void With_peers_fewer_calls_are_a_large_load()
+    {
+        Assert.Equal(1, ShareServed(100, 100, 2, sleeps: true, hasPeers: true));
+        Assert.InRange(ShareServed(100, 100, 4, sleeps: true, hasPeers: true), 0, 0.04);
+    }
+
+    [Fact]
     public void Sleeps_that_are_not_known_do_not_count()
     {
         _sleeps = null;
@@ -67,7 +74,7 @@ public sealed class SocketThreadLoadTests
     }
 
     /// <summary>The share of three seconds in which the socket thread serves a steady load.</summary>
-    private double ShareServed(int workMicroseconds, int pauseMicroseconds, int calls, bool sleeps)
+    private double ShareServed(int workMicroseconds, int pauseMicroseconds, int calls, bool sleeps, bool hasPeers = false)
     {
         int all = 0, served = 0;
         for (TimeSpan end = _clock.Elapsed + TimeSpan.FromSeconds(3); _clock.Elapsed < end; all++)
@@ -82,7 +89,7 @@ public sealed class SocketThreadLoadTests
 
             served++;
             for (int call = 0; call < calls; call++)
-                _load.CountCall();
+                _load.CountCall(hasPeers);
 
             Work(workMicroseconds);
         }
