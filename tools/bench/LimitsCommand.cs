@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using Etcd.Bench.Compare;
 using Etcd.Bench.Limits;
+using Etcd.Bench.Load;
 using Etcd.Bench.Options;
 
 namespace Etcd.Bench;
@@ -18,6 +19,11 @@ internal static class LimitsCommand
 
     // Ten times the usual keys are more than the quota that servers have by default.
     private const string Quota = "--quota-backend-bytes=8589934592";
+
+    private const double QuietCores = 0.1;
+    private const int QuietLooksMax = 100;
+
+    private static readonly TimeSpan QuietLook = TimeSpan.FromMilliseconds(100);
 
     private static readonly Option<string[]> Measures =
         Values.Names("--measures", "what there is ten times of, and what is refused", [.. Limit.All.Select(limit => limit.Name), RefusalsName]);
@@ -77,7 +83,7 @@ internal static class LimitsCommand
         void AddRows(Limit limit, Side of)
         {
             int usual = Math.Max(1, limit.Usual / options.Divisor);
-            List<(LimitFigure Few, LimitFigure Many)> pairs = [];
+            List<LimitFigure> atUsual = [], atTenTimes = [];
             for (int pass = 0; pass < options.Passes; pass++)
             {
                 Console.WriteLine(string.Create(CultureInfo.InvariantCulture, $"{usual:N0} {limit.Items} and ten times as many, {of.Name}"));
@@ -86,26 +92,41 @@ internal static class LimitsCommand
                     Explained(server, limit, limit.WarmUp(new LimitRun(server, Math.Max(1, usual / Factor), WarmUpKeyBytes, cancellationToken)).Count);
 
                 // The speed of a shared machine changes from minute to minute. So the two servers take turns, figure by figure.
-                pairs.AddRange(Measure(limit, few, usual).Zip(Measure(limit, many, usual * Factor)));
+                IEnumerable<LimitFigure> ofFew = Measure(limit, few, many, usual), ofMany = Measure(limit, many, few, usual * Factor);
+                (LimitFigure Few, LimitFigure Many)[] turns = [.. pass % 2 == 0 ? ofFew.Zip(ofMany) : ofMany.Zip(ofFew, (ten, one) => (one, ten))];
+                atUsual.AddRange(Combine(turns.Select(turn => turn.Few), Enumerable.Average));
+                atTenTimes.AddRange(Combine(turns.Select(turn => turn.Many), Enumerable.Average));
             }
 
-            report.Rows.AddRange(MediansOf(pairs.Select(pair => pair.Few))
-                .Zip(MediansOf(pairs.Select(pair => pair.Many)), (one, ten) => new LimitRow(limit.Items, usual, one, ten) { IsOfEtcd = of == etcd }));
+            report.Rows.AddRange(Combine(atUsual, Medians.Of)
+                .Zip(Combine(atTenTimes, Medians.Of), (one, ten) => new LimitRow(limit.Items, usual, one, ten) { IsOfEtcd = of == etcd }));
         }
 
         RunningServer Start(Limit limit, Side of, int count) =>
             RunningServer.StartHealthy(of, 1, folder, $"{of.Name}-{limit.Name}-{count}", cancellationToken, flags: [Quota]);
 
-        IEnumerable<LimitFigure> Measure(Limit limit, RunningServer server, int count)
+        IEnumerable<LimitFigure> Measure(Limit limit, RunningServer server, RunningServer other, int count)
         {
             using IEnumerator<LimitFigure> figures = limit.Measure(new LimitRun(server, count, KeyBytes, cancellationToken)).GetEnumerator();
-            while (Explained(server, limit, figures.MoveNext))
+            while (true)
             {
+                WaitUntilQuiet([.. server.ProcessIds, .. other.ProcessIds], cancellationToken);
+                if (!Explained(server, limit, figures.MoveNext))
+                    yield break;
+
                 LimitFigure figure = figures.Current;
                 string memory = double.IsNaN(figure.Bytes) ? "" : string.Create(CultureInfo.InvariantCulture, $", {figure.Bytes:0.0} bytes each");
                 Console.WriteLine(string.Create(CultureInfo.InvariantCulture, $"  {count,10:N0}: {figure.What}: {figure.Microseconds:0.0000} us{memory}"));
                 yield return figure;
             }
+        }
+    }
+
+    /// <summary>What one step leaves a server to do must not slow down the next step, which is the other server's.</summary>
+    private static void WaitUntilQuiet(IReadOnlyList<int> processes, CancellationToken cancellationToken)
+    {
+        for (int look = 0; look < QuietLooksMax && IdleLoad.Cores(processes, QuietLook, cancellationToken) > QuietCores; look++)
+        {
         }
     }
 
@@ -122,9 +143,9 @@ internal static class LimitsCommand
         }
     }
 
-    private static IEnumerable<LimitFigure> MediansOf(IEnumerable<LimitFigure> passes) => passes.GroupBy(
-        figure => figure.What,
-        (what, same) => new LimitFigure(what, Medians.Of(same, figure => figure.Microseconds), Medians.Of(same, figure => figure.Bytes)));
+    /// <summary>Makes one of the figures with the same name.</summary>
+    private static IEnumerable<LimitFigure> Combine(IEnumerable<LimitFigure> figures, Func<IEnumerable<LimitFigure>, Func<LimitFigure, double>, double> middle) =>
+        figures.GroupBy(figure => figure.What, (what, same) => new LimitFigure(what, middle(same, figure => figure.Microseconds), middle(same, figure => figure.Bytes)));
 
     internal static LimitsOptions Read(ParseResult typed) => new()
     {

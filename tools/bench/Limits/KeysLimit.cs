@@ -5,7 +5,7 @@ namespace Etcd.Bench.Limits;
 
 internal sealed class KeysLimit : Limit
 {
-    // In several turns: in the first one, the server still writes and collects what the puts have left.
+    // For seconds in all, and in short turns.
     private const int Turns = 5;
     private const int Reads = 200_000;
     private const int WarmReads = 100_000;

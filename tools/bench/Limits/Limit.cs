@@ -32,7 +32,7 @@ internal abstract class Limit
         new ValueLimit("value", "bytes of a value", 256, 50_000), new ValueLimit("large-value", "bytes of a large value", 100_000, 500), new LeaseLimit(),
     ];
 
-    /// <summary>Measures step by step: what a figure stands for is done when it is asked for. Of figures with the same name, the report has the median.</summary>
+    /// <summary>Measures step by step: what a figure stands for is done when it is asked for. Of figures with the same name, a pass takes the mean.</summary>
     public abstract IEnumerable<LimitFigure> Measure(LimitRun run);
 
     /// <summary>The steps that do all that is measured once, so that the just-in-time compiler optimizes it.</summary>

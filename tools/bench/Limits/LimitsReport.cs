@@ -33,7 +33,7 @@ internal sealed class LimitsReport(LimitsOptions options, MachineFacts machine, 
         $"""
         # Ten times what the other results measure
 
-        Written by `{options.Command}` on {machine.Time}. Medians of {options.Passes} passes. The two numbers of items have a server each, and these take turns.
+        Written by `{options.Command}` on {machine.Time}. Medians of {options.Passes} passes. The two numbers of items have a server each, and these take turns; a step begins when both are quiet.
 
         - Server: `{Path.GetFileName(side.Executable)}` {side.Version}, one member, with an empty folder in each pass.{(etcd is null ? "" : $" Beside it: etcd {etcd.Version}.")}
         - Machine: {machine.Processor}, {machine.Processors} processors, {machine.Memory}; {machine.System}; {machine.Runtime}; load average before the run {machine.LoadBefore}. Client and server share the processors.
