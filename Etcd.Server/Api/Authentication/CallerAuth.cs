@@ -146,6 +146,8 @@ internal sealed class CallerAuth(AuthStore store, IMemberStatus status, IReads r
     /// </summary>
     private async ValueTask<AuthInfo?> FindLaterAsync(string token, CancellationToken cancellation)
     {
+        // What the caller has found to be short may no longer be after the wait.
+        await Trampoline.LeaveAsync();
         try
         {
             await reads.LinearizeAsync(cancellation);

@@ -36,6 +36,9 @@ internal sealed class KvService(ApiContext api)
         if (error is not null)
             return Task.FromException<RangeExchange>(error.ToException());
 
+        if (Trampoline.IsRunning && (!query.RangeEnd.IsEmpty || query.Revision > 0))
+            return OnPoolAsync(Range, exchange, context);
+
         if (query.Serializable)
             return Read(exchange, query, context, began, began);
 
@@ -134,9 +137,6 @@ internal sealed class KvService(ApiContext api)
         return await serve(request, context);
     }
 
-    private bool IsShort(in RangeQuery query) =>
-        query.RangeEnd.IsEmpty && query.Revision <= 0 && api.Reads.Store.IsInMemory(query.Key, ResponseBudget.SmallBytes);
-
     private async Task<ApplyOutcome> CompactAsRootAsync(RaftCommand command, ServerCallContext context)
     {
         await api.Auth.RequireAdminAsync(context);
@@ -145,8 +145,9 @@ internal sealed class KvService(ApiContext api)
 
     private Task<RangeExchange> Read(RangeExchange exchange, in RangeQuery query, ServerCallContext context, long began, long readBegan)
     {
-        if (Trampoline.IsRunning && !IsShort(query))
-            return ReadOnPoolAsync(exchange, context, began, readBegan);
+        // Only now, because the key may have changed while the read waited.
+        if (Trampoline.IsRunning && !api.Reads.Store.IsInMemory(query.Key, ResponseBudget.SmallBytes))
+            return ReadOnPoolAsync(exchange, context, began);
 
         EtcdError? error = api.Auth.IsEnabled ? null : ReadStore(query, exchange.Result);
         // Auth may have been enabled during the read: check permissions for what was written since.
@@ -160,10 +161,10 @@ internal sealed class KvService(ApiContext api)
         return Answer(exchange, error, context);
     }
 
-    private async Task<RangeExchange> ReadOnPoolAsync(RangeExchange exchange, ServerCallContext context, long began, long readBegan)
+    private async Task<RangeExchange> ReadOnPoolAsync(RangeExchange exchange, ServerCallContext context, long began)
     {
         await Trampoline.LeaveAsync();
-        return await Read(exchange, RangeRequestReader.Read(exchange.Request), context, began, readBegan);
+        return await Read(exchange, RangeRequestReader.Read(exchange.Request), context, began, Stopwatch.GetTimestamp());
     }
 
     private Task<RangeExchange> Answer(RangeExchange exchange, EtcdError? error, ServerCallContext context)

@@ -53,12 +53,11 @@ internal sealed class RaftOwner(SharedParts shared, ApplyLoop apply, StateRepair
             return false;
         }
 
-        any |= HandOver();
-        // Outside of the step, because their callers continue on this thread.
+        // Outside of the step, because their callers continue on this thread; before applying, because one entry may take long.
         if (_step.TakeShortReads() is { } reads)
             _shared.Parts.Completions.RunShort(reads);
 
-        return any;
+        return HandOver() | any;
     }
 
     /// <summary>Applies committed entries, and lets the owner see the news at once.</summary>

@@ -84,14 +84,7 @@ public sealed class SocketThreadCallsTests : IDisposable
         await WithoutPoolAsync(async () => Assert.Equal(Key, (await kv.RangeAsync(new RangeRequest { Key = Key }, cancellationToken: Cancel)).Kvs[0].Value));
         await WithoutPoolAsync(async () => await kv.TxnAsync(new TxnRequest { Success = { new RequestOp { RequestPut = put } } }, cancellationToken: Cancel));
         await WithoutPoolAsync(async () => await kv.DeleteRangeAsync(new DeleteRangeRequest { Key = Key }, cancellationToken: Cancel));
-
-        using AsyncDuplexStreamingCall<LeaseKeepAliveRequest, LeaseKeepAliveResponse> renewals =
-            new Protocol.Etcdserverpb.Lease.LeaseClient(channel).LeaseKeepAlive(cancellationToken: Cancel);
-        await WithoutPoolAsync(async () =>
-        {
-            await renewals.RequestStream.WriteAsync(new LeaseKeepAliveRequest { ID = 1 }, Cancel);
-            Assert.True(await renewals.ResponseStream.MoveNext(Cancel));
-        });
+        await RenewWithoutPoolAsync(channel);
     }
 
     [Theory(Skip = "Windows completes socket operations on the pool", SkipUnless = nameof(HasSocketThread))]
@@ -171,6 +164,8 @@ public sealed class SocketThreadCallsTests : IDisposable
             _witness.Seen.Clear();
             await kv.RangeAsync((RangeRequest)Requests["a range"].Request, cancellationToken: Cancel);
             Assert.True(Assert.Single(_witness.Seen, seen => seen.Event == ResponseWritten).IsOnPool);
+            if (member.Member.Leader == member.Member.MemberId)
+                await RenewWithoutPoolAsync(channel);
         }
     }
 
@@ -293,6 +288,17 @@ public sealed class SocketThreadCallsTests : IDisposable
         return ((string[])[RequestRead, ResponseWritten, FrameSent]).All(step =>
             _witness.Seen.Any(seen => seen.Event == step) && !_witness.Seen.Any(seen => seen.Event == step && seen.IsOnPool));
     });
+
+    private async Task RenewWithoutPoolAsync(GrpcChannel channel)
+    {
+        using AsyncDuplexStreamingCall<LeaseKeepAliveRequest, LeaseKeepAliveResponse> renewals =
+            new Protocol.Etcdserverpb.Lease.LeaseClient(channel).LeaseKeepAlive(cancellationToken: Cancel);
+        await WithoutPoolAsync(async () =>
+        {
+            await renewals.RequestStream.WriteAsync(new LeaseKeepAliveRequest { ID = 1 }, Cancel);
+            Assert.True(await renewals.ResponseStream.MoveNext(Cancel));
+        });
+    }
 
     private sealed class UnknownServer : IServer
     {
