@@ -146,7 +146,7 @@ internal sealed class CallerAuth(AuthStore store, IMemberStatus status, IReads r
     /// </summary>
     private async ValueTask<AuthInfo?> FindLaterAsync(string token, CancellationToken cancellation)
     {
-        // What the caller has found to be short may no longer be after the wait.
+        // During the wait, the key that the caller reads next may grow or leave the memory.
         await Trampoline.LeaveAsync();
         try
         {

@@ -6,7 +6,7 @@ namespace Etcd.Server.Hosting.Listeners;
 /// <summary>What a connection reads from and writes to while a middleware stands in between.</summary>
 internal sealed record WrappedTransport(PipeReader Input, PipeWriter Output) : IDuplexPipe
 {
-    /// <summary>Serves a connection through this transport, and then gives it its own back.</summary>
+    /// <summary>Serves a connection through this transport, and then restores the connection's own.</summary>
     public async Task ServeAsync(ConnectionDelegate next, ConnectionContext connection)
     {
         IDuplexPipe own = connection.Transport;

@@ -24,10 +24,7 @@ internal sealed class SocketThreadLoad(TimeProvider clock, Func<long?> sleeps)
     /// <summary>From 40,000 calls a second on, many share each wake-up of the pool. Writes get there before this thread is short of time.</summary>
     public const int CallsMax = 200;
 
-    /// <summary>
-    /// A call counts so many times on a member with peers. The socket thread sends them a message for each, while the pool lets calls share one. With
-    /// STM, the pool was faster at 30,000 calls a second; reads were about level at 19,000.
-    /// </summary>
+    /// <summary>A call counts this many times on a member with peers. The pool is faster sooner there, because more calls share each message to them.</summary>
     public const int WeightWithPeers = 3;
 
     private readonly Lock _gate = new();

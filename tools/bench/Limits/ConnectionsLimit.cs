@@ -7,7 +7,7 @@ internal sealed class ConnectionsLimit : Limit
 {
     private const int ReadsPerSecond = 5000;
 
-    // The usual number is opened within a fraction of a second, which alone would be chance.
+    // Opening the usual number takes a fraction of a second, too short for one measurement.
     private const int Turns = 3;
 
     public override string Name => "connections";

@@ -21,7 +21,6 @@ internal sealed record LimitRow(string Items, int Usual, LimitFigure AtUsual, Li
 /// <summary>Ten times the usual numbers, as text.</summary>
 internal sealed class LimitsReport(LimitsOptions options, MachineFacts machine, Side side, Side? etcd = null)
 {
-    private const string Keys = "keys";
     private const string Connections = "connections";
 
     public List<LimitRow> Rows { get; } = [];
@@ -80,8 +79,6 @@ internal sealed class LimitsReport(LimitsOptions options, MachineFacts machine, 
     private string Reasons()
     {
         var text = new StringBuilder();
-        if (Rows.Any(row => row.Items == Keys && row.AtUsual.What.Contains("read at random", StringComparison.Ordinal) && Grows(row.TimeGrowth)))
-            text.AppendLine("- Among ten times the keys, a read takes longer. The index is as deep, but less of it and of the records is in the processor's caches, and fewer records are in the server's memory.");
         if (Rows.Any(row => row.Items == Connections))
             text.AppendLine("- Memory of connections is that of open ones, most of them idle.");
 
