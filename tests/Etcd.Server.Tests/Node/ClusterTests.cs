@@ -151,6 +151,28 @@ public sealed class ClusterTests
     }
 
     [Fact]
+    public void A_member_that_stops_in_the_step_that_confirms_a_short_read_answers_it()
+    {
+        var cluster = new TestCluster(3);
+        TestMember leader = cluster.Elect();
+        TestMember follower = cluster.Members.Values.First(m => m != leader);
+        Task? confirmed = null;
+        Trampoline.Run(_ => confirmed = follower.Node.LinearizeAsync(Token).AsTask(), null);
+        Task next = follower.Node.LinearizeAsync(Token).AsTask();
+
+        // The step that confirms the first read asks for the next.
+        cluster.Sending = message =>
+        {
+            if (message.Type == MessageType.ReadIndex)
+                follower.Node.Stop();
+        };
+        cluster.Run();
+
+        Assert.True(confirmed!.IsCompletedSuccessfully);
+        Assert.Equal(EtcdErrors.Stopped, Assert.IsType<EtcdErrorException>(next.Exception?.InnerException).Error);
+    }
+
+    [Fact]
     public async Task A_cancelled_read_is_gone_and_holds_up_nobody()
     {
         var cluster = new TestCluster(3);

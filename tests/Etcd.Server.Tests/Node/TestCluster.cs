@@ -65,6 +65,9 @@ internal sealed class TestCluster
 
     public Func<MemberId, Message, bool> Drops { get; set; } = static (_, _) => false;
 
+    /// <summary>Called inside of the sender's step.</summary>
+    public Action<Message> Sending { get; set; } = static _ => { };
+
     public TestMember this[int id] => Members[new MemberId((ulong)id)];
 
     public IEnumerable<TestMember> Running => Members.Values.Where(m => m.IsUp);
@@ -100,7 +103,11 @@ internal sealed class TestCluster
 
     public bool IsCut(MemberId from, MemberId to) => _cut.Contains((from, to));
 
-    public void Post(MemberId from, in Message message) => _network.Enqueue((from, message));
+    public void Post(MemberId from, in Message message)
+    {
+        Sending(message);
+        _network.Enqueue((from, message));
+    }
 
     /// <summary>Runs everybody until nobody has anything to do.</summary>
     public void Run()

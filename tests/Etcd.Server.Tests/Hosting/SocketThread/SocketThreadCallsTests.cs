@@ -223,6 +223,8 @@ public sealed class SocketThreadCallsTests : IDisposable
         await using ServiceProvider unknown = new ServiceCollection().AddSingleton<IServer, UnknownServer>().BuildServiceProvider();
         var app = new ApplicationBuilder(unknown);
         calls.Prepare(app);
+        // No switch is tried after one was missing, so this logs nothing more.
+        calls.Prepare(new ApplicationBuilder(unknown));
         app.Run(static http => http.Response.WriteAsync(Thread.CurrentThread.IsThreadPoolThread ? "pool" : "socket thread"));
         ((IApplicationBuilder)server).Run(app.Build());
         await server.StartAsync(Cancel);
