@@ -11,7 +11,7 @@ public sealed class StackSamplerTests
         "instance void [Etcd.Server] Etcd.Server.Wal.WalWriter::Sync()[Tier1]", "instance bool [Etcd.Server] Etcd.Server.Node.MemberNode::RunLogOnce()[Tier1]")]
     [InlineData("raft", "instance void [System.Private.CoreLib] System.Collections.Generic.List`1[System.__Canon]::Add(!0)[PreJIT]",
         "instance bool [Etcd.Server] Etcd.Server.Node.Owner.OwnerStep::Run()[Tier1]")]
-    [InlineData("apply to the store", "instance bool [Etcd.Server] Etcd.Server.Node.Apply.EntryApplier::ApplyBatch()[Tier1]")]
+    [InlineData("apply to the store, or read it", "instance bool [Etcd.Server] Etcd.Server.Node.Apply.EntryApplier::ApplyBatch()[Tier1]")]
     [InlineData("the rest of .NET", "[unknown]", "start_thread")]
     public void A_sample_counts_for_the_innermost_step(string step, params string[] frames)
     {

@@ -4,6 +4,7 @@ using System.Text;
 using Etcd.Bench.Compare;
 using Etcd.Bench.Options;
 using Etcd.Bench.Profile;
+using Etcd.Bench.Profile.Bare;
 
 namespace Etcd.Bench;
 
@@ -31,7 +32,7 @@ internal static class ProfileCommand
         string folder = WorkFolder.Create(ServerOptions.WorkFolderOf(typed));
         var machine = MachineFacts.Collect(folder);
         StackSampler.LetServersBeSampled();
-        using var echo = new EchoServer(sides[^1].Executable);
+        using var echo = new BareServer(sides[^1].Executable, folder: null);
         ProfiledLoad.WarmUp(echo, cancellationToken);
         var found = new List<LoadProfile>();
         foreach (ProfiledLoad load in ProfiledLoad.All)
@@ -63,7 +64,9 @@ internal static class ProfileCommand
         - Machine: {machine.Processor}, {machine.Processors} processors, {machine.Memory}; {machine.System}; {machine.Runtime}; load average before the run {machine.LoadBefore}.
         - Disk: {machine.Disk}.
         - Values have 256 bytes; ranges read one key, linearizable.
-        - Our server, the echo and etcd are measured in turns, without sampling; the figures are medians. The samples only divide the sum. For their sake .NET runs with `DOTNET_EnableWriteXorExecute=0`, which makes compiling cheaper.
+        - The loads with a rate for one member are half of etcd's maximum, measured just before; without etcd, they are fixed.
+        - The servers are measured in turns, without sampling; the figures are medians. The samples only divide the sum. For their sake .NET runs with `DOTNET_EnableWriteXorExecute=0`, which makes compiling cheaper.
+        - In brackets is the limit of a step: the same step of a bare server. It has our server's Kestrel, gRPC library and threads. It syncs puts in groups and keeps them in a hash table; it has no checks, metrics, raft or history.
         - The echo is one process of Kestrel with the server's settings and threads, without the gRPC library and without any work. A single client calls it as often as our server has answered.
         - Bare syncs are a write and a sync for each member, at the pace of the puts. With many clients, puts share them.
 
@@ -73,19 +76,23 @@ internal static class ProfileCommand
     private static string Table(IReadOnlyList<LoadProfile> found)
     {
         var text = new StringBuilder();
-        Row("step", ProfiledLoad.All.Select(load => load.Title));
+        Row("step", found.Select(load => load.Title));
         Row("---", found.Select(_ => "---:"));
         foreach (ServerStep step in ServerStep.All)
-            Row(step.Name, found.Select(load => Number(load.Steps.GetValueOrDefault(step))));
+            Row(step.Name, found.Select(load => Beside(load, steps => steps.GetValueOrDefault(step))));
 
-        Row("**all**", found.Select(load => Number(load.Steps.Values.Sum())));
+        Row("**all**", found.Select(load => Beside(load, steps => steps.Values.Sum())));
         Row("limit: a bare echo on Kestrel", found.Select(load => Number(load.Echo)));
         Row("limit: bare syncs", found.Select(load => Number(load.Syncs)));
         Row("etcd", found.Select(load => Number(load.Etcd)));
+        Row("**all**, % of etcd's", found.Select(load => load.Etcd is { } etcd ? Beside(load, steps => 100 * steps.Values.Sum() / etcd) : ""));
         return text.ToString();
 
         void Row(string title, IEnumerable<string> cells) => text.Append("| ").Append(title).Append(" | ").AppendJoin(" | ", cells).AppendLine(" |");
     }
+
+    private static string Beside(LoadProfile load, Func<Dictionary<ServerStep, double>, double> figure) =>
+        Number(figure(load.Steps)) + (load.BareSteps is { } bare ? $" ({Number(figure(bare))})" : "");
 
     private static string Number(double? value) => value?.ToString(value < 100 ? "0.0" : "0", CultureInfo.InvariantCulture) ?? "";
 }

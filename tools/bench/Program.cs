@@ -5,7 +5,7 @@ using System.Runtime.InteropServices;
 using Etcd.Bench;
 using Etcd.Bench.Leader;
 using Etcd.Bench.Load;
-using Etcd.Bench.Profile;
+using Etcd.Bench.Profile.Bare;
 using Etcd.Bench.Rollback;
 
 if (!OperatingSystem.IsLinux())
@@ -23,7 +23,7 @@ var root = new RootCommand("Measures the server, the client and the consensus co
     LightCommand.Create(),
     LimitsCommand.Create(),
     ProfileCommand.Create(),
-    EchoCommand.Create(),
+    BareCommand.Create(),
     FailoverCommand.Create(),
     LeaderCommand.Create(),
     CandidateCommand.Create(),

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Etcd.Server.Storage.Index;
 using Etcd.Server.Storage.Log;
 
@@ -5,10 +6,12 @@ namespace Etcd.Server.Storage.Reads;
 
 /// <summary>
 /// Reads keys. Any thread: a read takes no lock, never waits for the writer, and sees one published state from beginning to end.
+/// What the API calls for each read is not inlined, because a profile would then count the store's time for the API.
 /// </summary>
 internal sealed class KeyReader(PublishedState published, LongReads longReads)
 {
     /// <summary>Answers a query. If the answer is too long for memory, its records stay pinned in the log.</summary>
+    [MethodImpl(MethodImplOptions.NoInlining)]
     public ReadStatus Range(in RangeQuery query, RangeResult result)
     {
         using EpochGate.Pin pin = published.Enter(out StoreState state);
@@ -39,6 +42,7 @@ internal sealed class KeyReader(PublishedState published, LongReads longReads)
         return false;
     }
 
+    [MethodImpl(MethodImplOptions.NoInlining)]
     public bool IsInMemory(ReadOnlySpan<byte> key, int bytesMax)
     {
         using EpochGate.Pin pin = published.Enter(out StoreState state);

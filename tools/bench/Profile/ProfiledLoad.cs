@@ -1,5 +1,7 @@
+using System.Globalization;
 using Etcd.Bench.Compare;
 using Etcd.Bench.Load;
+using Etcd.Bench.Profile.Bare;
 
 namespace Etcd.Bench.Profile;
 
@@ -15,16 +17,15 @@ internal sealed record ProfiledLoad(string Title, int Members, WorkloadKind Work
     [
         new("put, 100 clients", 1, WorkloadKind.Put, 100),
         new("range, 100 clients", 1, WorkloadKind.Range, 100),
-        // About half of etcd's maximum on two processors.
-        new("put, 14,000 a second", 1, WorkloadKind.Put, 100, 14_000),
-        new("range, 17,000 a second", 1, WorkloadKind.Range, 100, 17_000),
+        new("put", 1, WorkloadKind.Put, 1000, 17_000) { IsHalfOfEtcds = true },
+        new("range", 1, WorkloadKind.Range, 1000, 22_000) { IsHalfOfEtcds = true },
         new("put, 1 client", 1, WorkloadKind.Put, 1),
         new("500 puts a second, three members", 3, WorkloadKind.Put, 10, 500),
         new("50 puts a second, three members", 3, WorkloadKind.Put, 10, 50),
         new("a second of three idle members", 3, WorkloadKind.Put, Clients: 0),
     ];
 
-    private const int Turns = 5;
+    private const int Turns = 9;
 
     // With more clients, several puts share a sync.
     private const int FewClients = 10;
@@ -32,16 +33,20 @@ internal sealed record ProfiledLoad(string Title, int Members, WorkloadKind Work
     // By then, the compiler has done most of its work.
     private static readonly TimeSpan s_warmUp = TimeSpan.FromSeconds(15);
 
+    /// <summary>Whether the rate is half of etcd's maximum, where etcd is measured.</summary>
+    public bool IsHalfOfEtcds { get; init; }
+
     private bool IsIdle => Clients == 0;
 
     /// <summary>
-    /// Both servers get the same keys, and ours time to compile. Measures it, the echo and etcd in turns.
+    /// All servers get the same keys, and those on .NET time to compile. Measures them in turns.
     /// Only then are stacks sampled, because that changes how many calls share a wake-up.
     /// </summary>
-    public LoadProfile Run(Side ours, Side? etcd, EchoServer echo, TimeSpan duration, string folder, CancellationToken stop)
+    public LoadProfile Run(Side ours, Side? etcd, BareServer echo, TimeSpan duration, string folder, CancellationToken stop)
     {
         using var server = RunningServer.StartHealthy(ours, Members, folder, ours.Name, stop);
         using RunningServer? original = etcd is null ? null : RunningServer.StartHealthy(etcd, Members, folder, etcd.Name, stop);
+        using BareServer? bare = Members > 1 ? null : new BareServer(ours.Executable, folder);
         var load = new LoadOptions
         {
             Host = "127.0.0.1",
@@ -51,37 +56,66 @@ internal sealed record ProfiledLoad(string Title, int Members, WorkloadKind Work
             Rate = Rate,
             Duration = duration / Turns,
         };
-        LoadOptions? ofEtcd = original is null ? null : load with { Ports = original.Ports(LoadTarget.All) };
-        if (ofEtcd is not null)
+        if (original is not null)
+        {
+            LoadOptions ofEtcd = load with { Ports = original.Ports(LoadTarget.All) };
             _ = LoadGenerator.Run(ofEtcd.ForPreload(), [], stop);
-        _ = LoadGenerator.Run(load.ForPreload(), [], stop);
-        LoadResult warm = LoadGenerator.Run((Members > 1 ? load with { Clients = FewClients, Rate = 500 } : load) with { Duration = s_warmUp }, [], stop);
-        // A lone client would call the echo so often that its threads never sleep.
-        LoadOptions ofEcho = load with { Ports = [echo.Port], Rate = Clients == 1 ? warm.CallsPerSecond : Rate };
+            if (IsHalfOfEtcds)
+                load = load with { Rate = Math.Round(LoadGenerator.Run(ofEtcd with { Rate = 0, Duration = duration }, [], stop).CallsPerSecond / 2) };
+        }
 
-        List<double> all = [], echoed = [], originals = [];
+        double warmRate = Prepare(load, stop);
+        if (bare is not null)
+            Prepare(load with { Ports = [bare.Port] }, stop);
+
+        // A lone client would call the echo so often that its threads never sleep.
+        LoadOptions ofEcho = load with { Ports = [echo.Port], Rate = Clients == 1 ? warmRate : load.Rate };
+        List<double> all = [], bares = [], echoed = [], originals = [];
         for (int turn = 0; turn < Turns; turn++)
         {
             all.Add(Microseconds(load, server.ProcessIds, stop));
+            if (bare is not null)
+                bares.Add(Microseconds(load with { Ports = [bare.Port] }, [bare.ProcessId], stop));
             if (!IsIdle)
                 echoed.Add(Microseconds(ofEcho, [echo.ProcessId], stop));
-            if (ofEtcd is not null)
-                originals.Add(Microseconds(ofEtcd, original!.ProcessIds, stop));
+            if (original is not null)
+                originals.Add(Microseconds(load with { Ports = original.Ports(LoadTarget.All) }, original.ProcessIds, stop));
         }
 
         double? syncs = IsIdle || Clients > FewClients ? null : Members * BareSync.Microseconds(folder, TimeSpan.FromSeconds(Rate > 0 ? 1 / Rate : 0));
-        using var sampler = new StackSampler(server.ProcessIds, folder);
-        _ = Microseconds(load with { Duration = duration }, server.ProcessIds, stop);
-        Dictionary<ServerStep, int> samples = sampler.Stop(stop);
-        double perSample = Median(all)!.Value / samples.Values.Sum();
-        return new LoadProfile(samples.ToDictionary(step => step.Key, step => perSample * step.Value), Median(echoed), syncs, Median(originals));
+        LoadOptions sampled = load with { Duration = duration };
+        return new LoadProfile(
+            IsHalfOfEtcds ? string.Create(CultureInfo.InvariantCulture, $"{Title}, {load.Rate:N0} a second") : Title,
+            Divide(all, sampled, server.ProcessIds, folder, stop),
+            bare is null ? null : Divide(bares, sampled with { Ports = [bare.Port] }, [bare.ProcessId], folder, stop),
+            Median(echoed),
+            syncs,
+            Median(originals));
     }
 
     /// <summary>Lets .NET compile what the echo runs.</summary>
-    public static void WarmUp(EchoServer echo, CancellationToken stop) =>
+    public static void WarmUp(BareServer echo, CancellationToken stop) =>
         LoadGenerator.Run(new LoadOptions { Host = "127.0.0.1", Ports = [echo.Port], Duration = s_warmUp }, [], stop);
 
     private static double? Median(List<double> values) => values.Count == 0 ? null : Medians.Of(values, value => value);
+
+    /// <summary>Puts the keys and warms the server up.</summary>
+    /// <returns>The calls per second while it did the latter.</returns>
+    private double Prepare(LoadOptions load, CancellationToken stop)
+    {
+        _ = LoadGenerator.Run(load.ForPreload(), [], stop);
+        return LoadGenerator.Run((Members > 1 ? load with { Clients = FewClients, Rate = 500 } : load) with { Duration = s_warmUp }, [], stop).CallsPerSecond;
+    }
+
+    /// <summary>Divides the median of what was measured among the steps, by their samples.</summary>
+    private Dictionary<ServerStep, double> Divide(List<double> measured, LoadOptions load, IReadOnlyList<int> processIds, string folder, CancellationToken stop)
+    {
+        using var sampler = new StackSampler(processIds, folder);
+        _ = Microseconds(load, processIds, stop);
+        Dictionary<ServerStep, int> samples = sampler.Stop(stop);
+        double perSample = Median(measured)!.Value / samples.Values.Sum();
+        return samples.ToDictionary(step => step.Key, step => perSample * step.Value);
+    }
 
     private double Microseconds(LoadOptions load, IReadOnlyList<int> processIds, CancellationToken stop)
     {

@@ -3,6 +3,8 @@ namespace Etcd.Bench.Profile;
 /// <summary>The steps of a request, and where the profiler finds them: by the names of types and of system calls.</summary>
 internal sealed record ServerStep(string Name, params string[] Frames)
 {
+    private const string Bare = "Etcd.Bench.Profile.Bare.";
+
     public static readonly ServerStep Compiler = new("compile code (ends some minutes after a start)");
     public static readonly ServerStep Rest = new("the rest of .NET");
 
@@ -10,12 +12,14 @@ internal sealed record ServerStep(string Name, params string[] Frames)
     public static readonly IReadOnlyList<ServerStep> All =
     [
         new("sockets: receive and send", "Microsoft.AspNetCore.Server.Kestrel.Transport", "Etcd.Server.Hosting.Listeners", "System.Net.Sockets", "recv", "send", "epoll"),
-        new("HTTP/2 and gRPC", "Microsoft.AspNetCore", "Grpc", "System.Net.Http", "Etcd.Server.Hosting.SocketThread"),
-        new("read the request, check it, write the answer", "Etcd.Server.Api", "Etcd.Server.Auth", "Etcd.Protocol"),
+        new("HTTP/2", "Microsoft.AspNetCore", "System.Net.Http", "Etcd.Server.Hosting.SocketThread"),
+        new("the gRPC library", "Grpc"),
+        new("count the call for metrics", "Etcd.Server.Api.Metrics"),
+        new("read the request, check it, write the answer", "Etcd.Server.Api", "Etcd.Server.Auth", "Etcd.Protocol", Bare + "BareKv"),
         new("raft", "Etcd.Server.Raft", "Etcd.Server.Node"),
         new("messages of the members", "Etcd.Server.Peers"),
-        new("write and sync the log", "Etcd.Server.Wal", "Etcd.Server.Node.Log", "fdatasync"),
-        new("apply to the store", "Etcd.Server.Storage", "Etcd.Server.Apply", "Etcd.Server.Commands", "Etcd.Server.Lease", "Etcd.Server.Node.Apply"),
+        new("write and sync the log", "Etcd.Server.Wal", "Etcd.Server.Node.Log", Bare + "BareLog", "fdatasync"),
+        new("apply to the store, or read it", "Etcd.Server.Storage", "Etcd.Server.Apply", "Etcd.Server.Commands", "Etcd.Server.Lease", "Etcd.Server.Node.Apply", Bare + "BareStore"),
         new("wake threads, and wait for work", "Etcd.Server.Hosting", "System.Threading.LowLevel", "System.Threading.ThreadPool", "System.Threading.PortableThreadPool", "sched_yield", "futex"),
         Compiler,
         Rest,

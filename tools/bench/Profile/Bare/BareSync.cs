@@ -2,7 +2,7 @@ using Etcd.Bench.Load;
 using Etcd.Server.Io;
 using Etcd.Server.Io.Os;
 
-namespace Etcd.Bench.Profile;
+namespace Etcd.Bench.Profile.Bare;
 
 /// <summary>Writes and syncs records of a put's size into a file that is filled with zeros, and does nothing else.</summary>
 internal static class BareSync

@@ -1,0 +1,95 @@
+using System.Collections.Concurrent;
+using Etcd.Server.Hosting;
+using Etcd.Server.Io;
+using Etcd.Server.Io.Os;
+using Etcd.Server.Node;
+
+namespace Etcd.Bench.Profile.Bare;
+
+/// <summary>
+/// Makes puts durable, with one thread: it writes all that wait into a file that is filled with zeros, syncs once, stores them and answers. No checksums, no
+/// raft, and the file begins anew when it is full.
+/// </summary>
+internal sealed class BareLog : IDisposable
+{
+    private const int FileBytes = 64 << 20;
+    private const int GroupBytes = 1 << 20;
+
+    // As long as the header with which a put is answered.
+    private static readonly byte[] Answer = new byte[30];
+
+    private readonly ConcurrentQueue<Waiting> _waiting = new();
+    private readonly ThreadPoolCompletions _completions = new();
+    private readonly byte[] _bytes = new byte[2 * GroupBytes];
+    private readonly BareStore _store;
+    private readonly IDataFile _file;
+    private readonly WorkerThread _thread;
+    private int _end;
+
+    public BareLog(string folder, BareStore store)
+    {
+        _store = store;
+        _file = OsFileSystem.Instance.Open(Path.Combine(folder, "bare-log"), FileOpenMode.CreateOrTruncate);
+        // Page by page: the system would keep larger writes in larger pieces, and each sync would go through a whole piece.
+        for (int at = 0; at < FileBytes; at += Environment.SystemPageSize)
+            _file.WriteAt(_bytes.AsSpan(0, Environment.SystemPageSize), at);
+
+        _file.FullSync();
+        _thread = new WorkerThread("bare-log", WriteGroup);
+        _thread.Start();
+    }
+
+    /// <summary>Completes once a put of less than a megabyte is durable and can be read.</summary>
+    public Task<byte[]> PutAsync(byte[] put)
+    {
+        var waiting = new Waiting(put);
+        _waiting.Enqueue(waiting);
+        _thread.Wake();
+        return waiting.Task;
+    }
+
+    public void Dispose()
+    {
+        _thread.Dispose();
+        _file.Dispose();
+    }
+
+    private bool WriteGroup()
+    {
+        if (_waiting.IsEmpty)
+            return false;
+
+        var group = new Group();
+        int length = 0;
+        while (length < GroupBytes && _waiting.TryDequeue(out Waiting? waiting))
+        {
+            waiting.Put.CopyTo(_bytes, length);
+            length += waiting.Put.Length;
+            group.Add(waiting);
+        }
+
+        int at = _end + length > FileBytes ? 0 : _end;
+        _file.WriteAt(_bytes.AsSpan(0, length), at);
+        _file.DataSync();
+        _end = at + length;
+        foreach (Waiting waiting in group)
+            _store.Put(waiting.Put);
+
+        if (group.Count <= AnswerBatch.ShortMax)
+            _completions.RunShort(group);
+        else
+            _completions.Post(group);
+
+        return true;
+    }
+
+    private sealed class Waiting(byte[] put) : TaskCompletionSource<byte[]>
+    {
+        public byte[] Put => put;
+    }
+
+    private sealed class Group : List<Waiting>, IThreadPoolWorkItem
+    {
+        public void Execute() => ForEach(static waiting => waiting.SetResult(Answer));
+    }
+}
