@@ -7,7 +7,7 @@ internal static class LoadGenerator
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(5);
 
-    /// <exception cref="LoadFailedException">The load did not start, or a worker lost all its connections.</exception>
+    /// <exception cref="LoadFailedException">The load did not start, a worker lost all its connections, or one of a fixed number of calls failed.</exception>
     public static LoadResult Run(LoadOptions options, IReadOnlyList<int> serverProcesses, CancellationToken cancellationToken)
     {
         int threads = Math.Min(options.Threads, options.ConnectionCount);
@@ -51,7 +51,8 @@ internal static class LoadGenerator
         var after = CpuSample.Take(serverProcesses);
         foreach (LoadWorker worker in workers)
             worker.Join();
-        return Combine(workers, before, after);
+        LoadResult result = Combine(workers, before, after);
+        return counted && result.Errors.Total > 0 ? throw new LoadFailedException(Describe(result.Errors)) : result;
     }
 
     private static LoadResult Combine(LoadWorker[] workers, CpuSample before, CpuSample after)

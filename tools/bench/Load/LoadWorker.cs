@@ -72,7 +72,7 @@ internal sealed class LoadWorker : ICallObserver, IDisposable
     /// <summary>Whether the thread is done: it has drained, or lost all its connections.</summary>
     public bool Ended => _ended;
 
-    /// <summary>The number of successful requests since the start, including the ramp.</summary>
+    /// <summary>The number of requests that have ended since the start, also with an error, including the ramp.</summary>
     public long CallsDone => Volatile.Read(ref _callsDone);
 
     public void Start() => _thread.Start();
@@ -89,16 +89,11 @@ internal sealed class LoadWorker : ICallObserver, IDisposable
             return;
         }
         if (error is not null)
-        {
             Errors.Add(error);
-        }
-        else
-        {
-            if (_phase == LoadPhase.Measuring)
-                Latency.Record(ToNanoseconds(_now - call.StartedAt));
-            // Last: the measured time may end with this call.
-            Volatile.Write(ref _callsDone, _callsDone + 1);
-        }
+        else if (_phase == LoadPhase.Measuring)
+            Latency.Record(ToNanoseconds(_now - call.StartedAt));
+        // Last: the measured time may end with this call.
+        Volatile.Write(ref _callsDone, _callsDone + 1);
         Next(client);
     }
 
