@@ -20,7 +20,7 @@ internal sealed class AnswerBatch : IThreadPoolWorkItem
     public const int Size = 16;
 
     // Answers that a thread gives itself, which saves a wake-up. More would keep the next entries or messages waiting.
-    public const int ShortMax = 8;
+    private const int ShortMax = 8;
 
     private readonly IAnswer[] _answers;
 

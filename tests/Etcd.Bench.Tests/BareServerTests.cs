@@ -13,7 +13,9 @@ public sealed class BareServerTests : IDisposable
 
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("bare-");
 
-    [Fact]
+    public static bool IsLinux => OperatingSystem.IsLinux();
+
+    [Fact(Skip = "the bench needs Linux", SkipUnless = nameof(IsLinux))]
     public async Task Puts_that_were_answered_are_in_the_file_and_can_be_read()
     {
         byte[][] puts = [.. Enumerable.Range(0, 100).Select(i => new PutRequest { Key = Text($"key {i}"), Value = Text($"value {i}") }.ToByteArray())];

@@ -8,9 +8,9 @@ public sealed class LoadGeneratorTests : IDisposable
 {
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("load-");
 
-    public static bool HasEpoll => OperatingSystem.IsLinux();
+    public static bool IsLinux => OperatingSystem.IsLinux();
 
-    [Fact(Skip = "the generator needs Linux", SkipUnless = nameof(HasEpoll))]
+    [Fact(Skip = "the bench needs Linux", SkipUnless = nameof(IsLinux))]
     public void A_number_of_calls_of_which_some_fail_ends_with_their_error()
     {
         using var server = new BareServer(server: "no settings", _folder.FullName);
@@ -19,9 +19,10 @@ public sealed class LoadGeneratorTests : IDisposable
         Assert.Equal(10, LoadGenerator.Run(puts, [], patience.Token).Latency.Count);
 
         LoadOptions reads = puts with { Workload = WorkloadKind.Range, KeySpace = 13, CallsMax = 13 };
-        LoadFailedException failed = Assert.Throws<LoadFailedException>(() => LoadGenerator.Run(reads, [], patience.Token));
+        LoadResult result = LoadGenerator.Run(reads, [], patience.Token);
 
-        Assert.Equal("an answer of only 0 bytes (3x)", failed.Message);
+        Assert.Equal(10, result.Latency.Count);
+        Assert.Equal(KeyValuePair.Create("an answer of only 0 bytes", 3L), Assert.Single(result.Errors.MostFrequent));
     }
 
     public void Dispose() => _folder.Delete(recursive: true);

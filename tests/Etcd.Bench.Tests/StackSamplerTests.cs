@@ -9,10 +9,14 @@ public sealed class StackSamplerTests
     [InlineData("write and sync the log", "fdatasync", "[unknown]")]
     [InlineData("write and sync the log", "do_syscall_64", "instance bool [Etcd.Server] Etcd.Server.Io.Os.Unix::DataSync(int32)[Tier1]",
         "instance void [Etcd.Server] Etcd.Server.Wal.WalWriter::Sync()[Tier1]", "instance bool [Etcd.Server] Etcd.Server.Node.MemberNode::RunLogOnce()[Tier1]")]
-    [InlineData("raft", "instance void [System.Private.CoreLib] System.Collections.Generic.List`1[System.__Canon]::Add(!0)[PreJIT]",
+    [InlineData("raft, and the calls that wait for it", "instance void [System.Private.CoreLib] System.Collections.Generic.List`1[System.__Canon]::Add(!0)[PreJIT]",
         "instance bool [Etcd.Server] Etcd.Server.Node.Owner.OwnerStep::Run()[Tier1]")]
-    [InlineData("apply to the store, or read it", "instance bool [Etcd.Server] Etcd.Server.Node.Apply.EntryApplier::ApplyBatch()[Tier1]")]
-    [InlineData("the rest of .NET", "[unknown]", "start_thread")]
+    [InlineData("apply the entry", "instance bool [Etcd.Server] Etcd.Server.Node.Apply.EntryApplier::ApplyBatch()[Tier1]")]
+    [InlineData("the store: index, records, checkpoints", "instance uint8[] [Etcd.Bench] Etcd.Bench.Profile.Bare.BareStore::Read(uint8[])[Tier1]")]
+    [InlineData("the gRPC library", "instance class [System.Runtime]System.Threading.Tasks.Task [Grpc.AspNetCore.Server] Grpc.AspNetCore.Server.Internal.Handler::Run()[Tier1]")]
+    [InlineData("wake threads, and wait for work", "do_syscall_64", "__poll", "[unknown]")]
+    [InlineData("sockets: receive and send", "ep_poll", "epoll_wait", "[unknown]")]
+    [InlineData("the rest of .NET, and precompiled code, which has no names", "[unknown]", "start_thread")]
     public void A_sample_counts_for_the_innermost_step(string step, params string[] frames)
     {
         string sample = $".NET TP Worker \n{string.Concat(frames.Select((frame, i) => $"\t          {i + 16:x} {frame}\n"))}\n";

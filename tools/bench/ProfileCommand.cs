@@ -64,9 +64,9 @@ internal static class ProfileCommand
         - Machine: {machine.Processor}, {machine.Processors} processors, {machine.Memory}; {machine.System}; {machine.Runtime}; load average before the run {machine.LoadBefore}.
         - Disk: {machine.Disk}.
         - Values have 256 bytes; ranges read one key, linearizable.
-        - The loads with a rate for one member are half of etcd's maximum, measured just before; without etcd, they are fixed.
+        - "At half" is half of etcd's maximum, measured just before, with up to 1000 calls at a time. Without etcd, that rate is fixed.
         - The servers are measured in turns, without sampling; the figures are medians. The samples only divide the sum. For their sake .NET runs with `DOTNET_EnableWriteXorExecute=0`, which makes compiling cheaper.
-        - In brackets is the limit of a step: the same step of a bare server. It has our server's Kestrel, gRPC library and threads. It syncs puts in groups and keeps them in a hash table; it has no checks, metrics, raft or history.
+        - In brackets is the limit of a step: the same step of a bare server. It has Kestrel and the gRPC library as our server uses them. One more thread syncs puts in groups and keeps them in a hash table. It has no checks, metrics, raft or history. At a fixed rate, a step of it can cost more than ours: it is done sooner, so fewer calls share a system call.
         - The echo is one process of Kestrel with the server's settings and threads, without the gRPC library and without any work. A single client calls it as often as our server has answered.
         - Bare syncs are a write and a sync for each member, at the pace of the puts. With many clients, puts share them.
 

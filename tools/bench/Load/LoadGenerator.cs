@@ -7,7 +7,7 @@ internal static class LoadGenerator
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(5);
 
-    /// <exception cref="LoadFailedException">The load did not start, a worker lost all its connections, or one of a fixed number of calls failed.</exception>
+    /// <exception cref="LoadFailedException">The load did not start, or a worker lost all its connections.</exception>
     public static LoadResult Run(LoadOptions options, IReadOnlyList<int> serverProcesses, CancellationToken cancellationToken)
     {
         int threads = Math.Min(options.Threads, options.ConnectionCount);
@@ -44,15 +44,14 @@ internal static class LoadGenerator
         var before = CpuSample.Take(serverProcesses);
         SetPhase(workers, LoadPhase.Measuring);
         if (counted)
-            WaitUntil(() => workers.All(w => w.Ended) || workers.Sum(w => w.CallsDone) >= options.CallsMax, cancellationToken);
+            WaitUntil(() => workers.Any(w => w.Ended) || workers.Sum(w => w.CallsDone) >= options.CallsMax, cancellationToken);
         else
             SleepWhileItGoesOn(options, workers, cancellationToken);
         SetPhase(workers, LoadPhase.Draining);
         var after = CpuSample.Take(serverProcesses);
         foreach (LoadWorker worker in workers)
             worker.Join();
-        LoadResult result = Combine(workers, before, after);
-        return counted && result.Errors.Total > 0 ? throw new LoadFailedException(Describe(result.Errors)) : result;
+        return Combine(workers, before, after);
     }
 
     private static LoadResult Combine(LoadWorker[] workers, CpuSample before, CpuSample after)

@@ -17,8 +17,8 @@ internal sealed record ProfiledLoad(string Title, int Members, WorkloadKind Work
     [
         new("put, 100 clients", 1, WorkloadKind.Put, 100),
         new("range, 100 clients", 1, WorkloadKind.Range, 100),
-        new("put", 1, WorkloadKind.Put, 1000, 17_000) { IsHalfOfEtcds = true },
-        new("range", 1, WorkloadKind.Range, 1000, 22_000) { IsHalfOfEtcds = true },
+        new("put at half", 1, WorkloadKind.Put, 1000, 17_000) { RunsAtHalfOfEtcdsMaximum = true },
+        new("range at half", 1, WorkloadKind.Range, 1000, 22_000) { RunsAtHalfOfEtcdsMaximum = true },
         new("put, 1 client", 1, WorkloadKind.Put, 1),
         new("500 puts a second, three members", 3, WorkloadKind.Put, 10, 500),
         new("50 puts a second, three members", 3, WorkloadKind.Put, 10, 50),
@@ -34,7 +34,7 @@ internal sealed record ProfiledLoad(string Title, int Members, WorkloadKind Work
     private static readonly TimeSpan s_warmUp = TimeSpan.FromSeconds(15);
 
     /// <summary>Whether the rate is half of etcd's maximum, where etcd is measured.</summary>
-    public bool IsHalfOfEtcds { get; init; }
+    public bool RunsAtHalfOfEtcdsMaximum { get; init; }
 
     private bool IsIdle => Clients == 0;
 
@@ -59,9 +59,9 @@ internal sealed record ProfiledLoad(string Title, int Members, WorkloadKind Work
         if (original is not null)
         {
             LoadOptions ofEtcd = load with { Ports = original.Ports(LoadTarget.All) };
-            _ = LoadGenerator.Run(ofEtcd.ForPreload(), [], stop);
-            if (IsHalfOfEtcds)
-                load = load with { Rate = Math.Round(LoadGenerator.Run(ofEtcd with { Rate = 0, Duration = duration }, [], stop).CallsPerSecond / 2) };
+            _ = Drive(ofEtcd.ForPreload(), [], stop);
+            if (RunsAtHalfOfEtcdsMaximum)
+                load = load with { Rate = Math.Round(Drive(ofEtcd with { Rate = 0, Duration = duration }, [], stop).CallsPerSecond / 2) };
         }
 
         double warmRate = Prepare(load, stop);
@@ -85,7 +85,7 @@ internal sealed record ProfiledLoad(string Title, int Members, WorkloadKind Work
         double? syncs = IsIdle || Clients > FewClients ? null : Members * BareSync.Microseconds(folder, TimeSpan.FromSeconds(Rate > 0 ? 1 / Rate : 0));
         LoadOptions sampled = load with { Duration = duration };
         return new LoadProfile(
-            IsHalfOfEtcds ? string.Create(CultureInfo.InvariantCulture, $"{Title}, {load.Rate:N0} a second") : Title,
+            RunsAtHalfOfEtcdsMaximum ? string.Create(CultureInfo.InvariantCulture, $"{Title}, {load.Rate:N0} a second") : Title,
             Divide(all, sampled, server.ProcessIds, folder, stop),
             bare is null ? null : Divide(bares, sampled with { Ports = [bare.Port] }, [bare.ProcessId], folder, stop),
             Median(echoed),
@@ -103,8 +103,8 @@ internal sealed record ProfiledLoad(string Title, int Members, WorkloadKind Work
     /// <returns>The calls per second while it did the latter.</returns>
     private double Prepare(LoadOptions load, CancellationToken stop)
     {
-        _ = LoadGenerator.Run(load.ForPreload(), [], stop);
-        return LoadGenerator.Run((Members > 1 ? load with { Clients = FewClients, Rate = 500 } : load) with { Duration = s_warmUp }, [], stop).CallsPerSecond;
+        _ = Drive(load.ForPreload(), [], stop);
+        return Drive((Members > 1 ? load with { Clients = FewClients, Rate = 500 } : load) with { Duration = s_warmUp }, [], stop).CallsPerSecond;
     }
 
     /// <summary>Divides the median of what was measured among the steps, by their samples.</summary>
@@ -117,14 +117,12 @@ internal sealed record ProfiledLoad(string Title, int Members, WorkloadKind Work
         return samples.ToDictionary(step => step.Key, step => perSample * step.Value);
     }
 
-    private double Microseconds(LoadOptions load, IReadOnlyList<int> processIds, CancellationToken stop)
-    {
-        if (IsIdle)
-            return 1e6 * IdleLoad.Cores(processIds, load.Duration, stop);
+    private double Microseconds(LoadOptions load, IReadOnlyList<int> processIds, CancellationToken stop) =>
+        IsIdle ? 1e6 * IdleLoad.Cores(processIds, load.Duration, stop) : Drive(load, processIds, stop).ServerMicrosecondsPerCall.GetValueOrDefault();
 
+    private LoadResult Drive(LoadOptions load, IReadOnlyList<int> processIds, CancellationToken stop)
+    {
         LoadResult result = LoadGenerator.Run(load, processIds, stop);
-        return result.Errors.Total == 0
-            ? result.ServerMicrosecondsPerCall.GetValueOrDefault()
-            : throw new LoadFailedException($"{Title}: {result.Errors.MostFrequent.First().Key}");
+        return result.Errors.Total == 0 ? result : throw new LoadFailedException($"{Title}: {result.Errors.MostFrequent.First().Key}");
     }
 }

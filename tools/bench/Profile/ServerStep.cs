@@ -6,7 +6,7 @@ internal sealed record ServerStep(string Name, params string[] Frames)
     private const string Bare = "Etcd.Bench.Profile.Bare.";
 
     public static readonly ServerStep Compiler = new("compile code (ends some minutes after a start)");
-    public static readonly ServerStep Rest = new("the rest of .NET");
+    public static readonly ServerStep Rest = new("the rest of .NET, and precompiled code, which has no names");
 
     /// <summary>In the order of a put's way.</summary>
     public static readonly IReadOnlyList<ServerStep> All =
@@ -16,11 +16,12 @@ internal sealed record ServerStep(string Name, params string[] Frames)
         new("the gRPC library", "Grpc"),
         new("count the call for metrics", "Etcd.Server.Api.Metrics"),
         new("read the request, check it, write the answer", "Etcd.Server.Api", "Etcd.Server.Auth", "Etcd.Protocol", Bare + "BareKv"),
-        new("raft", "Etcd.Server.Raft", "Etcd.Server.Node"),
+        new("raft, and the calls that wait for it", "Etcd.Server.Raft", "Etcd.Server.Node", Bare + "BarePut"),
         new("messages of the members", "Etcd.Server.Peers"),
         new("write and sync the log", "Etcd.Server.Wal", "Etcd.Server.Node.Log", Bare + "BareLog", "fdatasync"),
-        new("apply to the store, or read it", "Etcd.Server.Storage", "Etcd.Server.Apply", "Etcd.Server.Commands", "Etcd.Server.Lease", "Etcd.Server.Node.Apply", Bare + "BareStore"),
-        new("wake threads, and wait for work", "Etcd.Server.Hosting", "System.Threading.LowLevel", "System.Threading.ThreadPool", "System.Threading.PortableThreadPool", "sched_yield", "futex"),
+        new("apply the entry", "Etcd.Server.Apply", "Etcd.Server.Commands", "Etcd.Server.Lease", "Etcd.Server.Node.Apply"),
+        new("the store: index, records, checkpoints", "Etcd.Server.Storage", Bare + "BareStore"),
+        new("wake threads, and wait for work", "Etcd.Server.Hosting", "System.Threading.LowLevel", "System.Threading.ThreadPool", "System.Threading.PortableThreadPool", "sched_yield", "futex", "__poll"),
         Compiler,
         Rest,
     ];
@@ -55,7 +56,8 @@ internal sealed record ServerStep(string Name, params string[] Frames)
     /// </summary>
     private static bool IsIn(string frame, string name)
     {
-        int assembly = frame.IndexOf("] ", StringComparison.Ordinal);
+        // The return type may have brackets, too.
+        int assembly = frame.AsSpan(0, Math.Max(0, frame.IndexOf("::", StringComparison.Ordinal))).LastIndexOf("] ");
         return assembly < 0 ? !name.Contains('.', StringComparison.Ordinal) && frame.Contains(name, StringComparison.Ordinal)
             : frame.AsSpan(assembly + 2).StartsWith(name, StringComparison.Ordinal);
     }

@@ -15,10 +15,8 @@ internal sealed class BareLog : IDisposable
     private const int FileBytes = 64 << 20;
     private const int GroupBytes = 1 << 20;
 
-    // As long as the header with which a put is answered.
-    private static readonly byte[] Answer = new byte[30];
-
-    private readonly ConcurrentQueue<Waiting> _waiting = new();
+    private readonly ConcurrentQueue<BarePut> _waiting = new();
+    private readonly List<BarePut> _group = [];
     private readonly ThreadPoolCompletions _completions = new();
     private readonly byte[] _bytes = new byte[2 * GroupBytes];
     private readonly BareStore _store;
@@ -42,7 +40,7 @@ internal sealed class BareLog : IDisposable
     /// <summary>Completes once a put of less than a megabyte is durable and can be read.</summary>
     public Task<byte[]> PutAsync(byte[] put)
     {
-        var waiting = new Waiting(put);
+        var waiting = new BarePut(put);
         _waiting.Enqueue(waiting);
         _thread.Wake();
         return waiting.Task;
@@ -56,40 +54,30 @@ internal sealed class BareLog : IDisposable
 
     private bool WriteGroup()
     {
-        if (_waiting.IsEmpty)
-            return false;
-
-        var group = new Group();
         int length = 0;
-        while (length < GroupBytes && _waiting.TryDequeue(out Waiting? waiting))
+        while (length < GroupBytes && _waiting.TryDequeue(out BarePut? put))
         {
-            waiting.Put.CopyTo(_bytes, length);
-            length += waiting.Put.Length;
-            group.Add(waiting);
+            put.Request.CopyTo(_bytes, length);
+            length += put.Request.Length;
+            _group.Add(put);
         }
+
+        if (_group.Count == 0)
+            return false;
 
         int at = _end + length > FileBytes ? 0 : _end;
         _file.WriteAt(_bytes.AsSpan(0, length), at);
         _file.DataSync();
         _end = at + length;
-        foreach (Waiting waiting in group)
-            _store.Put(waiting.Put);
+        foreach (BarePut put in _group)
+            _store.Put(put.Request);
 
-        if (group.Count <= AnswerBatch.ShortMax)
-            _completions.RunShort(group);
+        if (AnswerBatch.IfShort(_group) is { } few)
+            _completions.RunShort(few);
         else
-            _completions.Post(group);
+            AnswerBatch.Post(_completions, _group);
 
+        _group.Clear();
         return true;
-    }
-
-    private sealed class Waiting(byte[] put) : TaskCompletionSource<byte[]>
-    {
-        public byte[] Put => put;
-    }
-
-    private sealed class Group : List<Waiting>, IThreadPoolWorkItem
-    {
-        public void Execute() => ForEach(static waiting => waiting.SetResult(Answer));
     }
 }
