@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Etcd.Server.Primitives;
 using Etcd.Server.Storage;
 
 namespace Etcd.Server.Watch;
@@ -55,7 +56,7 @@ internal sealed class EventRun
 
         // Two threads may both encode; the results are equal.
         encoded = new byte[EncodedSize];
-        var wire = new WatchWire(encoded);
+        var wire = new FieldWriter(encoded);
         foreach (WatchEvent e in Events)
             e.WriteTo(ref wire, WithPrevious);
 
@@ -63,7 +64,7 @@ internal sealed class EventRun
         return encoded;
     }
 
-    public static int SizeInResponse(WatchEvent e, bool withPrevious) => WatchWire.FieldSize(e.EncodedSize(withPrevious));
+    public static int SizeInResponse(WatchEvent e, bool withPrevious) => FieldWriter.FieldSize(e.EncodedSize(withPrevious));
 
     /// <summary>
     /// Selects a watcher's events from <paramref name="matched"/> and splits them into responses of about <paramref name="bytesMax"/>.

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Text;
+using Etcd.Server.Primitives;
 using Etcd.Server.Storage;
 
 namespace Etcd.Server.Watch;
@@ -85,11 +86,11 @@ internal sealed class WatchBatch
     /// <param name="header">The header that <see cref="WriteTo"/> will get.</param>
     public int ComputeSize(in WatchHeader header) =>
         HeaderFieldSize(header, Revision)
-        + WatchWire.VarintFieldSize((ulong)WatchId)
+        + FieldWriter.VarintFieldSize((ulong)WatchId)
         + (Created ? 2 : 0)
         + (Canceled ? 2 : 0)
-        + WatchWire.VarintFieldSize((ulong)CompactRevision)
-        + (CancelReason.Length == 0 ? 0 : WatchWire.FieldSize(Encoding.UTF8.GetByteCount(CancelReason)))
+        + FieldWriter.VarintFieldSize((ulong)CompactRevision)
+        + (CancelReason.Length == 0 ? 0 : FieldWriter.FieldSize(Encoding.UTF8.GetByteCount(CancelReason)))
         + (IsFragment ? 2 : 0)
         + _eventsSize;
 
@@ -98,7 +99,7 @@ internal sealed class WatchBatch
     /// <param name="header">The other header fields.</param>
     public void WriteTo(IBufferWriter<byte> output, in WatchHeader header)
     {
-        var wire = new WatchWire(output);
+        var wire = new FieldWriter(output);
         WriteHead(ref wire, header);
         if (WholeRun?.EncodedFor(uses: 1) is { } encoded)
         {
@@ -117,7 +118,7 @@ internal sealed class WatchBatch
     internal IEnumerable<ReadOnlyMemory<byte>> Parts(WatchHeader header)
     {
         var small = new ArrayBufferWriter<byte>();
-        var wire = new WatchWire(small);
+        var wire = new FieldWriter(small);
         WriteHead(ref wire, header);
         wire.Flush();
         yield return small.WrittenMemory;
@@ -135,34 +136,34 @@ internal sealed class WatchBatch
     }
 
     /// <summary>The size of field 1 of a WatchResponse.</summary>
-    internal static int HeaderFieldSize(in WatchHeader header, long revision) => WatchWire.FieldSize(HeaderSize(header, revision));
+    internal static int HeaderFieldSize(in WatchHeader header, long revision) => FieldWriter.FieldSize(HeaderSize(header, revision));
 
     /// <summary>Writes field 1 of a WatchResponse.</summary>
-    internal static void WriteHeader(ref WatchWire wire, in WatchHeader header, long revision)
+    internal static void WriteHeader(ref FieldWriter wire, in WatchHeader header, long revision)
     {
-        wire.Length(WatchWire.HeaderTag, HeaderSize(header, revision));
-        wire.VarintUnlessZero(WatchWire.ClusterIdTag, header.ClusterId);
-        wire.VarintUnlessZero(WatchWire.MemberIdTag, header.MemberId);
-        wire.VarintUnlessZero(WatchWire.RevisionTag, (ulong)revision);
-        wire.VarintUnlessZero(WatchWire.RaftTermTag, header.RaftTerm);
+        wire.Length(WatchTags.HeaderTag, HeaderSize(header, revision));
+        wire.VarintUnlessZero(WatchTags.ClusterIdTag, header.ClusterId);
+        wire.VarintUnlessZero(WatchTags.MemberIdTag, header.MemberId);
+        wire.VarintUnlessZero(WatchTags.RevisionTag, (ulong)revision);
+        wire.VarintUnlessZero(WatchTags.RaftTermTag, header.RaftTerm);
     }
 
-    private void WriteHead(ref WatchWire wire, in WatchHeader header)
+    private void WriteHead(ref FieldWriter wire, in WatchHeader header)
     {
         WriteHeader(ref wire, header, Revision);
-        wire.VarintUnlessZero(WatchWire.WatchIdTag, (ulong)WatchId);
-        wire.VarintUnlessZero(WatchWire.CreatedTag, Created ? 1u : 0u);
-        wire.VarintUnlessZero(WatchWire.CanceledTag, Canceled ? 1u : 0u);
-        wire.VarintUnlessZero(WatchWire.CompactRevisionTag, (ulong)CompactRevision);
+        wire.VarintUnlessZero(WatchTags.WatchIdTag, (ulong)WatchId);
+        wire.VarintUnlessZero(WatchTags.CreatedTag, Created ? 1u : 0u);
+        wire.VarintUnlessZero(WatchTags.CanceledTag, Canceled ? 1u : 0u);
+        wire.VarintUnlessZero(WatchTags.CompactRevisionTag, (ulong)CompactRevision);
         if (CancelReason.Length > 0)
-            wire.Bytes(WatchWire.CancelReasonTag, Encoding.UTF8.GetBytes(CancelReason));
+            wire.Bytes(WatchTags.CancelReasonTag, Encoding.UTF8.GetBytes(CancelReason));
 
-        wire.VarintUnlessZero(WatchWire.FragmentTag, IsFragment ? 1u : 0u);
+        wire.VarintUnlessZero(WatchTags.FragmentTag, IsFragment ? 1u : 0u);
     }
 
     private static int HeaderSize(in WatchHeader header, long revision) =>
-        WatchWire.VarintFieldSize(header.ClusterId)
-        + WatchWire.VarintFieldSize(header.MemberId)
-        + WatchWire.VarintFieldSize((ulong)revision)
-        + WatchWire.VarintFieldSize(header.RaftTerm);
+        FieldWriter.VarintFieldSize(header.ClusterId)
+        + FieldWriter.VarintFieldSize(header.MemberId)
+        + FieldWriter.VarintFieldSize((ulong)revision)
+        + FieldWriter.VarintFieldSize(header.RaftTerm);
 }

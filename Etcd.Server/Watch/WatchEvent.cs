@@ -1,4 +1,5 @@
 using System.Buffers;
+using Etcd.Server.Primitives;
 using Etcd.Server.Storage;
 
 namespace Etcd.Server.Watch;
@@ -45,16 +46,16 @@ internal sealed class WatchEvent
     /// <summary>The size of the mvccpb.Event, without the tag and length that precede it in a response.</summary>
     public int EncodedSize(bool withPrevious) =>
         (_event.Type == StoreEventType.Delete ? 2 : 0)
-        + WatchWire.FieldSize(_event.KeyValue.Length)
-        + (withPrevious && _previous.Length > 0 ? WatchWire.FieldSize(_previous.Length) : 0);
+        + FieldWriter.FieldSize(_event.KeyValue.Length)
+        + (withPrevious && _previous.Length > 0 ? FieldWriter.FieldSize(_previous.Length) : 0);
 
     /// <summary>Writes the event as field 11 of a WatchResponse.</summary>
-    public void WriteTo(ref WatchWire wire, bool withPrevious)
+    public void WriteTo(ref FieldWriter wire, bool withPrevious)
     {
         WriteHead(ref wire, withPrevious);
-        wire.Bytes(WatchWire.EventKeyValueTag, _event.KeyValue.Span);
+        wire.Bytes(WatchTags.EventKeyValueTag, _event.KeyValue.Span);
         if (withPrevious && _previous.Length > 0)
-            wire.Bytes(WatchWire.EventPreviousTag, _previous.Span);
+            wire.Bytes(WatchTags.EventPreviousTag, _previous.Span);
     }
 
     /// <summary>The same bytes as <see cref="WriteTo"/>, but without copying the store's records.</summary>
@@ -63,27 +64,27 @@ internal sealed class WatchEvent
     public IEnumerable<ReadOnlyMemory<byte>> Parts(bool withPrevious, ArrayBufferWriter<byte> small)
     {
         small.ResetWrittenCount();
-        var wire = new WatchWire(small);
+        var wire = new FieldWriter(small);
         WriteHead(ref wire, withPrevious);
-        wire.Length(WatchWire.EventKeyValueTag, _event.KeyValue.Length);
+        wire.Length(WatchTags.EventKeyValueTag, _event.KeyValue.Length);
         wire.Flush();
         yield return small.WrittenMemory;
         yield return _event.KeyValue;
         if (withPrevious && _previous.Length > 0)
         {
             small.ResetWrittenCount();
-            wire = new WatchWire(small);
-            wire.Length(WatchWire.EventPreviousTag, _previous.Length);
+            wire = new FieldWriter(small);
+            wire.Length(WatchTags.EventPreviousTag, _previous.Length);
             wire.Flush();
             yield return small.WrittenMemory;
             yield return _previous;
         }
     }
 
-    private void WriteHead(ref WatchWire wire, bool withPrevious)
+    private void WriteHead(ref FieldWriter wire, bool withPrevious)
     {
-        wire.Length(WatchWire.EventsTag, EncodedSize(withPrevious));
+        wire.Length(WatchTags.EventsTag, EncodedSize(withPrevious));
         if (_event.Type == StoreEventType.Delete)
-            wire.Varint(WatchWire.EventTypeTag, (ulong)StoreEventType.Delete);
+            wire.Varint(WatchTags.EventTypeTag, (ulong)StoreEventType.Delete);
     }
 }

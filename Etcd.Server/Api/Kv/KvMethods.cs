@@ -3,6 +3,7 @@ using Etcd.Protocol.Wire;
 using Etcd.Server.Api.Calls;
 using Etcd.Server.Api.Metrics;
 using Etcd.Server.Commands;
+using Etcd.Server.Primitives;
 using Grpc.AspNetCore.Server.Model;
 using Grpc.Core;
 
@@ -116,9 +117,10 @@ internal sealed class KvMethods(ApiContext api, KvService service) : IServiceMet
         int headerLength = ResponseHeader.Write(header, api.Status, outcome.Revision);
         _metrics.SentBytes.Add(headerLength + outcome.Body.Length);
         to.SetPayloadLength(headerLength + outcome.Body.Length);
-        IBufferWriter<byte> output = to.GetBufferWriter();
-        output.Write(header[..headerLength]);
-        output.Write(outcome.Body.Span);
+        var fields = new FieldWriter(to.GetBufferWriter());
+        fields.Raw(header[..headerLength]);
+        fields.Raw(outcome.Body.Span);
+        fields.Flush();
         to.Complete();
     }
 

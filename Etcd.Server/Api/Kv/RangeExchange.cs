@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Collections.Concurrent;
 using Etcd.Protocol.Wire;
+using Etcd.Server.Primitives;
 using Etcd.Server.Storage;
 using Grpc.Core;
 
@@ -17,7 +18,9 @@ internal sealed class RangeExchange
     private const int PoolMax = 4096;
     private const int RequestBytesKept = 4096;
     private const int KvsKept = 64;
-    private const int KvsTag = (2 << 3) | 2;
+    private const byte KvsTag = (2 << 3) | 2;
+    private const byte MoreTag = 3 << 3;
+    private const byte CountTag = 4 << 3;
 
     private static readonly ConcurrentQueue<RangeExchange> Pool = new();
     private byte[] _request = new byte[256];
@@ -53,9 +56,12 @@ internal sealed class RangeExchange
     {
         int length = header.Length + BodySize();
         to.SetPayloadLength(length);
-        IBufferWriter<byte> output = to.GetBufferWriter();
-        output.Write(header);
-        WriteBody(output);
+        var fields = new FieldWriter(to.GetBufferWriter());
+        fields.Raw(header);
+        foreach (ReadOnlyMemory<byte> kv in Result.Kvs)
+            fields.Bytes(KvsTag, kv.Span);
+
+        Finish(fields);
         to.Complete();
         Return();
         return length;
@@ -67,25 +73,13 @@ internal sealed class RangeExchange
     /// <summary>Writes a record as an element of the response.</summary>
     public static void WriteRecord(IBufferWriter<byte> output, ReadOnlySpan<byte> record)
     {
-        Span<byte> prefix = output.GetSpan(1 + ProtoWriter.VarintSizeMax);
-        prefix[0] = KvsTag;
-        output.Advance(1 + ProtoWriter.WriteVarint(prefix[1..], (ulong)record.Length));
-        output.Write(record);
+        var fields = new FieldWriter(output);
+        fields.Bytes(KvsTag, record);
+        fields.Flush();
     }
 
     /// <summary>Writes the fields that follow the records.</summary>
-    public void WriteRest(IBufferWriter<byte> output)
-    {
-        Span<byte> rest = output.GetSpan(2 + 1 + ProtoWriter.VarintSizeMax);
-        int at = 0;
-        if (Result.More)
-            at += ProtoWriter.WriteBoolField(rest, 3, true);
-
-        if (Result.Count != 0)
-            at += ProtoWriter.WriteVarintField(rest[at..], 4, (ulong)Result.Count);
-
-        output.Advance(at);
-    }
+    public void WriteRest(IBufferWriter<byte> output) => Finish(new FieldWriter(output));
 
     private int BodySize()
     {
@@ -96,12 +90,11 @@ internal sealed class RangeExchange
         return checked((int)size);
     }
 
-    private void WriteBody(IBufferWriter<byte> output)
+    private void Finish(FieldWriter fields)
     {
-        foreach (ReadOnlyMemory<byte> kv in Result.Kvs)
-            WriteRecord(output, kv.Span);
-
-        WriteRest(output);
+        fields.VarintUnlessZero(MoreTag, Result.More ? 1u : 0);
+        fields.VarintUnlessZero(CountTag, (ulong)Result.Count);
+        fields.Flush();
     }
 
     private void Return()

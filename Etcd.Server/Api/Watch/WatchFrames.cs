@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Buffers.Binary;
+using Etcd.Server.Primitives;
 using Etcd.Server.Watch;
 
 namespace Etcd.Server.Api.Watch;
@@ -33,7 +34,7 @@ internal static class WatchFrames
             return WriteEach(output, share, header);
 
         Span<byte> head = stackalloc byte[HeadBytesMax];
-        var wire = new WatchWire(head);
+        var wire = new FieldWriter(head);
         WatchBatch.WriteHeader(ref wire, header, share.Revision);
         return WriteShared(output, head[..wire.Written], share.Ids, events);
     }
@@ -74,7 +75,7 @@ internal static class WatchFrames
                 at = 0;
             }
 
-            int length = head.Length + WatchWire.VarintFieldSize((ulong)id) + events.Length;
+            int length = head.Length + FieldWriter.VarintFieldSize((ulong)id) + events.Length;
             at += WriteHead(span[at..], length, head, id);
             messages += length;
             if (eventsFit)
@@ -100,8 +101,8 @@ internal static class WatchFrames
         WritePrefix(target, length);
         head.CopyTo(target[PrefixBytes..]);
         int at = PrefixBytes + head.Length;
-        var wire = new WatchWire(target[at..]);
-        wire.VarintUnlessZero(WatchWire.WatchIdTag, (ulong)id);
+        var wire = new FieldWriter(target[at..]);
+        wire.VarintUnlessZero(WatchTags.WatchIdTag, (ulong)id);
         return at + wire.Written;
     }
 

@@ -1,32 +1,14 @@
 using System.Buffers;
 using System.Numerics;
 
-namespace Etcd.Server.Watch;
+namespace Etcd.Server.Primitives;
 
 /// <summary>
-/// The part of protobuf that a WatchResponse needs, written straight into the sender's buffer. All field numbers are below 16,
-/// so each tag is one byte: <c>number &lt;&lt; 3 | wire type</c>.
+/// Writes protobuf fields straight into a sender's buffer. It asks for room only when it has none left, because Kestrel takes a lock each time.
+/// Field numbers must be below 16, so that a tag is one byte.
 /// </summary>
-internal ref struct WatchWire
+internal ref struct FieldWriter
 {
-    public const byte HeaderTag = 1 << 3 | 2;
-    public const byte WatchIdTag = 2 << 3;
-    public const byte CreatedTag = 3 << 3;
-    public const byte CanceledTag = 4 << 3;
-    public const byte CompactRevisionTag = 5 << 3;
-    public const byte CancelReasonTag = 6 << 3 | 2;
-    public const byte FragmentTag = 7 << 3;
-    public const byte EventsTag = 11 << 3 | 2;
-
-    public const byte ClusterIdTag = 1 << 3;
-    public const byte MemberIdTag = 2 << 3;
-    public const byte RevisionTag = 3 << 3;
-    public const byte RaftTermTag = 4 << 3;
-
-    public const byte EventTypeTag = 1 << 3;
-    public const byte EventKeyValueTag = 2 << 3 | 2;
-    public const byte EventPreviousTag = 3 << 3 | 2;
-
     private const int TagAndVarintMax = 11;
     private const int FreshSpanMin = 512;
 
@@ -34,7 +16,7 @@ internal ref struct WatchWire
     private Span<byte> _span;
     private int _written;
 
-    public WatchWire(IBufferWriter<byte> output)
+    public FieldWriter(IBufferWriter<byte> output)
     {
         _output = output;
         _span = default;
@@ -42,7 +24,7 @@ internal ref struct WatchWire
     }
 
     /// <summary>Writes into a fixed buffer that is large enough for everything.</summary>
-    public WatchWire(Span<byte> target)
+    public FieldWriter(Span<byte> target)
     {
         _output = null;
         _span = target;
@@ -81,15 +63,18 @@ internal ref struct WatchWire
     /// <summary>Tag and length of a field; the caller writes the content next.</summary>
     public void Length(byte tag, int length) => Varint(tag, (uint)length);
 
-    public void Bytes(byte tag, ReadOnlySpan<byte> content)
+    public void Bytes(byte tag, scoped ReadOnlySpan<byte> content)
     {
         Length(tag, content.Length);
         Raw(content);
     }
 
     /// <summary>Writes fields that are already encoded.</summary>
-    public void Raw(ReadOnlySpan<byte> content)
+    public void Raw(scoped ReadOnlySpan<byte> content)
     {
+        if (_span.IsEmpty && !content.IsEmpty)
+            Reserve();
+
         if (content.Length <= _span.Length - _written)
         {
             content.CopyTo(_span[_written..]);
