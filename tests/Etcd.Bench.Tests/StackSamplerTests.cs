@@ -16,7 +16,7 @@ public sealed class StackSamplerTests
     [InlineData("the gRPC library", "instance class [System.Runtime]System.Threading.Tasks.Task [Grpc.AspNetCore.Server] Grpc.AspNetCore.Server.Internal.Handler::Run()[Tier1]")]
     [InlineData("wake threads, and wait for work", "do_syscall_64", "__poll", "[unknown]")]
     [InlineData("sockets: receive and send", "ep_poll", "epoll_wait", "[unknown]")]
-    [InlineData("the rest of .NET, and precompiled code, which has no names", "[unknown]", "start_thread")]
+    [InlineData("the rest of .NET, and stacks without names", "[unknown]", "start_thread")]
     public void A_sample_counts_for_the_innermost_step(string step, params string[] frames)
     {
         string sample = $".NET TP Worker \n{string.Concat(frames.Select((frame, i) => $"\t          {i + 16:x} {frame}\n"))}\n";

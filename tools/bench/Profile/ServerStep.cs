@@ -6,7 +6,7 @@ internal sealed record ServerStep(string Name, params string[] Frames)
     private const string Bare = "Etcd.Bench.Profile.Bare.";
 
     public static readonly ServerStep Compiler = new("compile code (ends some minutes after a start)");
-    public static readonly ServerStep Rest = new("the rest of .NET, and precompiled code, which has no names");
+    public static readonly ServerStep Rest = new("the rest of .NET, and stacks without names");
 
     /// <summary>In the order of a put's way.</summary>
     public static readonly IReadOnlyList<ServerStep> All =
