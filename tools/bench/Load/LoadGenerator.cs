@@ -51,7 +51,10 @@ internal static class LoadGenerator
         var after = CpuSample.Take(serverProcesses);
         foreach (LoadWorker worker in workers)
             worker.Join();
-        return Combine(workers, before, after);
+        LoadResult result = Combine(workers, before, after);
+        return result.Errors.Total == 0 && result.Latency.Count < options.CallsMax
+            ? throw new LoadFailedException($"the server closed its connections after {result.Latency.Count} of {options.CallsMax} calls")
+            : result;
     }
 
     private static LoadResult Combine(LoadWorker[] workers, CpuSample before, CpuSample after)
