@@ -61,7 +61,7 @@ internal sealed class RangeExchange
         foreach (ReadOnlyMemory<byte> kv in Result.Kvs)
             fields.Bytes(KvsTag, kv.Span);
 
-        Finish(fields);
+        Finish(ref fields);
         to.Complete();
         Return();
         return length;
@@ -79,7 +79,11 @@ internal sealed class RangeExchange
     }
 
     /// <summary>Writes the fields that follow the records.</summary>
-    public void WriteRest(IBufferWriter<byte> output) => Finish(new FieldWriter(output));
+    public void WriteRest(IBufferWriter<byte> output)
+    {
+        var fields = new FieldWriter(output);
+        Finish(ref fields);
+    }
 
     private int BodySize()
     {
@@ -90,7 +94,7 @@ internal sealed class RangeExchange
         return checked((int)size);
     }
 
-    private void Finish(FieldWriter fields)
+    private void Finish(ref FieldWriter fields)
     {
         fields.VarintUnlessZero(MoreTag, Result.More ? 1u : 0);
         fields.VarintUnlessZero(CountTag, (ulong)Result.Count);
