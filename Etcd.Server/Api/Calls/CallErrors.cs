@@ -16,7 +16,10 @@ internal static class CallErrors
     /// errors have types of their own, and an invalid operation within a service has another source.
     /// </summary>
     public static bool IsOfConnection(Exception exception) =>
-        exception.GetType() == typeof(IOException) || exception is ConnectionResetException or InvalidOperationException { Source: "Grpc.AspNetCore.Server" };
+        exception.GetType() == typeof(IOException)
+        || exception is ConnectionResetException or InvalidOperationException { Source: "Grpc.AspNetCore.Server" }
+        // gRPC returns this as a failed task without throwing it, so its source is the service that awaits it.
+        || (exception is InvalidOperationException && exception.Message.EndsWith("the request is complete.", StringComparison.Ordinal));
 
     /// <summary>Translates the exceptions of a call with one response.</summary>
     public static async Task<TResponse> TranslateAsync<TResponse>(Task<TResponse> served)
