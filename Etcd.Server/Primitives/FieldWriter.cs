@@ -1,5 +1,5 @@
 using System.Buffers;
-using System.Numerics;
+using Etcd.Protocol.Wire;
 
 namespace Etcd.Server.Primitives;
 
@@ -33,13 +33,11 @@ internal ref struct FieldWriter
 
     public readonly int Written => _written;
 
-    public static int VarintSize(ulong value) => (BitOperations.Log2(value | 1) * 9 + 73) / 64;
-
     /// <summary>The size of a length-delimited field with its tag.</summary>
-    public static int FieldSize(int length) => 1 + VarintSize((uint)length) + length;
+    public static int FieldSize(int length) => 1 + ProtoWriter.VarintSize((uint)length) + length;
 
     /// <summary>The size of a varint field; proto3 omits zeros.</summary>
-    public static int VarintFieldSize(ulong value) => value == 0 ? 0 : 1 + VarintSize(value);
+    public static int VarintFieldSize(ulong value) => value == 0 ? 0 : 1 + ProtoWriter.VarintSize(value);
 
     public void VarintUnlessZero(byte tag, ulong value)
     {

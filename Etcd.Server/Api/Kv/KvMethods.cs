@@ -1,4 +1,3 @@
-using System.Buffers;
 using Etcd.Protocol.Wire;
 using Etcd.Server.Api.Calls;
 using Etcd.Server.Api.Metrics;
@@ -16,7 +15,7 @@ namespace Etcd.Server.Api.Kv;
 internal sealed class KvMethods(ApiContext api, KvService service) : IServiceMethodProvider<KvService>
 {
     private const string Service = "etcdserverpb.KV";
-    private const int RangeResponseField = 1;
+    private const byte RangeResponseTag = (1 << 3) | 2;
 
     private readonly RangeStreamer _streamer = new(api);
     private readonly GrpcMetrics _metrics = api.Metrics.Grpc;
@@ -87,18 +86,6 @@ internal sealed class KvMethods(ApiContext api, KvService service) : IServiceMet
     private static Marshaller<T> Responses<T>(Action<T, SerializationContext> write) =>
         new(write, static _ => throw new NotSupportedException("a server does not read responses"));
 
-    private static int ChunkSize(RangeChunk chunk, int headerLength)
-    {
-        int size = headerLength + (chunk.More ? 2 : 0);
-        if (chunk.Count != 0)
-            size += ProtoWriter.VarintFieldSize(4, (ulong)chunk.Count);
-
-        foreach (ReadOnlyMemory<byte> kv in chunk.Kvs)
-            size = checked(size + ProtoWriter.BytesFieldSize(2, kv.Length));
-
-        return size;
-    }
-
     private RangeExchange ReadRange(DeserializationContext payload)
     {
         _metrics.ReceivedBytes.Add(payload.PayloadLength);
@@ -136,26 +123,14 @@ internal sealed class KvMethods(ApiContext api, KvService service) : IServiceMet
     {
         Span<byte> header = stackalloc byte[ResponseHeader.BytesMax];
         int headerLength = chunk.IsLast ? ResponseHeader.Write(header, api.Status, chunk.Revision) : 0;
-        int inner = ChunkSize(chunk, headerLength);
-        int length = ProtoWriter.BytesFieldSize(RangeResponseField, inner);
+        int inner = checked(headerLength + RangeFields.Size(chunk.Kvs, chunk.More, chunk.Count));
+        int length = FieldWriter.FieldSize(inner);
         _metrics.SentBytes.Add(length);
         _rangeStream!.CountSent();
         to.SetPayloadLength(length);
-        IBufferWriter<byte> output = to.GetBufferWriter();
-        output.Advance(ProtoWriter.WriteLengthPrefix(output.GetSpan(16), RangeResponseField, inner));
-        output.Write(header[..headerLength]);
-        foreach (ReadOnlyMemory<byte> kv in chunk.Kvs)
-        {
-            output.Advance(ProtoWriter.WriteLengthPrefix(output.GetSpan(16), 2, kv.Length));
-            output.Write(kv.Span);
-        }
-
-        Span<byte> rest = output.GetSpan(16);
-        int at = chunk.More ? ProtoWriter.WriteBoolField(rest, 3, true) : 0;
-        if (chunk.Count != 0)
-            at += ProtoWriter.WriteVarintField(rest[at..], 4, (ulong)chunk.Count);
-
-        output.Advance(at);
+        var fields = new FieldWriter(to.GetBufferWriter());
+        fields.Length(RangeResponseTag, inner);
+        RangeFields.Write(ref fields, header[..headerLength], chunk.Kvs, chunk.More, chunk.Count);
         to.Complete();
     }
 }

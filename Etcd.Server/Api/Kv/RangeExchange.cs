@@ -1,6 +1,5 @@
 using System.Buffers;
 using System.Collections.Concurrent;
-using Etcd.Protocol.Wire;
 using Etcd.Server.Primitives;
 using Etcd.Server.Storage;
 using Grpc.Core;
@@ -18,9 +17,6 @@ internal sealed class RangeExchange
     private const int PoolMax = 4096;
     private const int RequestBytesKept = 4096;
     private const int KvsKept = 64;
-    private const byte KvsTag = (2 << 3) | 2;
-    private const byte MoreTag = 3 << 3;
-    private const byte CountTag = 4 << 3;
 
     private static readonly ConcurrentQueue<RangeExchange> Pool = new();
     private byte[] _request = new byte[256];
@@ -54,27 +50,23 @@ internal sealed class RangeExchange
     /// <returns>Bytes written.</returns>
     public int WriteAndReturn(SerializationContext to, ReadOnlySpan<byte> header)
     {
-        int length = header.Length + BodySize();
+        int length = checked(header.Length + RangeFields.Size(Result.Kvs, Result.More, Result.Count));
         to.SetPayloadLength(length);
         var fields = new FieldWriter(to.GetBufferWriter());
-        fields.Raw(header);
-        foreach (ReadOnlyMemory<byte> kv in Result.Kvs)
-            fields.Bytes(KvsTag, kv.Span);
-
-        Finish(ref fields);
+        RangeFields.Write(ref fields, header, Result.Kvs, Result.More, Result.Count);
         to.Complete();
         Return();
         return length;
     }
 
     /// <summary>Size of what <see cref="WriteRest"/> writes.</summary>
-    public int RestSize() => (Result.More ? 2 : 0) + (Result.Count == 0 ? 0 : ProtoWriter.VarintFieldSize(4, (ulong)Result.Count));
+    public int RestSize() => RangeFields.Size([], Result.More, Result.Count);
 
     /// <summary>Writes a record as an element of the response.</summary>
     public static void WriteRecord(IBufferWriter<byte> output, ReadOnlySpan<byte> record)
     {
         var fields = new FieldWriter(output);
-        fields.Bytes(KvsTag, record);
+        fields.Bytes(RangeFields.KvsTag, record);
         fields.Flush();
     }
 
@@ -82,23 +74,7 @@ internal sealed class RangeExchange
     public void WriteRest(IBufferWriter<byte> output)
     {
         var fields = new FieldWriter(output);
-        Finish(ref fields);
-    }
-
-    private int BodySize()
-    {
-        long size = Result.KvBytes + RestSize();
-        foreach (ReadOnlyMemory<byte> kv in Result.Kvs)
-            size += 1 + ProtoWriter.VarintSize((ulong)kv.Length);
-
-        return checked((int)size);
-    }
-
-    private void Finish(ref FieldWriter fields)
-    {
-        fields.VarintUnlessZero(MoreTag, Result.More ? 1u : 0);
-        fields.VarintUnlessZero(CountTag, (ulong)Result.Count);
-        fields.Flush();
+        RangeFields.Write(ref fields, header: [], kvs: [], Result.More, Result.Count);
     }
 
     private void Return()
