@@ -7,7 +7,7 @@ namespace Etcd.Server.Api.Calls;
 internal sealed class CallPipeline
 {
     private readonly ApiContext _api;
-    private readonly RequestDelegate _admit;
+    private readonly Func<HttpContext, CallRoute, Task> _admit;
 
     public CallPipeline(ApiContext api)
     {
@@ -15,14 +15,14 @@ internal sealed class CallPipeline
         _admit = Admit;
     }
 
-    public Task ServeAsync(HttpContext http) => CallMeter.InvokeAsync(_admit, http, _api);
+    public Task ServeAsync(HttpContext http, CallRoute route) => CallMeter.InvokeAsync(_admit, http, route, _api);
 
-    private Task Admit(HttpContext http)
+    private Task Admit(HttpContext http, CallRoute route)
     {
         if (CallAdmission.Refuse(http, _api.Status) is { } refusal)
             return CallAnswer.EndAsync(http, refusal);
 
         RequestBody.Count(http, _api.Requests);
-        return http.GetEndpoint()!.RequestDelegate!(http);
+        return route.Endpoint.RequestDelegate!(http);
     }
 }

@@ -1,5 +1,4 @@
 using System.Collections.Frozen;
-using Grpc.AspNetCore.Server;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
@@ -14,15 +13,12 @@ namespace Etcd.Server.Api.Calls;
 /// </summary>
 /// <param name="endpoints">All mapped endpoints.</param>
 /// <param name="serve">Serves a call whose endpoint is set.</param>
-internal sealed class CallRoutes(EndpointDataSource endpoints, RequestDelegate serve)
+internal sealed class CallRoutes(EndpointDataSource endpoints, Func<HttpContext, CallRoute, Task> serve)
 {
-    private volatile FrozenDictionary<string, Endpoint>? _calls;
+    private volatile FrozenDictionary<string, CallRoute>? _calls;
 
-    /// <summary>The endpoints of gRPC methods by path. Built at the first request, when all are mapped.</summary>
-    public FrozenDictionary<string, Endpoint> Calls => _calls ??= endpoints.Endpoints
-        .Select(endpoint => (endpoint, Method: endpoint.Metadata.GetMetadata<GrpcMethodMetadata>()?.Method))
-        .Where(mapped => mapped.Method is not null)
-        .ToFrozenDictionary(mapped => mapped.Method!.FullName, mapped => mapped.endpoint, StringComparer.Ordinal);
+    // Built at the first request, when all are mapped.
+    private FrozenDictionary<string, CallRoute> Calls => _calls ??= CallRoute.AllOf(endpoints);
 
     /// <summary>Serves a gRPC call, or passes on any other request.</summary>
     public Task InvokeAsync(RequestDelegate next, HttpContext http)
@@ -31,11 +27,11 @@ internal sealed class CallRoutes(EndpointDataSource endpoints, RequestDelegate s
             return next(http);
 
         string path = http.Request.Path.Value ?? "";
-        if (!Calls.TryGetValue(path, out Endpoint? endpoint))
+        if (!Calls.TryGetValue(path, out CallRoute? route))
             return CallAnswer.EndAsync(http, UnknownCall.Refuse(path, IsService));
 
-        http.SetEndpoint(endpoint);
-        return serve(http);
+        http.SetEndpoint(route.Endpoint);
+        return serve(http, route);
     }
 
     private bool IsService(string name) => Calls.Keys.Any(path => path.AsSpan(1, path.LastIndexOf('/') - 1).SequenceEqual(name));

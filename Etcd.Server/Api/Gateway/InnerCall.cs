@@ -30,6 +30,7 @@ internal sealed class InnerCall : IAsyncDisposable
     private readonly HttpContext _http;
     private readonly InnerResponse _response;
     private readonly InnerResponseHead _head = new();
+    private readonly CallRoute _route;
     private readonly ResponseBudget _budget;
     private Task _running = Task.CompletedTask;
     private long _held;
@@ -37,10 +38,11 @@ internal sealed class InnerCall : IAsyncDisposable
     /// <summary>Prepares a call.</summary>
     /// <param name="outer">The HTTP request behind the call; if it is aborted, so is the call.</param>
     /// <param name="path">The method's path.</param>
-    /// <param name="endpoint">The method's endpoint.</param>
+    /// <param name="route">The method's route.</param>
     /// <param name="budget">The memory limit for responses: even if the service streams one, it is whole here.</param>
-    public InnerCall(HttpContext outer, string path, Endpoint endpoint, ResponseBudget budget)
+    public InnerCall(HttpContext outer, string path, CallRoute route, ResponseBudget budget)
     {
+        _route = route;
         _budget = budget;
         _aborted = CancellationTokenSource.CreateLinkedTokenSource(outer.RequestAborted);
         _response = new InnerResponse(_responses.Writer, _aborted);
@@ -65,7 +67,7 @@ internal sealed class InnerCall : IAsyncDisposable
         _http = new DefaultHttpContext(features) { RequestServices = outer.RequestServices };
         _http.Request.ContentType = GrpcContent;
         _http.Request.Host = outer.Request.Host;
-        _http.SetEndpoint(endpoint);
+        _http.SetEndpoint(route.Endpoint);
     }
 
     /// <summary>Cancelled when the call is aborted.</summary>
@@ -88,7 +90,7 @@ internal sealed class InnerCall : IAsyncDisposable
         new(code, code == StatusCode.DeadlineExceeded && text == "Deadline Exceeded" ? "context deadline exceeded" : text);
 
     /// <summary>Starts the service.</summary>
-    public void Start(RequestDelegate serve) => _running = RunAsync(serve);
+    public void Start(Func<HttpContext, CallRoute, Task> serve) => _running = RunAsync(serve);
 
     public async ValueTask SendAsync(IMessage request)
     {
@@ -195,13 +197,13 @@ internal sealed class InnerCall : IAsyncDisposable
         request.WriteTo(output);
     }
 
-    private async Task RunAsync(RequestDelegate serve)
+    private async Task RunAsync(Func<HttpContext, CallRoute, Task> serve)
     {
         // Let the caller continue to reading while the service runs.
         await Task.Yield();
         try
         {
-            await serve(_http);
+            await serve(_http, _route);
         }
         catch (Exception e) when (e is OperationCanceledException or IOException or InvalidOperationException)
         {

@@ -1,10 +1,10 @@
+using System.Collections.Frozen;
 using System.IO.Pipelines;
 using System.Text.Json;
 using Etcd.Protocol.Errors;
 using Etcd.Server.Api.Calls;
 using Google.Protobuf;
 using Google.Protobuf.Reflection;
-using Grpc.AspNetCore.Server;
 using Grpc.Core;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
@@ -28,8 +28,8 @@ internal sealed class JsonGateway
 
     private readonly ApiContext _api;
     private readonly int _requestBytesMax;
-    private readonly RequestDelegate _serve;
-    private volatile Dictionary<string, Endpoint>? _endpoints;
+    private readonly Func<HttpContext, CallRoute, Task> _serve;
+    private volatile FrozenDictionary<string, CallRoute>? _routes;
 
     public JsonGateway(ApiContext api, CallPipeline calls)
     {
@@ -74,7 +74,7 @@ internal sealed class JsonGateway
         }
 
         string path = $"/{method.Service.FullName}/{method.Name}";
-        if (!Endpoints(http).TryGetValue(path, out Endpoint? endpoint))
+        if (!Routes(http).TryGetValue(path, out CallRoute? served))
         {
             await reply.WriteErrorAsync(new Status(StatusCode.Unimplemented, "unknown service " + method.Service.FullName));
             return;
@@ -87,7 +87,7 @@ internal sealed class JsonGateway
         }
 
         var requests = new JsonValues(new RequestBody(_api.Requests, isCall: false).Of(http, body), (long)JsonOverhead * _requestBytesMax);
-        await using var call = new InnerCall(http, path, endpoint, _api.Answers);
+        await using var call = new InnerCall(http, path, served, _api.Answers);
         try
         {
             await (method.IsClientStreaming ? DuplexAsync(call, method, requests, reply) : SingleAsync(call, method, requests, reply));
@@ -226,11 +226,8 @@ internal sealed class JsonGateway
     private static Task EndAsync(Status status, MethodDescriptor method, IGatewayReply reply) =>
         status.StatusCode == StatusCode.OK ? Task.CompletedTask : FailAsync(reply, method, status);
 
-    private Dictionary<string, Endpoint> Endpoints(HttpContext http) => _endpoints ??= http.RequestServices
-        .GetRequiredService<EndpointDataSource>().Endpoints
-        .Select(endpoint => (endpoint, Method: endpoint.Metadata.GetMetadata<GrpcMethodMetadata>()?.Method))
-        .Where(mapped => mapped.Method is not null)
-        .ToDictionary(mapped => mapped.Method!.FullName, mapped => mapped.endpoint, StringComparer.Ordinal);
+    private FrozenDictionary<string, CallRoute> Routes(HttpContext http) =>
+        _routes ??= CallRoute.AllOf(http.RequestServices.GetRequiredService<EndpointDataSource>());
 }
 
 internal static class GatewayExtensions

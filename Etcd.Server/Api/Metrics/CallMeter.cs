@@ -23,16 +23,16 @@ internal static class CallMeter
             endpoint.Metadata.Add(metrics.Of(mapped.Method));
     });
 
-    /// <summary>Serves a request, and counts it if it is a gRPC call.</summary>
-    public static Task InvokeAsync(RequestDelegate next, HttpContext http, ApiContext api)
+    /// <summary>Serves a call, and counts it.</summary>
+    public static Task InvokeAsync(Func<HttpContext, CallRoute, Task> next, HttpContext http, CallRoute route, ApiContext api)
     {
-        if (http.GetEndpoint()?.Metadata.GetMetadata<MethodMetrics>() is not { } method)
-            return next(http);
+        if (route.Metrics is not { } method)
+            return next(http, route);
 
         api.Metrics.Grpc.CountClient(method.IsUnary, http.Request.Headers[ClientVersion]);
         method.Started.Add();
         long began = Stopwatch.GetTimestamp();
-        Task call = next(http);
+        Task call = next(http, route);
         if (!call.IsCompletedSuccessfully)
             return AwaitAsync(call, http, method, api, began);
 

@@ -7,7 +7,6 @@ using Etcd.Server.Hosting.SocketThread;
 using Etcd.Server.Primitives;
 using Grpc.AspNetCore.Server.Model;
 using Microsoft.AspNetCore.Builder;
-using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -63,7 +62,7 @@ internal static class BareCommand
     /// <summary>Ahead of routing, as the server does.</summary>
     private static void ServeKv(WebApplication app)
     {
-        var routes = new CallRoutes(app.Services.GetRequiredService<EndpointDataSource>(), static http => http.GetEndpoint()!.RequestDelegate!(http));
+        var routes = new CallRoutes(app.Services.GetRequiredService<EndpointDataSource>(), static (http, route) => route.Endpoint.RequestDelegate!(http));
         app.Use(next => http => routes.InvokeAsync(next, http));
         app.UseRouting();
         app.MapGrpcService<BareKv>();

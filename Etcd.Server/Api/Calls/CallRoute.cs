@@ -1,0 +1,22 @@
+using System.Collections.Frozen;
+using Etcd.Server.Api.Metrics;
+using Grpc.AspNetCore.Server;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+
+namespace Etcd.Server.Api.Calls;
+
+/// <summary>What the calls of a gRPC method need from its endpoint, looked up once.</summary>
+/// <param name="Endpoint">The endpoint.</param>
+/// <param name="Metrics">Counts the calls; null if they are not counted.</param>
+internal sealed record CallRoute(Endpoint Endpoint, MethodMetrics? Metrics)
+{
+    /// <summary>The routes of all mapped gRPC methods, by path.</summary>
+    public static FrozenDictionary<string, CallRoute> AllOf(EndpointDataSource endpoints) => endpoints.Endpoints
+        .Select(endpoint => (endpoint, Method: endpoint.Metadata.GetMetadata<GrpcMethodMetadata>()?.Method))
+        .Where(mapped => mapped.Method is not null)
+        .ToFrozenDictionary(
+            mapped => mapped.Method!.FullName,
+            mapped => new CallRoute(mapped.endpoint, mapped.endpoint.Metadata.GetMetadata<MethodMetrics>()),
+            StringComparer.Ordinal);
+}
