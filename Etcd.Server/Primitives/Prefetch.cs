@@ -27,4 +27,18 @@ internal static unsafe class Prefetch
                 Sse.Prefetch0(start + (i * LineBytes));
         }
     }
+
+    /// <summary>Prefetches a word and a later one.</summary>
+    /// <param name="first">The first.</param>
+    /// <param name="later">The distance of the other, in words. It may be beyond the end of their array.</param>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public static void Words(ref long first, int later)
+    {
+        if (Sse.IsSupported)
+        {
+            long* start = (long*)Unsafe.AsPointer(ref first);
+            Sse.Prefetch0(start);
+            Sse.Prefetch0(start + later);
+        }
+    }
 }

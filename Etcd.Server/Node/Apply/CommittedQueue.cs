@@ -22,8 +22,9 @@ internal sealed class CommittedQueue
 
     private readonly ConcurrentQueue<Work> _queue = new();
     private Work _first;
+    private int _taken;
 
-    // Index of the entry in _first, or one of the constants above. Set to Unknown before dequeuing, so a thread that sees an empty queue sees that.
+    // Index of the next entry in _first, or one of the constants above. Set to Unknown before dequeuing, so a thread that sees an empty queue sees that.
     private long _state = None;
     private long _holdAfter = long.MaxValue;
     private int _snapshots;
@@ -35,21 +36,20 @@ internal sealed class CommittedQueue
 
     public bool HasSnapshot => Volatile.Read(ref _snapshots) > 0;
 
+    /// <summary>The entry that was peeked, and those that were committed with it. They may be held back. Applying thread only.</summary>
+    public ReadOnlySpan<Entry> Next => _first.Entries.AsSpan(_taken);
+
     // A snapshot supersedes any hold.
     private long TakenThrough => HasSnapshot ? long.MaxValue : Volatile.Read(ref _holdAfter);
 
-    /// <summary>Owner only.</summary>
-    public void Enqueue(List<Entry> entries)
-    {
-        foreach (Entry entry in entries)
-            _queue.Enqueue(new Work(entry, null));
-    }
+    /// <summary>Queues one entry or more. Owner only.</summary>
+    public void Enqueue(List<Entry> entries) => _queue.Enqueue(new Work([.. entries], null));
 
     /// <summary>Queues a durable snapshot; later calls come after it. Owner only.</summary>
     public void Enqueue(Snapshot snapshot)
     {
         Interlocked.Increment(ref _snapshots);
-        _queue.Enqueue(new Work(default, snapshot));
+        _queue.Enqueue(new Work([], snapshot));
     }
 
     /// <summary>Holds back the entries after an index; a running batch stops after its current entry.</summary>
@@ -77,8 +77,8 @@ internal sealed class CommittedQueue
     /// <summary>Returns the first item without removing it, if it is an entry that is not held back. Applying thread only.</summary>
     public bool TryPeekEntry(out Entry entry)
     {
-        bool isEntry = Peek() && _first.Snapshot is null && (long)_first.Entry.Index.Value <= TakenThrough;
-        entry = isEntry ? _first.Entry : default;
+        bool isEntry = Peek() && _first.Snapshot is null && _state <= TakenThrough;
+        entry = isEntry ? _first.Entries[_taken] : default;
         return isEntry;
     }
 
@@ -92,8 +92,16 @@ internal sealed class CommittedQueue
     /// <summary>Removes the item that was peeked. Applying thread only.</summary>
     public void Take()
     {
+        if (++_taken < _first.Entries.Length)
+        {
+            // A replay commits the whole log at once: its bytes must not stay until the end.
+            _first.Entries[_taken - 1] = default;
+            Volatile.Write(ref _state, (long)_first.Entries[_taken].Index.Value);
+            return;
+        }
+
         bool wasSnapshot = _first.Snapshot is not null;
-        _first = default;
+        (_first, _taken) = (default, 0);
         Volatile.Write(ref _state, None);
         if (wasSnapshot)
             Interlocked.Decrement(ref _snapshots);
@@ -109,9 +117,9 @@ internal sealed class CommittedQueue
 
         Volatile.Write(ref _state, Unknown);
         _queue.TryDequeue(out _first);
-        Volatile.Write(ref _state, _first.Snapshot is null ? (long)_first.Entry.Index.Value : IsSnapshot);
+        Volatile.Write(ref _state, _first.Snapshot is null ? (long)_first.Entries[0].Index.Value : IsSnapshot);
         return true;
     }
 
-    private readonly record struct Work(Entry Entry, Snapshot? Snapshot);
+    private readonly record struct Work(Entry[] Entries, Snapshot? Snapshot);
 }

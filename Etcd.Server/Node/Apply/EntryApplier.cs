@@ -42,11 +42,15 @@ internal sealed class EntryApplier(SharedParts shared, NoSpaceAlarm noSpace)
         Term term = default;
         long time = _clock.GetTimestamp();
         int count = 0;
+        int prefetched = 0;
         long revision = 0;
         ApplyNews? news = null;
         // A membership change ends its batch: raft must learn of it soon, but not before it is visible.
         while (count < BatchMax && news is null && !_progress.IsDamaged && _committed.TryPeekEntry(out Entry entry))
         {
+            if (count >= prefetched)
+                prefetched = count + _machine.Prefetch(_committed.Next);
+
             _committed.Take();
             count++;
             last = entry.Index;

@@ -60,6 +60,13 @@ internal sealed class KeyVersions(Slabs slabs)
         return ChunkAt(head.Handle).Version(head.Count - 1);
     }
 
+    /// <summary>Asks for the memory that <see cref="Newest"/> and <see cref="Append"/> will use.</summary>
+    public void PrefetchNewest(uint key)
+    {
+        ChunkRef head = ReadHead(key);
+        Prefetch.Words(ref slabs.At(head.Handle), VersionChunk.WordsBefore(head.Count));
+    }
+
     /// <summary>Whether the key still has this exact revision and it is the newest at or before <paramref name="atMain"/>.</summary>
     public bool IsNewestAt(uint key, Revision revision, long atMain) =>
         TryFind(key, atMain, out KeyVersion version) && version.Modified == revision;

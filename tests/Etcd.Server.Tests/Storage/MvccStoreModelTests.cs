@@ -1,6 +1,7 @@
 using System.Text;
 using Etcd.Server.Primitives;
 using Etcd.Server.Storage;
+using Etcd.Server.Storage.Index;
 
 namespace Etcd.Server.Tests.Storage;
 
@@ -81,6 +82,8 @@ public class MvccStoreModelTests
 
         public void RandomTxn()
         {
+            // Any keys, in any shape of the index: live, deleted, compacted away or never there.
+            store.Prefetch([.. Enumerable.Range(0, random.Next(KeyPrefetch.KeysMax + 1)).Select(_ => Bytes(RandomBounds().Key))]);
             Begin();
             for (int ops = random.Next(1, 5); ops > 0; ops--)
                 RandomOp();
