@@ -10,9 +10,10 @@ namespace Etcd.Server.Node.Apply;
 /// takes; any thread may ask whether there is something to take, and hold back entries.
 /// <para>While a repair is on its way, entries after its index are held. They are bounded like any unapplied entries
 /// (<see cref="RaftOptions.UnappliedBytesMax"/>): beyond that, raft accepts no more.</para>
-/// <para><see cref="ConcurrentQueue{T}.TryPeek"/> would do, but a queue that was peeked keeps removed items, and with them the entries'
-/// data, until a whole segment is used up, and allocates a new segment each time. So the first item is dequeued and kept here until it
-/// is done.</para>
+/// <para>Entries that were committed together are queued as one run, and taken one by one.
+/// <see cref="ConcurrentQueue{T}.TryPeek"/> would do, but a queue that was peeked keeps removed runs, and with them the entries' data,
+/// until a whole segment is used up, and allocates a new segment each time. So the first run or snapshot is dequeued and kept here until
+/// it is done.</para>
 /// </summary>
 internal sealed class CommittedQueue
 {
@@ -36,14 +37,18 @@ internal sealed class CommittedQueue
 
     public bool HasSnapshot => Volatile.Read(ref _snapshots) > 0;
 
-    /// <summary>The entry that was peeked, and those that were committed with it. They may be held back. Applying thread only.</summary>
+    /// <summary>The entry that was peeked, and those after it that were committed with it. They may be held back. Applying thread only.</summary>
     public ReadOnlySpan<Entry> Next => _first.Entries.AsSpan(_taken);
 
     // A snapshot supersedes any hold.
     private long TakenThrough => HasSnapshot ? long.MaxValue : Volatile.Read(ref _holdAfter);
 
-    /// <summary>Queues one entry or more. Owner only.</summary>
-    public void Enqueue(List<Entry> entries) => _queue.Enqueue(new Work([.. entries], null));
+    /// <summary>Owner only.</summary>
+    public void Enqueue(List<Entry> entries)
+    {
+        if (entries.Count > 0)
+            _queue.Enqueue(new Work([.. entries], null));
+    }
 
     /// <summary>Queues a durable snapshot; later calls come after it. Owner only.</summary>
     public void Enqueue(Snapshot snapshot)

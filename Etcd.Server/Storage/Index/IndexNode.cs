@@ -59,7 +59,7 @@ internal abstract class IndexNode
         return -1;
     }
 
-    /// <summary>The handle of the first key that this one may be, judged without reading any key; 0 if it is none of them.</summary>
+    /// <summary>The handle of the first key with the same chunk, without reading any key; 0 if there is none.</summary>
     public uint Guess(ReadOnlySpan<byte> key)
     {
         ulong chunk = KeyRecord.Chunk(key, Skip);

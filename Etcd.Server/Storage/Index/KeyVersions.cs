@@ -60,11 +60,11 @@ internal sealed class KeyVersions(Slabs slabs)
         return ChunkAt(head.Handle).Version(head.Count - 1);
     }
 
-    /// <summary>Asks for the memory that <see cref="Newest"/> and <see cref="Append"/> will use.</summary>
+    /// <summary>Asks for the memory that <see cref="Newest"/> reads: the beginning of the chunk, and its last entry.</summary>
     public void PrefetchNewest(uint key)
     {
         ChunkRef head = ReadHead(key);
-        Prefetch.Words(ref slabs.At(head.Handle), VersionChunk.WordsBefore(head.Count));
+        Prefetch.Words(ref slabs.At(head.Handle), VersionChunk.WordsBefore(head.Count) - 1);
     }
 
     /// <summary>Whether the key still has this exact revision and it is the newest at or before <paramref name="atMain"/>.</summary>
