@@ -9,7 +9,7 @@ namespace Etcd.Server.Primitives;
 /// </summary>
 internal ref struct FieldWriter
 {
-    private const int TagAndVarintMax = 11;
+    private const int TagAndVarintMax = 1 + ProtoWriter.VarintSizeMax;
     private const int FreshSpanMin = 512;
 
     private readonly IBufferWriter<byte>? _output;
@@ -49,13 +49,7 @@ internal ref struct FieldWriter
     {
         Reserve();
         _span[_written++] = tag;
-        while (value >= 0x80)
-        {
-            _span[_written++] = (byte)(value | 0x80);
-            value >>= 7;
-        }
-
-        _span[_written++] = (byte)value;
+        _written += ProtoWriter.WriteVarint(_span[_written..], value);
     }
 
     /// <summary>Tag and length of a field; the caller writes the content next.</summary>
