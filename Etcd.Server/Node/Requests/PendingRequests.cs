@@ -11,11 +11,13 @@ namespace Etcd.Server.Node.Requests;
 /// <param name="slots">Size of the ring, a power of two.</param>
 internal sealed class PendingRequests(int slots = 1 << 16)
 {
+    private const int PageSlots = 512;
+
     private readonly Proposal?[] _ring = new Proposal?[slots];
     private readonly ConcurrentDictionary<ulong, Proposal> _overflow = new();
 
-    // Whether a request may be there: an idle member need not look through all slots.
-    private bool _any;
+    // For each page of the ring, whether a request may be there. With few requests, a sweep reads a page or two.
+    private readonly bool[] _isUsed = new bool[(slots + PageSlots - 1) / PageSlots];
 
     /// <summary>Approximate number of waiting requests. Scans every slot.</summary>
     public int Count
@@ -32,16 +34,17 @@ internal sealed class PendingRequests(int slots = 1 << 16)
 
     public void Add(Proposal proposal)
     {
-        ulong id = proposal.Id;
-        if (Interlocked.CompareExchange(ref _ring[Slot(id)], proposal, null) is not null)
+        int slot = Slot(proposal.Id);
+        if (Interlocked.CompareExchange(ref _ring[slot], proposal, null) is not null)
         {
-            _overflow[id] = proposal;
-            Interlocked.MemoryBarrier();
+            _overflow[proposal.Id] = proposal;
+            return;
         }
 
-        // Both branches end with a fence: the sweep finds the request, or this finds the flag reset.
-        if (!Volatile.Read(ref _any))
-            Volatile.Write(ref _any, true);
+        // The exchange was a fence: the sweep finds the request, or this finds the flag reset.
+        ref bool isUsed = ref _isUsed[slot / PageSlots];
+        if (!Volatile.Read(ref isUsed))
+            Volatile.Write(ref isUsed, true);
     }
 
     public bool Contains(ulong id) => Find(id) is not null;
@@ -67,22 +70,31 @@ internal sealed class PendingRequests(int slots = 1 << 16)
     /// <summary>Takes all requests whose deadline is before a timestamp. One thread at a time.</summary>
     public void TakeExpired(long before, List<Proposal> into)
     {
-        if (!Volatile.Read(ref _any))
-            return;
+        for (int page = 0; page < _isUsed.Length; page++)
+        {
+            ref bool isUsed = ref _isUsed[page];
+            if (Volatile.Read(ref isUsed) && Interlocked.Exchange(ref isUsed, false) && TakeFromPage(page, before, into))
+                Volatile.Write(ref isUsed, true);
+        }
 
-        Interlocked.Exchange(ref _any, false);
-        if (Take(before, into))
-            Volatile.Write(ref _any, true);
+        TakeFromOverflow(before, into);
     }
 
     /// <summary>Takes all requests.</summary>
-    public void TakeAll(List<Proposal> into) => Take(long.MaxValue, into);
+    public void TakeAll(List<Proposal> into)
+    {
+        // Without the flags: a sweep may just have reset one.
+        for (int page = 0; page < _isUsed.Length; page++)
+            TakeFromPage(page, long.MaxValue, into);
+
+        TakeFromOverflow(long.MaxValue, into);
+    }
 
     /// <returns>Whether some are left.</returns>
-    private bool Take(long before, List<Proposal> into)
+    private bool TakeFromPage(int page, long before, List<Proposal> into)
     {
         bool isLeft = false;
-        for (int i = 0; i < _ring.Length; i++)
+        for (int i = page * PageSlots; i < Math.Min((page + 1) * PageSlots, _ring.Length); i++)
         {
             Proposal? there = Volatile.Read(ref _ring[i]);
             if (there is null)
@@ -94,15 +106,16 @@ internal sealed class PendingRequests(int slots = 1 << 16)
                 isLeft = true;
         }
 
+        return isLeft;
+    }
+
+    private void TakeFromOverflow(long before, List<Proposal> into)
+    {
         foreach ((ulong id, Proposal there) in _overflow)
         {
             if (there.Deadline < before && _overflow.TryRemove(id, out _))
                 into.Add(there);
-            else
-                isLeft = true;
         }
-
-        return isLeft;
     }
 
     private int Slot(ulong id) => (int)(id & (ulong)(_ring.Length - 1));

@@ -375,6 +375,29 @@ public sealed class MemberNodeTests : IMemberEvents
         }
     }
 
+    [Theory]
+    [InlineData(4)]
+    [InlineData(1 << 11)]
+    [InlineData(1 << 16)]
+    public void Each_request_expires_at_its_deadline_wherever_it_waits(int slots)
+    {
+        var waiting = new PendingRequests(slots);
+        ulong[] ids = [1, 511, 512, 513, 2047, 2048, 40_000, 65_535, 65_536, 65_537, 70_000, 131_071];
+        foreach (ulong id in ids)
+            waiting.Add(Waiting(id));
+
+        var taken = new List<Proposal>();
+        foreach (ulong id in ids[..^3])
+        {
+            waiting.TakeExpired(before: (long)id + 1, taken);
+            Assert.Equal(id, Assert.Single(taken).Id);
+            taken.Clear();
+        }
+
+        waiting.TakeAll(taken);
+        Assert.Equal(ids[^3..], taken.Select(proposal => proposal.Id).Order());
+    }
+
     private static ClusterState Alone()
     {
         var cluster = new ClusterState(1);
