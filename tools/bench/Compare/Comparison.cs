@@ -4,8 +4,8 @@ using Etcd.Bench.Load;
 namespace Etcd.Bench.Compare;
 
 /// <summary>
-/// Runs the sides in turn, pass by pass, each time with a fresh server: start, put every key, warm up, run all cells, stop. Only one side's server or
-/// cluster runs at a time. In fixed-load cells, all sides get half of etcd's maximum in its first pass.
+/// Runs pass by pass, each with fresh servers: start, put every key, warm up, run all cells, stop. Within a cell the sides take turns, because the speed
+/// of a shared machine changes from minute to minute. In fixed-load cells, all sides get half of etcd's maximum in its first pass.
 /// </summary>
 internal sealed class Comparison(CompareOptions options, IReadOnlyList<Side> sides)
 {
@@ -20,34 +20,28 @@ internal sealed class Comparison(CompareOptions options, IReadOnlyList<Side> sid
     public void Run(CancellationToken cancellationToken)
     {
         for (int pass = 1; pass <= options.Passes; pass++)
-        {
-            foreach (Side side in sides)
-                RunSide(side, pass, cancellationToken);
-        }
+            RunPass(pass, cancellationToken);
     }
 
-    private void RunSide(Side side, int pass, CancellationToken cancellationToken)
+    private void RunPass(int pass, CancellationToken cancellationToken)
     {
-        using var server = RunningServer.StartHealthy(side, options.Members, options.WorkFolder, $"{side.Name}-{pass}", cancellationToken);
+        var servers = new List<RunningServer>();
         try
         {
-            Console.WriteLine($"pass {pass}, {side.Name} (processes {string.Join(", ", server.ProcessIds)})");
-            WarmUp(server, cancellationToken);
-            foreach (Cell cell in options.Cells)
+            foreach (Side side in sides)
             {
-                LoadResult result = RunCell(server, side, cell, cancellationToken);
-                var measurement = Measurement.From(result, server.ProcessIds.Sum(ProcessFacts.ResidentBytes));
-                side.Add(cell, measurement);
-                Print(cell, measurement, result.Errors);
+                var server = RunningServer.StartHealthy(side, options.Members, options.WorkFolder, $"{side.Name}-{pass}", cancellationToken);
+                servers.Add(server);
+                Console.WriteLine($"pass {pass}, {side.Name} (processes {string.Join(", ", server.ProcessIds)})");
+                WithLog(server, () => WarmUp(server, cancellationToken));
             }
+
+            foreach (Cell cell in options.Cells)
+                RunCell(servers, cell, cancellationToken);
         }
-        catch (LoadFailedException exception)
+        finally
         {
-            throw server.Explain($"{side.Name}: {exception.Message}");
-        }
-        catch (IOException)
-        {
-            throw server.Explain($"{side.Name}: the process is gone");
+            servers.ForEach(server => server.Dispose());
         }
     }
 
@@ -62,28 +56,45 @@ internal sealed class Comparison(CompareOptions options, IReadOnlyList<Side> sid
             RequireNoErrors(LoadGenerator.Run(load with { Workload = kinds[slice % kinds.Length] }, [], cancellationToken));
     }
 
-    private LoadResult RunCell(RunningServer server, Side side, Cell cell, CancellationToken cancellationToken)
+    private void RunCell(List<RunningServer> servers, Cell cell, CancellationToken cancellationToken)
     {
-        LoadOptions load = options.Load with { Ports = server.Ports(options.Target), Workload = cell.Workload, Clients = cell.Clients };
+        Console.WriteLine($"  {cell.Name}");
+        int turns = cell.Turns(options.Load.Duration);
+        LoadOptions load = options.Load with { Workload = cell.Workload, Clients = cell.Clients, Duration = options.Load.Duration / turns };
         if (cell.FixedLoad)
-            load = load with { Rate = FixedRate(server, side, cell.Workload, cancellationToken) };
-        return LoadGenerator.Run(load, server.ProcessIds, cancellationToken);
+            WithLog(servers[0], () => load = load with { Rate = FixedRate(servers[0], cell.Workload, cancellationToken) });
+
+        var found = servers.ToDictionary(server => server, _ => new List<LoadResult>());
+        for (int turn = 1; turn <= turns; turn++)
+        {
+            foreach (RunningServer server in servers)
+            {
+                WithLog(server, () =>
+                {
+                    // The seed is where the row of random keys begins. Each turn gets a stretch of its own.
+                    LoadOptions own = load with { Ports = server.Ports(options.Target), Seed = load.Seed + ((ulong)(turn - 1) << 32) };
+                    found[server].Add(LoadGenerator.Run(own, server.ProcessIds, cancellationToken));
+                    if (turn == turns)
+                        Record(server, cell, LoadResult.Sum(found[server]));
+                });
+            }
+        }
     }
 
-    private double FixedRate(RunningServer server, Side side, WorkloadKind workload, CancellationToken cancellationToken)
+    private double FixedRate(RunningServer server, WorkloadKind workload, CancellationToken cancellationToken)
     {
         if (!_rates.TryGetValue(workload, out double rate))
         {
-            rate = Math.Round(Maximum(server, side, workload, cancellationToken) / 2);
+            rate = Math.Round(Maximum(server, workload, cancellationToken) / 2);
             _rates.Add(workload, rate);
-            Console.WriteLine(string.Create(CultureInfo.InvariantCulture, $"  fixed load of {workload}: {rate:0}/s"));
+            Console.WriteLine(string.Create(CultureInfo.InvariantCulture, $"    offered: {rate:0}/s"));
         }
         return rate;
     }
 
-    private double Maximum(RunningServer server, Side side, WorkloadKind workload, CancellationToken cancellationToken)
+    private double Maximum(RunningServer server, WorkloadKind workload, CancellationToken cancellationToken)
     {
-        double[] measured = [.. side.Passes
+        double[] measured = [.. server.Side.Passes
             .Where(entry => entry.Key.Workload == workload && !entry.Key.FixedLoad && entry.Key.Clients > 1)
             .Select(entry => entry.Value[0].CallsPerSecond)];
         if (measured.Length > 0)
@@ -92,17 +103,36 @@ internal sealed class Comparison(CompareOptions options, IReadOnlyList<Side> sid
         return LoadGenerator.Run(load, server.ProcessIds, cancellationToken).CallsPerSecond;
     }
 
+    /// <summary>Adds the end of the server's log to a failure of the step.</summary>
+    private static void WithLog(RunningServer server, Action step)
+    {
+        try
+        {
+            step();
+        }
+        catch (LoadFailedException exception)
+        {
+            throw server.Explain($"{server.Side.Name}: {exception.Message}");
+        }
+        catch (IOException)
+        {
+            throw server.Explain($"{server.Side.Name}: the process is gone");
+        }
+    }
+
     private static void RequireNoErrors(LoadResult result)
     {
         if (result.Errors.Total > 0)
             throw new LoadFailedException($"warm-up: {result.Errors.Total} errors, such as: {result.Errors.MostFrequent.First().Key}");
     }
 
-    private static void Print(Cell cell, Measurement m, ErrorTally errors)
+    private static void Record(RunningServer server, Cell cell, LoadResult result)
     {
+        var m = Measurement.From(result, server.ProcessIds.Sum(ProcessFacts.ResidentBytes));
+        server.Side.Add(cell, m);
         Console.WriteLine(string.Create(CultureInfo.InvariantCulture,
-            $"  {cell.Name,-46}{m.CallsPerSecond,9:0}/s  p50 {m.P50Milliseconds,8:0.000} ms  p99 {m.P99Milliseconds,8:0.000} ms  server {m.ServerMicrosecondsPerCall,6:0.0} us  generator {m.GeneratorMicrosecondsPerCall,5:0.0} us  RSS {m.ResidentMebibytes,5:0} MiB  others {m.OtherCpuPercent,3:0}%"));
-        foreach ((string error, long count) in errors.MostFrequent)
-            Console.WriteLine($"    {count} errors: {error}");
+            $"    {server.Side.Name,-8}{m.CallsPerSecond,9:0}/s  p50 {m.P50Milliseconds,8:0.000} ms  p99 {m.P99Milliseconds,8:0.000} ms  server {m.ServerMicrosecondsPerCall,6:0.0} us  generator {m.GeneratorMicrosecondsPerCall,5:0.0} us  RSS {m.ResidentMebibytes,5:0} MiB  others {m.OtherCpuPercent,3:0}%"));
+        foreach ((string error, long count) in result.Errors.MostFrequent)
+            Console.WriteLine($"      {count} errors: {error}");
     }
 }

@@ -34,12 +34,13 @@ internal static class MarkdownReport
         text.AppendLine(CultureInfo.InvariantCulture, $"""
             {(options.Members == 1 ? "## One member under load" : $"## {options.Members} members beside the real etcd")}
 
-            Written by `{options.Command}` on {machine.Time}. Medians of {options.Passes} passes; each pass starts a fresh server with an empty data folder, one {(options.Members == 1 ? "server" : "cluster")} at a time, the sides in turn. A ratio is the row above it divided by that of {report.Sides[0].Name}.
+            Written by `{options.Command}` on {machine.Time}. Medians of {options.Passes} passes; each pass starts a fresh {(options.Members == 1 ? "server" : "cluster")} for each side, with empty data folders. A ratio is the row above it divided by that of {report.Sides[0].Name}.
 
             - Machine: {machine.Processor}, {machine.Processors} processors, {machine.Memory}; {machine.System}; {machine.Runtime}; load average before the run {machine.LoadBefore}. Generator and server share the processors.
             - Disk: {machine.Disk}.
             - {report.Quietness}.
             - Per pass: {load.KeySpace} keys put, warm-up {options.WarmUp.TotalSeconds:0.#} s of all these calls in turn, then each workload for {load.Duration.TotalSeconds:0.#} s after a ramp of {load.Ramp.TotalSeconds:0.#} s on new connections.
+            - The sides take turns at each workload; the others are idle meanwhile. For one client and for a fixed load, the time is divided into turns of about a second, each with its ramp, and the figures are over all of their calls.
             - Keys of {load.KeyBytes} bytes ({Values.NameOf(load.KeyOrder)} order), values of {load.ValueBytes} bytes. A client has one call at a time; clients share {(load.Connections > 0 ? $"{load.Connections} connections" : $"one connection each, up to {LoadOptions.ConnectionsDefaultMax}")}. Generator threads: {load.Threads}.
             """);
         foreach ((WorkloadKind workload, double rate) in report.Rates)

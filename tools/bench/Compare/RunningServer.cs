@@ -19,6 +19,7 @@ internal sealed class RunningServer : IDisposable
 
     private RunningServer(Side side, int members, string workFolder, string label, TimeSpan roundTrip, IReadOnlyList<string> flags)
     {
+        Side = side;
         int[] ports = FreePorts(2 * members);
         int[] peers = ports[members..];
         _distances = roundTrip > TimeSpan.Zero ? [.. peers.Select(port => new DelayProxy(port, roundTrip / 2))] : [];
@@ -28,6 +29,8 @@ internal sealed class RunningServer : IDisposable
         _members = [.. names.Select((name, i) => new ServerMember(
             side.Executable, Path.Combine(workFolder, members == 1 ? label : $"{label}-{i}"), name, ports[i], peers[i], advertised[i], initial, flags))];
     }
+
+    public Side Side { get; }
 
     public IReadOnlyList<ServerMember> Members => _members;
 

@@ -25,4 +25,25 @@ internal sealed record LoadResult
     public double GeneratorMicrosecondsPerCall => GeneratorCpu.TotalMicroseconds / Calls;
 
     public double? ServerMicrosecondsPerCall => ServerCpu?.TotalMicroseconds / Calls;
+
+    /// <summary>Several runs as if they were one, so that a pause in any of them counts in full.</summary>
+    public static LoadResult Sum(IReadOnlyList<LoadResult> runs) => runs.Aggregate((a, b) =>
+    {
+        var sum = new LoadResult
+        {
+            Elapsed = a.Elapsed + b.Elapsed,
+            Latency = new LatencyHistogram(),
+            Errors = new ErrorTally(),
+            GeneratorCpu = a.GeneratorCpu + b.GeneratorCpu,
+            ServerCpu = a.ServerCpu + b.ServerCpu,
+            OtherCpuShare = ((a.OtherCpuShare * a.Elapsed) + (b.OtherCpuShare * b.Elapsed)) / (a.Elapsed + b.Elapsed),
+        };
+        foreach (LoadResult part in (LoadResult[])[a, b])
+        {
+            sum.Latency.Add(part.Latency);
+            sum.Errors.Add(part.Errors);
+        }
+
+        return sum;
+    });
 }
