@@ -32,8 +32,8 @@ internal abstract class Sleeper : IDisposable
 /// </summary>
 internal sealed partial class EventFileSleeper : Sleeper
 {
-    // EFD_CLOEXEC and EFD_NONBLOCK, POLLIN.
-    private const int Flags = 0x80000 | 0x800;
+    // EFD_CLOEXEC, POLLIN.
+    private const int Flags = 0x80000;
     private const short Readable = 1;
 
     private readonly SafeFileHandle _file;
@@ -59,11 +59,9 @@ internal sealed partial class EventFileSleeper : Sleeper
             _file.DangerousAddRef(ref isHeld);
             int file = (int)_file.DangerousGetHandle();
             var wanted = new PollEntry { File = file, Events = Readable };
-            if (Poll(ref wanted, 1, Milliseconds(atMost)) > 0)
-            {
-                // Reset the counter, or the next sleep would end at once.
+            // The read waits for a wake-up and resets the counter. Only a time limit needs a second system call.
+            if (atMost < TimeSpan.Zero || Poll(ref wanted, 1, Milliseconds(atMost)) > 0)
                 Read(file, out _, sizeof(ulong));
-            }
         }
         finally
         {
