@@ -69,6 +69,23 @@ public sealed class WorkerThreadTests
     }
 
     [Fact]
+    public void A_thread_without_work_sleeps_until_it_is_woken()
+    {
+        int steps = 0;
+        using var worker = new WorkerThread("test", () => Interlocked.Increment(ref steps) < 0);
+        worker.Start();
+        for (int round = 1; round <= 100; round++)
+        {
+            int before = Volatile.Read(ref steps);
+            worker.Wake();
+            Assert.True(SpinWait.SpinUntil(() => Volatile.Read(ref steps) > before, Deadline), $"round {round}");
+        }
+
+        // Each wake-up causes a step, and a few may be spurious. A thread that spins makes thousands at once.
+        Assert.False(SpinWait.SpinUntil(() => Volatile.Read(ref steps) > 1000, TimeSpan.FromMilliseconds(200)));
+    }
+
+    [Fact]
     public void Each_kind_of_sleeper_wakes_for_what_came_before_and_ends_in_time()
     {
         foreach (Sleeper sleeper in new[] { Sleeper.Create(), new MonitorSleeper() })
