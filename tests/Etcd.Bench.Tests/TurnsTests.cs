@@ -10,9 +10,9 @@ public sealed class TurnsTests
     [InlineData(1, false, 4, 4)]
     [InlineData(1, false, 2.5, 2)]
     [InlineData(1, false, 0.1, 1)]
-    [InlineData(1000, true, 4, 4)]
+    [InlineData(1000, true, 4, 1)]
     [InlineData(100, false, 4, 1)]
-    public void Small_loads_take_turns_of_a_second_and_full_ones_run_in_one_piece(int clients, bool isFixed, double seconds, int turns) =>
+    public void A_lone_client_takes_turns_of_a_second_and_other_loads_run_in_one_piece(int clients, bool isFixed, double seconds, int turns) =>
         Assert.Equal(turns, new Cell(WorkloadKind.Put, clients, isFixed).Turns(TimeSpan.FromSeconds(seconds)));
 
     [Fact]

@@ -38,7 +38,7 @@ internal static class CompareCommand
     {
         var command = new Command(
             "compare",
-            "Measures the real etcd and our server in turn: a fresh server each, same flags, fsync on. "
+            "Measures the real etcd and our server in turn: a fresh server each, all running at once, same flags, fsync on. "
             + "For a single member, the native executable is measured too and the command light follows, unless this one is narrowed. "
             + "The real one is taken from $ETCD_REFERENCE or ~/.cache/etcd-reference; .ci/get-etcd brings it.")
         {

@@ -12,10 +12,10 @@ internal sealed record Cell(WorkloadKind Workload, int Clients, bool FixedLoad)
     public static Cell Fixed(WorkloadKind workload) => new(workload, FixedLoadClients, true);
 
     /// <summary>
-    /// Into how many turns the measured time of a side is divided. A small load mostly costs wake-ups, whose price on a shared machine changes within seconds,
-    /// so its turns take about a second. A full load runs in one piece: a server must not catch up with its background work while others are measured.
+    /// Into how many turns the measured time of a side is divided. A lone client mostly costs wake-ups, whose price on a shared machine changes within seconds,
+    /// so its turns take about a second. Other loads run in one piece: a server that falls behind must not catch up while others are measured.
     /// </summary>
-    public int Turns(TimeSpan duration) => Clients == 1 || FixedLoad ? Math.Max(1, (int)duration.TotalSeconds) : 1;
+    public int Turns(TimeSpan duration) => Clients == 1 ? Math.Max(1, (int)duration.TotalSeconds) : 1;
 
     public string Name
     {

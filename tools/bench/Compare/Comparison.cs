@@ -41,6 +41,8 @@ internal sealed class Comparison(CompareOptions options, IReadOnlyList<Side> sid
         }
         finally
         {
+            // First, so that no process stays if a folder cannot be deleted.
+            servers.ForEach(server => server.RequestStop());
             servers.ForEach(server => server.Dispose());
         }
     }

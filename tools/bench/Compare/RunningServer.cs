@@ -87,11 +87,17 @@ internal sealed class RunningServer : IDisposable
     public LoadFailedException Explain(string failure) =>
         new($"{failure}; {string.Join('\n', _members.Select(member => member.Describe()))}");
 
-    public void Dispose()
+    /// <summary>Asks all members to stop, without waiting.</summary>
+    public void RequestStop()
     {
-        // Start all at once: a member that waits for the others would otherwise time out.
         foreach (ServerMember member in _members)
             member.RequestStop();
+    }
+
+    public void Dispose()
+    {
+        // All at once: a member that waits for the others would otherwise time out.
+        RequestStop();
         foreach (ServerMember member in _members)
             member.Dispose();
         foreach (DelayProxy distance in _distances)

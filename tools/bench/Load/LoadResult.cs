@@ -26,7 +26,7 @@ internal sealed record LoadResult
 
     public double? ServerMicrosecondsPerCall => ServerCpu?.TotalMicroseconds / Calls;
 
-    /// <summary>Several runs as if they were one, so that a pause in any of them counts in full.</summary>
+    /// <summary>Several runs as if they were one.</summary>
     public static LoadResult Sum(IReadOnlyList<LoadResult> runs) => runs.Aggregate((a, b) =>
     {
         var sum = new LoadResult
