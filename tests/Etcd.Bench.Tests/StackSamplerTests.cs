@@ -15,6 +15,7 @@ public sealed class StackSamplerTests
     [InlineData("the store: index, records, checkpoints", "instance uint8[] [Etcd.Bench] Etcd.Bench.Profile.Bare.BareStore::Read(uint8[])[Tier1]")]
     [InlineData("the gRPC library", "instance class [System.Runtime]System.Threading.Tasks.Task [Grpc.AspNetCore.Server] Grpc.AspNetCore.Server.Internal.Handler::Run()[Tier1]")]
     [InlineData("wake threads, and wait for work", "do_syscall_64", "__poll", "[unknown]")]
+    [InlineData("wake threads, and wait for work", "schedule", "eventfd_read", "read", "[unknown]")]
     [InlineData("sockets: receive and send", "ep_poll", "epoll_wait", "[unknown]")]
     [InlineData("the rest of .NET, and stacks without names", "[unknown]", "start_thread")]
     public void A_sample_counts_for_the_innermost_step(string step, params string[] frames)

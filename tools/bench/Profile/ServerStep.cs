@@ -21,7 +21,7 @@ internal sealed record ServerStep(string Name, params string[] Frames)
         new("write and sync the log", "Etcd.Server.Wal", "Etcd.Server.Node.Log", Bare + "BareLog", "fdatasync"),
         new("apply the entry", "Etcd.Server.Apply", "Etcd.Server.Commands", "Etcd.Server.Lease", "Etcd.Server.Node.Apply"),
         new("the store: index, records, checkpoints", "Etcd.Server.Storage", Bare + "BareStore"),
-        new("wake threads, and wait for work", "Etcd.Server.Hosting", "System.Threading.LowLevel", "System.Threading.ThreadPool", "System.Threading.PortableThreadPool", "sched_yield", "futex", "__poll"),
+        new("wake threads, and wait for work", "Etcd.Server.Hosting", "System.Threading.LowLevel", "System.Threading.ThreadPool", "System.Threading.PortableThreadPool", "sched_yield", "futex", "__poll", "eventfd_read"),
         Compiler,
         Rest,
     ];
