@@ -73,7 +73,7 @@ internal sealed class Comparison(CompareOptions options, IReadOnlyList<Side> sid
             {
                 WithLog(server, () =>
                 {
-                    // The seed is where the row of random keys begins. Each turn gets a stretch of its own.
+                    // The seed is an offset into the sequence of random keys. Offsets far apart give each turn other keys.
                     LoadOptions own = load with { Ports = server.Ports(options.Target), Seed = load.Seed + ((ulong)(turn - 1) << 32) };
                     found[server].Add(LoadGenerator.Run(own, server.ProcessIds, cancellationToken));
                     if (turn == turns)
