@@ -68,7 +68,7 @@ internal static class CompareCommand
             var machine = MachineFacts.Collect(folder);
             var comparison = new Comparison(options, sides);
             comparison.Run(cancellationToken);
-            return Publish(new Report(options, machine, sides, comparison.Rates));
+            return Publish(new Report(options, machine, sides, comparison.Rates.Offered));
         }
         catch (LoadFailedException)
         {

@@ -5,7 +5,7 @@ namespace Etcd.Bench.Compare;
 
 /// <summary>
 /// Runs pass by pass, each with fresh servers: start, put every key, warm up, run all cells, stop. Within a cell the sides take turns, because the speed
-/// of a shared machine changes from minute to minute. In fixed-load cells, all sides get half of etcd's maximum in its first pass.
+/// of a shared machine changes from minute to minute.
 /// </summary>
 internal sealed class Comparison(CompareOptions options, IReadOnlyList<Side> sides)
 {
@@ -13,9 +13,7 @@ internal sealed class Comparison(CompareOptions options, IReadOnlyList<Side> sid
     private const int MaximumClients = 1000;
     private static readonly TimeSpan WarmUpSlice = TimeSpan.FromSeconds(1);
 
-    private readonly Dictionary<WorkloadKind, double> _rates = new(options.Rates);
-
-    public IReadOnlyDictionary<WorkloadKind, double> Rates => _rates;
+    public FixedRates Rates { get; } = new(options.Rates);
 
     public void Run(CancellationToken cancellationToken)
     {
@@ -37,7 +35,7 @@ internal sealed class Comparison(CompareOptions options, IReadOnlyList<Side> sid
             }
 
             foreach (Cell cell in options.Cells)
-                RunCell(servers, cell, cancellationToken);
+                RunCell(servers, cell, pass, cancellationToken);
         }
         finally
         {
@@ -58,13 +56,13 @@ internal sealed class Comparison(CompareOptions options, IReadOnlyList<Side> sid
             RequireNoErrors(LoadGenerator.Run(load with { Workload = kinds[slice % kinds.Length] }, [], cancellationToken));
     }
 
-    private void RunCell(List<RunningServer> servers, Cell cell, CancellationToken cancellationToken)
+    private void RunCell(List<RunningServer> servers, Cell cell, int pass, CancellationToken cancellationToken)
     {
         Console.WriteLine($"  {cell.Name}");
         int turns = cell.Turns(options.Load.Duration);
         LoadOptions load = options.Load with { Workload = cell.Workload, Clients = cell.Clients, Duration = options.Load.Duration / turns };
         if (cell.FixedLoad)
-            WithLog(servers[0], () => load = load with { Rate = FixedRate(servers[0], cell.Workload, cancellationToken) });
+            WithLog(servers[0], () => load = load with { Rate = FixedRate(servers[0], cell.Workload, pass, cancellationToken) });
 
         var found = servers.ToDictionary(server => server, _ => new List<LoadResult>());
         for (int turn = 1; turn <= turns; turn++)
@@ -83,26 +81,12 @@ internal sealed class Comparison(CompareOptions options, IReadOnlyList<Side> sid
         }
     }
 
-    private double FixedRate(RunningServer server, WorkloadKind workload, CancellationToken cancellationToken)
+    private double FixedRate(RunningServer server, WorkloadKind workload, int pass, CancellationToken cancellationToken)
     {
-        if (!_rates.TryGetValue(workload, out double rate))
-        {
-            rate = Math.Round(Maximum(server, workload, cancellationToken) / 2);
-            _rates.Add(workload, rate);
-            Console.WriteLine(string.Create(CultureInfo.InvariantCulture, $"    offered: {rate:0}/s"));
-        }
+        LoadOptions full = options.Load with { Ports = server.Ports(options.Target), Workload = workload, Clients = MaximumClients };
+        double rate = Rates.Choose(workload, pass, server.Side, () => LoadGenerator.Run(full, [], cancellationToken).CallsPerSecond);
+        Console.WriteLine(string.Create(CultureInfo.InvariantCulture, $"    offered: {rate:0}/s"));
         return rate;
-    }
-
-    private double Maximum(RunningServer server, WorkloadKind workload, CancellationToken cancellationToken)
-    {
-        double[] measured = [.. server.Side.Passes
-            .Where(entry => entry.Key.Workload == workload && !entry.Key.FixedLoad && entry.Key.Clients > 1)
-            .Select(entry => entry.Value[0].CallsPerSecond)];
-        if (measured.Length > 0)
-            return measured.Max();
-        LoadOptions load = options.Load with { Ports = server.Ports(options.Target), Workload = workload, Clients = MaximumClients };
-        return LoadGenerator.Run(load, server.ProcessIds, cancellationToken).CallsPerSecond;
     }
 
     /// <summary>Adds the end of the server's log to a failure of the step.</summary>

@@ -18,8 +18,8 @@ internal static class JsonReport
         json.WriteNumber("secondsPerWorkload", report.Options.Load.Duration.TotalSeconds);
         WriteMachine(json, report.Machine);
         json.WriteStartObject("fixedLoadCallsPerSecond");
-        foreach ((WorkloadKind workload, double rate) in report.Rates)
-            json.WriteNumber(Values.NameOf(workload), rate);
+        foreach ((WorkloadKind workload, List<double> rates) in report.Rates)
+            json.WriteNumber(Values.NameOf(workload), Medians.Of(rates, rate => rate));
         json.WriteEndObject();
         json.WriteStartArray("workloads");
         foreach (Cell cell in report.Options.Cells)

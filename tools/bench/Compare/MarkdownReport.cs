@@ -43,8 +43,8 @@ internal static class MarkdownReport
             - The sides take turns at each workload. The others get no calls meanwhile, and may finish background work or return memory. A lone client's time is divided into turns of about a second, each with a ramp; its figures are over all of their calls.
             - Keys of {load.KeyBytes} bytes ({Values.NameOf(load.KeyOrder)} order), values of {load.ValueBytes} bytes. A client has one call at a time; clients share {(load.Connections > 0 ? $"{load.Connections} connections" : $"one connection each, up to {LoadOptions.ConnectionsDefaultMax}")}. Generator threads: {load.Threads}.
             """);
-        foreach ((WorkloadKind workload, double rate) in report.Rates)
-            text.AppendLine(CultureInfo.InvariantCulture, $"- Fixed load of {Values.NameOf(workload)}: {rate:0} calls/s offered in an open loop; latency counts from when a call was due.");
+        foreach ((WorkloadKind workload, List<double> rates) in report.Rates)
+            text.AppendLine(CultureInfo.InvariantCulture, $"- Fixed load of {Values.NameOf(workload)}: {string.Join(", ", rates.Select(rate => Number(rate, "0")))} calls/s offered, pass by pass, in an open loop; latency counts from when a call was due.");
         if (options.Members > 1)
             text.AppendLine(CultureInfo.InvariantCulture, $"- A side is {options.Members} processes that reach each other and their clients over loopback; its CPU and RSS are their sum. {(options.Target == LoadTarget.Leader ? "Clients call the leader." : "Connections go to all members by turns, the first to the leader.")}");
         text.AppendLine("- CPU is user and system time of the process during the measured time, divided by the calls. RSS is read at the end of the workload; a server that did more puts by then holds more revisions.");

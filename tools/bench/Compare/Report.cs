@@ -7,7 +7,7 @@ internal sealed record Report(
     CompareOptions Options,
     MachineFacts Machine,
     IReadOnlyList<Side> Sides,
-    IReadOnlyDictionary<Load.WorkloadKind, double> Rates)
+    IReadOnlyDictionary<Load.WorkloadKind, List<double>> Rates)
 {
     // If other processes use more than this, the results are not reliable. The kernel's own threads need some.
     private const double OtherCpuPercentMax = 15;

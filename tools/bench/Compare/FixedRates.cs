@@ -1,0 +1,35 @@
+using Etcd.Bench.Load;
+
+namespace Etcd.Bench.Compare;
+
+/// <summary>
+/// The calls per second that fixed-load cells offer: a given rate, or half of etcd's maximum in the same pass. The maximum of another pass would not do,
+/// because the speed of a shared machine changes between them.
+/// </summary>
+internal sealed class FixedRates(IReadOnlyDictionary<WorkloadKind, double> given)
+{
+    private readonly Dictionary<WorkloadKind, List<double>> _offered = [];
+
+    /// <summary>What was chosen for each workload, pass by pass.</summary>
+    public IReadOnlyDictionary<WorkloadKind, List<double>> Offered => _offered;
+
+    /// <summary>Chooses the rate of a workload.</summary>
+    /// <param name="workload">The workload.</param>
+    /// <param name="pass">The pass, counted from 1.</param>
+    /// <param name="etcd">The side whose maximum counts.</param>
+    /// <param name="measureMaximum">Called if no cell of this pass has had many clients yet.</param>
+    public double Choose(WorkloadKind workload, int pass, Side etcd, Func<double> measureMaximum)
+    {
+        if (!given.TryGetValue(workload, out double rate))
+        {
+            double? maximum = etcd.Passes
+                .Where(cell => cell.Key is { FixedLoad: false, Clients: > 1 } && cell.Key.Workload == workload && cell.Value.Count >= pass)
+                .Max(cell => (double?)cell.Value[pass - 1].CallsPerSecond);
+            rate = Math.Round((maximum ?? measureMaximum()) / 2);
+        }
+
+        _offered.TryAdd(workload, []);
+        _offered[workload].Add(rate);
+        return rate;
+    }
+}
