@@ -6,7 +6,7 @@ using Grpc.Net.Client;
 
 namespace Etcd.Bench.Tests;
 
-/// <summary>Goal: the limit in the profile does the work that it stands for. Method: its process, a gRPC client, and its file.</summary>
+/// <summary>Goal: the limit in the profile does the work that it stands for. Method: its processes, a gRPC client, and its files.</summary>
 public sealed class BareServerTests : IDisposable
 {
     private static readonly Marshaller<byte[]> Bytes = new(static bytes => bytes, static bytes => bytes);
@@ -21,20 +21,54 @@ public sealed class BareServerTests : IDisposable
         byte[][] puts = [.. Enumerable.Range(0, 100).Select(i => new PutRequest { Key = Text($"key {i}"), Value = Text($"value {i}") }.ToByteArray())];
         using (var server = new BareServer(server: "no settings", _folder.FullName))
         {
-            using var channel = GrpcChannel.ForAddress($"http://127.0.0.1:{server.Port}");
+            using GrpcChannel channel = Channel(server.Ports[0]);
 
             await Task.WhenAll(puts.Select(put => CallAsync(channel, "Put", put)));
 
-            Assert.Equal(puts[7], await CallAsync(channel, "Range", new RangeRequest { Key = Text("key 7") }.ToByteArray()));
+            Assert.Equal(puts[7], await ReadAsync(channel, "key 7"));
         }
 
         byte[] file = await File.ReadAllBytesAsync(_folder.GetFiles().Single().FullName, TestContext.Current.CancellationToken);
         Assert.All(puts, put => Assert.True(file.AsSpan().IndexOf(put) >= 0));
     }
 
+    [Fact(Skip = "the bench needs Linux", SkipUnless = nameof(IsLinux))]
+    public async Task A_put_to_any_member_of_a_cluster_is_written_by_all_in_one_order_and_can_be_read_from_all()
+    {
+        byte[][] puts = [.. Enumerable.Range(0, 99).Select(i => new PutRequest { Key = Text($"key {i}"), Value = Text($"value {i}") }.ToByteArray())];
+        using (var cluster = new BareServer(server: "no settings", _folder.FullName, isCluster: true))
+        {
+            using GrpcChannel leader = Channel(cluster.Ports[0]), first = Channel(cluster.Ports[1]), second = Channel(cluster.Ports[2]);
+            GrpcChannel[] members = [leader, first, second];
+
+            await Task.WhenAll(puts.Select(async (put, i) =>
+            {
+                await CallAsync(members[i % 3], "Put", put);
+                Assert.Equal(put, await ReadAsync(members[i % 3], $"key {i}"));
+            }));
+
+            foreach (GrpcChannel member in members)
+            {
+                // A member stores in order, so it has all earlier puts once it answers this one.
+                await CallAsync(member, "Put", new PutRequest { Key = Text("last") }.ToByteArray());
+                Assert.Equal(puts, await Task.WhenAll(puts.Select((_, i) => ReadAsync(member, $"key {i}"))));
+            }
+        }
+
+        int[][] places = [.. _folder.GetFiles("*", SearchOption.AllDirectories)
+            .Select(file => File.ReadAllBytes(file.FullName))
+            .Select(log => puts.Select(put => log.AsSpan().IndexOf(put)).ToArray())];
+        Assert.DoesNotContain(-1, places[0]);
+        Assert.Equal([places[0], places[0], places[0]], places);
+    }
+
     public void Dispose() => _folder.Delete(recursive: true);
 
     private static ByteString Text(string text) => ByteString.CopyFromUtf8(text);
+
+    private static GrpcChannel Channel(int port) => GrpcChannel.ForAddress($"http://127.0.0.1:{port}");
+
+    private static Task<byte[]> ReadAsync(GrpcChannel channel, string key) => CallAsync(channel, "Range", new RangeRequest { Key = Text(key) }.ToByteArray());
 
     private static async Task<byte[]> CallAsync(GrpcChannel channel, string method, byte[] request) => await channel.CreateCallInvoker().AsyncUnaryCall(
         new Method<byte[], byte[]>(MethodType.Unary, "etcdserverpb.KV", method, Bytes, Bytes),

@@ -15,7 +15,7 @@ public sealed class LoadGeneratorTests : IDisposable
     {
         using var server = new BareServer(server: "no settings", _folder.FullName);
         using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(2));
-        LoadOptions puts = new LoadOptions { Host = "127.0.0.1", Ports = [server.Port], KeySpace = 10 }.ForPreload();
+        LoadOptions puts = new LoadOptions { Host = "127.0.0.1", Ports = server.Ports, KeySpace = 10 }.ForPreload();
         Assert.Equal(10, LoadGenerator.Run(puts, [], patience.Token).Latency.Count);
 
         LoadOptions reads = puts with { Workload = WorkloadKind.Range, KeySpace = 13, CallsMax = 13 };

@@ -13,6 +13,8 @@ public sealed class StackSamplerTests
         "instance bool [Etcd.Server] Etcd.Server.Node.Owner.OwnerStep::Run()[Tier1]")]
     [InlineData("apply the entry", "instance bool [Etcd.Server] Etcd.Server.Node.Apply.EntryApplier::ApplyBatch()[Tier1]")]
     [InlineData("the store: index, records, checkpoints", "instance uint8[] [Etcd.Bench] Etcd.Bench.Profile.Bare.BareStore::Read(uint8[])[Tier1]")]
+    [InlineData("messages of the members", "instance void [Etcd.Bench] Etcd.Bench.Profile.Bare.Cluster.BareLink::Read(int32)[Tier1]")]
+    [InlineData("raft, and the calls that wait for it", "instance void [Etcd.Bench] Etcd.Bench.Profile.Bare.Cluster.BareLeader::Commit()[Tier1]")]
     [InlineData("the gRPC library", "instance class [System.Runtime]System.Threading.Tasks.Task [Grpc.AspNetCore.Server] Grpc.AspNetCore.Server.Internal.Handler::Run()[Tier1]")]
     [InlineData("wake threads, and wait for work", "do_syscall_64", "__poll", "[unknown]")]
     [InlineData("wake threads, and wait for work", "schedule", "eventfd_read", "read", "[unknown]")]

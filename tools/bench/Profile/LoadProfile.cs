@@ -3,9 +3,9 @@ namespace Etcd.Bench.Profile;
 /// <summary>The microseconds of processor time per call, or per second if there are none, of all members together.</summary>
 /// <param name="Title">The load.</param>
 /// <param name="Steps">Of each step of our server.</param>
-/// <param name="BareSteps">Of each step of <see cref="Bare.BareKv"/> under the same load; null for a cluster.</param>
+/// <param name="BareSteps">Of each step of a <see cref="Bare.BareServer"/> with as many members, under the same load.</param>
 /// <param name="Echo">Of <see cref="Bare.Echo"/> under the same load; null if there are no calls.</param>
 /// <param name="Syncs">Of a <see cref="Bare.BareSync"/> for each member; null unless each call has its own.</param>
 /// <param name="Etcd">Of the real etcd; null if it was not measured.</param>
 internal sealed record LoadProfile(
-    string Title, Dictionary<ServerStep, double> Steps, Dictionary<ServerStep, double>? BareSteps, double? Echo, double? Syncs, double? Etcd);
+    string Title, Dictionary<ServerStep, double> Steps, Dictionary<ServerStep, double> BareSteps, double? Echo, double? Syncs, double? Etcd);

@@ -46,7 +46,7 @@ internal sealed record ProfiledLoad(string Title, int Members, WorkloadKind Work
     {
         using var server = RunningServer.StartHealthy(ours, Members, folder, ours.Name, stop);
         using RunningServer? original = etcd is null ? null : RunningServer.StartHealthy(etcd, Members, folder, etcd.Name, stop);
-        using BareServer? bare = Members > 1 ? null : new BareServer(ours.Executable, folder);
+        using var bare = new BareServer(ours.Executable, folder, isCluster: Members > 1);
         var load = new LoadOptions
         {
             Host = "127.0.0.1",
@@ -65,19 +65,18 @@ internal sealed record ProfiledLoad(string Title, int Members, WorkloadKind Work
         }
 
         double warmRate = Prepare(load, stop);
-        if (bare is not null)
-            Prepare(load with { Ports = [bare.Port] }, stop);
+        LoadOptions ofBare = load with { Ports = bare.Ports };
+        Prepare(ofBare, stop);
 
         // A lone client would call the echo so often that its threads never sleep.
-        LoadOptions ofEcho = load with { Ports = [echo.Port], Rate = Clients == 1 ? warmRate : load.Rate };
+        LoadOptions ofEcho = load with { Ports = echo.Ports, Rate = Clients == 1 ? warmRate : load.Rate };
         List<double> all = [], bares = [], echoed = [], originals = [];
         for (int turn = 0; turn < Turns; turn++)
         {
             all.Add(Microseconds(load, server.ProcessIds, stop));
-            if (bare is not null)
-                bares.Add(Microseconds(load with { Ports = [bare.Port] }, [bare.ProcessId], stop));
+            bares.Add(Microseconds(ofBare, bare.ProcessIds, stop));
             if (!IsIdle)
-                echoed.Add(Microseconds(ofEcho, [echo.ProcessId], stop));
+                echoed.Add(Microseconds(ofEcho, echo.ProcessIds, stop));
             if (original is not null)
                 originals.Add(Microseconds(load with { Ports = original.Ports(LoadTarget.All) }, original.ProcessIds, stop));
         }
@@ -87,7 +86,7 @@ internal sealed record ProfiledLoad(string Title, int Members, WorkloadKind Work
         return new LoadProfile(
             RunsAtHalfOfEtcdsMaximum ? string.Create(CultureInfo.InvariantCulture, $"{Title}, {load.Rate:N0} a second") : Title,
             Divide(all, sampled, server.ProcessIds, folder, stop),
-            bare is null ? null : Divide(bares, sampled with { Ports = [bare.Port] }, [bare.ProcessId], folder, stop),
+            Divide(bares, sampled with { Ports = bare.Ports }, bare.ProcessIds, folder, stop),
             Median(echoed),
             syncs,
             Median(originals));
@@ -95,7 +94,7 @@ internal sealed record ProfiledLoad(string Title, int Members, WorkloadKind Work
 
     /// <summary>Lets .NET compile what the echo runs.</summary>
     public static void WarmUp(BareServer echo, CancellationToken stop) =>
-        LoadGenerator.Run(new LoadOptions { Host = "127.0.0.1", Ports = [echo.Port], Duration = s_warmUp }, [], stop);
+        LoadGenerator.Run(new LoadOptions { Host = "127.0.0.1", Ports = echo.Ports, Duration = s_warmUp }, [], stop);
 
     private static double? Median(List<double> values) => values.Count == 0 ? null : Medians.Of(values, value => value);
 

@@ -2,13 +2,12 @@ using System.Collections.Concurrent;
 using Etcd.Server.Hosting;
 using Etcd.Server.Io;
 using Etcd.Server.Io.Os;
-using Etcd.Server.Node;
 
 namespace Etcd.Bench.Profile.Bare;
 
 /// <summary>
-/// Makes puts durable, with one thread: it writes all that wait into a file that is filled with zeros, syncs once, stores them and answers. No checksums, no
-/// raft, and the file begins anew when it is full.
+/// Makes puts durable, with one thread: it writes all that wait into a file that is filled with zeros, syncs once and reports them. No checksums, and
+/// the file begins anew when it is full.
 /// </summary>
 internal sealed class BareLog : IDisposable
 {
@@ -17,16 +16,15 @@ internal sealed class BareLog : IDisposable
 
     private readonly ConcurrentQueue<BarePut> _waiting = new();
     private readonly List<BarePut> _group = [];
-    private readonly ThreadPoolCompletions _completions = new();
     private readonly byte[] _bytes = new byte[2 * GroupBytes];
-    private readonly BareStore _store;
+    private readonly Action<List<BarePut>> _synced;
     private readonly IDataFile _file;
     private readonly WorkerThread _thread;
     private int _end;
 
-    public BareLog(string folder, BareStore store)
+    public BareLog(string folder, Action<List<BarePut>> synced)
     {
-        _store = store;
+        _synced = synced;
         _file = OsFileSystem.Instance.Open(Path.Combine(folder, "bare-log"), FileOpenMode.CreateOrTruncate);
         // Page by page: the system would keep larger writes in larger pieces, and each sync would go through a whole piece.
         for (int at = 0; at < FileBytes; at += Environment.SystemPageSize)
@@ -37,13 +35,11 @@ internal sealed class BareLog : IDisposable
         _thread.Start();
     }
 
-    /// <summary>Completes once a put of less than a megabyte is durable and can be read.</summary>
-    public Task<byte[]> PutAsync(byte[] put)
+    /// <summary>Takes a put of less than a megabyte.</summary>
+    public void Add(BarePut put)
     {
-        var waiting = new BarePut(put);
-        _waiting.Enqueue(waiting);
+        _waiting.Enqueue(put);
         _thread.Wake();
-        return waiting.Task;
     }
 
     public void Dispose()
@@ -69,14 +65,7 @@ internal sealed class BareLog : IDisposable
         _file.WriteAt(_bytes.AsSpan(0, length), at);
         _file.DataSync();
         _end = at + length;
-        foreach (BarePut put in _group)
-            _store.Put(put.Request);
-
-        if (AnswerBatch.IfShort(_group) is { } few)
-            _completions.RunShort(few);
-        else
-            AnswerBatch.Post(_completions, _group);
-
+        _synced(_group);
         _group.Clear();
         return true;
     }
