@@ -145,6 +145,6 @@ internal static class CompareCommand
                 cells.Add(Cell.Fixed(kind));
         }
 
-        return cells.Count > 0 ? cells : throw new SetupException("no workload is left");
+        return cells.Count > 0 ? [.. cells.Distinct()] : throw new SetupException("no workload is left");
     }
 }

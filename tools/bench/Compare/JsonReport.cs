@@ -19,7 +19,11 @@ internal static class JsonReport
         WriteMachine(json, report.Machine);
         json.WriteStartObject("fixedLoadCallsPerSecond");
         foreach ((WorkloadKind workload, List<double> rates) in report.Rates)
-            json.WriteNumber(Values.NameOf(workload), Medians.Of(rates, rate => rate));
+        {
+            json.WriteStartArray(Values.NameOf(workload));
+            rates.ForEach(json.WriteNumberValue);
+            json.WriteEndArray();
+        }
         json.WriteEndObject();
         json.WriteStartArray("workloads");
         foreach (Cell cell in report.Options.Cells)

@@ -3,7 +3,7 @@ using Etcd.Server.Node;
 
 namespace Etcd.Bench.Profile.Bare;
 
-/// <summary>A bare server without others: a put is stored and answered once it is durable.</summary>
+/// <summary>The log and the store of a bare server. Alone, it stores and answers a put once that is durable.</summary>
 internal class BareMember : IDisposable
 {
     private readonly ThreadPoolCompletions _completions = new();

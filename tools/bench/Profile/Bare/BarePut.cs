@@ -3,7 +3,7 @@ using Etcd.Server.Primitives;
 
 namespace Etcd.Bench.Profile.Bare;
 
-/// <summary>A put that waits for its sync.</summary>
+/// <summary>A put that waits until it is stored.</summary>
 internal sealed class BarePut(byte[] request) : TaskCompletionSource<byte[]>, IAnswer
 {
     // As long as the header with which a put is answered.

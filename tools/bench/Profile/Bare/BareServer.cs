@@ -35,7 +35,6 @@ internal sealed class BareServer : IDisposable
 
     public void Dispose()
     {
-        // The leader first: its heartbeats would fail without a follower.
         foreach (Process process in _processes)
         {
             process.Kill();

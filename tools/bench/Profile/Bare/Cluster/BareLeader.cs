@@ -1,6 +1,6 @@
 namespace Etcd.Bench.Profile.Bare.Cluster;
 
-/// <summary>Orders the puts, sends them to both followers, and tells them at once what is committed.</summary>
+/// <summary>Orders the puts and sends them to both followers. Like etcd, it tells both at once what is committed: their watchers must not wait for a heartbeat.</summary>
 internal sealed class BareLeader : BareReplica
 {
     // etcd's default.

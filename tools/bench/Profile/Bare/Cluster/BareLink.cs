@@ -14,9 +14,9 @@ internal sealed class BareLink(Socket sending, Socket receiving)
     /// <summary>The other end of <see cref="Connect"/>, which only one follower at a time may call.</summary>
     public static BareLink Accept(TcpListener listener) => new(receiving: listener.AcceptSocket(), sending: listener.AcceptSocket());
 
-    /// <summary>One thread at a time.</summary>
+    /// <summary>One thread at a time. A message to a member that is gone is dropped.</summary>
     public void Send(BareMessage kind, int index = 0, ReadOnlySpan<byte> put = default) =>
-        sending.Send([(byte)kind, .. BitConverter.GetBytes(index), .. BitConverter.GetBytes(put.Length), .. put]);
+        sending.Send([(byte)kind, .. BitConverter.GetBytes(index), .. BitConverter.GetBytes(put.Length), .. put], SocketFlags.None, out _);
 
     /// <summary>Starts the thread that passes on the kind, index and put of each message, until the other member is gone.</summary>
     public void Start(Action<BareMessage, int, byte[]> receive)

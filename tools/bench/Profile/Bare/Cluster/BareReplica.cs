@@ -1,8 +1,8 @@
 namespace Etcd.Bench.Profile.Bare.Cluster;
 
 /// <summary>
-/// A member of a bare cluster of three. It sends the messages and makes the syncs that raft needs for a put, and nothing else: the leader is fixed, and no
-/// message is ever lost. A put is stored once it is committed and durable here.
+/// A member of a bare cluster of three. It sends the messages and makes the syncs that our server does for a lone put, and nothing else: the leader is fixed,
+/// and no message is sent again. A put is stored once it is committed and durable here.
 /// </summary>
 internal abstract class BareReplica(string folder) : BareMember(folder)
 {
