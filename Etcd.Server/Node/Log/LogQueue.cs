@@ -19,6 +19,8 @@ internal sealed class LogQueue(IMemberEvents events)
     private int _thread;
     private long _purgeBefore;
     private long _proven;
+    private LogIndex _provenAtTick;
+    private LogIndex _provenAtWake;
 
     /// <summary>Whether there are writes whose completion the owner has not processed yet.</summary>
     public bool IsWriting => Volatile.Read(ref _underWay) > 0;
@@ -57,6 +59,22 @@ internal sealed class LogQueue(IMemberEvents events)
         _spare.Enqueue(job);
         // A full fence: a proposer that saw the write in progress has already queued its request, and the owner's next look finds it.
         Interlocked.Decrement(ref _underWay);
+    }
+
+    /// <summary>
+    /// Has <see cref="Proven"/> noted once it has stood still for a tick. With peers, it mostly grows after the log thread has gone to sleep; the next write
+    /// wakes that anyway, but there may be none. Owner only.
+    /// </summary>
+    public void Tick()
+    {
+        LogIndex proven = Proven;
+        if (proven == _provenAtTick && proven != _provenAtWake)
+        {
+            _provenAtWake = proven;
+            Wake();
+        }
+
+        _provenAtTick = proven;
     }
 
     /// <summary>Has the file of a received snapshot deleted.</summary>

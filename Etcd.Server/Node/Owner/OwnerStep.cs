@@ -118,6 +118,7 @@ internal sealed class OwnerStep
         {
             _raft.Tick();
             _reads.Tick();
+            _shared.Log.Tick();
             _leadership.Check();
             if (_raft.AwaitsChange)
             {

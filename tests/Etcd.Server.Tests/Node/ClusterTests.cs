@@ -2,6 +2,7 @@ using Etcd.Protocol.Errors;
 using Etcd.Server.Commands;
 using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
+using Etcd.Server.Recovery;
 
 namespace Etcd.Server.Tests.Node;
 
@@ -33,6 +34,24 @@ public sealed class ClusterTests
 
         Assert.All(cluster.Members.Values, m => Assert.Equal(members, m.State.Current.Members.Count));
         Assert.All(cluster.Members.Values, m => Assert.Equal(members - 1, m.Peers.Count));
+    }
+
+    /// <summary>A member with peers learns of the commit after its log thread has gone to sleep.</summary>
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public void Every_member_notes_the_last_write_as_the_end_of_its_log(int members)
+    {
+        var cluster = new TestCluster(members);
+        TestMember leader = cluster.Elect();
+        foreach (TestMember member in cluster.Members.Values)
+        {
+            Task<ApplyOutcome> put = member.Put("k");
+            cluster.Run();
+            Assert.True(put.IsCompletedSuccessfully);
+            cluster.Tick(2);
+            Assert.All(cluster.Members.Values, m => Assert.Equal(leader.Raft.LastIndex, LogEnd.Read(m.Disk, TestMember.Folders.Store)));
+        }
     }
 
     [Fact]

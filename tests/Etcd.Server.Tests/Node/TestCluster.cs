@@ -298,7 +298,7 @@ internal sealed class TestMember(TestCluster cluster, MemberId id, MemberBootstr
         if (IsPaused)
             return false;
 
-        bool any = Node.RunLogOnce() | (Node.RunApplyOnce() == TimeSpan.Zero) | RunDisk() | RunArchive() | _host.RunAnswers();
+        bool any = _host.RunIfAwake(MemberStep.Log, Node.RunLogOnce) | (Node.RunApplyOnce() == TimeSpan.Zero) | RunDisk() | RunArchive() | _host.RunAnswers();
         if (Node.Failed.Exception?.GetBaseException() is { } failure)
         {
             IsUp = false;

@@ -13,6 +13,7 @@ internal sealed class SteppedHost(IFileSystem files, TimeProvider clock, IPeerTr
 {
     private readonly Queue<IThreadPoolWorkItem> _answers = new();
     private readonly Lock _gate = new();
+    private readonly HashSet<MemberStep> _asleep = [];
 
     /// <summary>Wraps parts of the node.</summary>
     public Func<MemberParts, MemberParts> Wrap { get; init; } = static parts => parts;
@@ -40,6 +41,25 @@ internal sealed class SteppedHost(IFileSystem files, TimeProvider clock, IPeerTr
 
     public void Wake(MemberStep step)
     {
+        lock (_gate)
+            _asleep.Remove(step);
+    }
+
+    /// <summary>Runs a step as its thread would: once it has found nothing to do, only after a wake-up.</summary>
+    /// <returns>Whether it did something.</returns>
+    public bool RunIfAwake(MemberStep step, Func<bool> run)
+    {
+        lock (_gate)
+        {
+            if (!_asleep.Add(step))
+                return false;
+        }
+
+        bool any = run();
+        if (any)
+            Wake(step);
+
+        return any;
     }
 
     public ValueTask StopAsync() => ValueTask.CompletedTask;
