@@ -18,6 +18,8 @@ public sealed class StackSamplerTests
     [InlineData("the gRPC library", "instance class [System.Runtime]System.Threading.Tasks.Task [Grpc.AspNetCore.Server] Grpc.AspNetCore.Server.Internal.Handler::Run()[Tier1]")]
     [InlineData("wake threads, and wait for work", "do_syscall_64", "__poll", "[unknown]")]
     [InlineData("wake threads, and wait for work", "schedule", "eventfd_read", "read", "[unknown]")]
+    [InlineData("wake threads, and wait for work", "vfs_write", "ksys_write", "write", "instance void [Etcd.Server] Etcd.Server.Api.Kv.KvService::Put()[Tier1]")]
+    [InlineData("write and sync the log", "vfs_write", "ksys_pwrite64", "instance bool [Etcd.Bench] Etcd.Bench.Profile.Bare.BareLog::WriteGroup()[Tier1]")]
     [InlineData("sockets: receive and send", "ep_poll", "epoll_wait", "[unknown]")]
     [InlineData("the rest of .NET, and stacks without names", "[unknown]", "start_thread")]
     public void A_sample_counts_for_the_innermost_step(string step, params string[] frames)
@@ -39,5 +41,23 @@ public sealed class StackSamplerTests
     public void The_compiler_is_a_step_of_its_own()
     {
         Assert.Equal(ServerStep.Compiler, ServerStep.Of(".NET Tiered Com", ["malloc"]));
+    }
+
+    [Fact]
+    public void The_sync_of_a_checkpoint_counts_for_the_store()
+    {
+        Assert.Equal(ServerStep.Store, ServerStep.Of("etcd-store", ["fdatasync"]));
+    }
+
+    [Fact]
+    public void The_step_furthest_above_its_limit_need_not_be_the_largest()
+    {
+        var profile = new LoadProfile(
+            "put",
+            new() { [ServerStep.Rest] = 150, [ServerStep.Store] = 30, [ServerStep.Compiler] = 20 },
+            new() { [ServerStep.Rest] = 140, [ServerStep.Store] = 60 },
+            Echo: null, Syncs: null, Etcd: null);
+
+        Assert.Equal((ServerStep.Compiler, 10), profile.LargestExcess);
     }
 }

@@ -8,4 +8,9 @@ namespace Etcd.Bench.Profile;
 /// <param name="Syncs">Of a <see cref="Bare.BareSync"/> for each member; null unless each call has its own.</param>
 /// <param name="Etcd">Of the real etcd; null if it was not measured.</param>
 internal sealed record LoadProfile(
-    string Title, Dictionary<ServerStep, double> Steps, Dictionary<ServerStep, double> BareSteps, double? Echo, double? Syncs, double? Etcd);
+    string Title, Dictionary<ServerStep, double> Steps, Dictionary<ServerStep, double> BareSteps, double? Echo, double? Syncs, double? Etcd)
+{
+    /// <summary>The step that would save the most if it were as short as the bare server's, and that saving in percent of all steps.</summary>
+    public (ServerStep Step, double Percent) LargestExcess =>
+        Steps.Select(ours => (ours.Key, Percent: 100 * (ours.Value - BareSteps.GetValueOrDefault(ours.Key)) / Steps.Values.Sum())).MaxBy(excess => excess.Percent);
+}

@@ -5,6 +5,10 @@ internal sealed record ServerStep(string Name, params string[] Frames)
 {
     private const string Bare = "Etcd.Bench.Profile.Bare.";
 
+    // The kernel's side of write(2), which only wake-ups use: files get pwrite, and sockets send. The methods that call it are often inlined into other steps.
+    private const string WakeCall = "ksys_write";
+
+    public static readonly ServerStep Store = new("the store: index, records, checkpoints", "Etcd.Server.Storage", Bare + "BareStore");
     public static readonly ServerStep Compiler = new("compile code (ends some minutes after a start)");
     public static readonly ServerStep Rest = new("the rest of .NET, and stacks without names");
 
@@ -20,8 +24,8 @@ internal sealed record ServerStep(string Name, params string[] Frames)
         new("messages of the members", "Etcd.Server.Peers", Bare + "Cluster.BareLink"),
         new("write and sync the log", "Etcd.Server.Wal", "Etcd.Server.Node.Log", Bare + "BareLog", "fdatasync"),
         new("apply the entry", "Etcd.Server.Apply", "Etcd.Server.Commands", "Etcd.Server.Lease", "Etcd.Server.Node.Apply"),
-        new("the store: index, records, checkpoints", "Etcd.Server.Storage", Bare + "BareStore"),
-        new("wake threads, and wait for work", "Etcd.Server.Hosting", "System.Threading.LowLevel", "System.Threading.ThreadPool", "System.Threading.PortableThreadPool", "sched_yield", "futex", "__poll", "eventfd_read"),
+        Store,
+        new("wake threads, and wait for work", "Etcd.Server.Hosting", "System.Threading.LowLevel", "System.Threading.ThreadPool", "System.Threading.PortableThreadPool", "sched_yield", "futex", "__poll", "eventfd_read", WakeCall),
         Compiler,
         Rest,
     ];
@@ -33,6 +37,10 @@ internal sealed record ServerStep(string Name, params string[] Frames)
     {
         if (thread.StartsWith(".NET Tiered", StringComparison.Ordinal))
             return Compiler;
+
+        // Its syncs are not the log's.
+        if (thread == "etcd-store")
+            return Store;
 
         foreach (string frame in frames)
         {

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Runtime.CompilerServices;
 using Etcd.Server.Hosting;
 using Etcd.Server.Io;
 using Etcd.Server.Io.Os;
@@ -48,6 +49,8 @@ internal sealed class BareLog : IDisposable
         _file.Dispose();
     }
 
+    // Inlined into the loop of its thread, it would count as waiting for work.
+    [MethodImpl(MethodImplOptions.NoInlining)]
     private bool WriteGroup()
     {
         int length = 0;
