@@ -83,6 +83,7 @@ internal sealed partial class EtcdMember
         await _stopping.CancelAsync();
         _node.Stop();
         await _host.StopAsync();
+        _node.EndLog();
         await _peers.DisposeAsync();
         Fail(_started);
         Fail(_serving);

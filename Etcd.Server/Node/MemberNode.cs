@@ -17,8 +17,8 @@ namespace Etcd.Server.Node;
 
 /// <summary>
 /// One member's raft and log, as the rest of the server uses them. Takes proposals, reads and peers' messages; passes entries to the log store,
-/// messages to the peers, and committed entries to the state machine. Thread-safe, except for <see cref="RunLogOnce"/>. It has no threads of its
-/// own, but three step machines:
+/// messages to the peers, and committed entries to the state machine. Thread-safe, except for <see cref="RunLogOnce"/> and
+/// <see cref="EndLog"/>. It has no threads of its own, but three step machines:
 /// <list type="bullet">
 /// <item>the owner of raft, <see cref="RaftOwner"/>: any thread, one at a time; never blocks;</item>
 /// <item>the log, <see cref="LogWriter"/>: one thread, which blocks in the log store's sync;</item>
@@ -113,6 +113,13 @@ internal sealed class MemberNode : IProposals, IPeerInbox
     /// <summary>The log thread's step: the only one that blocks.</summary>
     /// <returns>Whether there was anything to do.</returns>
     public bool RunLogOnce() => _log.RunOnce();
+
+    /// <summary>Reports how far the log has come, unless a failure has left that in doubt. Call it once the log thread has ended.</summary>
+    public void EndLog()
+    {
+        if (!Failed.IsFaulted)
+            _log.TellProven();
+    }
 
     /// <summary>The apply step: applies committed entries and completes their requests, or does maintenance if there are none.</summary>
     /// <returns>When to call again unless woken before: zero if there is more to do.</returns>

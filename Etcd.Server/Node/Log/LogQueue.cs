@@ -62,8 +62,8 @@ internal sealed class LogQueue(IMemberEvents events)
     }
 
     /// <summary>
-    /// Has <see cref="Proven"/> noted once it has stood still for a tick. With peers, it mostly grows after the log thread has gone to sleep; the next write
-    /// wakes that anyway, but there may be none. Owner only.
+    /// Wakes the log thread to note <see cref="Proven"/> once that has not changed for a tick. With peers, a commit usually arrives while the thread
+    /// sleeps, and no further write may come. Owner only.
     /// </summary>
     public void Tick()
     {

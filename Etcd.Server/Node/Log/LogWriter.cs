@@ -51,6 +51,17 @@ internal sealed class LogWriter(SharedParts shared, RaftOwner owner)
         }
     }
 
+    /// <summary>Reports the last entry that is committed and durable, if it has changed.</summary>
+    public void TellProven()
+    {
+        LogIndex proven = _queue.Proven;
+        if (proven != _provenTold)
+        {
+            _provenTold = proven;
+            _events.OnLogProven(proven);
+        }
+    }
+
     private bool WriteGroup()
     {
         bool mustSync = false;
@@ -99,16 +110,6 @@ internal sealed class LogWriter(SharedParts shared, RaftOwner owner)
         shared.Traces.Enter(job.Entries, WriteStage.Log, began == 0 ? written : began);
         shared.Traces.Enter(job.Entries, WriteStage.Sync, written);
         shared.Traces.Enter(job.Entries, WriteStage.Majority, synced);
-    }
-
-    private void TellProven()
-    {
-        LogIndex proven = _queue.Proven;
-        if (proven != _provenTold)
-        {
-            _provenTold = proven;
-            _events.OnLogProven(proven);
-        }
     }
 
     /// <summary>

@@ -55,6 +55,22 @@ public sealed class ClusterTests
     }
 
     [Fact]
+    public async Task A_member_that_stops_right_after_a_write_notes_it_too()
+    {
+        var cluster = new TestCluster(3);
+        TestMember leader = cluster.Elect();
+        Task<ApplyOutcome> put = leader.Put("k");
+        cluster.Run();
+        Assert.True(put.IsCompletedSuccessfully);
+        LogIndex last = leader.Raft.LastIndex;
+        foreach (TestMember member in cluster.Members.Values)
+        {
+            await member.Member.DisposeAsync();
+            Assert.Equal(last, LogEnd.Read(member.Disk, TestMember.Folders.Store));
+        }
+    }
+
+    [Fact]
     public void A_write_that_was_acknowledged_outlives_the_leader()
     {
         var cluster = new TestCluster(3);
