@@ -18,8 +18,9 @@ public sealed class StackSamplerTests
     [InlineData("the gRPC library", "instance class [System.Runtime]System.Threading.Tasks.Task [Grpc.AspNetCore.Server] Grpc.AspNetCore.Server.Internal.Handler::Run()[Tier1]")]
     [InlineData("wake threads, and wait for work", "do_syscall_64", "__poll", "[unknown]")]
     [InlineData("wake threads, and wait for work", "schedule", "eventfd_read", "read", "[unknown]")]
-    [InlineData("wake threads, and wait for work", "vfs_write", "ksys_write", "write", "instance void [Etcd.Server] Etcd.Server.Api.Kv.KvService::Put()[Tier1]")]
+    [InlineData("wake threads, and wait for work", "x2apic_send_IPI", "ksys_write", "write", "instance void [Etcd.Server] Etcd.Server.Api.Kv.KvService::Put()[Tier1]")]
     [InlineData("write and sync the log", "vfs_write", "ksys_pwrite64", "instance bool [Etcd.Bench] Etcd.Bench.Profile.Bare.BareLog::WriteGroup()[Tier1]")]
+    [InlineData("sockets: receive and send", "x2apic_send_IPI", "tcp_sendmsg_locked", "[unknown]")]
     [InlineData("sockets: receive and send", "ep_poll", "epoll_wait", "[unknown]")]
     [InlineData("the rest of .NET, and stacks without names", "[unknown]", "start_thread")]
     public void A_sample_counts_for_the_innermost_step(string step, params string[] frames)

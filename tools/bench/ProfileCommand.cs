@@ -84,7 +84,7 @@ internal static class ProfileCommand
 
         Row("**all**", found.Select(load => Beside(load, steps => steps.Values.Sum())));
         Row("the step furthest above its limit", found.Select(load => load.LargestExcess.Step.Name));
-        Row("by so many % of all", found.Select(load => Number(load.LargestExcess.Percent)));
+        Row("its excess, in % of all", found.Select(load => Number(load.LargestExcess.Percent)));
         Row("limit: a bare echo on Kestrel", found.Select(load => Number(load.Echo)));
         Row("limit: bare syncs", found.Select(load => Number(load.Syncs)));
         Row("etcd", found.Select(load => Number(load.Etcd)));

@@ -5,9 +5,10 @@ internal sealed record ServerStep(string Name, params string[] Frames)
 {
     private const string Bare = "Etcd.Bench.Profile.Bare.";
 
-    // The kernel's side of write(2), which only wake-ups use: files get pwrite, and sockets send. The methods that call it are often inlined into other steps.
+    // The kernel's side of write(2). A request uses it only for wake-ups, whose methods are often inlined into other steps.
     private const string WakeCall = "ksys_write";
 
+    public static readonly ServerStep Log = new("write and sync the log", "Etcd.Server.Wal", "Etcd.Server.Node.Log", Bare + "BareLog", "fdatasync");
     public static readonly ServerStep Store = new("the store: index, records, checkpoints", "Etcd.Server.Storage", Bare + "BareStore");
     public static readonly ServerStep Compiler = new("compile code (ends some minutes after a start)");
     public static readonly ServerStep Rest = new("the rest of .NET, and stacks without names");
@@ -15,14 +16,14 @@ internal sealed record ServerStep(string Name, params string[] Frames)
     /// <summary>In the order of a put's way.</summary>
     public static readonly IReadOnlyList<ServerStep> All =
     [
-        new("sockets: receive and send", "Microsoft.AspNetCore.Server.Kestrel.Transport", "Etcd.Server.Hosting.Listeners", "System.Net.Sockets", "recv", "send", "epoll"),
+        new("sockets: receive and send", "Microsoft.AspNetCore.Server.Kestrel.Transport", "Etcd.Server.Hosting.Listeners", "System.Net.Sockets", "recvmsg", "recvfrom", "sendmsg", "sendto", "epoll"),
         new("HTTP/2", "Microsoft.AspNetCore", "System.Net.Http", "Etcd.Server.Hosting.SocketThread"),
         new("the gRPC library", "Grpc"),
         new("count the call for metrics", "Etcd.Server.Api.Metrics"),
         new("read the request, check it, write the answer", "Etcd.Server.Api", "Etcd.Server.Auth", "Etcd.Protocol", Bare + "BareKv"),
         new("raft, and the calls that wait for it", "Etcd.Server.Raft", "Etcd.Server.Node", Bare + "BarePut", Bare + "BareMember", Bare + "Cluster"),
         new("messages of the members", "Etcd.Server.Peers", Bare + "Cluster.BareLink"),
-        new("write and sync the log", "Etcd.Server.Wal", "Etcd.Server.Node.Log", Bare + "BareLog", "fdatasync"),
+        Log,
         new("apply the entry", "Etcd.Server.Apply", "Etcd.Server.Commands", "Etcd.Server.Lease", "Etcd.Server.Node.Apply"),
         Store,
         new("wake threads, and wait for work", "Etcd.Server.Hosting", "System.Threading.LowLevel", "System.Threading.ThreadPool", "System.Threading.PortableThreadPool", "sched_yield", "futex", "__poll", "eventfd_read", WakeCall),
@@ -38,10 +39,6 @@ internal sealed record ServerStep(string Name, params string[] Frames)
         if (thread.StartsWith(".NET Tiered", StringComparison.Ordinal))
             return Compiler;
 
-        // Its syncs are not the log's.
-        if (thread == "etcd-store")
-            return Store;
-
         foreach (string frame in frames)
         {
             // The longest match wins, so that a part of a namespace can be another step.
@@ -51,8 +48,9 @@ internal sealed record ServerStep(string Name, params string[] Frames)
                 .OrderByDescending(pair => pair.name.Length)
                 .Select(pair => pair.step)
                 .FirstOrDefault();
+            // The store's thread syncs checkpoints.
             if (found is not null)
-                return found;
+                return found == Log && thread == "etcd-store" ? Store : found;
         }
 
         return Rest;
