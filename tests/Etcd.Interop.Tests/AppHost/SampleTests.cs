@@ -8,7 +8,7 @@ using Etcd.TestKit.Processes;
 namespace Etcd.Interop.Tests.AppHost;
 
 /// <summary>Goal: the samples run beside the cluster that the AppHost starts, and do what the README says.</summary>
-[Collection(ClustersInTurn.Name)]
+[Collection(Alone.Name)]
 public sealed class SampleTests
 {
     private const string Up = "The shop, which goes on when the leader dies: ";
