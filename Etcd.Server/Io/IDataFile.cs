@@ -20,6 +20,10 @@ internal interface IDataFile : IDisposable
     /// <summary>Reads until <paramref name="buffer"/> is full or the file ends. Returns the number of bytes read.</summary>
     int ReadAt(Span<byte> buffer, long offset);
 
+    /// <summary>Fills <paramref name="buffer"/> from the system's cache, without waiting for the disk.</summary>
+    /// <returns>False for any obstacle, also an error or the end of the file: <see cref="ReadAt"/> then tells which.</returns>
+    bool TryReadCached(Span<byte> buffer, long offset) => false;
+
     /// <summary>Writes all of <paramref name="data"/>, extending the file if needed.</summary>
     void WriteAt(ReadOnlySpan<byte> data, long offset);
 

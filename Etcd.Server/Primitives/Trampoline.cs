@@ -6,7 +6,7 @@ namespace Etcd.Server.Primitives;
 /// Lets one thread do the steps of a call, one after the other. Handing a step to the pool wakes a thread, and with little to do that costs more
 /// than the step. A step never runs inside the one that queued it, so the locks of that one are free by then, as they are for the pool.
 /// <para>The threads that do this are needed elsewhere: they poll the sockets, or write the log. So code on a trampoline must call
-/// <see cref="LeaveAsync"/> before it blocks, reads a file, or does work that grows with the store.</para>
+/// <see cref="LeaveAsync"/> before it blocks, waits for the disk, or does work that grows with the store.</para>
 /// </summary>
 internal static class Trampoline
 {

@@ -149,8 +149,8 @@ internal sealed class MvccStore : IEventHistory, IStoreSize
     /// <returns>Whether the key exists.</returns>
     public bool TryGet(ReadOnlySpan<byte> key, out ReadOnlyMemory<byte> record, out long revision) => _keys.TryGet(key, out record, out revision);
 
-    /// <summary>Whether a key can be read now without a file: it does not exist, or its record is in memory and has at most so many bytes. Any thread.</summary>
-    public bool IsInMemory(ReadOnlySpan<byte> key, int bytesMax) => _keys.IsInMemory(key, bytesMax);
+    /// <inheritdoc cref="RangeExecutor.TryExecuteWithoutWaiting"/>
+    public bool TryRangeWithoutWaiting(in RangeQuery query, int bytesMax, RangeResult result) => _keys.TryRangeWithoutWaiting(query, bytesMax, result);
 
     /// <summary>Runs several reads on the same published state, so that their results are consistent. Any thread. The body must not block.</summary>
     /// <typeparam name="TArg">Type of the body's argument.</typeparam>

@@ -145,11 +145,12 @@ internal sealed class KvService(ApiContext api)
 
     private Task<RangeExchange> Read(RangeExchange exchange, in RangeQuery query, ServerCallContext context, long began, long readBegan)
     {
-        // Only now, because the key may have changed while the read waited.
-        if (Trampoline.IsRunning && !api.Reads.Store.IsInMemory(query.Key, ResponseBudget.SmallBytes))
+        if (api.Auth.IsEnabled)
+            return ReadAsUserAsync(exchange, context, began, readBegan);
+
+        if (!TryReadStore(query, exchange.Result, out EtcdError? error))
             return ReadOnPoolAsync(exchange, context, began);
 
-        EtcdError? error = api.Auth.IsEnabled ? null : ReadStore(query, exchange.Result);
         // Auth may have been enabled during the read: check permissions for what was written since.
         if (api.Auth.IsEnabled)
         {
@@ -187,18 +188,24 @@ internal sealed class KvService(ApiContext api)
     private async Task<RangeExchange> ReadAsUserAsync(RangeExchange exchange, ServerCallContext context, long began, long readBegan)
     {
         AuthInfo who = await api.Auth.IdentifyOrAnonymousAsync(context);
-        EtcdError? error = ReadAs(who, exchange);
+        EtcdError? error;
+        while (!TryReadAs(who, exchange, out error))
+            await Trampoline.LeaveAsync();
+
         api.Metrics.CountRange(began, readBegan, exchange, error);
         return await Answer(exchange, error, context);
     }
 
-    private EtcdError? ReadAs(AuthInfo who, RangeExchange exchange)
+    private bool TryReadAs(AuthInfo who, RangeExchange exchange, out EtcdError? error)
     {
         RangeQuery query = RangeRequestReader.Read(exchange.Request);
         AuthSnapshot rights = api.Auth.Current;
-        return rights.CheckKeys(who, KeyAccess.Read, query.Key, query.RangeEnd)
-            ?? ReadStore(query, exchange.Result)
-            ?? api.Auth.Recheck(rights, who);
+        error = rights.CheckKeys(who, KeyAccess.Read, query.Key, query.RangeEnd);
+        if (error is null && !TryReadStore(query, exchange.Result, out error))
+            return false;
+
+        error ??= api.Auth.Recheck(rights, who);
+        return true;
     }
 
     private async Task<ApplyOutcome> ReadOnlyAsync(TxnRequestTree txn, ReadOnlyMemory<byte> request, ServerCallContext context)
@@ -237,17 +244,24 @@ internal sealed class KvService(ApiContext api)
         return outcome.Error ?? api.Auth.Recheck(rights, who);
     }
 
-    private EtcdError? ReadStore(in RangeQuery query, RangeResult result)
+    /// <returns>False only on a <see cref="Trampoline"/>, if the read is not short.</returns>
+    private bool TryReadStore(in RangeQuery query, RangeResult result, out EtcdError? error)
     {
+        error = null;
+        if (Trampoline.IsRunning)
+            return api.Reads.Store.TryRangeWithoutWaiting(query, ResponseBudget.SmallBytes, result);
+
         try
         {
             result.BytesMax = api.Answers.NextBytesMax;
-            return api.Reads.Store.Range(query, result).ToError();
+            error = api.Reads.Store.Range(query, result).ToError();
         }
         catch (StoreException)
         {
-            return EtcdErrors.Corrupt;
+            error = EtcdErrors.Corrupt;
         }
+
+        return true;
     }
 
     private ApplyOutcome ReadStore(TxnRequestTree txn)

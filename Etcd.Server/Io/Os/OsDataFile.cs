@@ -58,6 +58,8 @@ internal sealed class OsDataFile : IDataFile
         return got;
     }
 
+    public bool TryReadCached(Span<byte> buffer, long offset) => Unix.TryReadCached(_handle, buffer, offset);
+
     public void WriteAt(ReadOnlySpan<byte> data, long offset)
     {
         _guard.Check("write", Path);

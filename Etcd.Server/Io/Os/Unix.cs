@@ -3,7 +3,7 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Etcd.Server.Io.Os;
 
-/// <summary>POSIX calls that the runtime does not offer. Each is retried on EINTR, except for syncs: an interrupted sync counts as failed.</summary>
+/// <summary>POSIX calls that the runtime does not offer. Each is retried on EINTR, except for syncs and reads from the cache: these count as failed.</summary>
 internal static partial class Unix
 {
     private const int EINTR = 4, EAGAIN = 11, EACCES = 13, EINVAL = 22, EOPNOTSUPP = 95;
@@ -12,7 +12,29 @@ internal static partial class Unix
     private const int OfdSetLock = 37;
     private const int FlockExclusiveNonBlocking = 2 | 4, FlockUnlock = 8;
     private const int PriorityOfProcess = 0, LowPriority = 10;
+    private const int ReadWithoutWaiting = 8;
     private const short WriteLock = 1, NoLock = 2;
+
+    // Older C libraries lack the call. Its offset has 64 bits only in a process that has.
+    private static bool s_readsWithoutWaiting = OperatingSystem.IsLinux() && Environment.Is64BitProcess;
+
+    /// <summary>Fills the buffer if the system's cache has all of it (RWF_NOWAIT). Some file systems always refuse.</summary>
+    public static unsafe bool TryReadCached(SafeFileHandle file, Span<byte> buffer, long offset)
+    {
+        if (!s_readsWithoutWaiting)
+            return false;
+
+        try
+        {
+            fixed (byte* start = buffer)
+                return preadv2(file, new IoVector { Start = (nint)start, Length = buffer.Length }, 1, offset, ReadWithoutWaiting) == buffer.Length;
+        }
+        catch (EntryPointNotFoundException)
+        {
+            s_readsWithoutWaiting = false;
+            return false;
+        }
+    }
 
     public static void DataSync(SafeFileHandle file, string path)
     {
@@ -114,6 +136,9 @@ internal static partial class Unix
         return fcntl(file, OfdSetLock, ref wholeFile);
     }
 
+    [LibraryImport("libc")]
+    private static partial nint preadv2(SafeFileHandle fd, in IoVector vectors, int count, long offset, int flags);
+
     [LibraryImport("libc", SetLastError = true)]
     private static partial int fdatasync(SafeFileHandle fd);
 
@@ -134,6 +159,14 @@ internal static partial class Unix
 
     [LibraryImport("libc", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     private static partial int open(string path, int flags);
+
+    /// <summary>struct iovec.</summary>
+    [StructLayout(LayoutKind.Sequential)]
+    private struct IoVector
+    {
+        public nint Start;
+        public nint Length;
+    }
 
     /// <summary>struct flock of 64-bit Linux. Zero start and length mean the whole file; the pid must be 0.</summary>
     [StructLayout(LayoutKind.Sequential)]

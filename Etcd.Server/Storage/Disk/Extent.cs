@@ -45,32 +45,20 @@ internal sealed class Extent
     /// <param name="length">Number of bytes.</param>
     public ReadOnlyMemory<byte> Read(int offset, int length)
     {
-        if (length == 0)
-            return default;
-
-        int first = offset / StoreFormat.PageBytes;
-        int last = (offset + length - 1) / StoreFormat.PageBytes;
-        int inFirst = offset - (first * StoreFormat.PageBytes);
-        if (first == last && TryGetPage(first) is { } page)
-            return page.AsMemory(inFirst, length);
-
-        if (last <= first + 1)
-        {
-            byte[] record = GC.AllocateUninitializedArray<byte>(length);
-            int head = Math.Min(length, StoreFormat.PageBytes - inFirst);
-            CopyFromPage(first, inFirst, record.AsSpan(0, head));
-            if (head < length)
-                CopyFromPage(last, 0, record.AsSpan(head));
-
-            return record;
-        }
+        if (TryReadShort(offset, length, waits: true, out ReadOnlyMemory<byte> bytes))
+            return bytes;
 
         // Read a large record at once, and keep it out of the cache.
+        int first = offset / StoreFormat.PageBytes;
+        int last = (offset + length - 1) / StoreFormat.PageBytes;
         int end = Math.Min((last + 1) * StoreFormat.PageBytes, Place.DataBytes);
         byte[] pages = GC.AllocateUninitializedArray<byte>(end - (first * StoreFormat.PageBytes));
         ReadPages(first, pages);
-        return pages.AsMemory(inFirst, length);
+        return pages.AsMemory(offset - (first * StoreFormat.PageBytes), length);
     }
+
+    /// <summary>As <see cref="Read"/>, for one or two pages that are in this cache or in the system's. It leaves damage for <see cref="Read"/> to find.</summary>
+    public bool TryReadWithoutWaiting(int offset, int length, out ReadOnlyMemory<byte> bytes) => TryReadShort(offset, length, waits: false, out bytes);
 
     /// <summary>Reads the index behind the records and checks it. The caller reports damage.</summary>
     /// <param name="buffer">Replaced by a larger one if too small.</param>
@@ -154,23 +142,55 @@ internal sealed class Extent
 
     private long OffsetOf(int page) => Place.Offset + ((long)page * StoreFormat.PageBytes);
 
+    private bool TryReadShort(int offset, int length, bool waits, out ReadOnlyMemory<byte> bytes)
+    {
+        bytes = default;
+        if (length == 0)
+            return true;
+
+        int first = offset / StoreFormat.PageBytes;
+        int last = (offset + length - 1) / StoreFormat.PageBytes;
+        int inFirst = offset - (first * StoreFormat.PageBytes);
+        if (first == last && TryGetPage(first) is { } page)
+        {
+            bytes = page.AsMemory(inFirst, length);
+            return true;
+        }
+
+        if (last > first + 1)
+            return false;
+
+        byte[] record = GC.AllocateUninitializedArray<byte>(length);
+        int head = Math.Min(length, StoreFormat.PageBytes - inFirst);
+        if (!TryCopyFromPage(first, inFirst, record.AsSpan(0, head), waits) || (head < length && !TryCopyFromPage(last, 0, record.AsSpan(head), waits)))
+            return false;
+
+        bytes = record;
+        return true;
+    }
+
     // Most pages of a large store are read for one record and not again soon. So they are read into a borrowed buffer: a new array for each would
     // keep the garbage collector busy.
-    private void CopyFromPage(int number, int from, Span<byte> into)
+    private bool TryCopyFromPage(int number, int from, Span<byte> into, bool waits)
     {
         if (TryGetPage(number) is { } cached)
         {
             cached.AsSpan(from, into.Length).CopyTo(into);
-            return;
+            return true;
         }
 
         byte[] buffer = ArrayPool<byte>.Shared.Rent(StoreFormat.PageBytes);
         try
         {
             Span<byte> page = buffer.AsSpan(0, Math.Min(StoreFormat.PageBytes, Place.DataBytes - (number * StoreFormat.PageBytes)));
-            ReadPages(number, page);
+            if (waits)
+                ReadPages(number, page);
+            else if (!File.TryReadCached(page, OffsetOf(number)) || !IsIntact(number, page))
+                return false;
+
             page.Slice(from, into.Length).CopyTo(into);
             Offer(number, page);
+            return true;
         }
         finally
         {
@@ -208,9 +228,11 @@ internal sealed class Extent
         return damage;
     }
 
+    private bool IsIntact(int number, ReadOnlySpan<byte> page) => Crc32C.Append(0, page) == _crcs[number];
+
     private void Verify(int number, ReadOnlySpan<byte> page)
     {
-        if (Crc32C.Append(0, page) != _crcs[number])
+        if (!IsIntact(number, page))
             throw new StoreException(StoreError.Corrupt, "store: checksum mismatch of a page of records", File.Path, OffsetOf(number));
     }
 }

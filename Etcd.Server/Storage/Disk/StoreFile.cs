@@ -137,6 +137,9 @@ internal sealed class StoreFile
             throw new StoreException(StoreError.Corrupt, "store: the file ends too early", Path, offset);
     }
 
+    /// <inheritdoc cref="IDataFile.TryReadCached"/>
+    public bool TryReadCached(Span<byte> buffer, long offset) => _file.TryReadCached(buffer, offset);
+
     /// <summary>
     /// Checks the head of the file. Another version there is damage: the manifest, which was read first, has the version of the whole folder.
     /// </summary>

@@ -43,11 +43,10 @@ internal sealed class KeyReader(PublishedState published, LongReads longReads)
     }
 
     [MethodImpl(MethodImplOptions.NoInlining)]
-    public bool IsInMemory(ReadOnlySpan<byte> key, int bytesMax)
+    public bool TryRangeWithoutWaiting(in RangeQuery query, int bytesMax, RangeResult result)
     {
         using EpochGate.Pin pin = published.Enter(out StoreState state);
-        return !RangeExecutor.TryFind(state.Index, new IndexReader(state.Index, state.Root), key, state.Revision, out _, out KeyVersion version)
-            || RecordFetch.IsInMemory(state.Segments, version.Modified, bytesMax);
+        return RangeExecutor.TryExecuteWithoutWaiting(state.Index, state, query, bytesMax, result);
     }
 
     public TResult Read<TArg, TResult>(TArg argument, SnapshotReader<TArg, TResult> body)

@@ -41,6 +41,30 @@ internal static class RangeExecutor
         return ReadStatus.Ok;
     }
 
+    /// <summary>Answers a query for one key at the current revision, if its record needs no disk and has at most so many bytes.</summary>
+    /// <returns>False for any other query, too. <see cref="Execute"/> must answer then.</returns>
+    public static bool TryExecuteWithoutWaiting(KeyIndex index, in StoreState state, in RangeQuery query, int bytesMax, RangeResult result)
+    {
+        if (!query.RangeEnd.IsEmpty || query.Revision > 0 || query.SortTarget == RangeSortTarget.Value)
+            return false;
+
+        result.Clear();
+        result.Revision = state.Revision;
+        FindOne(index, new IndexReader(index, state.Root), query, state.Revision, result);
+        if (result.ItemSpan() is not [RangeItem item])
+            return true;
+
+        result.ReleaseItems();
+        if (query.KeysOnly)
+            AddKeyOnly(index, query, item, result);
+        else if (RecordFetch.TryReadWithoutWaiting(state.Segments, item.Version.Modified, bytesMax, out ReadOnlyMemory<byte> record))
+            result.Add(record);
+        else
+            return false;
+
+        return true;
+    }
+
     /// <summary>Resolves the requested revision, if it can be read.</summary>
     public static ReadStatus Resolve(in StoreState state, long asked, out long atMain)
     {

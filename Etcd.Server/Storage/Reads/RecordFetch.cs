@@ -94,11 +94,14 @@ internal static class RecordFetch
     /// <summary>Size of the record at a place.</summary>
     public static int LengthOf(LogSegment[] segments, long place) => segments[SegmentOf(place)].LengthOf(AtOf(place));
 
-    /// <summary>Whether the record of an indexed revision is in memory, and has at most so many bytes.</summary>
-    public static bool IsInMemory(LogSegment[] segments, Revision revision, int bytesMax)
+    /// <summary>Reads the record of an indexed revision, unless it has more than so many bytes, or the read could wait for the disk.</summary>
+    public static bool TryReadWithoutWaiting(LogSegment[] segments, Revision revision, int bytesMax, out ReadOnlyMemory<byte> record)
     {
-        (int segment, int at) = RevisionLog.Find(segments, revision);
-        return segments[segment].LengthOf(at) <= bytesMax && (TryReadMemory(segments[segment], at, out _) || IsInTwoCachedPages(segments[segment], at));
+        (int number, int at) = RevisionLog.Find(segments, revision);
+        LogSegment segment = segments[number];
+        int length = segment.LengthOf(at);
+        record = default;
+        return length <= bytesMax && (segment.TryReadBlock(at, out record) || segment.Extent!.TryReadWithoutWaiting(segment.OffsetOf(at), length, out record));
     }
 
     private static bool TryReadMemory(LogSegment segment, int at, out ReadOnlyMemory<byte> bytes)
@@ -112,12 +115,6 @@ internal static class RecordFetch
 
         bytes = page.AsMemory(segment.OffsetOf(at) - (first * StoreFormat.PageBytes), segment.LengthOf(at));
         return true;
-    }
-
-    private static bool IsInTwoCachedPages(LogSegment segment, int at)
-    {
-        (int first, int last) = PagesOf(segment, at);
-        return last == first + 1 && segment.Extent!.TryGetPage(first) is not null && segment.Extent.TryGetPage(last) is not null;
     }
 
     private static void FillCold(LogSegment[] segments, Span<RangeItem> items, Span<long> places, Span<int> wanted, bool keeps)

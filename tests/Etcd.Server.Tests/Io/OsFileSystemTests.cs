@@ -33,6 +33,20 @@ public sealed partial class OsFileSystemTests : FileSystemContract, IDisposable
         Assert.Equal(long.MaxValue, Files.FreeBytes(At("missing")));
     }
 
+    /// <summary>Other systems, C libraries and file systems may refuse all such reads.</summary>
+    [Fact]
+    public void What_was_just_written_is_read_from_the_cache()
+    {
+        using IDataFile file = Files.Open(At("a"), FileOpenMode.CreateNew);
+        file.WriteAt([1, 2, 3, 4], 0);
+        byte[] read = new byte[2];
+        Assert.False(file.TryReadCached(read, 3));
+        if (file.TryReadCached(read, 1))
+            Assert.Equal([2, 3], read);
+        else
+            Assert.False(RuntimeInformation.RuntimeIdentifier is "linux-x64" or "linux-arm64" && new DriveInfo(Root).DriveFormat is "ext3" or "ext4" or "xfs");
+    }
+
     /// <summary>/dev/full refuses every write as a full disk does.</summary>
     [Fact]
     public void A_full_disk_is_told_apart_from_a_broken_one()

@@ -24,9 +24,13 @@ internal sealed class SimDataFile(SimDisk disk, SimInode inode, string path, boo
     {
         CheckUsable();
         disk.Reads++;
-        int count = (int)Math.Clamp(inode.Length - offset, 0, buffer.Length);
-        inode.Content.AsSpan((int)Math.Min(offset, inode.Length), count).CopyTo(buffer);
-        return count;
+        return Copy(buffer, offset);
+    }
+
+    public bool TryReadCached(Span<byte> buffer, long offset)
+    {
+        CheckUsable();
+        return disk.IsCached && Copy(buffer, offset) == buffer.Length;
     }
 
     public void WriteAt(ReadOnlySpan<byte> data, long offset)
@@ -123,6 +127,13 @@ internal sealed class SimDataFile(SimDisk disk, SimInode inode, string path, boo
         _guard.Check(operation, Path);
         if (!writable)
             throw new FileSystemException(FileSystemError.AccessDenied, operation, Path, "opened for reading");
+    }
+
+    private int Copy(Span<byte> buffer, long offset)
+    {
+        int count = (int)Math.Clamp(inode.Length - offset, 0, buffer.Length);
+        inode.Content.AsSpan((int)Math.Min(offset, inode.Length), count).CopyTo(buffer);
+        return count;
     }
 
     private void CheckUsable()

@@ -39,6 +39,9 @@ internal sealed class SimDisk : IFileSystem
     /// <summary>How many file reads there were.</summary>
     public long Reads { get; internal set; }
 
+    /// <summary>Whether the system's cache has all files. What is read from there does not count among the <see cref="Reads"/>.</summary>
+    public bool IsCached { get; set; }
+
     /// <inheritdoc cref="SimDiskOptions.CrashAtOperation"/>
     public long CrashAtOperation { get; set; }
 

@@ -169,15 +169,32 @@ public sealed class SocketThreadCallsTests : IDisposable
         }
     }
 
+    [Theory(Skip = "Windows completes socket operations on the pool", SkipUnless = nameof(HasSocketThread))]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_long_value_is_read_on_the_pool(bool withAuth)
+    {
+        await using ApiHost host = await StartAsync(static o => o with { BcryptCost = 4 });
+        var kv = new KV.KVClient(host.Channel);
+        var put = new PutRequest { Key = Key, Value = ByteString.CopyFrom(new byte[100_000]) };
+        await kv.PutAsync(put, cancellationToken: Cancel);
+        Grpc.Core.Metadata? user = withAuth ? await EnableAuthAsync(host) : null;
+
+        await ApiHost.UntilAsync("a request that is read without the pool", async () =>
+        {
+            _witness.Seen.Clear();
+            Assert.Equal(put.Value, (await kv.RangeAsync(new RangeRequest { Key = Key }, user, cancellationToken: Cancel)).Kvs[0].Value);
+            return _witness.Seen.Any(seen => seen is { Event: RequestRead, IsOnPool: false });
+        });
+
+        Assert.True(Assert.Single(_witness.Seen, seen => seen.Event == ResponseWritten).IsOnPool);
+    }
+
     [Fact(Skip = "Windows completes socket operations on the pool", SkipUnless = nameof(HasSocketThread))]
     public async Task The_rights_of_a_renewal_are_checked_on_the_pool()
     {
         await using ApiHost host = await StartAsync(static o => o with { BcryptCost = 4 });
-        var auth = new Protocol.Etcdserverpb.Auth.AuthClient(host.Channel);
-        await auth.UserAddAsync(new AuthUserAddRequest { Name = "root", Password = "pw" }, cancellationToken: Cancel);
-        await auth.UserGrantRoleAsync(new AuthUserGrantRoleRequest { User = "root", Role = "root" }, cancellationToken: Cancel);
-        await auth.AuthEnableAsync(new AuthEnableRequest(), cancellationToken: Cancel);
-        var root = new Grpc.Core.Metadata { { "token", (await auth.AuthenticateAsync(new AuthenticateRequest { Name = "root", Password = "pw" }, cancellationToken: Cancel)).Token } };
+        Grpc.Core.Metadata root = await EnableAuthAsync(host);
         using AsyncDuplexStreamingCall<LeaseKeepAliveRequest, LeaseKeepAliveResponse> renewals =
             new Protocol.Etcdserverpb.Lease.LeaseClient(host.Channel).LeaseKeepAlive(root, cancellationToken: Cancel);
 
@@ -277,6 +294,16 @@ public sealed class SocketThreadCallsTests : IDisposable
 
     /// <summary>On a clock that stands still, the load is always small.</summary>
     private static SocketThreadLoad AlwaysSmall() => new(new FakeTimeProvider(), () => null);
+
+    /// <returns>The headers of root's calls.</returns>
+    private static async Task<Grpc.Core.Metadata> EnableAuthAsync(ApiHost host)
+    {
+        var auth = new Protocol.Etcdserverpb.Auth.AuthClient(host.Channel);
+        await auth.UserAddAsync(new AuthUserAddRequest { Name = "root", Password = "pw" }, cancellationToken: Cancel);
+        await auth.UserGrantRoleAsync(new AuthUserGrantRoleRequest { User = "root", Role = "root" }, cancellationToken: Cancel);
+        await auth.AuthEnableAsync(new AuthEnableRequest(), cancellationToken: Cancel);
+        return new() { { "token", (await auth.AuthenticateAsync(new AuthenticateRequest { Name = "root", Password = "pw" }, cancellationToken: Cancel)).Token } };
+    }
 
     private static Uri AddressOf(WebApplication server) => new(server.Services.GetRequiredService<IBoundEndpoints>().Endpoints[0].ToString());
 

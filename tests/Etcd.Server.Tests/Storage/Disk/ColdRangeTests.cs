@@ -92,24 +92,82 @@ public sealed class ColdRangeTests
         Assert.True(took < bound, $"{took} bytes for {result.KvBytes} of records");
     }
 
-    [Fact]
-    public void A_key_that_is_said_to_be_in_memory_is_read_without_the_disk()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_read_that_must_not_wait_answers_just_when_it_needs_no_disk(bool isCached)
     {
         using var rig = new DiskRig(_disk);
-        Assert.True(rig.Store.IsInMemory("missing"u8, 0));
-        foreach ((string name, string value) in _second)
+        _disk.IsCached = isCached;
+        var result = new RangeResult();
+        foreach (string name in _second.Keys)
         {
-            byte[] key = Encoding.ASCII.GetBytes(name);
+            var query = new RangeQuery { Key = Encoding.ASCII.GetBytes(name) };
             long before = _disk.Reads;
-            bool wasInMemory = rig.Store.IsInMemory(key, int.MaxValue);
+            bool answered = rig.Store.TryRangeWithoutWaiting(query, int.MaxValue, result);
             Assert.Equal(before, _disk.Reads);
 
-            Assert.True(rig.Store.TryGet(key, out ReadOnlyMemory<byte> record, out _));
-            Assert.Equal(wasInMemory, _disk.Reads == before);
-            // The cache has room for all, but keeps no record of more than two pages.
-            Assert.True(rig.Store.IsInMemory(key, record.Length) || value.Length > StoreFormat.PageBytes);
-            Assert.False(rig.Store.IsInMemory(key, record.Length - 1));
+            Assert.True(rig.Store.TryGet(query.Key, out ReadOnlyMemory<byte> record, out _));
+            Assert.Equal(answered, _disk.Reads == before);
+            if (answered)
+                Assert.Equal(record, Assert.Single(result.Kvs.ToArray()));
+
+            // The store's cache has room for all, but neither cache is asked for more than two pages.
+            bool isShort = record.Length <= StoreFormat.PageBytes;
+            Assert.True(answered || !isCached || !isShort);
+            Assert.True(rig.Store.TryRangeWithoutWaiting(query, record.Length, result) || !isShort);
+            Assert.False(rig.Store.TryRangeWithoutWaiting(query, record.Length - 1, result));
         }
+    }
+
+    [Fact]
+    public void A_read_that_must_not_wait_gives_the_answer_of_one_that_may()
+    {
+        using var rig = new DiskRig(_disk);
+        _disk.IsCached = true;
+        var random = new Random(9);
+        long now = rig.Store.CurrentRevision;
+        RangeResult expected = new(), actual = new();
+        foreach (string name in _second.Where(pair => pair.Value.Length < 1000).Select(pair => pair.Key))
+        {
+            var query = new RangeQuery
+            {
+                Key = Encoding.ASCII.GetBytes(random.Next(10) == 0 ? "missing" : name),
+                RangeEnd = random.Next(10) == 0 ? "a"u8 : default,
+                Revision = random.Next(10) == 0 ? _firstRevision : -random.Next(2),
+                Limit = random.Next(3),
+                KeysOnly = random.Next(4) == 0,
+                CountOnly = random.Next(4) == 0,
+                SortTarget = (RangeSortTarget)random.Next(5),
+                SortOrder = (RangeSortOrder)random.Next(3),
+                MinModRevision = random.Next(2) * random.NextInt64(now),
+                MaxCreateRevision = random.Next(2) * random.NextInt64(now),
+            };
+            bool answered = rig.Store.TryRangeWithoutWaiting(query, int.MaxValue, actual);
+            Assert.Equal(query.RangeEnd.IsEmpty && query.Revision <= 0 && query.SortTarget != RangeSortTarget.Value, answered);
+            rig.Store.Range(query, expected);
+            if (answered)
+                Assert.Equal(Text(expected), Text(actual));
+        }
+
+        static string Text(RangeResult result) =>
+            $"{result.Revision} {result.Count} {result.More} {result.KvBytes} {string.Join(' ', result.Kvs.ToArray().Select(kv => Convert.ToHexString(kv.Span)))}";
+    }
+
+    [Fact]
+    public void A_read_that_must_not_wait_leaves_a_damaged_page_to_one_that_may()
+    {
+        _disk.FlipBits(FirstFile(), 100_000, 4);
+        using var rig = new DiskRig(_disk);
+        _disk.IsCached = true;
+        var result = new RangeResult();
+        byte[][] refused =
+        [
+            .. _second.Where(pair => pair.Value.Length < 1000).Select(pair => Encoding.ASCII.GetBytes(pair.Key))
+                .Where(key => !rig.Store.TryRangeWithoutWaiting(new RangeQuery { Key = key }, int.MaxValue, result)),
+        ];
+        Assert.NotEmpty(refused);
+        Assert.All(refused, key => Assert.Equal(StoreError.Corrupt, Assert.Throws<StoreException>(() => rig.Store.Range(new RangeQuery { Key = key }, result)).Error));
     }
 
     [Fact]
@@ -124,7 +182,7 @@ public sealed class ColdRangeTests
     [Fact]
     public void A_damaged_page_is_found_by_a_long_range_and_named()
     {
-        string path = DiskRig.Folder + "/" + _disk.List(DiskRig.Folder).First(n => n.EndsWith(".seg", StringComparison.Ordinal));
+        string path = FirstFile();
         _disk.FlipBits(path, 100_000, 4);
         using var rig = new DiskRig(_disk);
         StoreException found = Assert.Throws<StoreException>(() => rig.Store.Range(All() with { Revision = _firstRevision }, new RangeResult()));
@@ -133,6 +191,8 @@ public sealed class ColdRangeTests
     }
 
     private static RangeQuery All() => new() { Key = "\0"u8, RangeEnd = "\0"u8 };
+
+    private string FirstFile() => DiskRig.Folder + "/" + _disk.List(DiskRig.Folder).First(n => n.EndsWith(".seg", StringComparison.Ordinal));
 
     private static void Put(DiskRig rig, Random random, Dictionary<string, string> into, Func<IEnumerable<int>, IEnumerable<int>>? choose = null)
     {
