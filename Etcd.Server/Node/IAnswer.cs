@@ -40,10 +40,13 @@ internal sealed class AnswerBatch : IThreadPoolWorkItem
         }
     }
 
-    /// <summary>The answers as one batch for <see cref="ICompletions.RunShort"/>; null unless they are few, and all short.</summary>
+    /// <summary>The answers as one batch for <see cref="ICompletions.RunShort"/>; null unless they <see cref="AreShort"/>.</summary>
     public static AnswerBatch? IfShort<T>(List<T> answers)
-        where T : class, IAnswer =>
-        answers.Count is > 0 and <= ShortMax && answers.TrueForAll(static answer => answer.IsShort) ? new AnswerBatch([.. answers]) : null;
+        where T : class, IAnswer => AreShort(answers) ? new AnswerBatch([.. answers]) : null;
+
+    /// <summary>Whether the answers are few, and all short.</summary>
+    public static bool AreShort<T>(List<T> answers)
+        where T : class, IAnswer => answers.Count is > 0 and <= ShortMax && answers.TrueForAll(static answer => answer.IsShort);
 
     public static void Post(ICompletions completions, IAnswer answer) => completions.Post(new AnswerBatch([answer]));
 

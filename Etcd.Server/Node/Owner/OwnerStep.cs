@@ -48,11 +48,16 @@ internal sealed class OwnerStep
     /// <returns>Whether there was anything to do.</returns>
     public bool Run()
     {
-        bool any = _ready.TakeWritten() | TakeArrivals() | TakeTicks() | TakeApplied() | TakeQuestions();
+        bool written = _ready.TakeWritten();
+        bool any = written | TakeArrivals() | TakeTicks() | TakeApplied() | TakeQuestions();
+
+        // A sole voter's write is committed at once. The log thread answers it, and proposes more in its next turn: so it wakes no other thread, and
+        // more requests share the next sync. Not for a single request: two clients that take turns would only wait for each other.
+        bool answersFirst = written && _proposals.LastWereAFewShort && _shared.Status.ReadsAreLocal && _shared.Log.IsLogThread;
         bool more;
         do
         {
-            more = _reads.Run(_raft) | Propose();
+            more = _reads.Run(_raft) | (!answersFirst && Propose());
             if (_ready.Run())
                 more = any = true;
         }

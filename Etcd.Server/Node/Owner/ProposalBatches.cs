@@ -18,6 +18,9 @@ internal sealed class ProposalBatches(ProposalInbox inbox, GuardedProposals guar
     private Proposal? _changeUnderWay;
     private Term _changeTerm;
 
+    /// <summary>Whether the last batch had several requests, and the thread that applies them will also answer them.</summary>
+    public bool LastWereAFewShort { get; private set; }
+
     /// <summary>Proposes up to one batch of waiting requests.</summary>
     /// <param name="raft">Raft.</param>
     /// <param name="refused">Receives the requests that only the leader of another term, or before a restore, could have proposed.</param>
@@ -33,7 +36,10 @@ internal sealed class ProposalBatches(ProposalInbox inbox, GuardedProposals guar
 
         bool taken = Step(raft, _batch);
         if (taken)
+        {
+            LastWereAFewShort = _batch.Count > 1 && AnswerBatch.AreShort(_batch);
             _batch.Clear();
+        }
 
         return taken;
     }

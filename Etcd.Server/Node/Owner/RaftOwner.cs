@@ -103,7 +103,7 @@ internal sealed class RaftOwner(SharedParts shared, ApplyLoop apply, StateRepair
         if (toApply == CommittedWork.None)
             return false;
 
-        bool logWaits = _shared.Log.IsLogThread && (_shared.Log.HasJobs || _shared.Proposals.HasRequests);
+        bool logWaits = _shared.Log.IsLogThread && _shared.Log.HasJobs;
         // Applying may read files, which the thread of a trampoline must not.
         if (toApply != CommittedWork.SmallBatch || logWaits || Trampoline.IsRunning)
         {

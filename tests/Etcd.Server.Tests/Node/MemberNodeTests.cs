@@ -130,6 +130,36 @@ public sealed class MemberNodeTests : IMemberEvents
         Assert.DoesNotContain("apply 2", _trace);
     }
 
+    [Theory]
+    [InlineData(1, true, false)]
+    [InlineData(2, false, false)]
+    [InlineData(2, true, true)]
+    [InlineData(8, true, true)]
+    [InlineData(9, true, false)]
+    public void A_few_short_calls_are_applied_by_the_log_thread_and_what_comes_meanwhile_shares_the_next_sync(int calls, bool areShort, bool isAppliedFirst)
+    {
+        Lead();
+        for (int i = 0; i < calls; i++)
+        {
+            if (areShort)
+                Trampoline.Run(_ => _node.ProposeAsync(Command("a")), null);
+            else
+                _ = _node.ProposeAsync(Command("a"));
+        }
+
+        List<Task> later = [];
+        _log.DuringSync = () => later.Add(_node.ProposeAsync(Command("b")));
+        _applyWoken = false;
+        Assert.True(_node.RunLogOnce());
+        Assert.Equal((isAppliedFirst, !isAppliedFirst), (_trace.Contains("apply 2"), _applyWoken));
+
+        _log.DuringSync = null;
+        later.Add(_node.ProposeAsync(Command("c")));
+        Drain();
+        Assert.All(later, put => Assert.True(put.IsCompletedSuccessfully));
+        Assert.Equal(isAppliedFirst, _trace.Contains($"append {calls + 2} {calls + 3}"));
+    }
+
     [Fact]
     public void A_trampoline_leaves_applying_to_the_apply_thread()
     {
