@@ -103,6 +103,10 @@ internal sealed class Ready
 
     private static void Clear<T>(List<T> list)
     {
+        // Most are empty, and their arrays are not in the processor's cache.
+        if (list.Count == 0)
+            return;
+
         list.Clear();
         if (list.Capacity > CapacityKept)
             list.Capacity = 0;

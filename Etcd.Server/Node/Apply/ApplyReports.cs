@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using Etcd.Server.Primitives;
 
 namespace Etcd.Server.Node.Apply;
@@ -9,7 +8,7 @@ namespace Etcd.Server.Node.Apply;
 /// </summary>
 internal sealed class ApplyReports(ApplyProgress progress, ICompletions completions)
 {
-    private readonly ConcurrentQueue<ApplyNews> _news = new();
+    private readonly CountedQueue<ApplyNews> _news = new();
     private long _awaited = long.MaxValue;
     private ulong _toForget;
 

@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using System.Diagnostics.CodeAnalysis;
 using Etcd.Protocol.Errors;
 using Etcd.Server.Io;
@@ -12,8 +11,8 @@ namespace Etcd.Server.Node.Apply;
 /// </summary>
 internal sealed class ExportRequests(ApplyProgress progress, NodeEnd end, IMemberEvents events)
 {
-    private readonly ConcurrentQueue<Message> _messages = new();
-    private readonly ConcurrentQueue<TaskCompletionSource<ISnapshotContent>> _copies = new();
+    private readonly CountedQueue<Message> _messages = new();
+    private readonly CountedQueue<TaskCompletionSource<ISnapshotContent>> _copies = new();
 
     public bool HasAny => !_copies.IsEmpty || (!_messages.IsEmpty && !progress.IsDamaged);
 

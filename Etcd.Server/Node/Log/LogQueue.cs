@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using System.Diagnostics.CodeAnalysis;
 using Etcd.Server.Primitives;
 
@@ -10,10 +9,10 @@ namespace Etcd.Server.Node.Log;
 /// </summary>
 internal sealed class LogQueue(IMemberEvents events)
 {
-    private readonly ConcurrentQueue<AppendJob> _jobs = new();
-    private readonly ConcurrentQueue<AppendJob> _written = new();
-    private readonly ConcurrentQueue<AppendJob> _spare = new();
-    private readonly ConcurrentQueue<string> _unwanted = new();
+    private readonly CountedQueue<AppendJob> _jobs = new();
+    private readonly CountedQueue<AppendJob> _written = new();
+    private readonly Stack<AppendJob> _spare = new();
+    private readonly CountedQueue<string> _unwanted = new();
     private AppendJob? _postponed;
     private int _underWay;
     private int _thread;
@@ -39,7 +38,7 @@ internal sealed class LogQueue(IMemberEvents events)
     }
 
     /// <summary>An empty job to fill and <see cref="Add"/>. Owner only.</summary>
-    public AppendJob NewJob() => _spare.TryDequeue(out AppendJob? job) ? job : new AppendJob();
+    public AppendJob NewJob() => _spare.TryPop(out AppendJob? job) ? job : new AppendJob();
 
     /// <summary>Owner only.</summary>
     public void Add(AppendJob job)
@@ -56,7 +55,7 @@ internal sealed class LogQueue(IMemberEvents events)
     public void Recycle(AppendJob job)
     {
         job.Clear();
-        _spare.Enqueue(job);
+        _spare.Push(job);
         // A full fence: a proposer that saw the write in progress has already queued its request, and the owner's next look finds it.
         Interlocked.Decrement(ref _underWay);
     }

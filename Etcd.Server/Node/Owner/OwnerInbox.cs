@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
 
@@ -16,14 +15,14 @@ internal sealed class OwnerInbox
     // Approximate size of a message without entries.
     private const int MessageOverheadBytes = 256;
 
-    private readonly ConcurrentQueue<Arrival> _arrivals = new();
+    private readonly CountedQueue<Arrival> _arrivals = new();
     private long _arrivingBytes;
     private int _ticks;
 
     /// <summary>Requests for the leader's view of all members' logs.</summary>
-    public ConcurrentQueue<TaskCompletionSource<IReadOnlyList<MemberProgress>>> ProgressQuestions { get; } = new();
+    public CountedQueue<TaskCompletionSource<IReadOnlyList<MemberProgress>>> ProgressQuestions { get; } = new();
 
-    public ConcurrentQueue<LeaderTransfer> Transfers { get; } = new();
+    public CountedQueue<LeaderTransfer> Transfers { get; } = new();
 
     /// <summary>Adds a peer's message, unless too many bytes wait already.</summary>
     public bool TryAdd(in Message message)

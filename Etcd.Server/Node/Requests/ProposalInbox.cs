@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using System.Diagnostics.CodeAnalysis;
 using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
@@ -8,16 +7,15 @@ namespace Etcd.Server.Node.Requests;
 /// <summary>Requests on their way to the owner of raft, which puts them into the log. Any thread adds; only the owner takes.</summary>
 internal sealed class ProposalInbox
 {
-    private readonly ConcurrentQueue<Proposal> _requests = new();
-    private readonly ConcurrentQueue<Proposal> _changes = new();
-    private int _waiting;
+    private readonly CountedQueue<Proposal> _requests = new();
+    private readonly CountedQueue<Proposal> _changes = new();
     private long _waitingBytes;
 
     /// <summary>Whether there are requests other than membership changes.</summary>
     public bool HasRequests => !_requests.IsEmpty;
 
     public bool IsFull =>
-        Volatile.Read(ref _waiting) >= Limits.ProposalQueueMax || Volatile.Read(ref _waitingBytes) >= Limits.ProposalQueueBytesMax;
+        _requests.Count >= Limits.ProposalQueueMax || Volatile.Read(ref _waitingBytes) >= Limits.ProposalQueueBytesMax;
 
     /// <summary>Whether the limit of waiting membership changes is reached.</summary>
     public bool HasManyChanges => _changes.Count >= Limits.MemberChangesWaitingMax;
@@ -30,7 +28,6 @@ internal sealed class ProposalInbox
             return;
         }
 
-        Interlocked.Increment(ref _waiting);
         Interlocked.Add(ref _waitingBytes, proposal.Data.Length);
         _requests.Enqueue(proposal);
     }
@@ -40,7 +37,6 @@ internal sealed class ProposalInbox
         if (!_requests.TryDequeue(out request))
             return false;
 
-        Interlocked.Decrement(ref _waiting);
         Interlocked.Add(ref _waitingBytes, -request.Data.Length);
         return true;
     }
