@@ -43,6 +43,9 @@ internal sealed class MemberThreads : IMemberHost
     public TimeProvider Clock { get; }
 
     /// <inheritdoc/>
+    public TimeProvider Chores => ChoreClock.For(Clock);
+
+    /// <inheritdoc/>
     public ILogger Log { get; }
 
     /// <inheritdoc/>
@@ -72,7 +75,7 @@ internal sealed class MemberThreads : IMemberHost
             },
         };
         var host = new MemberThreads(
-            files, clock, log, (self, removed) => new PeerTransport(TransportOptions(options, settings, self, removed), files, clock, log));
+            files, clock, log, (self, removed) => new PeerTransport(TransportOptions(options, settings, self, removed, clock), files, clock, log));
         return new EtcdMember(settings, host, bootstrap ?? ClusterBootstrap.New(options));
     }
 
@@ -106,7 +109,7 @@ internal sealed class MemberThreads : IMemberHost
             thread.Dispose();
     }
 
-    private static PeerTransportOptions TransportOptions(ServerOptions options, MemberSettings settings, PeerIdentity self, Action removed) => new()
+    private static PeerTransportOptions TransportOptions(ServerOptions options, MemberSettings settings, PeerIdentity self, Action removed, TimeProvider clock) => new()
     {
         Identity = self,
         SnapshotFolder = settings.Folders.Snapshots,
@@ -116,6 +119,7 @@ internal sealed class MemberThreads : IMemberHost
         LocalAddress = options.LocalAddress,
         Tls = PeerTls.ForClient(options),
         OnRemoved = removed,
+        Chores = ChoreClock.For(clock),
     };
 
     /// <summary>Migration can take long without any sign of life, and systemd would abort the start after its usual timeout.</summary>

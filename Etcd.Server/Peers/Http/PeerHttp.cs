@@ -16,6 +16,12 @@ namespace Etcd.Server.Peers.Http;
 /// </summary>
 internal sealed class PeerHttp : IDisposable
 {
+    // The remote end closes connections that are idle for longer than its read timeout.
+    private static readonly TimeSpan IdleMax = TimeSpan.FromSeconds(4);
+
+    // Only for the connection to a member that was removed.
+    private static readonly TimeSpan ProbeIdleMax = TimeSpan.FromMinutes(2);
+
     private readonly ConcurrentDictionary<string, string> _unixPaths = new(StringComparer.Ordinal);
     private readonly PeerClientTls _tls;
     private readonly Func<string, CancellationToken, Task<IPAddress[]>> _lookUp;
@@ -39,6 +45,9 @@ internal sealed class PeerHttp : IDisposable
 
     /// <summary>Sends requests for streams, each on a <see cref="BlockingConnection"/>.</summary>
     public HttpMessageInvoker Streams => Newest().Streams;
+
+    /// <summary>Sends the probes, which come often enough to keep their connections open.</summary>
+    public HttpMessageInvoker Probes => Newest().Probes;
 
     /// <summary>Sends all other requests.</summary>
     public HttpMessageInvoker Requests => Newest().Requests;
@@ -83,23 +92,26 @@ internal sealed class PeerHttp : IDisposable
         return first;
     }
 
-    private Connections NewConnections() =>
-        new(_tls.Shown, new HttpMessageInvoker(NewHandler(blocks: true)), new HttpMessageInvoker(NewHandler(blocks: false)));
+    // While a handler with a short idle time has a connection, its timer wakes the pool each second. So what is always there has other handlers.
+    private Connections NewConnections() => new(
+        _tls.Shown,
+        Streams: NewInvoker(TimeSpan.Zero, blocks: true),
+        Probes: NewInvoker(ProbeIdleMax, blocks: false),
+        Requests: NewInvoker(IdleMax, blocks: false));
 
-    private SocketsHttpHandler NewHandler(bool blocks) => new()
+    private HttpMessageInvoker NewInvoker(TimeSpan idleMax, bool blocks) => new(new SocketsHttpHandler
     {
         UseProxy = false,
         UseCookies = false,
         AllowAutoRedirect = false,
         ActivityHeadersPropagator = null,
         ConnectTimeout = _dialTimeout,
-        // The remote end closes connections that are idle for longer than its read timeout.
-        PooledConnectionIdleTimeout = TimeSpan.FromSeconds(4),
+        PooledConnectionIdleTimeout = idleMax,
         // Close a cancelled stream instead of reading it to its end, which never comes.
         MaxResponseDrainSize = 0,
         MaxResponseHeadersLength = 64,
         ConnectCallback = (context, cancellation) => ConnectAsync(context, blocks, cancellation),
-    };
+    });
 
     /// <summary>HTTP needs a host name, which a unix socket does not have, so this makes one up and remembers the socket's path for it.</summary>
     private string BaseOf(string url)
@@ -188,11 +200,12 @@ internal sealed class PeerHttp : IDisposable
         return blocks ? new BlockingConnection(socket) : new NetworkStream(socket, ownsSocket: true);
     }
 
-    private sealed record Connections(SslStreamCertificateContext? Shown, HttpMessageInvoker Streams, HttpMessageInvoker Requests) : IDisposable
+    private sealed record Connections(SslStreamCertificateContext? Shown, HttpMessageInvoker Streams, HttpMessageInvoker Probes, HttpMessageInvoker Requests) : IDisposable
     {
         public void Dispose()
         {
             Streams.Dispose();
+            Probes.Dispose();
             Requests.Dispose();
         }
     }

@@ -72,8 +72,9 @@ internal sealed class PeerTransport : IPeerConnections, IPeerDirectory
     {
         Invariant.Check(_context is null, "the way to the peers is started once");
         TimeSpan tick = _options.StreamTimeout / TicksPerTimeout;
-        Volatile.Write(ref _context, new PeerContext(_options, inbox, this, _http, _clock, Metrics, _log));
-        _ticker = _clock.CreateTimer(_ => Tick(), null, tick, tick);
+        var context = new PeerContext(_options, inbox, this, _http, _clock, Metrics, _log);
+        Volatile.Write(ref _context, context);
+        _ticker = context.Chores.CreateTimer(_ => Tick(), null, tick, tick);
     }
 
     /// <inheritdoc/>
