@@ -130,7 +130,7 @@ internal sealed partial class EtcdMember
         _leadership = new LeadershipWatch(_node, recovered.Id, _cluster, settings.Tick, settings.ElectionTicks, _clock, _log);
         _downgrades = new Downgrades(_node, _cluster, _log);
         _versions = new VersionMonitor(
-            _node, _cluster, recovered.Id, _options.ClaimedVersion, _downgrades, _options.DowngradeCheckTime, _peers.Calls, _host.Chores, _log);
+            _node, _cluster, recovered.Id, _options.ClaimedVersion, _downgrades, _options.DowngradeCheckTime, _peers.Calls, _clock, _log);
         _attributes = new OwnAttributes(
             _node, _cluster, recovered.Id, _options.Name, [.. _options.AdvertiseClientUrls.Select(u => u.Text)], _clock, _log, _stopping.Token);
         _alarms = new MemberAlarms(_node, recovered.Id, _machine.Alarms, Quota);

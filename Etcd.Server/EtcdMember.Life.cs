@@ -126,6 +126,7 @@ internal sealed partial class EtcdMember
         _leadership.Tick();
         _upkeep.Tick();
         _attributes.Tick();
+        _versions.Tick();
         bool keepsLeases = Leases.IsPrimary;
         int reached = _peers.ActivePeers;
         if ((keepsLeases && !_keptLeases) || reached > _peersReached)

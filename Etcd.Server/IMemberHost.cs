@@ -35,9 +35,6 @@ internal interface IMemberHost
 
     TimeProvider Clock { get; }
 
-    /// <summary>The same time as <see cref="Clock"/>, for timers that recur as long as the member runs. Their callbacks must not block.</summary>
-    TimeProvider Chores => Clock;
-
     ILogger Log { get; }
 
     /// <summary>Runs what must not hold up its caller: answers to clients.</summary>

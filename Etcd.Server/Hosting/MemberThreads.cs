@@ -43,9 +43,6 @@ internal sealed class MemberThreads : IMemberHost
     public TimeProvider Clock { get; }
 
     /// <inheritdoc/>
-    public TimeProvider Chores => ChoreClock.For(Clock);
-
-    /// <inheritdoc/>
     public ILogger Log { get; }
 
     /// <inheritdoc/>
@@ -75,7 +72,7 @@ internal sealed class MemberThreads : IMemberHost
             },
         };
         var host = new MemberThreads(
-            files, clock, log, (self, removed) => new PeerTransport(TransportOptions(options, settings, self, removed, clock), files, clock, log));
+            files, clock, log, (self, removed) => new PeerTransport(TransportOptions(options, settings, self, removed), files, clock, log));
         return new EtcdMember(settings, host, bootstrap ?? ClusterBootstrap.New(options));
     }
 
@@ -90,7 +87,7 @@ internal sealed class MemberThreads : IMemberHost
         foreach (MemberStep step in Enumerable.Reverse(Steps).Where(s => s != MemberStep.Archive || member.HasArchive))
             _threads[(int)step].Start();
 
-        _ticker = Ticker.Start(() => Tick(member), member.TickInterval, Clock);
+        _ticker = Ticker.Start("etcd-tick", () => Tick(member), member.TickInterval, Clock);
     }
 
     /// <inheritdoc/>
@@ -109,7 +106,7 @@ internal sealed class MemberThreads : IMemberHost
             thread.Dispose();
     }
 
-    private static PeerTransportOptions TransportOptions(ServerOptions options, MemberSettings settings, PeerIdentity self, Action removed, TimeProvider clock) => new()
+    private static PeerTransportOptions TransportOptions(ServerOptions options, MemberSettings settings, PeerIdentity self, Action removed) => new()
     {
         Identity = self,
         SnapshotFolder = settings.Folders.Snapshots,
@@ -119,7 +116,6 @@ internal sealed class MemberThreads : IMemberHost
         LocalAddress = options.LocalAddress,
         Tls = PeerTls.ForClient(options),
         OnRemoved = removed,
-        Chores = ChoreClock.For(clock),
     };
 
     /// <summary>Migration can take long without any sign of life, and systemd would abort the start after its usual timeout.</summary>

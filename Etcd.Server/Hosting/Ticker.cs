@@ -22,20 +22,20 @@ internal sealed class Ticker : IAsyncDisposable
     private TimeSpan _due;
     private long _lastBegan = Stopwatch.GetTimestamp();
 
-    private Ticker(Action tick, TimeSpan interval)
+    private Ticker(string name, Action tick, TimeSpan interval)
     {
         _tick = tick;
         _interval = _due = interval;
         _standIn = new Timer(_ => tick());
-        _thread = new WorkerThread("etcd-tick", Step);
-        _guard = new WorkerThread("etcd-tick-guard", Guard);
+        _thread = new WorkerThread(name, Step);
+        _guard = new WorkerThread(name + "-guard", Guard);
         _thread.Start();
         _guard.Start();
     }
 
-    /// <summary>Starts to tick. A thread cannot sleep by another clock than the system's: there, the clock's own timer ticks.</summary>
-    public static IAsyncDisposable Start(Action tick, TimeSpan interval, TimeProvider clock) =>
-        clock == TimeProvider.System ? new Ticker(tick, interval) : clock.CreateTimer(_ => tick(), null, interval, interval);
+    /// <summary>Starts to tick, on a thread of this name. A thread cannot sleep by another clock than the system's: there, the clock's own timer ticks.</summary>
+    public static IAsyncDisposable Start(string name, Action tick, TimeSpan interval, TimeProvider clock) =>
+        clock == TimeProvider.System ? new Ticker(name, tick, interval) : clock.CreateTimer(_ => tick(), null, interval, interval);
 
     /// <summary>Waits for the ticks that are running.</summary>
     public ValueTask DisposeAsync()

@@ -39,7 +39,27 @@ internal sealed class VersionMonitor(
     private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(2);
 
     private readonly WakeSignal _wake = new();
+    private readonly WakeSignal _mayAgree = new();
+    private readonly WakeSignal _mayEndDowngrade = new();
     private Task _agreeing = Task.CompletedTask;
+    private ClusterState.Snapshot? _settled;
+
+    /// <summary>Call once per heartbeat interval. While there is nothing to ask, the loops set no timers, which would wake the pool.</summary>
+    public void Tick()
+    {
+        ClusterState.Snapshot now = cluster.Current;
+        if (ReferenceEquals(now, _settled) || node.LeadsIn == default)
+            return;
+
+        if (IsAgreed(now) && TargetOf(now) is null)
+        {
+            _settled = now;
+            return;
+        }
+
+        _mayAgree.Set();
+        _mayEndDowngrade.Set();
+    }
 
     /// <summary>
     /// Runs the agreement now: this member became leader and has applied all earlier entries, or a peer became reachable. Any thread.
@@ -82,6 +102,7 @@ internal sealed class VersionMonitor(
         {
             try
             {
+                await _mayAgree.WaitAsync(Timeout.InfiniteTimeSpan, clock, stop);
                 await _wake.WaitAsync(Interval, clock, stop);
                 if (node.LeadsIn != default)
                     await AgreeAsync(stop);
@@ -118,14 +139,10 @@ internal sealed class VersionMonitor(
     {
         stop.ThrowIfCancellationRequested();
         ClusterState.Snapshot now = cluster.Current;
-        Version? target = TargetOf(now);
-        // Do not ask if the agreed version is already the target, or as high as this member's.
-        if (now.Version is { } agreed
-            && (target is null ? ClaimedVersion.Number(agreed) >= ClaimedVersion.Number(own.Cluster) : ClaimedVersion.Number(agreed) == target))
-        {
+        if (IsAgreed(now))
             return;
-        }
 
+        Version? target = TargetOf(now);
         Version?[] versions = await VersionsAsync(now, stop);
         Version? lowest = versions.Contains(null) ? null : versions.Min();
         if (Decide(now.Version, lowest, target) is not { } next)
@@ -144,6 +161,7 @@ internal sealed class VersionMonitor(
         {
             try
             {
+                await _mayEndDowngrade.WaitAsync(Timeout.InfiniteTimeSpan, clock, stop);
                 await Task.Delay(downgradeCheck, clock, stop);
                 if (node.LeadsIn != default)
                     await EndDowngradeIfDoneAsync(stop);
@@ -175,6 +193,10 @@ internal sealed class VersionMonitor(
 
     private static Version? TargetOf(ClusterState.Snapshot now) =>
         now.Downgrade is { IsEnabled: true } downgrade ? DowngradeRules.ParseTarget(downgrade.Target) : null;
+
+    /// <summary>Whether the agreed version is the target of the downgrade or, without one, as high as this member's.</summary>
+    private bool IsAgreed(ClusterState.Snapshot now) => now.Version is { } agreed
+        && (TargetOf(now) is { } target ? ClaimedVersion.Number(agreed) == target : ClaimedVersion.Number(agreed) >= ClaimedVersion.Number(own.Cluster));
 
     private Task<Version?[]> VersionsAsync(ClusterState.Snapshot now, CancellationToken stop) =>
         Task.WhenAll(now.Members.Select(m => VersionOfAsync(m, stop)));

@@ -94,7 +94,7 @@ internal sealed class RaftOwner(SharedParts shared, ApplyLoop apply, StateRepair
     }
 
     /// <summary>
-    /// Runs after the thread has left the owner's step. Applies a small batch inline if no other work waits for this thread, which
+    /// Runs after the thread has left the owner's step. Applies a small batch inline if no write waits for this thread, which
     /// saves a lone request a wake-up; otherwise wakes the apply thread.
     /// </summary>
     private bool HandOver()

@@ -23,9 +23,6 @@ internal sealed record PeerContext(
     /// <summary>This member's identity.</summary>
     public PeerIdentity Identity => Options.Identity;
 
-    /// <inheritdoc cref="IMemberHost.Chores"/>
-    public TimeProvider Chores => Options.Chores ?? Clock;
-
     /// <summary>Delivers a message if it is for this member. Otherwise returns the reason for rejecting it.</summary>
     public PeerRefusal? Receive(in Message message)
     {

@@ -19,7 +19,7 @@ internal sealed class PeerHttp : IDisposable
     // The remote end closes connections that are idle for longer than its read timeout.
     private static readonly TimeSpan IdleMax = TimeSpan.FromSeconds(4);
 
-    // Only for the connection to a member that was removed.
+    // Ends a connection that is no longer probed: its member was removed or has another URL, or the certificate has changed.
     private static readonly TimeSpan ProbeIdleMax = TimeSpan.FromMinutes(2);
 
     private readonly ConcurrentDictionary<string, string> _unixPaths = new(StringComparer.Ordinal);
@@ -75,7 +75,7 @@ internal sealed class PeerHttp : IDisposable
 
     /// <summary>
     /// Returns the connections for the current certificate. A connection keeps the certificate that it started with; after a change, new connections
-    /// are opened, and old ones close with their streams.
+    /// are opened, and old ones close with their streams, or when they are idle.
     /// </summary>
     private Connections Newest()
     {
@@ -107,6 +107,8 @@ internal sealed class PeerHttp : IDisposable
         ActivityHeadersPropagator = null,
         ConnectTimeout = _dialTimeout,
         PooledConnectionIdleTimeout = idleMax,
+        // With an idle time of zero alone, a connection whose request was refused would stay open until it is finalized.
+        PooledConnectionLifetime = idleMax == TimeSpan.Zero ? TimeSpan.Zero : Timeout.InfiniteTimeSpan,
         // Close a cancelled stream instead of reading it to its end, which never comes.
         MaxResponseDrainSize = 0,
         MaxResponseHeadersLength = 64,

@@ -22,7 +22,7 @@ internal sealed class PeerProber(PeerContext context, PeerLink link)
         TimeSpan reportInterval = UnhealthyReportInterval;
         while (!stopping.IsCancellationRequested)
         {
-            await Task.Delay(context.Options.ProbeInterval, context.Chores, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(context.Options.ProbeInterval, context.Clock, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (stopping.IsCancellationRequested)
                 return;
 
@@ -42,8 +42,8 @@ internal sealed class PeerProber(PeerContext context, PeerLink link)
         string url = link.Urls.Pick();
         try
         {
-            using var timeout = new CancellationTokenSource(context.Options.DialTimeout + context.Options.StreamTimeout, context.Chores);
-            using var limit = CancellationTokenSource.CreateLinkedTokenSource(stopping, timeout.Token);
+            using var limit = CancellationTokenSource.CreateLinkedTokenSource(stopping);
+            limit.CancelAfter(context.Options.DialTimeout + context.Options.StreamTimeout);
             using HttpRequestMessage request = context.Http.NewRequest(HttpMethod.Get, url, PeerPaths.Probing);
             long started = context.Clock.GetTimestamp();
             using HttpResponseMessage answer = await context.Http.Probes.SendAsync(request, limit.Token);

@@ -1,4 +1,5 @@
 using System.Collections.Frozen;
+using Etcd.Server.Hosting;
 using Etcd.Server.Io;
 using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
@@ -23,7 +24,7 @@ internal sealed class PeerTransport : IPeerConnections, IPeerDirectory
     private readonly ILogger _log;
     private readonly Lock _gate = new();
     private PeerContext? _context;
-    private ITimer? _ticker;
+    private IAsyncDisposable? _ticker;
     private FrozenDictionary<MemberId, PeerLink> _peers = FrozenDictionary<MemberId, PeerLink>.Empty;
     private FrozenDictionary<MemberId, PeerLink> _remotes = FrozenDictionary<MemberId, PeerLink>.Empty;
     private FrozenSet<MemberId> _removed = [];
@@ -72,9 +73,8 @@ internal sealed class PeerTransport : IPeerConnections, IPeerDirectory
     {
         Invariant.Check(_context is null, "the way to the peers is started once");
         TimeSpan tick = _options.StreamTimeout / TicksPerTimeout;
-        var context = new PeerContext(_options, inbox, this, _http, _clock, Metrics, _log);
-        Volatile.Write(ref _context, context);
-        _ticker = context.Chores.CreateTimer(_ => Tick(), null, tick, tick);
+        Volatile.Write(ref _context, new PeerContext(_options, inbox, this, _http, _clock, Metrics, _log));
+        _ticker = Ticker.Start("etcd-link", Tick, tick, _clock);
     }
 
     /// <inheritdoc/>

@@ -38,9 +38,6 @@ internal sealed record PeerTransportOptions
     /// <summary>How long a snapshot transfer may make no progress.</summary>
     public TimeSpan SnapshotStall { get; init; } = TimeSpan.FromMilliseconds(Limits.PeerSnapshotStallMilliseconds);
 
-    /// <summary>Times the heartbeats of the streams, and the probes; null for the transport's clock.</summary>
-    public TimeProvider? Chores { get; init; }
-
     /// <summary>TLS for connections to other members.</summary>
     public PeerClientTls Tls { get; init; } = new(new SslClientAuthenticationOptions(), null);
 

@@ -13,7 +13,7 @@ public sealed class TickerTests
         using var others = new SemaphoreSlim(0);
         var wentOn = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
         int holds = 0;
-        await using IAsyncDisposable ticker = Ticker.Start(Tick, TimeSpan.FromMilliseconds(5), TimeProvider.System);
+        await using IAsyncDisposable ticker = Ticker.Start("test", Tick, TimeSpan.FromMilliseconds(5), TimeProvider.System);
 
         Assert.True(await wentOn.Task.WaitAsync(2 * Patience, cancel));
 
