@@ -41,6 +41,7 @@ internal static class LoadGenerator
         if (!counted)
             Sleep(options.Ramp, cancellationToken);
 
+        options.OnMeasuring?.Invoke(true);
         var before = CpuSample.Take(serverProcesses);
         SetPhase(workers, LoadPhase.Measuring);
         if (counted)
@@ -49,6 +50,7 @@ internal static class LoadGenerator
             SleepWhileItGoesOn(options, workers, cancellationToken);
         SetPhase(workers, LoadPhase.Draining);
         var after = CpuSample.Take(serverProcesses);
+        options.OnMeasuring?.Invoke(false);
         foreach (LoadWorker worker in workers)
             worker.Join();
         LoadResult result = Combine(workers, before, after);

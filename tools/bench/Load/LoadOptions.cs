@@ -41,6 +41,9 @@ internal sealed record LoadOptions
     /// <summary>If set, the measurement continues after the duration while this returns true. Called often, from one thread.</summary>
     public Func<bool>? GoesOn { get; init; }
 
+    /// <summary>Called with true when the measured time begins, and with false when it ends.</summary>
+    public Action<bool>? OnMeasuring { get; init; }
+
     /// <summary>The time under load before the measurement starts, so that connecting and the first calls do not count.</summary>
     public TimeSpan Ramp { get; init; } = TimeSpan.FromMilliseconds(500);
 

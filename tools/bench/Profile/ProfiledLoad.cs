@@ -40,7 +40,7 @@ internal sealed record ProfiledLoad(string Title, int Members, WorkloadKind Work
 
     /// <summary>
     /// All servers get the same keys, and those on .NET time to compile. Measures them in turns.
-    /// Only then are stacks sampled, because that changes how many calls share a wake-up.
+    /// Only then are stacks sampled, again in turns, because that changes how many calls share a wake-up.
     /// </summary>
     public LoadProfile Run(Side ours, Side? etcd, BareServer echo, TimeSpan duration, string folder, CancellationToken stop)
     {
@@ -82,11 +82,17 @@ internal sealed record ProfiledLoad(string Title, int Members, WorkloadKind Work
         }
 
         double? syncs = IsIdle || Clients > FewClients ? null : Members * BareSync.Microseconds(folder, TimeSpan.FromSeconds(Rate > 0 ? 1 / Rate : 0));
-        LoadOptions sampled = load with { Duration = duration };
+        using StackSampler stacks = new(server.ProcessIds, folder), bareStacks = new(bare.ProcessIds, folder);
+        for (int turn = 0; turn < Turns; turn++)
+        {
+            _ = Microseconds(load with { OnMeasuring = stacks.Switch }, server.ProcessIds, stop);
+            _ = Microseconds(ofBare with { OnMeasuring = bareStacks.Switch }, bare.ProcessIds, stop);
+        }
+
         return new LoadProfile(
             RunsAtHalfOfEtcdsMaximum ? string.Create(CultureInfo.InvariantCulture, $"{Title}, {load.Rate:N0} a second") : Title,
-            Divide(all, sampled, server.ProcessIds, folder, stop),
-            Divide(bares, sampled with { Ports = bare.Ports }, bare.ProcessIds, folder, stop),
+            Divide(all, stacks.Stop(stop)),
+            Divide(bares, bareStacks.Stop(stop)),
             Median(echoed),
             syncs,
             Median(originals));
@@ -98,6 +104,13 @@ internal sealed record ProfiledLoad(string Title, int Members, WorkloadKind Work
 
     private static double? Median(List<double> values) => values.Count == 0 ? null : Medians.Of(values, value => value);
 
+    /// <summary>Divides the median of what was measured among the steps, by their samples.</summary>
+    private static Dictionary<ServerStep, double> Divide(List<double> measured, Dictionary<ServerStep, int> samples)
+    {
+        double perSample = Median(measured)!.Value / samples.Values.Sum();
+        return samples.ToDictionary(step => step.Key, step => perSample * step.Value);
+    }
+
     /// <summary>Puts the keys and warms the server up.</summary>
     /// <returns>The calls per second while it did the latter.</returns>
     private double Prepare(LoadOptions load, CancellationToken stop)
@@ -106,18 +119,16 @@ internal sealed record ProfiledLoad(string Title, int Members, WorkloadKind Work
         return Drive((Members > 1 ? load with { Clients = FewClients, Rate = 500 } : load) with { Duration = s_warmUp }, [], stop).CallsPerSecond;
     }
 
-    /// <summary>Divides the median of what was measured among the steps, by their samples.</summary>
-    private Dictionary<ServerStep, double> Divide(List<double> measured, LoadOptions load, IReadOnlyList<int> processIds, string folder, CancellationToken stop)
+    private double Microseconds(LoadOptions load, IReadOnlyList<int> processIds, CancellationToken stop)
     {
-        using var sampler = new StackSampler(processIds, folder);
-        _ = Microseconds(load, processIds, stop);
-        Dictionary<ServerStep, int> samples = sampler.Stop(stop);
-        double perSample = Median(measured)!.Value / samples.Values.Sum();
-        return samples.ToDictionary(step => step.Key, step => perSample * step.Value);
-    }
+        if (!IsIdle)
+            return Drive(load, processIds, stop).ServerMicrosecondsPerCall.GetValueOrDefault();
 
-    private double Microseconds(LoadOptions load, IReadOnlyList<int> processIds, CancellationToken stop) =>
-        IsIdle ? 1e6 * IdleLoad.Cores(processIds, load.Duration, stop) : Drive(load, processIds, stop).ServerMicrosecondsPerCall.GetValueOrDefault();
+        load.OnMeasuring?.Invoke(true);
+        double cores = IdleLoad.Cores(processIds, load.Duration, stop);
+        load.OnMeasuring?.Invoke(false);
+        return 1e6 * cores;
+    }
 
     private LoadResult Drive(LoadOptions load, IReadOnlyList<int> processIds, CancellationToken stop)
     {

@@ -3,7 +3,7 @@ using System.Globalization;
 
 namespace Etcd.Bench.Profile;
 
-/// <summary>Samples the stacks of processes with Linux's <c>perf</c> from its creation until <see cref="Stop"/>.</summary>
+/// <summary>Samples the stacks of processes with Linux's <c>perf</c>, while it is switched on.</summary>
 internal sealed class StackSampler : IDisposable
 {
     private const int SamplesPerSecond = 1999;
@@ -14,13 +14,14 @@ internal sealed class StackSampler : IDisposable
     private readonly string _file;
     private readonly Process _recording;
 
-    public StackSampler(IEnumerable<int> processIds, string folder)
+    public StackSampler(IReadOnlyList<int> processIds, string folder)
     {
-        _file = Path.Combine(folder, "stacks.perf");
+        _file = Path.Combine(folder, $"stacks-{processIds[0]}.perf");
         // perf gives up if a thread ends while it attaches, as idle ones of the pool do.
         for (int attempt = 1; ; attempt++)
         {
-            _recording = Start(reads: false, "record", "-q", "-g", "-F", $"{SamplesPerSecond}", "-o", _file, "-p", string.Join(',', processIds));
+            _recording = Start(
+                reads: false, "record", "-q", "-g", "-F", $"{SamplesPerSecond}", "--delay=-1", "--control=fd:0", "-o", _file, "-p", string.Join(',', processIds));
             if (!_recording.WaitForExit(Attaching) || attempt == AttemptsMax)
                 break;
             _recording.Dispose();
@@ -32,6 +33,19 @@ internal sealed class StackSampler : IDisposable
     {
         Environment.SetEnvironmentVariable("DOTNET_PerfMapEnabled", "3");
         Environment.SetEnvironmentVariable("DOTNET_EnableWriteXorExecute", "0");
+    }
+
+    /// <summary>Begins or interrupts the sampling.</summary>
+    public void Switch(bool isOn)
+    {
+        try
+        {
+            _recording.StandardInput.WriteLine(isOn ? "enable" : "disable");
+        }
+        catch (IOException)
+        {
+            throw NoSamples();
+        }
     }
 
     /// <summary>Ends the sampling and counts the samples of each step.</summary>
@@ -75,7 +89,7 @@ internal sealed class StackSampler : IDisposable
             }
         }
 
-        return found.Count > 0 ? found : throw new SetupException("perf has taken no samples of the servers; it may need root, or a lower kernel.perf_event_paranoid");
+        return found.Count > 0 ? found : throw NoSamples();
     }
 
     public void Dispose()
@@ -85,11 +99,14 @@ internal sealed class StackSampler : IDisposable
         _recording.Dispose();
     }
 
+    private static SetupException NoSamples() =>
+        new("perf has taken no samples of the servers; it may need root, a lower kernel.perf_event_paranoid, or version 5.10");
+
     private static Process Start(bool reads, params string[] arguments)
     {
         try
         {
-            return Process.Start(new ProcessStartInfo("perf", arguments) { RedirectStandardOutput = reads, RedirectStandardError = reads })!;
+            return Process.Start(new ProcessStartInfo("perf", arguments) { RedirectStandardInput = !reads, RedirectStandardOutput = reads, RedirectStandardError = reads })!;
         }
         catch (System.ComponentModel.Win32Exception e)
         {
