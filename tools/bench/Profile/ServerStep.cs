@@ -39,6 +39,10 @@ internal sealed record ServerStep(string Name, params string[] Frames)
         if (thread.StartsWith(".NET Tiered", StringComparison.Ordinal))
             return Compiler;
 
+        // It syncs checkpoints, and runs too seldom for all of its code to get names.
+        if (thread == "etcd-store")
+            return Store;
+
         foreach (string frame in frames)
         {
             // The longest match wins, so that a part of a namespace can be another step.
@@ -48,9 +52,8 @@ internal sealed record ServerStep(string Name, params string[] Frames)
                 .OrderByDescending(pair => pair.name.Length)
                 .Select(pair => pair.step)
                 .FirstOrDefault();
-            // The store's thread syncs checkpoints.
             if (found is not null)
-                return found == Log && thread == "etcd-store" ? Store : found;
+                return found;
         }
 
         return Rest;
