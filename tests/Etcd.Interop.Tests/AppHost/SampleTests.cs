@@ -34,11 +34,14 @@ public sealed class SampleTests
         Assert.Equal(HttpStatusCode.NoContent, (await shop.PutAsJsonAsync("/settings/Price", "30", Cancel)).StatusCode);
         Assert.Equal(HttpStatusCode.BadRequest, (await shop.PutAsJsonAsync("/settings/Price", "cheap", Cancel)).StatusCode);
         Assert.Equal(HttpStatusCode.NotFound, (await shop.PutAsJsonAsync("/settings/Other", "30", Cancel)).StatusCode);
-        JsonElement before = await StateAsync(shop, s => s.GetProperty("orders").GetProperty("price").GetDecimal() == 30 && Leader(s) is not null);
+        await StateAsync(shop, s => s.GetProperty("orders").GetProperty("price").GetDecimal() == 30 && Leader(s) is not null);
 
-        // The page kills the leader. Another one leads, orders go on, and the first one comes back.
+        // The page kills the leader, and orders go on after an election. The killed member is back so soon that it may win.
+        ulong term = await TermAsync(client, above: 0);
         Assert.Equal(HttpStatusCode.NoContent, (await shop.DeleteAsync("/leader", Cancel)).StatusCode);
-        await StateAsync(shop, s => Leader(s) is { } leader && leader != Leader(before) && Placed(s) > Placed(before) + 10);
+        await TermAsync(client, above: term);
+        JsonElement elected = await StateAsync(shop, s => Leader(s) is not null);
+        await StateAsync(shop, s => Placed(s) > Placed(elected) + 10);
         JsonElement after = await StateAsync(shop, s => s.GetProperty("members").EnumerateArray().All(m => m.GetProperty("role").GetString() is "leads" or "follows"));
         Assert.Equal((0, 0), (after.GetProperty("orders").GetProperty("lost").GetInt32(), after.GetProperty("orders").GetProperty("doubled").GetInt32()));
 
@@ -96,6 +99,28 @@ public sealed class SampleTests
         }
     }
 
+    /// <summary>Waits until a write succeeds in a term above this one.</summary>
+    private static async Task<ulong> TermAsync(EtcdClient client, ulong above)
+    {
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(Cancel);
+        limit.CancelAfter(CapturedProcess.Patience);
+        while (true)
+        {
+            try
+            {
+                ulong term = (await client.Kv.PutAsync("term", "", null, limit.Token)).Header.RaftTerm;
+                if (term > above)
+                    return term;
+            }
+            catch (EtcdException)
+            {
+                // No leader, or the client's member is the killed one.
+            }
+
+            await Task.Delay(50, limit.Token);
+        }
+    }
+
     private static string? Leader(JsonElement state) =>
         state.GetProperty("members").EnumerateArray().Where(m => m.GetProperty("role").GetString() == "leads").Select(m => m.GetProperty("name").GetString()).FirstOrDefault();
 
@@ -108,10 +133,18 @@ public sealed class SampleTests
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(Cancel);
         limit.CancelAfter(CapturedProcess.Patience);
         using var states = new StreamReader(await shop.GetStreamAsync("/live", limit.Token));
-        while (await states.ReadLineAsync(limit.Token) is { } line)
+        JsonElement state = default;
+        try
         {
-            if (line.StartsWith(Data, StringComparison.Ordinal) && JsonSerializer.Deserialize<JsonElement>(line[Data.Length..]) is var state && isIt(state))
-                return state;
+            while (await states.ReadLineAsync(limit.Token) is { } line)
+            {
+                if (line.StartsWith(Data, StringComparison.Ordinal) && isIt(state = JsonSerializer.Deserialize<JsonElement>(line[Data.Length..])))
+                    return state;
+            }
+        }
+        catch (OperationCanceledException) when (!Cancel.IsCancellationRequested)
+        {
+            Assert.Fail($"The page's last state is not the awaited one: {state}");
         }
 
         throw new EndOfStreamException("The shop has ended.");
