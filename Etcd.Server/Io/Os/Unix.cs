@@ -15,7 +15,7 @@ internal static partial class Unix
     private const int ReadWithoutWaiting = 8;
     private const short WriteLock = 1, NoLock = 2;
 
-    // Older C libraries lack the call. Its offset has 64 bits only in a process that has.
+    // Older C libraries lack the call. In a 32-bit process, its offset has only 32 bits.
     private static bool s_readsWithoutWaiting = OperatingSystem.IsLinux() && Environment.Is64BitProcess;
 
     /// <summary>Fills the buffer if the system's cache has all of it (RWF_NOWAIT). Some file systems always refuse.</summary>

@@ -92,7 +92,7 @@ internal sealed class PeerHttp : IDisposable
         return first;
     }
 
-    // While a handler with a short idle time has a connection, its timer wakes the pool each second. So what is always there has other handlers.
+    // Once it is used, a handler with a short idle time wakes the pool each second. So streams and probes, which always run, have other idle times.
     private Connections NewConnections() => new(
         _tls.Shown,
         Streams: NewInvoker(TimeSpan.Zero, blocks: true),

@@ -100,7 +100,7 @@ internal sealed class StackSampler : IDisposable
     }
 
     private static SetupException NoSamples() =>
-        new("perf has taken no samples of the servers; it may need root, a lower kernel.perf_event_paranoid, or version 5.10");
+        new("perf has taken no samples of the servers; it may need root, a lower kernel.perf_event_paranoid, or version 5.10 or later");
 
     private static Process Start(bool reads, params string[] arguments)
     {
