@@ -23,6 +23,7 @@ internal sealed class CallPipeline
             return CallAnswer.EndAsync(http, refusal);
 
         RequestBody.Count(http, _api.Requests);
+        DeadlineResponse.Guard(http);
         return route.Endpoint.RequestDelegate!(http);
     }
 }

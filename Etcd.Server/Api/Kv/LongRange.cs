@@ -107,7 +107,6 @@ internal sealed class LongRange(ApiContext api)
         return (int)length;
     }
 
-    // One write per flush: when a deadline ends the response on another thread, it cannot interleave.
     private static async ValueTask SendAsync(ArrayBufferWriter<byte> output, PipeWriter body, StallLimit limit)
     {
         FlushResult sent = await body.WriteAsync(output.WrittenMemory, limit.Next());

@@ -4,7 +4,7 @@ using System.IO.Pipelines;
 namespace Etcd.Server.Api.Watch;
 
 /// <summary>
-/// The response body for a call with a deadline. gRPC ends such a call on its own thread, which must not interleave with our writes:
+/// The response body for a watch with a deadline. gRPC ends such a call on its own thread, which must not cut a short response in two:
 /// so writes are buffered and passed on at each flush, in one piece.
 /// </summary>
 internal sealed class BufferedPipeWriter(PipeWriter body) : PipeWriter
