@@ -1,5 +1,6 @@
 using System.Globalization;
 using Etcd.Bench.Load;
+using Etcd.Bench.Profile.Bare;
 
 namespace Etcd.Bench.Compare;
 
@@ -7,7 +8,12 @@ namespace Etcd.Bench.Compare;
 /// Runs pass by pass, each with fresh servers: start, put every key, warm up, run all cells, stop. Within a cell the sides take turns, because the speed
 /// of a shared machine changes from minute to minute.
 /// </summary>
-internal sealed class Comparison(CompareOptions options, IReadOnlyList<Side> sides)
+/// <param name="options">What is measured.</param>
+/// <param name="sides">The servers.</param>
+/// <param name="bare">
+/// The side of a <see cref="BareServer"/>, with the settings of that executable if .NET runs it; null for none. It runs the fixed loads only, as their limit.
+/// </param>
+internal sealed class Comparison(CompareOptions options, IReadOnlyList<Side> sides, Side? bare)
 {
     private const int WarmUpClients = 100;
     private const int MaximumClients = 1000;
@@ -24,6 +30,7 @@ internal sealed class Comparison(CompareOptions options, IReadOnlyList<Side> sid
     private void RunPass(int pass, CancellationToken cancellationToken)
     {
         var servers = new List<RunningServer>();
+        using BareServer? limit = bare is null ? null : new BareServer(bare.Executable, options.WorkFolder);
         try
         {
             foreach (Side side in sides)
@@ -31,11 +38,18 @@ internal sealed class Comparison(CompareOptions options, IReadOnlyList<Side> sid
                 var server = RunningServer.StartHealthy(side, options.Members, options.WorkFolder, $"{side.Name}-{pass}", cancellationToken);
                 servers.Add(server);
                 Console.WriteLine($"pass {pass}, {side.Name} (processes {string.Join(", ", server.ProcessIds)})");
-                WithLog(server, () => WarmUp(server, cancellationToken));
+                WithLog(server, () => WarmUp(server.Ports(options.Target), options.Cells, cancellationToken));
             }
 
+            if (limit is not null)
+                OfBare(() => WarmUp(limit.Ports, options.Cells.Where(cell => cell.FixedLoad), cancellationToken));
+
             foreach (Cell cell in options.Cells)
-                RunCell(servers, cell, pass, cancellationToken);
+            {
+                LoadOptions load = RunCell(servers, cell, pass, cancellationToken);
+                if (limit is not null && cell.FixedLoad)
+                    OfBare(() => Record(bare!, limit.ProcessIds, cell, LoadGenerator.Run(load with { Ports = limit.Ports }, limit.ProcessIds, cancellationToken)));
+            }
         }
         finally
         {
@@ -46,17 +60,18 @@ internal sealed class Comparison(CompareOptions options, IReadOnlyList<Side> sid
     }
 
     // Make all kinds of calls in turn, so that the just-in-time compiler optimizes all of them.
-    private void WarmUp(RunningServer server, CancellationToken cancellationToken)
+    private void WarmUp(IReadOnlyList<int> ports, IEnumerable<Cell> cells, CancellationToken cancellationToken)
     {
-        LoadOptions load = options.Load with { Ports = server.Ports(options.Target) };
+        LoadOptions load = options.Load with { Ports = ports };
         RequireNoErrors(LoadGenerator.Run(load.ForPreload(), [], cancellationToken));
         load = load with { Clients = WarmUpClients, Ramp = TimeSpan.Zero, Duration = WarmUpSlice };
-        WorkloadKind[] kinds = [.. options.Cells.Select(cell => cell.Workload).Distinct()];
+        WorkloadKind[] kinds = [.. cells.Select(cell => cell.Workload).Distinct()];
         for (int slice = 0; slice * WarmUpSlice < options.WarmUp; slice++)
             RequireNoErrors(LoadGenerator.Run(load with { Workload = kinds[slice % kinds.Length] }, [], cancellationToken));
     }
 
-    private void RunCell(List<RunningServer> servers, Cell cell, int pass, CancellationToken cancellationToken)
+    /// <returns>The load of a turn.</returns>
+    private LoadOptions RunCell(List<RunningServer> servers, Cell cell, int pass, CancellationToken cancellationToken)
     {
         Console.WriteLine($"  {cell.Name}");
         int turns = cell.Turns(options.Load.Duration);
@@ -75,10 +90,12 @@ internal sealed class Comparison(CompareOptions options, IReadOnlyList<Side> sid
                     LoadOptions own = load with { Ports = server.Ports(options.Target), Seed = load.Seed + ((ulong)(turn - 1) << 32) };
                     found[server].Add(LoadGenerator.Run(own, server.ProcessIds, cancellationToken));
                     if (turn == turns)
-                        Record(server, cell, LoadResult.Sum(found[server]));
+                        Record(server.Side, server.ProcessIds, cell, LoadResult.Sum(found[server]));
                 });
             }
         }
+
+        return load;
     }
 
     private double FixedRate(RunningServer server, WorkloadKind workload, int pass, CancellationToken cancellationToken)
@@ -90,7 +107,12 @@ internal sealed class Comparison(CompareOptions options, IReadOnlyList<Side> sid
     }
 
     /// <summary>Adds the end of the server's log to a failure of the step.</summary>
-    private static void WithLog(RunningServer server, Action step)
+    private static void WithLog(RunningServer server, Action step) => Explained(step, failure => server.Explain($"{server.Side.Name}: {failure}"));
+
+    /// <summary>Names the side in a failure of the step. The bare server has no log.</summary>
+    private static void OfBare(Action step) => Explained(step, failure => new LoadFailedException($"{Side.Bare}: {failure}"));
+
+    private static void Explained(Action step, Func<string, LoadFailedException> explain)
     {
         try
         {
@@ -98,11 +120,11 @@ internal sealed class Comparison(CompareOptions options, IReadOnlyList<Side> sid
         }
         catch (LoadFailedException exception)
         {
-            throw server.Explain($"{server.Side.Name}: {exception.Message}");
+            throw explain(exception.Message);
         }
         catch (IOException)
         {
-            throw server.Explain($"{server.Side.Name}: the process is gone");
+            throw explain("the process is gone");
         }
     }
 
@@ -112,12 +134,12 @@ internal sealed class Comparison(CompareOptions options, IReadOnlyList<Side> sid
             throw new LoadFailedException($"warm-up: {result.Errors.Total} errors, such as: {result.Errors.MostFrequent.First().Key}");
     }
 
-    private static void Record(RunningServer server, Cell cell, LoadResult result)
+    private static void Record(Side side, IReadOnlyList<int> processIds, Cell cell, LoadResult result)
     {
-        var m = Measurement.From(result, server.ProcessIds.Sum(ProcessFacts.ResidentBytes));
-        server.Side.Add(cell, m);
+        var m = Measurement.From(result, processIds.Sum(ProcessFacts.ResidentBytes));
+        side.Add(cell, m);
         Console.WriteLine(string.Create(CultureInfo.InvariantCulture,
-            $"    {server.Side.Name,-8}{m.CallsPerSecond,9:0}/s  p50 {m.P50Milliseconds,8:0.000} ms  p99 {m.P99Milliseconds,8:0.000} ms  server {m.ServerMicrosecondsPerCall,6:0.0} us  generator {m.GeneratorMicrosecondsPerCall,5:0.0} us  RSS {m.ResidentMebibytes,5:0} MiB  others {m.OtherCpuPercent,3:0}%"));
+            $"    {side.Name,-8}{m.CallsPerSecond,9:0}/s  p50 {m.P50Milliseconds,8:0.000} ms  p99 {m.P99Milliseconds,8:0.000} ms  server {m.ServerMicrosecondsPerCall,6:0.0} us  generator {m.GeneratorMicrosecondsPerCall,5:0.0} us  RSS {m.ResidentMebibytes,5:0} MiB  others {m.OtherCpuPercent,3:0}%"));
         foreach ((string error, long count) in result.Errors.MostFrequent)
             Console.WriteLine($"      {count} errors: {error}");
     }

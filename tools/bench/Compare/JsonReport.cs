@@ -66,7 +66,7 @@ internal static class JsonReport
             json.WriteEndArray();
             json.WriteEndObject();
             if (medians.Count > 1)
-                WriteRatios(json, medians.Count == 2 ? "ratio" : side.Name + "Ratio", medians[0], median);
+                WriteRatios(json, side.Name == Side.Ours ? "ratio" : side.Name + "Ratio", medians[0], median);
         }
         json.WriteEndObject();
     }

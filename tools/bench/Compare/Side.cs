@@ -5,6 +5,11 @@ namespace Etcd.Bench.Compare;
 /// <summary>One of the servers to compare.</summary>
 internal sealed record Side(string Name, string Executable)
 {
+    public const string Ours = "ours";
+
+    /// <summary>The name of the side that shows the limit of the fixed loads (<see cref="Profile.Bare.BareServer"/>).</summary>
+    public const string Bare = "bare";
+
     /// <summary>The version that a report names: with the commit if it is our server, which itself only tells the version of the API.</summary>
     public string Version
     {
@@ -40,7 +45,7 @@ internal sealed record Side(string Name, string Executable)
         if (etcd)
             sides.Add(new Side("etcd", EtcdReference.Executable()));
         if (ours)
-            sides.Add(new Side("ours", serverPath ?? OurServer.Build(cancellationToken)));
+            sides.Add(new Side(Ours, serverPath ?? OurServer.Build(cancellationToken)));
         return sides;
     }
 
