@@ -19,6 +19,11 @@ internal sealed class RangeExchange
     private const int KvsKept = 64;
 
     private static readonly ConcurrentQueue<RangeExchange> Pool = new();
+
+    // Most calls begin and end on one thread. The one that it used last is still in the processor's cache; those of the pool may not be.
+    [ThreadStatic]
+    private static RangeExchange? s_last;
+
     private byte[] _request = new byte[256];
     private int _requestLength;
 
@@ -32,7 +37,9 @@ internal sealed class RangeExchange
     /// <param name="payload">Valid during the call only.</param>
     public static RangeExchange Read(DeserializationContext payload)
     {
-        if (!Pool.TryDequeue(out RangeExchange? exchange))
+        RangeExchange? exchange = s_last;
+        s_last = null;
+        if (exchange is null && !Pool.TryDequeue(out exchange))
             exchange = new RangeExchange();
 
         ReadOnlySequence<byte> bytes = payload.PayloadAsReadOnlySequence();
@@ -81,7 +88,9 @@ internal sealed class RangeExchange
     {
         bool small = _request.Length <= RequestBytesKept && Result.Kvs.Length <= KvsKept;
         Result.Clear();
-        if (small && Pool.Count < PoolMax)
+        if (small && s_last is null)
+            s_last = this;
+        else if (small && Pool.Count < PoolMax)
             Pool.Enqueue(this);
     }
 }
