@@ -19,8 +19,9 @@ internal sealed class AnswerBatch : IThreadPoolWorkItem
     /// </summary>
     public const int Size = 16;
 
-    // Answers that a thread gives itself, which saves a wake-up. More would keep the next entries or messages waiting.
-    private const int ShortMax = 8;
+    // Answers that a thread gives itself, which saves a wake-up. More would keep the next entries waiting, and with peers also their messages.
+    private const int ShortMaxAlone = 16;
+    private const int ShortMaxWithPeers = 8;
 
     private readonly IAnswer[] _answers;
 
@@ -41,12 +42,13 @@ internal sealed class AnswerBatch : IThreadPoolWorkItem
     }
 
     /// <summary>The answers as one batch for <see cref="ICompletions.RunShort"/>; null unless they <see cref="AreShort"/>.</summary>
-    public static AnswerBatch? IfShort<T>(List<T> answers)
-        where T : class, IAnswer => AreShort(answers) ? new AnswerBatch([.. answers]) : null;
+    public static AnswerBatch? IfShort<T>(List<T> answers, bool isSoleVoter)
+        where T : class, IAnswer => AreShort(answers, isSoleVoter) ? new AnswerBatch([.. answers]) : null;
 
     /// <summary>Whether the answers are few, and all short.</summary>
-    public static bool AreShort<T>(List<T> answers)
-        where T : class, IAnswer => answers.Count is > 0 and <= ShortMax && answers.TrueForAll(static answer => answer.IsShort);
+    public static bool AreShort<T>(List<T> answers, bool isSoleVoter)
+        where T : class, IAnswer =>
+        answers.Count > 0 && answers.Count <= (isSoleVoter ? ShortMaxAlone : ShortMaxWithPeers) && answers.TrueForAll(static answer => answer.IsShort);
 
     public static void Post(ICompletions completions, IAnswer answer) => completions.Post(new AnswerBatch([answer]));
 

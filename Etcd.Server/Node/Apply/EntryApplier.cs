@@ -91,7 +91,7 @@ internal sealed class EntryApplier(SharedParts shared, NoSpaceAlarm noSpace)
 
         _progress.Advance(last, term, revision);
         shared.Waiters.Release(last);
-        if (AnswerBatch.IfShort(_done) is { } few)
+        if (AnswerBatch.IfShort(_done, isSoleVoter: shared.Status.ReadsAreLocal) is { } few)
             _completions.RunShort(few);
         else
             AnswerBatch.Post(_completions, _done);

@@ -18,7 +18,7 @@ internal sealed class ProposalBatches(ProposalInbox inbox, GuardedProposals guar
     private Proposal? _changeUnderWay;
     private Term _changeTerm;
 
-    /// <summary>Whether the last batch had several requests, and the thread that applies them will also answer them.</summary>
+    /// <summary>Whether the last batch had several requests, and on a sole voter the thread that applies them will also answer them.</summary>
     public bool LastWereAFewShort { get; private set; }
 
     /// <summary>Proposes up to one batch of waiting requests.</summary>
@@ -37,7 +37,7 @@ internal sealed class ProposalBatches(ProposalInbox inbox, GuardedProposals guar
         bool taken = Step(raft, _batch);
         if (taken)
         {
-            LastWereAFewShort = _batch.Count > 1 && AnswerBatch.AreShort(_batch);
+            LastWereAFewShort = _batch.Count > 1 && AnswerBatch.AreShort(_batch, isSoleVoter: true);
             _batch.Clear();
         }
 

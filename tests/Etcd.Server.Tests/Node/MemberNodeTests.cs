@@ -134,8 +134,8 @@ public sealed class MemberNodeTests : IMemberEvents
     [InlineData(1, true, false)]
     [InlineData(2, false, false)]
     [InlineData(2, true, true)]
-    [InlineData(8, true, true)]
-    [InlineData(9, true, false)]
+    [InlineData(16, true, true)]
+    [InlineData(17, true, false)]
     public void A_few_short_calls_are_applied_by_the_log_thread_and_what_comes_meanwhile_shares_the_next_sync(int calls, bool areShort, bool isAppliedFirst)
     {
         Lead();

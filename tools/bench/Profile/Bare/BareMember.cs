@@ -32,13 +32,13 @@ internal class BareMember : IDisposable
         foreach (BarePut put in group)
             Store.Put(put.Request);
 
-        Answer(group);
+        Answer(group, isSoleVoter: true);
     }
 
     /// <summary>On this thread if they are few, as the server does.</summary>
-    protected void Answer(List<BarePut> puts)
+    protected void Answer(List<BarePut> puts, bool isSoleVoter = false)
     {
-        if (AnswerBatch.IfShort(puts) is { } few)
+        if (AnswerBatch.IfShort(puts, isSoleVoter) is { } few)
             _completions.RunShort(few);
         else
             AnswerBatch.Post(_completions, puts);
