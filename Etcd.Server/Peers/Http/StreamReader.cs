@@ -164,21 +164,29 @@ internal sealed class StreamReader(PeerContext context, PeerLink link, StreamKin
             ? new MsgAppStreamDecoder(context.Identity.Self, link.Member)
             : new MessageStreamDecoder();
         using var buffer = new ReceiveBuffer();
-        while (true)
+        while (ReadOnce(body, decoder, buffer))
         {
-            Volatile.Write(ref _lastRead, context.Clock.GetTimestamp());
-            int read = body.Read(buffer.Free().Span);
-            if (read == 0)
-                return;
-
-            buffer.Advance(read);
-            link.Traffic.CountReceived(read);
-            while (decoder.Decode(buffer.Received, out int taken, out Message message) is var item and not StreamItem.Incomplete)
-            {
-                buffer.Take(taken);
-                if (item == StreamItem.Message && !link.IsPaused)
-                    context.Receive(message);
-            }
         }
+    }
+
+    /// <summary>Apart from its loop, because .NET replaces precompiled code with optimized code only for new calls of a method.</summary>
+    /// <returns>False at the end of the stream.</returns>
+    private bool ReadOnce(Stream body, IStreamDecoder decoder, ReceiveBuffer buffer)
+    {
+        Volatile.Write(ref _lastRead, context.Clock.GetTimestamp());
+        int read = body.Read(buffer.Free().Span);
+        if (read == 0)
+            return false;
+
+        buffer.Advance(read);
+        link.Traffic.CountReceived(read);
+        while (decoder.Decode(buffer.Received, out int taken, out Message message) is var item and not StreamItem.Incomplete)
+        {
+            buffer.Take(taken);
+            if (item == StreamItem.Message && !link.IsPaused)
+                context.Receive(message);
+        }
+
+        return true;
     }
 }
