@@ -10,6 +10,7 @@ namespace Etcd.Server.Primitives;
 internal static unsafe class Prefetch
 {
     private const int LineBytes = 64;
+    private const int BeginningBytes = 8 * LineBytes;
 
     /// <summary>Prefetches the beginning of an object.</summary>
     /// <typeparam name="T">Its type.</typeparam>
@@ -25,6 +26,20 @@ internal static unsafe class Prefetch
             byte* start = *(byte**)Unsafe.AsPointer(ref soon);
             for (int i = 0; i < lines; i++)
                 Sse.Prefetch0(start + (i * LineBytes));
+        }
+    }
+
+    /// <summary>Prefetches the first of some bytes. Once they are read in order, the processor fetches the others ahead by itself.</summary>
+    public static void Beginning(ReadOnlySpan<byte> soon)
+    {
+        if (!Sse.IsSupported)
+            return;
+
+        fixed (byte* start = soon)
+        {
+            // They need not begin with a line, so their end may be in one more.
+            for (int at = 0; at < Math.Min(BeginningBytes, soon.Length + LineBytes - 1); at += LineBytes)
+                Sse.Prefetch0(start + at);
         }
     }
 

@@ -37,6 +37,7 @@ internal sealed class KeyVersions(Slabs slabs)
         ChunkRef head = ReadHead(key);
         if (head.Count > 0)
         {
+            PrefetchNewest(head);
             VersionChunk chunk = ChunkAt(head.Handle);
             int at = chunk.NewestNotAfter(head.Count, atMain);
             if (at >= 0)
@@ -61,11 +62,7 @@ internal sealed class KeyVersions(Slabs slabs)
     }
 
     /// <summary>Asks for the memory that <see cref="Newest"/> reads: the beginning of the chunk, and its last entry.</summary>
-    public void PrefetchNewest(uint key)
-    {
-        ChunkRef head = ReadHead(key);
-        Prefetch.Words(ref slabs.At(head.Handle), VersionChunk.WordsBefore(head.Count) - 1);
-    }
+    public void PrefetchNewest(uint key) => PrefetchNewest(ReadHead(key));
 
     /// <summary>Whether the key still has this exact revision and it is the newest at or before <paramref name="atMain"/>.</summary>
     public bool IsNewestAt(uint key, Revision revision, long atMain) =>
@@ -118,6 +115,8 @@ internal sealed class KeyVersions(Slabs slabs)
         ChunkRef head = ReadHead(key);
         VersionChunk.Retire(slabs, head.Handle);
     }
+
+    private void PrefetchNewest(ChunkRef head) => Prefetch.Words(ref slabs.At(head.Handle), VersionChunk.WordsBefore(head.Count) - 1);
 
     private VersionChunk ChunkAt(uint handle) => new(ref slabs.At(handle));
 

@@ -101,7 +101,12 @@ internal static class RecordFetch
         LogSegment segment = segments[number];
         int length = segment.LengthOf(at);
         record = default;
-        return length <= bytesMax && (segment.TryReadBlock(at, out record) || segment.Extent!.TryReadWithoutWaiting(segment.OffsetOf(at), length, out record));
+        if (length > bytesMax || !(segment.TryReadBlock(at, out record) || segment.Extent!.TryReadWithoutWaiting(segment.OffsetOf(at), length, out record)))
+            return false;
+
+        // It arrives while the response's headers are prepared.
+        Prefetch.Beginning(record.Span);
+        return true;
     }
 
     private static bool TryReadMemory(LogSegment segment, int at, out ReadOnlyMemory<byte> bytes)
