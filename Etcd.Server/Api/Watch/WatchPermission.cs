@@ -3,6 +3,7 @@ using Etcd.Protocol.Etcdserverpb;
 using Etcd.Server.Api.Authentication;
 using Etcd.Server.Auth;
 using Etcd.Server.Auth.Permissions;
+using Etcd.Server.Primitives;
 using Grpc.Core;
 
 namespace Etcd.Server.Api.Watch;
@@ -17,7 +18,7 @@ internal static class WatchPermission
     private static readonly byte[] SmallestKey = [0];
 
     /// <summary>The error if the request must be refused; null if it is allowed or creates no watch.</summary>
-    public static async ValueTask<EtcdError?> RefuseAsync(CallerAuth auth, WatchRequest request, ServerCallContext call)
+    public static async ValueTask<EtcdError?> RefuseAsync(CallerAuth auth, WatchRequest request, ServerCallContext call, CancellationToken ended)
     {
         // The hub refuses a negative revision; in etcd's order that check comes first.
         if (request.RequestUnionCase != WatchRequest.RequestUnionOneofCase.CreateRequest || request.CreateRequest.StartRevision < 0)
@@ -25,7 +26,8 @@ internal static class WatchPermission
 
         try
         {
-            AuthInfo who = await auth.IdentifyOrAnonymousAsync(call);
+            // A new token may wait for a leader, which must not delay the end of the stream.
+            AuthInfo who = await auth.IdentifyOrAnonymousAsync(call).AsTask().MayFailLate().WaitAsync(ended);
             WatchCreateRequest create = request.CreateRequest;
             return auth.Current.CheckKeys(who, KeyAccess.Read, create.Key.IsEmpty ? SmallestKey : create.Key.Span, create.RangeEnd.Span);
         }

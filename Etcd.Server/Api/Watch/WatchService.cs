@@ -2,7 +2,6 @@ using System.IO.Pipelines;
 using Etcd.Protocol.Errors;
 using Etcd.Protocol.Etcdserverpb;
 using Etcd.Server.Api.Calls;
-using Etcd.Server.Primitives;
 using Etcd.Server.Watch;
 using Grpc.Core;
 
@@ -27,20 +26,17 @@ internal sealed class WatchService(ApiContext api)
         var output = new WatchSender(api, _metrics, body);
         WatchStream stream = api.Local.Watches.OpenStream(output);
         Task sender = output.RunAsync(stream, ended.Token);
+        Task reader = ReadAsync(stream, requests, context, ended.Token);
         try
         {
-            Task reader = ReadAsync(stream, requests, context, ended.Token).MayFailLate();
             Task first = await Task.WhenAny(sender, reader);
             if (reader.IsCompletedSuccessfully)
             {
                 // A client may half-close the call and keep listening, as with etcd.
                 first = sender;
-                await SwallowCancellation(sender);
             }
 
-            await ended.CancelAsync();
             await first;
-            await SwallowCancellation(first == sender ? reader : sender);
         }
         catch (OperationCanceledException)
         {
@@ -56,6 +52,8 @@ internal sealed class WatchService(ApiContext api)
             // Wait for the sender in any case: gRPC writes the trailers next, and the body allows one writer at a time.
             await sender.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             stream.Close();
+            // And for the reader: the connection then gives the request's buffers to other calls.
+            await reader.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
@@ -86,7 +84,7 @@ internal sealed class WatchService(ApiContext api)
                 return;
             }
 
-            if (api.Auth.IsEnabled && await WatchPermission.RefuseAsync(api.Auth, requests.Current, context) is { } refusal)
+            if (api.Auth.IsEnabled && await WatchPermission.RefuseAsync(api.Auth, requests.Current, context, cancellation) is { } refusal)
             {
                 stream.Refuse(refusal.StatusText);
             }
@@ -145,17 +143,5 @@ internal sealed class WatchService(ApiContext api)
             request.PrevKv,
             request.ProgressNotify,
             request.Fragment);
-    }
-
-    private static async Task SwallowCancellation(Task task)
-    {
-        try
-        {
-            await task;
-        }
-        catch (Exception e) when (e is OperationCanceledException or IOException or RpcException or InvalidOperationException)
-        {
-            // The call is over either way; its outcome is that of the side that ended first.
-        }
     }
 }

@@ -1,5 +1,8 @@
+using System.IO.Pipelines;
 using Etcd.Protocol.Etcdserverpb;
+using Etcd.Server.Api.Watch;
 using Google.Protobuf;
+using Grpc.Core;
 
 namespace Etcd.Server.Tests.Api;
 
@@ -49,6 +52,25 @@ public sealed class WatchEndTests
         Assert.Contains("etcdserver: server stopped", trailers, StringComparison.Ordinal);
     }
 
+    /// <summary>Once a call has ended, the connection gives the buffers of its requests to other calls.</summary>
+    [Fact]
+    public async Task A_call_does_not_end_while_one_of_its_requests_is_being_read()
+    {
+        await using ApiHost host = await ApiHost.StartAsync();
+        using var reset = new CancellationTokenSource();
+        var requests = new HeldRequest();
+        Task call = new WatchService(host.Api).Watch(requests, new Pipe().Writer, new FakeCallContext(reset.Token));
+        await ApiHost.UntilAsync("the stream", () => host.Member.Watches.Metrics.Streams == 1);
+
+        await reset.CancelAsync();
+        await ApiHost.UntilAsync("the stream's end", () => host.Member.Watches.Metrics.Streams == 0);
+        Assert.False(call.IsCompleted);
+
+        requests.Read.SetResult(true);
+        RpcException end = await Assert.ThrowsAnyAsync<RpcException>(() => call.WaitAsync(TimeSpan.FromMinutes(2), TestContext.Current.CancellationToken));
+        Assert.Equal(StatusCode.Cancelled, end.StatusCode);
+    }
+
     /// <summary>A client that watches a key from its first revision on, which is more than it takes.</summary>
     private static async Task<RawClient> WatchSlowlyAsync(ApiHost host, int? windowBytes)
     {
@@ -64,5 +86,16 @@ public sealed class WatchEndTests
             new WatchRequest { CreateRequest = new WatchCreateRequest { Key = put.Key, StartRevision = 1 } });
         await ApiHost.UntilAsync("a slow watcher", () => host.Member.Watches.Metrics.SlowWatchers == 1);
         return client;
+    }
+
+    /// <summary>A request whose bytes have arrived, so that cancelling no longer stops its reading.</summary>
+    private sealed class HeldRequest : IAsyncStreamReader<WatchRequest>
+    {
+        public TaskCompletionSource<bool> Read { get; } = new();
+
+        public WatchRequest Current { get; } = new() { CreateRequest = new WatchCreateRequest() };
+
+        public Task<bool> MoveNext(CancellationToken cancellationToken) =>
+            cancellationToken.IsCancellationRequested ? Task.FromCanceled<bool>(cancellationToken) : Read.Task;
     }
 }

@@ -31,7 +31,7 @@ public sealed class WatchFlushTests
     {
         using var done = new CancellationTokenSource();
         var body = new CountingBody(done);
-        await RunAsync(service => service.Watch(new OneWatchPerKey(), body, new CallContext(done.Token)));
+        await RunAsync(service => service.Watch(new OneWatchPerKey(), body, new FakeCallContext(done.Token)));
 
         Assert.Equal(Puts, body.Events);
         Assert.InRange(body.UnflushedBytesMost, 1, UnflushedBytesMax);
@@ -113,33 +113,5 @@ public sealed class WatchFlushTests
 
             return ValueTask.FromResult(new FlushResult(isCanceled: false, isCompleted: false));
         }
-    }
-
-    private sealed class CallContext(CancellationToken cancellation) : ServerCallContext
-    {
-        protected override string MethodCore => "Watch";
-
-        protected override string HostCore => "";
-
-        protected override string PeerCore => "";
-
-        protected override DateTime DeadlineCore => DateTime.MaxValue;
-
-        protected override Grpc.Core.Metadata RequestHeadersCore { get; } = [];
-
-        protected override CancellationToken CancellationTokenCore => cancellation;
-
-        protected override Grpc.Core.Metadata ResponseTrailersCore { get; } = [];
-
-        protected override Status StatusCore { get; set; }
-
-        protected override WriteOptions? WriteOptionsCore { get; set; }
-
-        protected override AuthContext AuthContextCore { get; } = new(null, []);
-
-        protected override ContextPropagationToken CreatePropagationTokenCore(ContextPropagationOptions? options) =>
-            throw new NotSupportedException();
-
-        protected override Task WriteResponseHeadersAsyncCore(Grpc.Core.Metadata responseHeaders) => Task.CompletedTask;
     }
 }
