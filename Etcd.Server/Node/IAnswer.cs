@@ -19,9 +19,9 @@ internal sealed class AnswerBatch : IThreadPoolWorkItem
     /// </summary>
     public const int Size = 16;
 
-    // Answers that a thread gives itself, which saves a wake-up. More would keep the next entries waiting, and with peers also their messages.
-    private const int ShortMaxAlone = 16;
-    private const int ShortMaxWithPeers = 8;
+    // Answers that a thread gives itself, which saves a wake-up. More would keep the next entries waiting, and the messages of other voters.
+    private const int ShortMaxOfSoleVoter = 16;
+    private const int ShortMax = 8;
 
     private readonly IAnswer[] _answers;
 
@@ -48,7 +48,7 @@ internal sealed class AnswerBatch : IThreadPoolWorkItem
     /// <summary>Whether the answers are few, and all short.</summary>
     public static bool AreShort<T>(List<T> answers, bool isSoleVoter)
         where T : class, IAnswer =>
-        answers.Count > 0 && answers.Count <= (isSoleVoter ? ShortMaxAlone : ShortMaxWithPeers) && answers.TrueForAll(static answer => answer.IsShort);
+        answers.Count > 0 && answers.Count <= (isSoleVoter ? ShortMaxOfSoleVoter : ShortMax) && answers.TrueForAll(static answer => answer.IsShort);
 
     public static void Post(ICompletions completions, IAnswer answer) => completions.Post(new AnswerBatch([answer]));
 

@@ -7,6 +7,7 @@ namespace Etcd.Server.Hosting.Listeners;
 /// <summary>
 /// Gives a thread the blocks that it has returned last, which are still in the processor's cache. Kestrel's own pool is a queue: after a burst it has
 /// thousands of blocks, and hands out the one that was unused the longest. A call rents several, and would wait for the memory of each. Thread-safe.
+/// <para>A block may outlive its pool and serve another. That is safe because Kestrel's blocks are arrays, which only the garbage collector frees.</para>
 /// </summary>
 /// <param name="inner">Kestrel's pool. It makes the blocks, takes those that a thread has no room for, and frees them when they stay unused.</param>
 internal sealed class RecentBlocksPool(MemoryPool<byte> inner) : MemoryPool<byte>
@@ -75,10 +76,15 @@ internal sealed class RecentBlocksPool(MemoryPool<byte> inner) : MemoryPool<byte
 
         public void Dispose()
         {
+            // This catches a second return only until the block is rented again.
             if (IsReturned)
                 return;
 
             IsReturned = true;
+#if DEBUG
+            // Code that still reads it would get another call's bytes now and then. This makes its tests fail each time.
+            Memory.Span.Fill(0xDD);
+#endif
             if (!(s_kept ??= new Kept()).TryAdd(this))
                 owner.Dispose();
         }

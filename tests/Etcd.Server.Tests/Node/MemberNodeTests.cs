@@ -152,6 +152,7 @@ public sealed class MemberNodeTests : IMemberEvents
         _applyWoken = false;
         Assert.True(_node.RunLogOnce());
         Assert.Equal((isAppliedFirst, !isAppliedFirst), (_trace.Contains("apply 2"), _applyWoken));
+        Assert.Equal(isAppliedFirst ? 1 : 0, _completions.ShortBatches);
 
         _log.DuringSync = null;
         later.Add(_node.ProposeAsync(Command("c")));

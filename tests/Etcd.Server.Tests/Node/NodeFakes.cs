@@ -14,7 +14,16 @@ internal sealed class QueuedCompletions(List<string>? trace = null) : ICompletio
 {
     private readonly Queue<IThreadPoolWorkItem> _work = new();
 
+    /// <summary>How many batches the calling thread would have answered itself.</summary>
+    public int ShortBatches { get; private set; }
+
     public void Post(IThreadPoolWorkItem work) => _work.Enqueue(work);
+
+    public void RunShort(IThreadPoolWorkItem work)
+    {
+        ShortBatches++;
+        Post(work);
+    }
 
     public bool Run()
     {

@@ -46,6 +46,11 @@ public sealed class RecentBlocksPoolTests
 
         Assert.Equal(burst.Count - RecentBlocksPool.KeptMax, inner.Free.Count);
         Assert.All(latestFirst, memory => Assert.True(memory.Equals(pool.Rent(BlockBytes).Memory)));
+
+        // Now it has room again.
+        IMemoryOwner<byte> next = pool.Rent();
+        next.Dispose();
+        Assert.Same(next, pool.Rent());
     });
 
     [Fact]
