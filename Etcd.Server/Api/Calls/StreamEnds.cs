@@ -29,6 +29,10 @@ internal static class StreamEnds
         return sent.IsCompleted ? sent : sent.MayFailLate().WaitAsync(ended);
     }
 
+    /// <summary>Whether a stream has failed because its client has left. A reset may fail the read before it cancels the call.</summary>
+    public static bool HasClientLeft(this ServerCallContext context, Exception failure) =>
+        context.CancellationToken.IsCancellationRequested || CallErrors.IsOfConnection(failure);
+
     /// <summary>The error for a cancelled stream.</summary>
     /// <param name="api">The node.</param>
     /// <param name="otherwise">The error if the client disconnected.</param>

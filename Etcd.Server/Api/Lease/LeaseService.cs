@@ -82,7 +82,7 @@ internal sealed class LeaseService(ApiContext api) : Protocol.Etcdserverpb.Lease
     /// <summary>Counts a stream that failed while its client was connected. An exception filter that never matches.</summary>
     private bool CountBreak(ServerCallContext context, Exception e)
     {
-        if (!context.CancellationToken.IsCancellationRequested && e is not EtcdErrorException)
+        if (!context.HasClientLeft(e) && e is not EtcdErrorException)
             api.Metrics.Grpc.CountStreamFailure(e is RpcException ? "receive" : "send", "lease-keepalive");
 
         return false;

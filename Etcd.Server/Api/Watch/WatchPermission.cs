@@ -26,8 +26,9 @@ internal static class WatchPermission
 
         try
         {
+            ValueTask<AuthInfo> identified = auth.IdentifyOrAnonymousAsync(call);
             // A new token may wait for a leader, which must not delay the end of the stream.
-            AuthInfo who = await auth.IdentifyOrAnonymousAsync(call).AsTask().MayFailLate().WaitAsync(ended);
+            AuthInfo who = identified.IsCompleted ? await identified : await identified.AsTask().MayFailLate().WaitAsync(ended);
             WatchCreateRequest create = request.CreateRequest;
             return auth.Current.CheckKeys(who, KeyAccess.Read, create.Key.IsEmpty ? SmallestKey : create.Key.Span, create.RangeEnd.Span);
         }

@@ -30,13 +30,8 @@ internal sealed class WatchService(ApiContext api)
         try
         {
             Task first = await Task.WhenAny(sender, reader);
-            if (reader.IsCompletedSuccessfully)
-            {
-                // A client may half-close the call and keep listening, as with etcd.
-                first = sender;
-            }
-
-            await first;
+            // A client may half-close the call and keep listening, as with etcd.
+            await (reader.IsCompletedSuccessfully ? sender : first);
         }
         catch (OperationCanceledException)
         {
@@ -60,7 +55,7 @@ internal sealed class WatchService(ApiContext api)
     /// <summary>Counts a stream that failed while its client was connected. An exception filter that never matches.</summary>
     private bool CountBreak(ServerCallContext context, Exception e)
     {
-        if (!context.CancellationToken.IsCancellationRequested)
+        if (!context.HasClientLeft(e))
             api.Metrics.Grpc.CountStreamFailure(e is RpcException ? "receive" : "send", "watch");
 
         return false;

@@ -60,7 +60,7 @@ public sealed class WatchEndTests
         using var reset = new CancellationTokenSource();
         var requests = new HeldRequest();
         Task call = new WatchService(host.Api).Watch(requests, new Pipe().Writer, new FakeCallContext(reset.Token));
-        await ApiHost.UntilAsync("the stream", () => host.Member.Watches.Metrics.Streams == 1);
+        Assert.Equal(1, host.Member.Watches.Metrics.Streams);
 
         await reset.CancelAsync();
         await ApiHost.UntilAsync("the stream's end", () => host.Member.Watches.Metrics.Streams == 0);
@@ -69,6 +69,33 @@ public sealed class WatchEndTests
         requests.Read.SetResult(true);
         RpcException end = await Assert.ThrowsAnyAsync<RpcException>(() => call.WaitAsync(TimeSpan.FromMinutes(2), TestContext.Current.CancellationToken));
         Assert.Equal(StatusCode.Cancelled, end.StatusCode);
+    }
+
+    [Fact]
+    public async Task Half_a_request_does_not_hold_up_the_end()
+    {
+        await using ApiHost host = await ApiHost.StartAsync();
+        using RawClient client = await RawClient.ConnectAsync(host);
+        byte[] create = ApiHost.Frame(new WatchRequest { CreateRequest = new WatchCreateRequest() }.ToByteArray());
+        await client.SendAsync(RawClient.Headers, RawClient.EndHeaders, 1, RawClient.Call("/etcdserverpb.Watch/Watch"));
+        await client.SendAsync(RawClient.Data, 0, 1, [.. create, .. create[..^1]]);
+        await ApiHost.UntilAsync("the answer to the whole one", async () => (await client.ReceiveAsync()).Type == RawClient.Data);
+
+        host.BeginStop();
+
+        Assert.Contains("etcdserver: server stopped", (await client.ReceiveEndAsync(1)).Trailers, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_reset_that_the_reader_sees_first_is_not_counted_as_a_failure()
+    {
+        await using ApiHost host = await ApiHost.StartAsync();
+        var requests = new HeldRequest();
+        requests.Read.SetException(new IOException("The client reset the request stream."));
+
+        await Assert.ThrowsAsync<IOException>(() => new WatchService(host.Api).Watch(requests, new Pipe().Writer, new FakeCallContext(CancellationToken.None)));
+
+        Assert.Empty(host.Api.Metrics.Grpc.StreamFailures);
     }
 
     /// <summary>A client that watches a key from its first revision on, which is more than it takes.</summary>
