@@ -65,21 +65,28 @@ internal static class MemberKillerExtensions
             context.EnvironmentVariables["Cluster__Control"] = context.ExecutionContext.Services.GetRequiredService<MemberKiller>().Address);
     }
 
+    /// <summary>
+    /// The process of a resource; null if it has none. The id of one that has ended may be another program's by now, and a signal to id 0 would reach the
+    /// AppHost's own process group.
+    /// </summary>
+    internal static int? ProcessIdOf(CustomResourceSnapshot resource)
+    {
+        int id = Convert.ToInt32(resource.Properties.FirstOrDefault(p => p.Name == "executable.pid")?.Value, CultureInfo.InvariantCulture);
+        return id > 0 && !KnownResourceStates.TerminalStates.Contains(resource.State?.Text) ? id : null;
+    }
+
     private static ResourceCommandState IfRunning(UpdateCommandStateContext context) =>
         context.ResourceSnapshot.State?.Text == KnownResourceStates.Running ? ResourceCommandState.Enabled : ResourceCommandState.Disabled;
 
     private static ExecuteCommandResult Kill(ExecuteCommandContext context)
     {
         ResourceNotificationService states = context.Services.GetRequiredService<ResourceNotificationService>();
-        if (!states.TryGetCurrentState(context.ResourceName, out ResourceEvent? now)
-            || now.Snapshot.Properties.FirstOrDefault(p => p.Name == "executable.pid")?.Value is not { } id)
-        {
+        if (!states.TryGetCurrentState(context.ResourceName, out ResourceEvent? now) || ProcessIdOf(now.Snapshot) is not { } id)
             return CommandResults.Failure("It does not run.");
-        }
 
         try
         {
-            using var process = Process.GetProcessById(Convert.ToInt32(id, CultureInfo.InvariantCulture));
+            using var process = Process.GetProcessById(id);
             process.Kill();
             return CommandResults.Success();
         }
