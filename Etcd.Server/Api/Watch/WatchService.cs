@@ -47,7 +47,7 @@ internal sealed class WatchService(ApiContext api)
             // Wait for the sender in any case: gRPC writes the trailers next, and the body allows one writer at a time.
             await sender.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             stream.Close();
-            // And for the reader: the connection then gives the request's buffers to other calls.
+            // Wait for the reader too: once the call has ended, Kestrel gives the request's buffers to other calls.
             await reader.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }

@@ -82,7 +82,7 @@ internal sealed class RecentBlocksPool(MemoryPool<byte> inner) : MemoryPool<byte
 
             IsReturned = true;
 #if DEBUG
-            // Code that still reads it would get another call's bytes now and then. This makes its tests fail each time.
+            // Overwrite the block, so that tests notice code that reads it after its return.
             Memory.Span.Fill(0xDD);
 #endif
             if (!(s_kept ??= new Kept()).TryAdd(this))

@@ -169,7 +169,7 @@ internal sealed class StreamReader(PeerContext context, PeerLink link, StreamKin
         }
     }
 
-    /// <summary>Apart from its loop, because .NET replaces precompiled code with optimized code only for new calls of a method.</summary>
+    /// <summary>Receives and delivers what has arrived. A method of its own: .NET never optimizes a precompiled loop that keeps running.</summary>
     /// <returns>False at the end of the stream.</returns>
     private bool ReadOnce(Stream body, IStreamDecoder decoder, ReceiveBuffer buffer)
     {

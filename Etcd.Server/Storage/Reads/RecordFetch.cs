@@ -104,7 +104,7 @@ internal static class RecordFetch
         if (length > bytesMax || !(segment.TryReadBlock(at, out record) || segment.Extent!.TryReadWithoutWaiting(segment.OffsetOf(at), length, out record)))
             return false;
 
-        // It arrives while the response's headers are prepared.
+        // The processor loads the record while gRPC prepares the response.
         Prefetch.Beginning(record.Span);
         return true;
     }
