@@ -21,6 +21,9 @@ internal sealed class Restores(RestoreParts parts) : IRestores
 
     private static readonly TimeSpan RetryPause = TimeSpan.FromMinutes(1);
 
+    // Without a quorum, this member cannot catch up. It then refuses by what it knows.
+    private static readonly TimeSpan CatchUpTimeout = TimeSpan.FromSeconds(3);
+
     // How often to look whether a member that has not answered yet is still connected.
     private static readonly TimeSpan ConnectionPoll = TimeSpan.FromSeconds(1);
 
@@ -46,9 +49,9 @@ internal sealed class Restores(RestoreParts parts) : IRestores
 
         try
         {
-            RequireMembers();
+            await RequireCurrentMembersAsync(cancellation);
             using IncomingState incoming = await ReceiveAsync(snapshot, bytes, cancellation);
-            RequireMembers();
+            await RequireCurrentMembersAsync(cancellation);
             LogIndex id = await BeginAsync(cancellation);
             return await DistributeAsync(id, incoming, cancellation);
         }
@@ -127,6 +130,22 @@ internal sealed class Restores(RestoreParts parts) : IRestores
             ? new RestoreException(
                 RestoreRefusal.NotSupported, $"member {NameOf(member)} runs etcd or an older version, which cannot restore into the running cluster")
             : new RestoreException(RestoreRefusal.NotNow, $"member {NameOf(member)} has not started yet");
+    }
+
+    /// <summary>Catches up before it refuses: this member may not have applied yet that another has started, was upgraded or has left.</summary>
+    private async Task RequireCurrentMembersAsync(CancellationToken cancellation)
+    {
+        try
+        {
+            RequireMembers();
+        }
+        catch (RestoreException)
+        {
+            Task caughtUp = parts.Node.LinearizeAsync(cancellation).AsTask().MayFailLate();
+            await caughtUp.WaitAsync(CatchUpTimeout, parts.Clock, cancellation).ConfigureAwait(Quietly);
+            cancellation.ThrowIfCancellationRequested();
+            RequireMembers();
+        }
     }
 
     private void RequireMembers()

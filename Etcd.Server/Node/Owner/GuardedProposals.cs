@@ -13,8 +13,11 @@ namespace Etcd.Server.Node.Owner;
 /// <param name="cluster">The members.</param>
 internal sealed class GuardedProposals(ClusterState cluster)
 {
-    // Commands that wait until the leader has applied the membership changes in its log. There are hardly ever any.
+    // Commands that wait until the leader knows the members. There are hardly ever any.
     private readonly List<Entry> _held = [];
+
+    // What was committed when the last of them came. Its proposer may have learned from these entries that a member has started or was upgraded.
+    private LogIndex _committedAtHold;
 
     // No restore's command that this member has put into the log as leader of this term is behind this entry.
     private LogIndex _lastOwn;
@@ -33,8 +36,9 @@ internal sealed class GuardedProposals(ClusterState cluster)
         Entry[] all = message.Entries.ToArray();
         Entry[] others = [.. all.Where(static entry => !IsOwn(entry))];
         StepResult result = others.Length == 0 ? StepResult.Accepted : raft.Step(message with { Entries = others });
-        // If no change is under way, a member is there that does not know them.
-        if (result == StepResult.Accepted && !raft.TakesChanges)
+        _committedAtHold = raft.Committed;
+        // If the leader knows the members, one of them does not know the commands.
+        if (result == StepResult.Accepted && !KnowsMembers(raft))
             _held.AddRange(all.Where(IsOwn));
 
         return result;
@@ -43,7 +47,7 @@ internal sealed class GuardedProposals(ClusterState cluster)
     /// <summary>Proposes what was held back, once it is known which members there are. If one of them does not know the commands, they are dropped.</summary>
     public void Release(IRaft raft)
     {
-        if (_held.Count == 0 || (raft.Role == RaftRole.Leader && !raft.TakesChanges))
+        if (_held.Count == 0 || (raft.Role == RaftRole.Leader && !KnowsMembers(raft)))
             return;
 
         if (raft.Role == RaftRole.Leader && AllKnow
@@ -59,6 +63,8 @@ internal sealed class GuardedProposals(ClusterState cluster)
     /// <param name="raft">Raft.</param>
     /// <param name="seen">The last entry in that state.</param>
     public bool HasOwnAfter(IRaft raft, LogIndex seen) => seen < _lastOwn && raft.Term == _lastTerm;
+
+    private bool KnowsMembers(IRaft raft) => raft.TakesChanges && raft.Applied >= _committedAtHold;
 
     private StepResult StepOwn(IRaft raft, in Message message)
     {

@@ -52,6 +52,8 @@ internal sealed class InProcessCluster : IAsyncDisposable
         foreach (string name in names)
             await cluster[name].StartedAsync();
 
+        // A member has started once it has applied its own attributes. The others apply them, and followers connect to each other, in their own time.
+        await UntilAsync("members that know and reach each other", () => cluster.Running.Values.All(static m => m.KnowsAndReachesAll));
         return cluster;
     }
 
@@ -160,6 +162,8 @@ internal sealed class InProcessCluster : IAsyncDisposable
 internal sealed record RunningMember(string Name, EtcdMember Member, PeerPort Peers) : IAsyncDisposable
 {
     public ClusterService Cluster => new(Member.Api);
+
+    public bool KnowsAndReachesAll => Member.Members.All(m => m.ClientUrls.Count > 0 && (m.Id == Member.MemberId || Member.Peers.ActiveSince(m.Id) is not null));
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 

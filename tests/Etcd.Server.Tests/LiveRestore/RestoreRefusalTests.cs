@@ -130,14 +130,8 @@ public sealed class RestoreRefusalTests
         byte[] snapshot = await SavedSnapshot.OfAsync(leader.Member);
         PreparedSnapshot prepared = await leader.Member.Api.Restores.PrepareAsync(SavedSnapshot.Pieces(snapshot), 0, Cancel);
 
-        // What such a member announces.
         RunningMember older = cluster.Running.Values.First(m => m != leader);
-        var attributes = new ClusterMemberAttrSetRequest
-        {
-            MemberID = older.Member.MemberId.Value,
-            MemberAttributes = new Attributes { Name = older.Name, ClientUrls = { "http://older:2379" } },
-        };
-        await leader.Member.Api.Proposals.ProposeAsync(RaftCommand.Create(RaftCommandKind.ClusterMemberAttrSet, attributes.ToByteArray()));
+        await AnnounceAsync(leader, AttributesOfOlderVersion(older));
         RestoreException refused = await RefusedAsync(leader, snapshot);
         Assert.Equal(
             (RestoreRefusal.NotSupported, $"member {older.Name} runs etcd or an older version, which cannot restore into the running cluster"),
@@ -147,6 +141,34 @@ public sealed class RestoreRefusalTests
         await RequireNothingAsync(cluster);
         refused = await Assert.ThrowsAsync<RestoreException>(() => leader.Member.Api.Restores.SwitchAsync(prepared.Id, Cancel));
         Assert.Equal(RestoreRefusal.NotFound, refused.Why);
+    }
+
+    /// <summary>A follower applies an entry a moment after the leader, so most rounds ask it before it knows of the upgrade.</summary>
+    [Fact]
+    public async Task A_member_that_was_just_upgraded_is_no_cause()
+    {
+        await using InProcessCluster cluster = await InProcessCluster.StartAsync(3);
+        RunningMember leader = await cluster.WaitForLeaderAsync();
+        RunningMember asked = await cluster.WaitForFollowerAsync();
+        for (int round = 0; round < 20; round++)
+        {
+            await AnnounceAsync(asked, AttributesOfOlderVersion(leader));
+            await AnnounceAsync(leader, AttributesCommand.Encode(leader.Member.MemberId, leader.Name, ["http://newer:2379"]));
+
+            // The snapshot is only looked at if the members are fit.
+            Assert.Equal(RestoreRefusal.Damaged, (await RefusedAsync(asked, [])).Why);
+        }
+    }
+
+    [Fact]
+    public async Task A_member_that_is_down_is_named_without_a_quorum_too()
+    {
+        await using InProcessCluster cluster = await InProcessCluster.StartAsync(2);
+        MemberId away = cluster["m2"].Member.MemberId;
+        await cluster.KillAsync("m2");
+        await InProcessCluster.UntilAsync("the loss of the connection", () => cluster["m1"].Member.Peers.ActiveSince(away) is null);
+
+        Assert.Equal("member m2 cannot be reached, and all members must have the snapshot", (await RefusedAsync(cluster["m1"], [])).Message);
     }
 
     [Fact]
@@ -169,6 +191,15 @@ public sealed class RestoreRefusalTests
 
     private static Task<RestoreException> RefusedAsync(RunningMember member, byte[] snapshot) =>
         Assert.ThrowsAsync<RestoreException>(() => member.Member.Api.Restores.PrepareAsync(SavedSnapshot.Pieces(snapshot), snapshot.Length, Cancel));
+
+    private static byte[] AttributesOfOlderVersion(RunningMember member) => new ClusterMemberAttrSetRequest
+    {
+        MemberID = member.Member.MemberId.Value,
+        MemberAttributes = new Attributes { Name = member.Name, ClientUrls = { "http://older:2379" } },
+    }.ToByteArray();
+
+    private static Task<ApplyOutcome> AnnounceAsync(RunningMember through, byte[] attributes) =>
+        through.Member.Api.Proposals.ProposeAsync(RaftCommand.Create(RaftCommandKind.ClusterMemberAttrSet, attributes));
 
     /// <summary>A snapshot of 300 KB, of another cluster.</summary>
     private static async Task<byte[]> LargeAsync()

@@ -69,6 +69,28 @@ public sealed class GuardedProposalsTests
         Assert.Equal(RaftCommandKind.PrepareState, Kind(Assert.Single(Write())));
     }
 
+    /// <summary>The member that proposes the command may have applied more than the leader.</summary>
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_command_waits_for_committed_entries_that_may_tell_of_an_upgrade(bool isUpgraded)
+    {
+        _cluster.Replace([Me, TestCluster.NewMember(2) with { SwitchesState = false }], [], null, null);
+        Propose(Put());
+        Write();
+        Propose(Prepare());
+        _guard.Release(_raft);
+        Assert.Empty(Write());
+
+        _cluster.Replace([Me, TestCluster.NewMember(2) with { SwitchesState = isUpgraded }], [], null, null);
+        Apply();
+        _guard.Release(_raft);
+        Assert.Equal(isUpgraded ? [RaftCommandKind.PrepareState] : [], Write().Select(static entry => Kind(entry)));
+        _cluster.Replace([Me], [], null, null);
+        _guard.Release(_raft);
+        Assert.Empty(Write());
+    }
+
     /// <summary>A lease that has expired may have all of its time after a restore.</summary>
     [Fact]
     public void What_the_leader_concluded_before_a_restore_is_not_proposed_after_it()
