@@ -17,11 +17,11 @@ namespace Etcd.Server.Node;
 
 /// <summary>
 /// One member's raft and log, as the rest of the server uses them. Takes proposals, reads and peers' messages; passes entries to the log store,
-/// messages to the peers, and committed entries to the state machine. Thread-safe, except for <see cref="RunLogOnce"/> and
-/// <see cref="EndLog"/>. It has no threads of its own, but three step machines:
+/// messages to the peers, and committed entries to the state machine. Thread-safe.
+/// It has no threads of its own, but three step machines:
 /// <list type="bullet">
 /// <item>the owner of raft, <see cref="RaftOwner"/>: any thread, one at a time; never blocks;</item>
-/// <item>the log, <see cref="LogWriter"/>: one thread, which blocks in the log store's sync;</item>
+/// <item>the log, <see cref="LogWriter"/>: one thread at a time, which blocks in the log store's sync;</item>
 /// <item>apply, <see cref="ApplyLoop"/>: any thread, one at a time.</item>
 /// </list>
 /// <see cref="IMemberEvents"/> is notified when there is work for the last two.
@@ -57,7 +57,7 @@ internal sealed class MemberNode : IProposals, IPeerInbox
         _log = new LogWriter(_shared, _owner);
         _proposals = new ClientProposals(_shared, _owner);
         _reads = new LinearizableReads(_shared, _owner);
-        _peers = new PeerMessages(_shared, _owner);
+        _peers = new PeerMessages(_shared, _owner, _log);
         _questions = new RaftQuestions(_shared, _owner);
         _keeper = new ExpiredLeases(this, parts.Leases, parts.Cluster, parts.Auth, parts.Clock, parts.Events);
     }
@@ -110,16 +110,14 @@ internal sealed class MemberNode : IProposals, IPeerInbox
     /// <inheritdoc cref="RaftOwner.RunOnce"/>
     public bool RunOnce() => _owner.RunOnce();
 
-    /// <summary>The log thread's step: the only one that blocks.</summary>
+    /// <summary>The log thread's step, which blocks.</summary>
     /// <returns>Whether there was anything to do.</returns>
     public bool RunLogOnce() => _log.RunOnce();
 
-    /// <summary>Reports how far the log has come, unless a failure has left that in doubt. Call it once the log thread has ended.</summary>
-    public void EndLog()
-    {
-        if (!Failed.IsFaulted)
-            _log.TellProven();
-    }
+    /// <summary>
+    /// Waits for a write that is under way, and reports how far the log has come, unless a failure has left that in doubt. Call it after <see cref="Stop"/>.
+    /// </summary>
+    public void EndLog() => _log.End();
 
     /// <summary>The apply step: applies committed entries and completes their requests, or does maintenance if there are none.</summary>
     /// <returns>When to call again unless woken before: zero if there is more to do.</returns>
@@ -203,6 +201,9 @@ internal sealed class MemberNode : IProposals, IPeerInbox
 
     /// <inheritdoc/>
     public void Deliver(in Message message) => _peers.Deliver(message);
+
+    /// <inheritdoc/>
+    public void DeliverAppends(ReadOnlySpan<Message> appends) => _peers.DeliverAppends(appends);
 
     /// <inheritdoc/>
     public void DeliverSnapshot(in Message message, string file) => _peers.DeliverSnapshot(message, file);

@@ -94,8 +94,7 @@ internal sealed class RaftOwner(SharedParts shared, ApplyLoop apply, StateRepair
     }
 
     /// <summary>
-    /// Runs after the thread has left the owner's step. Applies a small batch inline if no write waits for this thread, which
-    /// saves a lone request a wake-up; otherwise wakes the apply thread.
+    /// Runs after the thread has left the owner's step. Applies a small batch inline, which saves a wake-up; otherwise wakes the apply thread.
     /// </summary>
     private bool HandOver()
     {
@@ -103,7 +102,8 @@ internal sealed class RaftOwner(SharedParts shared, ApplyLoop apply, StateRepair
         if (toApply == CommittedWork.None)
             return false;
 
-        bool logWaits = _shared.Log.IsLogThread && _shared.Log.HasJobs;
+        // A sole voter's next write goes first: it is all that its requests wait for. With several voters, the wake-up costs more than that saves.
+        bool logWaits = _shared.Status.ReadsAreLocal && _shared.Log.IsLogThread && _shared.Log.HasJobs;
         // Applying may read files, which the thread of a trampoline must not.
         if (toApply != CommittedWork.SmallBatch || logWaits || Trampoline.IsRunning)
         {

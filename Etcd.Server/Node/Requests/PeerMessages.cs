@@ -1,3 +1,4 @@
+using Etcd.Server.Node.Log;
 using Etcd.Server.Node.Owner;
 using Etcd.Server.Peers;
 using Etcd.Server.Primitives;
@@ -6,16 +7,28 @@ using Etcd.Server.Raft;
 namespace Etcd.Server.Node.Requests;
 
 /// <summary>Brings messages from other members to the owner of raft. Thread-safe.</summary>
-internal sealed class PeerMessages(SharedParts shared, RaftOwner owner) : IPeerInbox
+internal sealed class PeerMessages(SharedParts shared, RaftOwner owner, LogWriter log) : IPeerInbox
 {
     /// <inheritdoc/>
     public void Deliver(in Message message)
     {
-        // Local message types are valid only from this member itself.
-        if (message.Type.IsLocal() || message.Type == MessageType.Snap || shared.End.Reason is not null)
-            return;
+        if (TryAdd(message))
+            owner.RunOnce();
+    }
 
-        if (shared.Inbox.TryAdd(message))
+    /// <inheritdoc/>
+    public void DeliverAppends(ReadOnlySpan<Message> appends)
+    {
+        LogIndex? beforeEntries = null;
+        foreach (ref readonly Message append in appends)
+        {
+            if (TryAdd(append) && !append.Entries.IsEmpty)
+                beforeEntries ??= append.Index;
+        }
+
+        // The earlier entries must be committed: the reader would learn of that only after its sync, and their clients would wait.
+        bool mayWrite = beforeEntries is { } before && appends[^1].Commit >= before;
+        if (!mayWrite || !log.TryStandIn())
             owner.RunOnce();
     }
 
@@ -38,6 +51,10 @@ internal sealed class PeerMessages(SharedParts shared, RaftOwner owner) : IPeerI
     /// <inheritdoc/>
     public void ReportSnapshot(MemberId member, bool arrived) =>
         Take(new Message { Type = MessageType.SnapStatus, From = member, Reject = !arrived });
+
+    // Local message types are valid only from this member itself.
+    private bool TryAdd(in Message message) =>
+        !message.Type.IsLocal() && message.Type != MessageType.Snap && shared.End.Reason is null && shared.Inbox.TryAdd(message);
 
     private void Take(in Message message, string? file = null)
     {

@@ -26,21 +26,32 @@ internal sealed record PeerContext(
     /// <summary>Delivers a message if it is for this member. Otherwise returns the reason for rejecting it.</summary>
     public PeerRefusal? Receive(in Message message)
     {
-        if (PeerAdmission.CheckMessage(Identity, message, Directory) is { } refusal)
+        if (Admits(message, out PeerRefusal? refusal))
+            Inbox.Deliver(message);
+
+        return refusal;
+    }
+
+    /// <summary>Whether a message may be delivered. If not, logs why.</summary>
+    /// <param name="message">The message.</param>
+    /// <param name="refusal">What its sender is told, if anything.</param>
+    public bool Admits(in Message message, out PeerRefusal? refusal)
+    {
+        refusal = PeerAdmission.CheckMessage(Identity, message, Directory);
+        if (refusal is { Text: var why })
         {
-            PeerLog.MessageRefused(Log, Identity.Self.ToString(), message.From.ToString(), message.Type.ToString(), refusal.Text);
-            return refusal;
+            PeerLog.MessageRefused(Log, Identity.Self.ToString(), message.From.ToString(), message.Type.ToString(), why);
+            return false;
         }
 
         if (!PeerAdmission.IsForTheNetwork(message.Type))
         {
             PeerLog.MessageRefused(Log, Identity.Self.ToString(), message.From.ToString(), message.Type.ToString(), "received a local message from the network");
             Metrics[message.From].CountReceiveFailure();
-            return null;
+            return false;
         }
 
-        Inbox.Deliver(message);
-        return null;
+        return true;
     }
 
     /// <summary>Whether the time limit has passed since a timestamp; false if the timestamp is zero.</summary>

@@ -13,13 +13,14 @@ namespace Etcd.Server.Tests.Node;
 /// One of three voters, spoken to by hand: what leaves before its write, what only behind it, and in which order a snapshot is
 /// taken. Recording fakes, every step called by the test.
 /// </summary>
-public sealed class MemberOrderTests
+public sealed partial class MemberOrderTests
 {
     private static readonly MemberId Me = new(1), Second = new(2), Third = new(3);
 
     private readonly List<string> _trace = [];
     private readonly FakeTimeProvider _clock = new();
     private readonly QueuedCompletions _completions = new();
+    private readonly Events _events = new();
     private readonly Log _log;
     private readonly RecordingPeers _peers;
     private readonly MemberNode _node;
@@ -43,6 +44,7 @@ public sealed class MemberOrderTests
             Completions = _completions,
             Ids = new RequestIds(Me, DateTimeOffset.UnixEpoch),
             Clock = _clock,
+            Events = _events,
         });
         _node.Start();
     }

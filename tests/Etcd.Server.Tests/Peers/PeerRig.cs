@@ -209,6 +209,7 @@ internal sealed class LoopbackRig : IPeerRig
         public async ValueTask DisposeAsync()
         {
             inbox.Door.Set();
+            inbox.Disk.Set();
             await transport.DisposeAsync();
             await server.StopAsync(CancellationToken.None);
             await server.DisposeAsync();

@@ -7,7 +7,7 @@ using Etcd.Server.Io.Os;
 namespace Etcd.Bench.Profile.Bare;
 
 /// <summary>
-/// Makes puts durable, with one thread: it writes all that wait into a file that is filled with zeros, syncs once and reports them. No checksums, and
+/// Makes puts durable, with one thread at a time: it writes all that wait into a file that is filled with zeros, syncs once and reports them. No checksums, and
 /// the file begins anew when it is full.
 /// </summary>
 internal sealed class BareLog : IDisposable
@@ -15,6 +15,7 @@ internal sealed class BareLog : IDisposable
     private const int FileBytes = 64 << 20;
     private const int GroupBytes = 1 << 20;
 
+    private readonly Lock _turn = new();
     private readonly ConcurrentQueue<BarePut> _waiting = new();
     private readonly List<BarePut> _group = [];
     private readonly byte[] _bytes = new byte[2 * GroupBytes];
@@ -37,10 +38,13 @@ internal sealed class BareLog : IDisposable
     }
 
     /// <summary>Takes a put of less than a megabyte.</summary>
-    public void Add(BarePut put)
+    /// <param name="put">The put.</param>
+    /// <param name="callerWrites">Whether the caller goes on to <see cref="WriteGroup"/>, in place of the log's thread.</param>
+    public void Add(BarePut put, bool callerWrites = false)
     {
         _waiting.Enqueue(put);
-        _thread.Wake();
+        if (!callerWrites)
+            _thread.Wake();
     }
 
     public void Dispose()
@@ -51,8 +55,9 @@ internal sealed class BareLog : IDisposable
 
     // Inlined into the loop of its thread, it would count as waiting for work.
     [MethodImpl(MethodImplOptions.NoInlining)]
-    private bool WriteGroup()
+    public bool WriteGroup()
     {
+        using Lock.Scope turn = _turn.EnterScope();
         int length = 0;
         while (length < GroupBytes && _waiting.TryDequeue(out BarePut? put))
         {

@@ -26,7 +26,7 @@ internal class BareMember : IDisposable
 
     protected virtual void Propose(BarePut put) => Log.Add(put);
 
-    /// <summary>Runs on the log's thread, with the puts in the order in which they were added.</summary>
+    /// <summary>Runs on the thread that has synced, with the puts in the order in which they were added.</summary>
     protected virtual void OnSynced(List<BarePut> group)
     {
         foreach (BarePut put in group)

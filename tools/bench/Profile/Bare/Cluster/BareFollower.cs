@@ -1,6 +1,6 @@
 namespace Etcd.Bench.Profile.Bare.Cluster;
 
-/// <summary>Sends its clients' puts to the leader, syncs what the leader sends, and confirms it.</summary>
+/// <summary>Sends its clients' puts to the leader, syncs what the leader sends, and confirms it. As in our server, its reader syncs a lone put itself.</summary>
 internal sealed class BareFollower : BareReplica
 {
     private readonly BareLink _leader;
@@ -28,19 +28,23 @@ internal sealed class BareFollower : BareReplica
 
     private void Receive(BareMessage kind, int index, byte[] put)
     {
+        bool isLone;
         lock (Gate)
         {
+            isLone = kind is BareMessage.Entry or BareMessage.OwnEntry && HasStoredAll;
             if (kind == BareMessage.Entry)
-                Append(new BarePut(put), isAwaited: false);
+                Append(new BarePut(put), isAwaited: false, callerWrites: isLone);
             else if (kind == BareMessage.OwnEntry)
-                Append(_proposed.Dequeue(), isAwaited: true);
+                Append(_proposed.Dequeue(), isAwaited: true, callerWrites: isLone);
             else if (kind == BareMessage.Commit)
                 Committed = index;
             else
                 _leader.Send(BareMessage.Heartbeat);
         }
 
-        if (kind == BareMessage.Commit)
+        if (isLone)
+            Log.WriteGroup();
+        else if (kind == BareMessage.Commit)
             StoreCommitted();
     }
 }

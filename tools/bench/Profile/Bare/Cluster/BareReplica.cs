@@ -19,13 +19,16 @@ internal abstract class BareReplica(string folder) : BareMember(folder)
 
     protected int Committed { get; set; }
 
+    protected bool HasStoredAll => _unstored.Count == 0;
+
     /// <summary>Under <see cref="Gate"/>.</summary>
     /// <param name="put">The next put of the log.</param>
     /// <param name="isAwaited">Whether a client of this member waits for it.</param>
-    protected void Append(BarePut put, bool isAwaited)
+    /// <param name="callerWrites">See <see cref="BareLog.Add"/>.</param>
+    protected void Append(BarePut put, bool isAwaited, bool callerWrites = false)
     {
         _unstored.Enqueue((put, isAwaited));
-        Log.Add(put);
+        Log.Add(put, callerWrites);
     }
 
     /// <summary>Under <see cref="Gate"/>: <see cref="Synced"/> has grown.</summary>
