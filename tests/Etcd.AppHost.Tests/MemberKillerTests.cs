@@ -1,8 +1,9 @@
 using AppHost.Samples;
+using Aspire.Hosting.Run;
 
 namespace Etcd.AppHost.Tests;
 
-/// <summary>Goal: the command that kills a member hits no other process.</summary>
+/// <summary>Goal: the commands that kill or pause a member hit no other process.</summary>
 public sealed class MemberKillerTests
 {
     [Theory]
@@ -13,10 +14,11 @@ public sealed class MemberKillerTests
     [InlineData("Running", null, null)]
     [InlineData("Starting", 0, null)]
     [InlineData("Finished", 4711, null)]
-    public void A_member_that_starts_or_has_ended_has_no_process_to_kill(string state, int? shown, int? expected)
+    public void A_member_that_starts_or_has_ended_has_no_process_to_signal(string state, int? shown, int? expected)
     {
         var member = new CustomResourceSnapshot { ResourceType = "Executable", State = state, Properties = [new("executable.pid", shown)] };
 
         Assert.Equal(expected, MemberKillerExtensions.ProcessIdOf(member));
+        Assert.Equal(expected, MemberProcess.IdOf(member));
     }
 }

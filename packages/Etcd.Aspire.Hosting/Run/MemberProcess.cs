@@ -46,9 +46,14 @@ internal static class MemberProcess
             : s;
     });
 
+    /// <summary>The process of a member; null if it has none. The id of one that has ended may be another program's by now.</summary>
+    public static int? IdOf(CustomResourceSnapshot member) =>
+        !KnownResourceStates.TerminalStates.Contains(member.State?.Text)
+        && member.Properties.FirstOrDefault(static p => p.Name == PidProperty)?.Value is int process and > 1 ? process : null;
+
     private static bool Signal(EtcdMemberResource member, ResourceNotificationService notifications, int signal) =>
         notifications.TryGetCurrentState(member.Name, out ResourceEvent? now)
-        && now.Snapshot.Properties.FirstOrDefault(static p => p.Name == PidProperty)?.Value is int process and > 1
+        && IdOf(now.Snapshot) is { } process
         && Kill(process, signal) == 0;
 
     [DllImport("libc", EntryPoint = "kill")]
