@@ -66,7 +66,7 @@ internal static class CompareCommand
         try
         {
             var machine = MachineFacts.Collect(folder);
-            Side? bare = options is { Members: 1, RunOurs: true } && options.Cells.Any(cell => cell.FixedLoad)
+            Side? bare = options is { Members: 1, RunOurs: true } && options.Cells.Any(cell => cell.IsSmallLoad)
                 ? new Side(Side.Bare, sides.Single(side => side.Name == Side.Ours).Executable)
                 : null;
             var comparison = new Comparison(options, sides, bare);

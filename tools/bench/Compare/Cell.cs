@@ -6,6 +6,8 @@ namespace Etcd.Bench.Compare;
 /// <summary>A row of the comparison: a workload with a number of clients, or at a fixed offered load.</summary>
 internal sealed record Cell(WorkloadKind Workload, int Clients, bool FixedLoad)
 {
+    public const int SmallLoadRounds = 3;
+
     // An open loop needs enough clients that a slow answer does not delay the next call.
     private const int FixedLoadClients = 1000;
 
@@ -16,6 +18,12 @@ internal sealed record Cell(WorkloadKind Workload, int Clients, bool FixedLoad)
     /// so its turns take about a second. Other loads run in one piece: a server that falls behind must not catch up while others are measured.
     /// </summary>
     public int Turns(TimeSpan duration) => Clients == 1 ? Math.Max(1, (int)duration.TotalSeconds) : 1;
+
+    /// <summary>Whether it measures what a call costs when little is asked. A bare server then runs it too, as the limit.</summary>
+    public bool IsSmallLoad => FixedLoad || (Workload == WorkloadKind.Put && Clients == 1);
+
+    /// <summary>How often each side is measured in a pass. The cost of small loads varies most from one measurement to the next.</summary>
+    public int Rounds => IsSmallLoad ? SmallLoadRounds : 1;
 
     public string Name
     {

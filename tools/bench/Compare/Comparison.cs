@@ -11,7 +11,7 @@ namespace Etcd.Bench.Compare;
 /// <param name="options">What is measured.</param>
 /// <param name="sides">The servers.</param>
 /// <param name="bare">
-/// The side of a <see cref="BareServer"/>, with the settings of that executable if .NET runs it; null for none. It runs the fixed loads only, as their limit.
+/// The side of a <see cref="BareServer"/>, with the settings of that executable if .NET runs it; null for none. It runs the small loads only, as their limit.
 /// </param>
 internal sealed class Comparison(CompareOptions options, IReadOnlyList<Side> sides, Side? bare)
 {
@@ -42,14 +42,10 @@ internal sealed class Comparison(CompareOptions options, IReadOnlyList<Side> sid
             }
 
             if (limit is not null)
-                OfBare(() => WarmUp(limit.Ports, options.Cells.Where(cell => cell.FixedLoad), cancellationToken));
+                OfBare(() => WarmUp(limit.Ports, options.Cells.Where(cell => cell.IsSmallLoad), cancellationToken));
 
             foreach (Cell cell in options.Cells)
-            {
-                LoadOptions load = RunCell(servers, cell, pass, cancellationToken);
-                if (limit is not null && cell.FixedLoad)
-                    OfBare(() => Record(bare!, limit.ProcessIds, cell, LoadGenerator.Run(load with { Ports = limit.Ports }, limit.ProcessIds, cancellationToken)));
-            }
+                RunCell(servers, cell.IsSmallLoad ? limit : null, cell, pass, cancellationToken);
         }
         finally
         {
@@ -70,8 +66,7 @@ internal sealed class Comparison(CompareOptions options, IReadOnlyList<Side> sid
             RequireNoErrors(LoadGenerator.Run(load with { Workload = kinds[slice % kinds.Length] }, [], cancellationToken));
     }
 
-    /// <returns>The load of a turn.</returns>
-    private LoadOptions RunCell(List<RunningServer> servers, Cell cell, int pass, CancellationToken cancellationToken)
+    private void RunCell(List<RunningServer> servers, BareServer? limit, Cell cell, int pass, CancellationToken cancellationToken)
     {
         Console.WriteLine($"  {cell.Name}");
         int turns = cell.Turns(options.Load.Duration);
@@ -79,23 +74,26 @@ internal sealed class Comparison(CompareOptions options, IReadOnlyList<Side> sid
         if (cell.FixedLoad)
             WithLog(servers[0], () => load = load with { Rate = FixedRate(servers[0], cell.Workload, pass, cancellationToken) });
 
-        var found = servers.ToDictionary(server => server, _ => new List<LoadResult>());
-        for (int turn = 1; turn <= turns; turn++)
+        var found = new Dictionary<Side, List<LoadResult>>();
+        int allTurns = turns * cell.Rounds;
+        for (int turn = 0; turn < allTurns; turn++)
         {
             foreach (RunningServer server in servers)
-            {
-                WithLog(server, () =>
-                {
-                    // The seed is an offset into the sequence of random keys. Offsets far apart give each turn other keys.
-                    LoadOptions own = load with { Ports = server.Ports(options.Target), Seed = load.Seed + ((ulong)(turn - 1) << 32) };
-                    found[server].Add(LoadGenerator.Run(own, server.ProcessIds, cancellationToken));
-                    if (turn == turns)
-                        Record(server.Side, server.ProcessIds, cell, LoadResult.Sum(found[server]));
-                });
-            }
+                WithLog(server, () => Measure(server.Side, server.Ports(options.Target), server.ProcessIds));
+
+            if (limit is not null)
+                OfBare(() => Measure(bare!, limit.Ports, limit.ProcessIds));
         }
 
-        return load;
+        void Measure(Side side, IReadOnlyList<int> ports, IReadOnlyList<int> processIds)
+        {
+            found.TryAdd(side, []);
+            List<LoadResult> results = found[side];
+            // The seed is an offset into the sequence of random keys. Offsets far apart give each turn other keys.
+            results.Add(LoadGenerator.Run(load with { Ports = ports, Seed = load.Seed + ((ulong)results.Count << 32) }, processIds, cancellationToken));
+            if (results.Count == allTurns)
+                Record(side, processIds, cell, LoadResult.Sum(results));
+        }
     }
 
     private double FixedRate(RunningServer server, WorkloadKind workload, int pass, CancellationToken cancellationToken)

@@ -40,7 +40,7 @@ internal static class MarkdownReport
             - Disk: {machine.Disk}.
             - {report.Quietness}.
             - Per pass: {load.KeySpace} keys put, warm-up {options.WarmUp.TotalSeconds:0.#} s of all these calls in turn, then each workload for {load.Duration.TotalSeconds:0.#} s after a ramp of {load.Ramp.TotalSeconds:0.#} s on new connections.
-            - The sides take turns at each workload. The others get no calls meanwhile, and may finish background work or return memory. A lone client's time is divided into turns of about a second, each with a ramp; its figures are over all of their calls.
+            - The sides take turns at each workload. The others get no calls meanwhile, and may finish background work or return memory. A lone client's time is divided into turns of about a second, each with a ramp. Lone puts and fixed loads are measured {Cell.SmallLoadRounds} times in a pass. Figures are over all calls of these turns.
             - Keys of {load.KeyBytes} bytes ({Values.NameOf(load.KeyOrder)} order), values of {load.ValueBytes} bytes. A client has one call at a time; clients share {(load.Connections > 0 ? $"{load.Connections} connections" : $"one connection each, up to {LoadOptions.ConnectionsDefaultMax}")}. Generator threads: {load.Threads}.
             """);
         foreach ((WorkloadKind workload, List<double> rates) in report.Rates)
@@ -51,7 +51,7 @@ internal static class MarkdownReport
         foreach (Side side in report.Sides)
         {
             text.Append("- ").Append(side.Name).Append(": ").AppendLine(side.Name == Side.Bare
-                ? "the limit of the fixed loads, as in the profile: Kestrel, the gRPC library, a synced file and a hash table, run by .NET. No checks, metrics, raft or history."
+                ? "the limit of lone puts and fixed loads, as in the profile: Kestrel, the gRPC library, a synced file and a hash table, run by .NET. No checks, metrics, raft or history."
                 : $"`{Path.GetFileName(side.Executable)}` {side.Version}");
         }
 
