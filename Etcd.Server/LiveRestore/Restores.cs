@@ -21,8 +21,9 @@ internal sealed class Restores(RestoreParts parts) : IRestores
 
     private static readonly TimeSpan RetryPause = TimeSpan.FromMinutes(1);
 
-    // Without a quorum, this member cannot catch up. It then refuses by what it knows.
-    private static readonly TimeSpan CatchUpTimeout = TimeSpan.FromSeconds(3);
+    // Time for members to connect, and to announce their attributes again after an upgrade.
+    private static readonly TimeSpan MembersPatience = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan MembersPoll = TimeSpan.FromMilliseconds(50);
 
     // How often to look whether a member that has not answered yet is still connected.
     private static readonly TimeSpan ConnectionPoll = TimeSpan.FromSeconds(1);
@@ -49,9 +50,9 @@ internal sealed class Restores(RestoreParts parts) : IRestores
 
         try
         {
-            await RequireCurrentMembersAsync(cancellation);
+            await RequireMembersSoonAsync(cancellation);
             using IncomingState incoming = await ReceiveAsync(snapshot, bytes, cancellation);
-            await RequireCurrentMembersAsync(cancellation);
+            await RequireMembersSoonAsync(cancellation);
             LogIndex id = await BeginAsync(cancellation);
             return await DistributeAsync(id, incoming, cancellation);
         }
@@ -132,19 +133,21 @@ internal sealed class Restores(RestoreParts parts) : IRestores
             : new RestoreException(RestoreRefusal.NotNow, $"member {NameOf(member)} has not started yet");
     }
 
-    /// <summary>Catches up before it refuses: this member may not have applied yet that another has started, was upgraded or has left.</summary>
-    private async Task RequireCurrentMembersAsync(CancellationToken cancellation)
+    /// <summary>Waits a little before it refuses: this member learns only a moment later that another has started, was upgraded or has left.</summary>
+    private async Task RequireMembersSoonAsync(CancellationToken cancellation)
     {
-        try
+        long began = parts.Clock.GetTimestamp();
+        while (true)
         {
-            RequireMembers();
-        }
-        catch (RestoreException)
-        {
-            Task caughtUp = parts.Node.LinearizeAsync(cancellation).AsTask().MayFailLate();
-            await caughtUp.WaitAsync(CatchUpTimeout, parts.Clock, cancellation).ConfigureAwait(Quietly);
-            cancellation.ThrowIfCancellationRequested();
-            RequireMembers();
+            try
+            {
+                RequireMembers();
+                return;
+            }
+            catch (RestoreException) when (parts.Clock.GetElapsedTime(began) < MembersPatience)
+            {
+                await Task.Delay(MembersPoll, parts.Clock, cancellation);
+            }
         }
     }
 

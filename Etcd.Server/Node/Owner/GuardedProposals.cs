@@ -8,7 +8,7 @@ namespace Etcd.Server.Node.Owner;
 /// <summary>
 /// Passes proposals to raft, and keeps the commands of a restore into the running cluster out of the log while a member may not know them: members of
 /// etcd, and of older versions, would stop at them. Whoever proposes one has looked at the members before, so this only concerns members that have been
-/// added since. Only for the thread inside <see cref="RaftOwner"/>.
+/// added since, or of which the leader knows less. Only for the thread inside <see cref="RaftOwner"/>.
 /// </summary>
 /// <param name="cluster">The members.</param>
 internal sealed class GuardedProposals(ClusterState cluster)
@@ -30,17 +30,17 @@ internal sealed class GuardedProposals(ClusterState cluster)
         if (raft.Role != RaftRole.Leader || !HasOwn(message.Entries.Span))
             return raft.Step(message);
 
-        if (raft.TakesChanges && AllKnow)
+        if (_held.Count == 0 && raft.TakesChanges && AllKnow)
             return StepOwn(raft, message);
 
         Entry[] all = message.Entries.ToArray();
         Entry[] others = [.. all.Where(static entry => !IsOwn(entry))];
         StepResult result = others.Length == 0 ? StepResult.Accepted : raft.Step(message with { Entries = others });
         _committedAtHold = raft.Committed;
-        // If the leader knows the members, one of them does not know the commands.
-        if (result == StepResult.Accepted && !KnowsMembers(raft))
+        if (result == StepResult.Accepted)
             _held.AddRange(all.Where(IsOwn));
 
+        Release(raft);
         return result;
     }
 

@@ -212,7 +212,7 @@ internal sealed record RunningMember(string Name, EtcdMember Member, PeerPort Pe
     }
 
     // Members that get no processor for a while elect another leader, in any test.
-    private Task DoAsync(string what, Func<Task> call) => InProcessCluster.UntilAsync($"{what} at {Name}", async () =>
+    public Task DoAsync(string what, Func<Task> call) => InProcessCluster.UntilAsync($"{what} at {Name}", async () =>
     {
         try
         {
