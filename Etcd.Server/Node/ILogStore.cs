@@ -3,7 +3,7 @@ using Etcd.Server.Raft;
 namespace Etcd.Server.Node;
 
 /// <summary>
-/// Makes the node's log durable: the WAL, or a recording fake. Called by the log thread only. Any exception is
+/// Makes the node's log durable: the WAL, or a recording fake. One thread at a time. Any exception is
 /// final: the state on disk is then unknown, and the member must stop (a failed sync must not be retried, because the
 /// kernel may have dropped the pages that it could not write).
 /// </summary>

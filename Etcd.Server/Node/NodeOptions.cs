@@ -2,7 +2,7 @@ using Etcd.Server.Primitives;
 
 namespace Etcd.Server.Node;
 
-/// <summary>Limits of the node that flags can set.</summary>
+/// <summary>Settings of the node, mostly from flags.</summary>
 internal sealed record NodeOptions
 {
     /// <summary>Largest log entry in bytes (--max-request-bytes). Beyond that: "request is too large".</summary>
@@ -28,6 +28,12 @@ internal sealed record NodeOptions
 
     /// <summary>Pending requests that fit into the lock-free ring; a power of two.</summary>
     public int PendingRequestSlots { get; init; } = 1 << 16;
+
+    /// <summary>
+    /// Whether no processor is left for the apply thread under load. Applying beside the next sync then only costs wake-ups, so a sole voter's log thread
+    /// applies more itself.
+    /// </summary>
+    public bool HasFewProcessors { get; init; }
 
     internal long RequestTimeoutTimestamps(TimeProvider clock) => Timestamps(RequestTimeout, clock);
 

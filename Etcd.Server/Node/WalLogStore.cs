@@ -3,7 +3,7 @@ using Etcd.Server.Wal;
 
 namespace Etcd.Server.Node;
 
-/// <summary>The node's log in the write-ahead log. Called by the log thread only.</summary>
+/// <summary>The node's log in the write-ahead log. One thread at a time.</summary>
 internal sealed class WalLogStore(WriteAheadLog log) : ILogStore
 {
     /// <inheritdoc/>

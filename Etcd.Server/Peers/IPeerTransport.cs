@@ -46,11 +46,7 @@ internal interface IPeerInbox
     /// Delivers a few short messages of the stream for appends, and may write and sync their entries on this thread. Only for a reader that has nothing
     /// else to read: further entries could share the sync.
     /// </summary>
-    void DeliverAppends(ReadOnlySpan<Message> appends)
-    {
-        foreach (ref readonly Message append in appends)
-            Deliver(append);
-    }
+    void DeliverAppends(ReadOnlySpan<Message> appends);
 
     /// <summary>Delivers a snapshot that has arrived completely and is durable.</summary>
     /// <param name="message">The message.</param>

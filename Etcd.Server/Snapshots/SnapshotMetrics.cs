@@ -2,7 +2,7 @@ using Etcd.Server.Primitives;
 
 namespace Etcd.Server.Snapshots;
 
-/// <summary>Data for etcd's metrics about .snap files. The log thread writes it; any thread may read it.</summary>
+/// <summary>Data for etcd's metrics about .snap files. The log's writer updates it; any thread may read it.</summary>
 /// <param name="clock">The clock.</param>
 internal sealed class SnapshotMetrics(TimeProvider clock)
 {

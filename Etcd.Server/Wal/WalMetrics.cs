@@ -2,9 +2,9 @@ using Etcd.Server.Primitives;
 
 namespace Etcd.Server.Wal;
 
-/// <summary>Data for etcd's etcd_disk_wal_* metrics. The log thread writes it; any thread may read it.</summary>
+/// <summary>Data for etcd's etcd_disk_wal_* metrics. The log's writer updates it; any thread may read it.</summary>
 /// <param name="clock">The clock.</param>
-/// <param name="slow">Called on the log thread with the duration of a slow sync. Must return soon.</param>
+/// <param name="slow">Called by the log's writer with the duration of a slow sync. Must return soon.</param>
 internal sealed class WalMetrics(TimeProvider clock, Action<TimeSpan>? slow = null)
 {
     /// <summary>Longer syncs count as slow, as in etcd.</summary>

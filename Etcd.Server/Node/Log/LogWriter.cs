@@ -9,14 +9,15 @@ namespace Etcd.Server.Node.Log;
 /// <summary>
 /// Writes the log, and the files of received snapshots. The log thread blocks in the log store's sync. The jobs that the
 /// owner queues meanwhile form the next group (group commit).
-/// <para>While that thread is idle, a peer's reader may <see cref="TryStandIn">stand in</see> for it. What the node says of the log thread then holds for the reader.</para>
+/// <para>While that thread is idle, a peer's reader may <see cref="TryStandIn">stand in</see> for it. A lock keeps them apart, so what is for the log thread only is safe for the reader too.</para>
 /// </summary>
 internal sealed class LogWriter(SharedParts shared, RaftOwner owner)
 {
     // Under constant load, report progress after this many entries.
     private const ulong ProvenUntoldMax = 1000;
 
-    // After this many groups of readers, the log thread prepares space for more. That would hold a reader up.
+    // After this many groups of readers, the log thread prepares space for more. That would hold a reader up. Their 8 KiB each fit into the half MiB
+    // by which the log's zeros lead.
     private const int StandInsPerWake = 64;
 
     private readonly Lock _turn = new();
@@ -70,12 +71,11 @@ internal sealed class LogWriter(SharedParts shared, RaftOwner owner)
             if (shared.End.Reason is not null || _queue.IsWriting)
                 return false;
 
-            // Only what this run brings is done here. Later work wakes the log thread.
+            // Work from this run of the owner does not wake the log thread; later work does.
             _queue.Enter();
             owner.RunOnce();
             _queue.Leave();
             WriteGroup();
-            Tidy();
             TellProven();
         }
         catch (Exception e)
@@ -87,7 +87,7 @@ internal sealed class LogWriter(SharedParts shared, RaftOwner owner)
             _turn.Exit();
         }
 
-        if (Interlocked.Increment(ref _standIns) % StandInsPerWake == 0)
+        if (Interlocked.Increment(ref _standIns) % StandInsPerWake == 0 || _queue.HasFilesToDelete)
             _events.OnLogWork();
 
         return true;

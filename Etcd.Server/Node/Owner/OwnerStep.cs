@@ -35,7 +35,7 @@ internal sealed class OwnerStep
         _repair = repair;
         _reads = new ReadRounds(shared);
         _guard = new GuardedProposals(shared.Parts.Cluster);
-        _proposals = new ProposalBatches(shared.Proposals, _guard);
+        _proposals = new ProposalBatches(shared.Proposals, _guard, shared.Parts.Options.HasFewProcessors);
         _transfers = new LeaderTransfers(shared.Parts);
         _leadership = new LeadershipChanges(shared, _reads, _transfers, repair);
         _ready = new ReadyHandler(shared, apply, _reads, _leadership);
@@ -51,13 +51,13 @@ internal sealed class OwnerStep
         bool written = _ready.TakeWritten();
         bool any = written | TakeArrivals() | TakeTicks() | TakeApplied() | TakeQuestions();
 
-        // A sole voter's write is committed at once. The log thread answers it, and proposes more in its next turn: so it wakes no other thread, and
+        // A sole voter's write is committed at once. The log thread applies it, and proposes more in its next turn: so it wakes fewer threads, and
         // more requests share the next sync. Not for a single request: two clients that take turns would only wait for each other.
-        bool answersFirst = written && _proposals.LastWereAFewShort && _shared.Status.ReadsAreLocal && _shared.Log.IsLogThread;
+        bool appliesFirst = written && _proposals.LastAreAppliedFirst && _shared.Status.ReadsAreLocal && _shared.Log.IsLogThread;
         bool more;
         do
         {
-            more = _reads.Run(_raft) | (!answersFirst && Propose());
+            more = _reads.Run(_raft) | (!appliesFirst && Propose());
             if (_ready.Run())
                 more = any = true;
         }

@@ -11,15 +11,16 @@ namespace Etcd.Server.Node.Owner;
 /// </summary>
 /// <param name="inbox">The requests.</param>
 /// <param name="guard">Passes them to raft.</param>
-internal sealed class ProposalBatches(ProposalInbox inbox, GuardedProposals guard)
+/// <param name="hasFewProcessors">See <see cref="NodeOptions.HasFewProcessors"/>.</param>
+internal sealed class ProposalBatches(ProposalInbox inbox, GuardedProposals guard, bool hasFewProcessors = false)
 {
     private readonly List<Proposal> _batch = [];
     private Entry[] _entries = new Entry[256];
     private Proposal? _changeUnderWay;
     private Term _changeTerm;
 
-    /// <summary>Whether the last batch had several requests, and on a sole voter the thread that applies them will also answer them.</summary>
-    public bool LastWereAFewShort { get; private set; }
+    /// <summary>Whether the last batch had several requests, which a sole voter's log thread is to apply before it writes again.</summary>
+    public bool LastAreAppliedFirst { get; private set; }
 
     /// <summary>Proposes up to one batch of waiting requests.</summary>
     /// <param name="raft">Raft.</param>
@@ -36,10 +37,7 @@ internal sealed class ProposalBatches(ProposalInbox inbox, GuardedProposals guar
 
         bool taken = Step(raft, _batch);
         if (taken)
-        {
-            LastWereAFewShort = _batch.Count > 1 && AnswerBatch.AreShort(_batch, isSoleVoter: true);
             _batch.Clear();
-        }
 
         return taken;
     }
@@ -125,7 +123,9 @@ internal sealed class ProposalBatches(ProposalInbox inbox, GuardedProposals guar
             From = raft.Id,
             Entries = _entries.AsMemory(0, proposals.Count),
         });
-        _entries.AsSpan(0, proposals.Count).Clear();
+        Span<Entry> entries = _entries.AsSpan(0, proposals.Count);
+        LastAreAppliedFirst = entries.Length > 1 && (AnswerBatch.AreShort(proposals, isSoleVoter: true) || (hasFewProcessors && ShortPuts.Are(entries)));
+        entries.Clear();
         return result == StepResult.Accepted;
     }
 }

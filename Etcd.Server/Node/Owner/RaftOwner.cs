@@ -102,10 +102,9 @@ internal sealed class RaftOwner(SharedParts shared, ApplyLoop apply, StateRepair
         if (toApply == CommittedWork.None)
             return false;
 
-        // A sole voter's next write goes first: it is all that its requests wait for. With several voters, the wake-up costs more than that saves.
-        bool logWaits = _shared.Status.ReadsAreLocal && _shared.Log.IsLogThread && _shared.Log.HasJobs;
+        bool logGoesFirst = toApply != CommittedWork.QuickBatch && _shared.Log.IsLogThread && _shared.Log.HasJobs;
         // Applying may read files, which the thread of a trampoline must not.
-        if (toApply != CommittedWork.SmallBatch || logWaits || Trampoline.IsRunning)
+        if (toApply == CommittedWork.Much || logGoesFirst || Trampoline.IsRunning)
         {
             _shared.Parts.Events.OnApplyWork();
             return true;

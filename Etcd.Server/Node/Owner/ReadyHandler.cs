@@ -14,6 +14,9 @@ internal enum CommittedWork
 
     /// <summary>Little enough for the thread that committed it to apply it at once.</summary>
     SmallBatch,
+
+    /// <summary>The same, and even a write that waits for that thread may come after it.</summary>
+    QuickBatch,
     Much,
 }
 
@@ -132,9 +135,8 @@ internal sealed class ReadyHandler
 
         if (_ready.CommittedEntries.Count > 0)
         {
-            // Pending work or a large batch takes too long to apply inline.
-            bool small = _apply.IsIdle && _ready.CommittedEntries.Count <= InlineMax;
-            _toApply = small && _toApply != CommittedWork.Much ? CommittedWork.SmallBatch : CommittedWork.Much;
+            // Pending work takes too long to apply inline.
+            _toApply = _apply.IsIdle && _toApply != CommittedWork.Much ? WorkOf(CollectionsMarshal.AsSpan(_ready.CommittedEntries)) : CommittedWork.Much;
             _shared.Traces.Enter(CollectionsMarshal.AsSpan(_ready.CommittedEntries), WriteStage.Apply);
             _shared.Committed.Enqueue(_ready.CommittedEntries);
             Entry last = _ready.CommittedEntries[^1];
@@ -149,6 +151,16 @@ internal sealed class ReadyHandler
         QueueAppend();
         // Otherwise the entries' bytes would stay in memory until the next batch.
         _ready.Clear();
+    }
+
+    private CommittedWork WorkOf(ReadOnlySpan<Entry> entries)
+    {
+        bool isSoleVoter = _shared.Status.ReadsAreLocal;
+        if (entries.Length > InlineMax)
+            return isSoleVoter && _shared.Parts.Options.HasFewProcessors && ShortPuts.Are(entries) ? CommittedWork.SmallBatch : CommittedWork.Much;
+
+        // A write that a sole voter has queued goes first: it is all that its requests wait for.
+        return !isSoleVoter && ShortPuts.Are(entries) ? CommittedWork.QuickBatch : CommittedWork.SmallBatch;
     }
 
     private void NoteCommitted(LogIndex index, Term term)

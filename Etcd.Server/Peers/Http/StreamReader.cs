@@ -188,7 +188,7 @@ internal sealed class StreamReader(PeerContext context, PeerLink link, StreamKin
         buffer.Advance(read);
         link.Traffic.CountReceived(read);
 
-        // Heartbeats and votes come on the other stream, so they never wait for the disk.
+        // Heartbeats and votes come on the other stream, whose reader never waits for the log.
         bool mayWrite = kind == StreamKind.MsgApp && BlockingConnection.TakeDrained() && buffer.Received.Length <= FewAppendsBytes;
         while (decoder.Decode(buffer.Received, out int taken, out Message message) is var item and not StreamItem.Incomplete)
         {

@@ -23,7 +23,7 @@ public sealed class MemberNodeTests : IMemberEvents
     private readonly QueuedCompletions _completions;
     private readonly FakeTimeProvider _clock = new();
     private readonly RecordingState _state;
-    private readonly MemberNode _node;
+    private MemberNode _node;
     private bool _applyWoken;
 
     public MemberNodeTests()
@@ -32,11 +32,17 @@ public sealed class MemberNodeTests : IMemberEvents
         _machine = new RecordingMachine(_trace);
         _completions = new QueuedCompletions(_trace);
         _state = new RecordingState(_trace);
+        _node = NewNode(new NodeOptions());
+    }
+
+    private MemberNode NewNode(NodeOptions options)
+    {
         var raft = new RaftNode(
             new RaftOptions { Id = new MemberId(1), Random = static _ => 0 },
             new RecoveredLog(default, null, [], default, new ConfState([new MemberId(1)], [])));
-        _node = new MemberNode(new MemberParts
+        return new MemberNode(new MemberParts
         {
+            Options = options,
             Raft = raft,
             Log = _log,
             Snapshots = new RecordingSnapshots(_trace),
@@ -159,6 +165,28 @@ public sealed class MemberNodeTests : IMemberEvents
         Drain();
         Assert.All(later, put => Assert.True(put.IsCompletedSuccessfully));
         Assert.Equal(isAppliedFirst, _trace.Contains($"append {calls + 2} {calls + 3}"));
+    }
+
+    [Theory]
+    [InlineData(true, 2, 0, true)]
+    [InlineData(true, 128, 0, true)]
+    [InlineData(true, 129, 0, false)]
+    [InlineData(true, 50, 1, false)]
+    [InlineData(false, 50, 0, false)]
+    public void With_few_processors_the_log_thread_applies_short_puts_before_it_writes_again(bool hasFew, int puts, int deletes, bool isAppliedFirst)
+    {
+        _node = NewNode(new NodeOptions { HasFewProcessors = hasFew });
+        Lead();
+        List<Task> calls =
+            [.. Enumerable.Range(0, puts + deletes).Select(i => _node.ProposeAsync(RaftCommand.Create(i < puts ? RaftCommandKind.Put : RaftCommandKind.DeleteRange, "a"u8)))];
+        _log.DuringSync = () => calls.Add(_node.ProposeAsync(Command("b")));
+        _applyWoken = false;
+        _node.RunLogOnce();
+        Assert.Equal((isAppliedFirst, !isAppliedFirst), (_trace.Contains("apply 2"), _applyWoken));
+
+        _log.DuringSync = null;
+        Drain();
+        Assert.All(calls, call => Assert.True(call.IsCompletedSuccessfully));
     }
 
     [Fact]

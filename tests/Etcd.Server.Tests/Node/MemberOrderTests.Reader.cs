@@ -1,3 +1,4 @@
+using Etcd.Server.Commands;
 using Etcd.Server.Node;
 using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
@@ -12,8 +13,20 @@ public sealed partial class MemberOrderTests
     {
         Follow();
         _node.DeliverAppends([AfterCommitted(1), Append(1, 2, Entry(1, 3)) with { Commit = new LogIndex(1) }]);
-        Assert.Equal(["apply 1", "publish 1", "append 2 3", "sync", "send AppResp 2"], _trace.Distinct());
+        Assert.Equal(["apply 1", "publish 1", "append 2 3", "sync", "send AppResp 2", "send AppResp 2"], _trace);
         Assert.Equal((0, 0, new LogIndex(1)), (_events.LogWakes, _events.ApplyWakes, _events.Proven));
+    }
+
+    [Theory]
+    [InlineData((int)RaftCommandKind.DeleteRange, 1)]
+    [InlineData((int)RaftCommandKind.Txn, 1)]
+    [InlineData((int)RaftCommandKind.Put, 100_000)]
+    public void A_write_does_not_wait_for_an_entry_that_may_take_long_to_apply(int kind, int bytes)
+    {
+        Follow((RaftCommandKind)kind, bytes);
+        _node.DeliverAppends([AfterCommitted(1)]);
+        Assert.Equal(["append 2", "sync", "send AppResp 2"], _trace);
+        Assert.Equal(1, _events.ApplyWakes);
     }
 
     [Fact]
@@ -91,9 +104,11 @@ public sealed partial class MemberOrderTests
     private static Message AfterCommitted(ulong after) => Append(1, after, Entry(1, after + 1)) with { Commit = new LogIndex(after) };
 
     /// <summary>Leaves entry 1 durable and not committed.</summary>
-    private void Follow()
+    private void Follow(RaftCommandKind kind = RaftCommandKind.Put, int bytes = 1)
     {
-        _node.Deliver(AfterCommitted(0));
+        var command = RaftCommand.Create(kind, new byte[bytes]);
+        command.Seal(1, 0);
+        _node.Deliver(Append(1, 0, Entry(1, 1) with { Data = command.Data }));
         Drain();
         _trace.Clear();
         _events.LogWakes = _events.ApplyWakes = 0;

@@ -34,7 +34,7 @@ public sealed class WritingReaderTests
         Assert.Equal(MessageType.App, Assert.Single(follower.Inbox.Writes).Type);
     }
 
-    /// <summary>With a sync for each read, a follower with a slow disk would never catch up.</summary>
+    /// <summary>With a sync for each read, a follower with a slow disk would never catch up. With these sizes, some of HTTP's reads of 4 KiB end where a message does.</summary>
     [Theory]
     [InlineData(60, 300)]
     [InlineData(3, 8000)]
