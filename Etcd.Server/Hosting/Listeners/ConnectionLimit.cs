@@ -1,3 +1,4 @@
+using Etcd.Server.Primitives;
 using Microsoft.Extensions.Logging;
 
 namespace Etcd.Server.Hosting.Listeners;
@@ -15,7 +16,7 @@ internal sealed class ConnectionLimit(int max, TimeProvider time, ILogger logger
     private readonly int? _files = FileLimit.Current;
 
     // At the limit, clients try again all the time.
-    private readonly LogThrottle _line = new(time);
+    private readonly LogThrottle _line = new(time, TimeSpan.FromMinutes(10));
 
     private int _open;
 

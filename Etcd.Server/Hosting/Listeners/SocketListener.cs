@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Runtime.CompilerServices;
+using Etcd.Server.Primitives;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.Logging;
@@ -41,7 +42,7 @@ internal sealed class SocketListener : IConnectionListener
         _limit = limit;
         _fileMax = OperatingSystem.IsWindows() || FileLimit.Current is not { } files ? int.MaxValue : files - options.FilesSpared;
         _time = time;
-        _line = new LogThrottle(time);
+        _line = new LogThrottle(time, TimeSpan.FromMinutes(10));
         _logger = loggers.CreateLogger("Etcd.Server.Listeners");
         _connections = new SocketConnectionContextFactory(Settings(transport), loggers.CreateLogger("Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets"));
         options.PrepareConnections?.Invoke(_connections);

@@ -10,6 +10,7 @@ internal sealed class PeerLink : IAsyncDisposable
 {
     private readonly PeerContext _context;
     private readonly PeerStatus _status;
+    private readonly LogThrottle _droppedLine;
     private readonly PipelineSender _pipeline;
     private readonly SnapshotSender _snapshots;
     private readonly AttachedStream?[] _attached = new AttachedStream?[2];
@@ -30,6 +31,7 @@ internal sealed class PeerLink : IAsyncDisposable
         Traffic = context.Metrics[member];
         Urls = new UrlPicker(urls);
         _status = new PeerStatus(context.Clock);
+        _droppedLine = new LogThrottle(context.Clock, TimeSpan.FromSeconds(1));
         _pipeline = new PipelineSender(context, this, _stopping.Token);
         _snapshots = new SnapshotSender(context, this, _stopping.Token);
         if (isMember)
@@ -64,8 +66,12 @@ internal sealed class PeerLink : IAsyncDisposable
         if (Outbox.Add(message) != PeerChannel.Dropped)
             return;
 
-        PeerLog.Dropped(
-            _context.Log, message.Type.ToString(), _context.Identity.Self.ToString(), message.From.ToString(), Member.ToString(), ActiveSince is not null);
+        if (_droppedLine.IsDue())
+        {
+            PeerLog.Dropped(
+                _context.Log, message.Type.ToString(), _context.Identity.Self.ToString(), message.From.ToString(), Member.ToString(), ActiveSince is not null);
+        }
+
         ReportLost();
     }
 

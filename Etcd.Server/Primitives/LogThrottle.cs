@@ -1,20 +1,18 @@
-namespace Etcd.Server.Hosting.Listeners;
+namespace Etcd.Server.Primitives;
 
 /// <summary>Limits a log line that could otherwise repeat a hundred times per second. Thread-safe; two simultaneous callers may both log.</summary>
-internal sealed class LogThrottle(TimeProvider time)
+internal sealed class LogThrottle(TimeProvider time, TimeSpan interval)
 {
-    private static readonly TimeSpan Interval = TimeSpan.FromMinutes(10);
-
     private long _next = long.MinValue;
 
-    /// <summary>Whether to log now. If so, it returns false for the next ten minutes.</summary>
+    /// <summary>Whether to log now. If so, it returns false for the next interval.</summary>
     public bool IsDue()
     {
         long now = time.GetUtcNow().Ticks;
         if (now < Volatile.Read(ref _next))
             return false;
 
-        Volatile.Write(ref _next, now + Interval.Ticks);
+        Volatile.Write(ref _next, now + interval.Ticks);
         return true;
     }
 }
