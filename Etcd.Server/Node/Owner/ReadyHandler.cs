@@ -37,7 +37,7 @@ internal sealed class ReadyHandler
     private readonly MessageSender _sender;
     private readonly Ready _ready = new();
     private readonly Dictionary<(LogIndex, Term), string> _received = [];
-    private CommittedWork _toApply;
+    private volatile CommittedWork _toApply;
 
     // The term of the newest entry known to be committed, and the index of an entry in that term.
     private Term _committedTerm;
@@ -136,9 +136,11 @@ internal sealed class ReadyHandler
         if (_ready.CommittedEntries.Count > 0)
         {
             // Pending work takes too long to apply inline.
-            _toApply = _apply.IsIdle && _toApply != CommittedWork.Much ? WorkOf(CollectionsMarshal.AsSpan(_ready.CommittedEntries)) : CommittedWork.Much;
+            CommittedWork work = _apply.IsIdle && _toApply != CommittedWork.Much ? WorkOf(CollectionsMarshal.AsSpan(_ready.CommittedEntries)) : CommittedWork.Much;
             _shared.Traces.Enter(CollectionsMarshal.AsSpan(_ready.CommittedEntries), WriteStage.Apply);
             _shared.Committed.Enqueue(_ready.CommittedEntries);
+            // Only now: a thread that has just left the owner may take this, and must then find the entries.
+            _toApply = work;
             Entry last = _ready.CommittedEntries[^1];
             NoteCommitted(last.Index, last.Term);
             // Entries handed over for applying are durable here, too.
