@@ -1,4 +1,6 @@
+using Etcd.Protocol.Wire;
 using Etcd.Server.Commands;
+using Etcd.Server.Commands.Requests;
 using Etcd.Server.Raft;
 
 namespace Etcd.Server.Node.Owner;
@@ -22,10 +24,25 @@ internal static class ShortPuts
         foreach (ref readonly Entry entry in entries)
         {
             bytes += entry.Data.Length;
-            if (bytes > BytesMax || entry.Type != EntryType.Normal || CommandReader.PeekField(entry.Data.Span) != (int)RaftCommandKind.Put)
+            if (bytes > BytesMax || entry.Type != EntryType.Normal || !IsPlainPut(entry.Data.Span))
                 return false;
         }
 
         return true;
+    }
+
+    /// <summary>The previous value of a key may be long, and on the disk.</summary>
+    private static bool IsPlainPut(ReadOnlySpan<byte> command)
+    {
+        try
+        {
+            var reader = new ProtoReader(command);
+            return reader.ReadTag() == ProtoWriter.Tag(CommandFields.Put, ProtoWireType.LengthDelimited) && !new PutRequestView(reader.ReadBytes()).NeedsPrevious;
+        }
+        catch (ProtoFormatException)
+        {
+            // Applying it reports that.
+            return false;
+        }
     }
 }

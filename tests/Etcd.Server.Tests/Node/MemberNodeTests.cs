@@ -171,6 +171,7 @@ public sealed class MemberNodeTests : IMemberEvents
     [InlineData(true, 2, 0, true)]
     [InlineData(true, 128, 0, true)]
     [InlineData(true, 129, 0, false)]
+    [InlineData(true, 2, 1, false)]
     [InlineData(true, 50, 1, false)]
     [InlineData(false, 50, 0, false)]
     public void With_few_processors_the_log_thread_applies_short_puts_before_it_writes_again(bool hasFew, int puts, int deletes, bool isAppliedFirst)
@@ -178,7 +179,7 @@ public sealed class MemberNodeTests : IMemberEvents
         _node = NewNode(new NodeOptions { HasFewProcessors = hasFew });
         Lead();
         List<Task> calls =
-            [.. Enumerable.Range(0, puts + deletes).Select(i => _node.ProposeAsync(RaftCommand.Create(i < puts ? RaftCommandKind.Put : RaftCommandKind.DeleteRange, "a"u8)))];
+            [.. Enumerable.Range(0, puts + deletes).Select(i => _node.ProposeAsync(RaftCommand.Create(i < puts ? RaftCommandKind.Put : RaftCommandKind.DeleteRange, [])))];
         _log.DuringSync = () => calls.Add(_node.ProposeAsync(Command("b")));
         _applyWoken = false;
         _node.RunLogOnce();

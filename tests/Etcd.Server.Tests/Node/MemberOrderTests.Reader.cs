@@ -1,7 +1,9 @@
+using Etcd.Protocol.Etcdserverpb;
 using Etcd.Server.Commands;
 using Etcd.Server.Node;
 using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
+using Google.Protobuf;
 
 namespace Etcd.Server.Tests.Node;
 
@@ -21,9 +23,10 @@ public sealed partial class MemberOrderTests
     [InlineData((int)RaftCommandKind.DeleteRange, 1)]
     [InlineData((int)RaftCommandKind.Txn, 1)]
     [InlineData((int)RaftCommandKind.Put, 100_000)]
-    public void A_write_does_not_wait_for_an_entry_that_may_take_long_to_apply(int kind, int bytes)
+    [InlineData((int)RaftCommandKind.Put, 1, true)]
+    public void A_write_does_not_wait_for_an_entry_that_may_take_long_to_apply(int kind, int bytes, bool prevKv = false)
     {
-        Follow((RaftCommandKind)kind, bytes);
+        Follow((RaftCommandKind)kind, bytes, prevKv);
         _node.DeliverAppends([AfterCommitted(1)]);
         Assert.Equal(["append 2", "sync", "send AppResp 2"], _trace);
         Assert.Equal(1, _events.ApplyWakes);
@@ -104,9 +107,9 @@ public sealed partial class MemberOrderTests
     private static Message AfterCommitted(ulong after) => Append(1, after, Entry(1, after + 1)) with { Commit = new LogIndex(after) };
 
     /// <summary>Leaves entry 1 durable and not committed.</summary>
-    private void Follow(RaftCommandKind kind = RaftCommandKind.Put, int bytes = 1)
+    private void Follow(RaftCommandKind kind = RaftCommandKind.Put, int bytes = 1, bool prevKv = false)
     {
-        var command = RaftCommand.Create(kind, new byte[bytes]);
+        var command = RaftCommand.Create(kind, new PutRequest { Key = ByteString.CopyFrom(new byte[bytes]), PrevKv = prevKv }.ToByteArray());
         command.Seal(1, 0);
         _node.Deliver(Append(1, 0, Entry(1, 1) with { Data = command.Data }));
         Drain();

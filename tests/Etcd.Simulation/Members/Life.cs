@@ -251,7 +251,7 @@ internal sealed class Life : SimProcess, IMemberHost, ICompletions
 
     private void OnChange(Entry entry, ConfChange change) => _cluster.OnConfigurationApplied(entry, change);
 
-    private MemberSettings Settings(SwarmOptions options, SimRandom random)
+    private static MemberSettings Settings(SwarmOptions options, SimRandom random)
     {
         var settings = new MemberSettings(new ServerOptions
         {
@@ -266,7 +266,7 @@ internal sealed class Life : SimProcess, IMemberHost, ICompletions
             Leases = new LeaseOptions { Checkpoints = true, CheckpointInterval = TimeSpan.FromSeconds(options.LeaseCheckpointSeconds) },
             Checkpoints = new CheckpointOptions { Entries = options.CheckpointEntries },
             Watches = options.WatchHub,
-            Node = new NodeOptions { PendingRequestSlots = 64, HasFewProcessors = Machine.Id.Value % 2 == 0 },
+            Node = new NodeOptions { PendingRequestSlots = 64, HasFewProcessors = true },
             Raft = id => new RaftOptions
             {
                 Id = id,
