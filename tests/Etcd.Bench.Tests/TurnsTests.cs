@@ -12,7 +12,7 @@ public sealed class TurnsTests
     [InlineData(1, false, 0.1, 1)]
     [InlineData(1000, true, 4, 1)]
     [InlineData(100, false, 4, 1)]
-    public void A_lone_client_takes_turns_of_a_second_and_other_loads_run_in_one_piece(int clients, bool isFixed, double seconds, int turns) =>
+    public void A_lone_client_takes_turns_of_a_second_and_the_time_of_other_loads_is_not_divided(int clients, bool isFixed, double seconds, int turns) =>
         Assert.Equal(turns, new Cell(WorkloadKind.Put, clients, isFixed).Turns(TimeSpan.FromSeconds(seconds)));
 
     [Fact]

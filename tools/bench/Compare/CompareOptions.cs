@@ -35,7 +35,7 @@ internal sealed record CompareOptions
     /// <summary>The executable to use as our server; null to build Etcd.Server.</summary>
     public string? ServerPath { get; init; }
 
-    /// <summary>Whether small loads are measured, too.</summary>
+    /// <summary>Whether the command <c>light</c> follows.</summary>
     public bool WithLightLoads { get; init; }
 
     public required string WorkFolder { get; init; }
