@@ -16,8 +16,8 @@ internal sealed class LogWriter(SharedParts shared, RaftOwner owner)
     // Under constant load, report progress after this many entries.
     private const ulong ProvenUntoldMax = 1000;
 
-    // After this many groups of readers, the log thread prepares space for more. That would hold a reader up. At 8 KiB each, they fill about the half MiB
-    // by which the log's zeros lead at least.
+    // Only the log thread fills the file with zeros ahead, so a reader wakes it after this many writes.
+    // They add about half a MiB at most, and the log thread prepares at least that much.
     private const int StandInsPerWake = 64;
 
     private readonly Lock _turn = new();

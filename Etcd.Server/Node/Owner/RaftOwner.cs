@@ -94,7 +94,7 @@ internal sealed class RaftOwner(SharedParts shared, ApplyLoop apply, StateRepair
     }
 
     /// <summary>
-    /// Runs after the thread has left the owner's step. Applies a small batch inline, which saves a wake-up; otherwise wakes the apply thread.
+    /// Runs after the thread has left the owner's step. Applies a small batch inline, unless a write must go first; otherwise wakes the apply thread.
     /// </summary>
     private bool HandOver()
     {

@@ -31,7 +31,7 @@ internal static class ShortPuts
         return true;
     }
 
-    /// <summary>The previous value of a key may be long, and on the disk.</summary>
+    /// <summary>Whether it is a put that does not ask for the key's previous record, which may be long and on the disk.</summary>
     private static bool IsPlainPut(ReadOnlySpan<byte> command)
     {
         try

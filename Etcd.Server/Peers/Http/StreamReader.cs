@@ -183,7 +183,7 @@ internal sealed class StreamReader(PeerContext context, PeerLink link, StreamKin
         if (read == 0)
             return false;
 
-        // The time of the delivery is no silence of the other member.
+        // Delivering may wait for the disk. Tick must not take that for a silent connection.
         Volatile.Write(ref _lastRead, 0);
         buffer.Advance(read);
         link.Traffic.CountReceived(read);
