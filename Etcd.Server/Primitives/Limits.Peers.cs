@@ -21,6 +21,12 @@ internal static partial class Limits
     /// <summary>Bytes waiting on one stream; a single larger message is allowed. Beyond: as above.</summary>
     public const int PeerStreamBytesMax = 64 * 1024 * 1024;
 
+    /// <summary>
+    /// Bytes of entries that a follower has not acknowledged. Beyond: the leader waits. They must fit into a stream's queue with room to spare:
+    /// after a dropped append the leader sends all of them again, which would overflow the queue again.
+    /// </summary>
+    public const int PeerInflightBytesMax = PeerStreamBytesMax / 4;
+
     /// <summary>Messages waiting to be posted one by one (etcd: pipelineBufSize). Beyond: dropped and reported.</summary>
     public const int PeerPipelineMessagesMax = 64;
 

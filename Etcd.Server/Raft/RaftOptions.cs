@@ -29,8 +29,8 @@ internal sealed record RaftOptions
     /// <summary>The most append messages in flight to one follower (etcd: 4096/8).</summary>
     public int InflightMessagesMax { get; init; } = 512;
 
-    /// <summary>The most bytes of entries in flight to one follower; 0 for no bound.</summary>
-    public long InflightBytesMax { get; init; }
+    /// <summary>The most bytes of entries in flight to one follower; 0 for no bound, as in etcd.</summary>
+    public long InflightBytesMax { get; init; } = Limits.PeerInflightBytesMax;
 
     /// <summary>The most bytes of uncommitted entries; a leader drops proposals beyond that (etcd: 1 GiB).</summary>
     public long UncommittedBytesMax { get; init; } = 1L << 30;
