@@ -57,7 +57,7 @@ public sealed class StackSamplerTests
             "put",
             new() { [ServerStep.Rest] = 150, [ServerStep.Store] = 30, [ServerStep.Compiler] = 20 },
             new() { [ServerStep.Rest] = 140, [ServerStep.Store] = 60 },
-            Echo: null, Syncs: null, Etcd: null);
+            Error: 0, Echo: null, Syncs: null, Etcd: null);
 
         Assert.Equal((ServerStep.Compiler, 10), profile.LargestExcess);
     }

@@ -65,7 +65,7 @@ internal static class ProfileCommand
         - Disk: {machine.Disk}.
         - Values have 256 bytes; ranges read one key, linearizable.
         - "At half" is half of etcd's maximum, measured just before, with up to 1000 calls at a time. Without etcd, that rate is fixed.
-        - The servers are measured in turns, without sampling; the figures are medians. Then they are sampled in turns, which only divides the sum. For their sake .NET runs with `DOTNET_EnableWriteXorExecute=0`, which makes compiling cheaper.
+        - The servers are measured in turns of {Turns.Length.TotalMilliseconds} ms, without sampling; the figures are means. After ± is the standard error over these turns; new processes can differ by more. Then the servers are sampled in turns, which only divides the sum. For their sake .NET runs with `DOTNET_EnableWriteXorExecute=0`, which makes compiling cheaper.
         - In brackets is the limit of a step: the same step of a bare server. It has Kestrel and the gRPC library as our server uses them. One more thread syncs puts in groups and keeps them in a hash table. It has no checks, metrics, raft or history. At a fixed rate, a step of it can cost more than ours: it is done sooner, so fewer calls share a system call.
         - Three bare servers send the messages and make the syncs that ours do for a lone put, and exchange heartbeats. Their leader is fixed, and the messages go over plain TCP instead of HTTP. They send each put alone, so they are a limit only while puts do not overlap.
         - The echo is one process of Kestrel with the server's settings and threads, without the gRPC library and without any work. A single client calls it as often as our server has answered.
@@ -83,6 +83,7 @@ internal static class ProfileCommand
             Row(step.Name, found.Select(load => Beside(load, steps => steps.GetValueOrDefault(step))));
 
         Row("**all**", found.Select(load => Beside(load, steps => steps.Values.Sum())));
+        Row("all, above the limit", found.Select(load => $"{Number(load.Steps.Values.Sum() - load.BareSteps.Values.Sum())} ± {Number(load.Error)}"));
         Row("the step furthest above its limit", found.Select(load => load.LargestExcess.Step.Name));
         Row("its excess, in % of all", found.Select(load => Number(load.LargestExcess.Percent)));
         Row("limit: a bare echo on Kestrel", found.Select(load => Number(load.Echo)));

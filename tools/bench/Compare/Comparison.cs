@@ -89,8 +89,7 @@ internal sealed class Comparison(CompareOptions options, IReadOnlyList<Side> sid
         {
             found.TryAdd(side, []);
             List<LoadResult> results = found[side];
-            // The seed is an offset into the sequence of random keys. Offsets far apart give each turn other keys.
-            results.Add(LoadGenerator.Run(load with { Ports = ports, Seed = load.Seed + ((ulong)results.Count << 32) }, processIds, cancellationToken));
+            results.Add(LoadGenerator.Run(load.ForTurn(results.Count) with { Ports = ports }, processIds, cancellationToken));
             if (results.Count == allTurns)
                 Record(side, processIds, cell, LoadResult.Sum(results));
         }

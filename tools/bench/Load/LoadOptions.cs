@@ -65,6 +65,9 @@ internal sealed record LoadOptions
 
     public int ConnectionCount => Math.Min(Clients, Connections > 0 ? Connections : ConnectionsDefaultMax);
 
+    /// <summary>The same load with other keys for each turn. The seed is an offset into the sequence of random keys, and these are far apart.</summary>
+    public LoadOptions ForTurn(int turn) => this with { Seed = Seed + ((ulong)turn << 32) };
+
     /// <summary>The load that puts each key of the key space once.</summary>
     public LoadOptions ForPreload() => this with
     {

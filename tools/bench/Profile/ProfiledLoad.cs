@@ -25,8 +25,6 @@ internal sealed record ProfiledLoad(string Title, int Members, WorkloadKind Work
         new("a second of three idle members", 3, WorkloadKind.Put, Clients: 0),
     ];
 
-    private const int Turns = 9;
-
     // With more clients, several puts share a sync.
     private const int FewClients = 10;
 
@@ -54,7 +52,6 @@ internal sealed record ProfiledLoad(string Title, int Members, WorkloadKind Work
             Workload = Workload,
             Clients = Clients,
             Rate = Rate,
-            Duration = duration / Turns,
         };
         if (original is not null)
         {
@@ -71,43 +68,46 @@ internal sealed record ProfiledLoad(string Title, int Members, WorkloadKind Work
         // A lone client would call the echo so often that its threads never sleep.
         LoadOptions ofEcho = load with { Ports = echo.Ports, Rate = Clients == 1 ? warmRate : load.Rate };
         List<double> all = [], bares = [], echoed = [], originals = [];
-        for (int turn = 0; turn < Turns; turn++)
-        {
-            all.Add(Microseconds(load, server.ProcessIds, stop));
-            bares.Add(Microseconds(ofBare, bare.ProcessIds, stop));
-            if (!IsIdle)
-                echoed.Add(Microseconds(ofEcho, echo.ProcessIds, stop));
-            if (original is not null)
-                originals.Add(Microseconds(load with { Ports = original.Ports(LoadTarget.All) }, original.ProcessIds, stop));
-        }
+        List<Action<int>> measured =
+        [
+            turn => all.Add(Microseconds(load, turn, server.ProcessIds, stop)),
+            turn => bares.Add(Microseconds(ofBare, turn, bare.ProcessIds, stop)),
+        ];
+        if (!IsIdle)
+            measured.Add(turn => echoed.Add(Microseconds(ofEcho, turn, echo.ProcessIds, stop)));
+        if (original is not null)
+            measured.Add(turn => originals.Add(Microseconds(load with { Ports = original.Ports(LoadTarget.All) }, turn, original.ProcessIds, stop)));
+        Turns.Take(duration, measured);
 
         double? syncs = IsIdle || Clients > FewClients ? null : Members * BareSync.Microseconds(folder, TimeSpan.FromSeconds(Rate > 0 ? 1 / Rate : 0));
         using StackSampler stacks = new(server.ProcessIds, folder), bareStacks = new(bare.ProcessIds, folder);
-        for (int turn = 0; turn < Turns; turn++)
-        {
-            _ = Microseconds(load with { OnMeasuring = stacks.Switch }, server.ProcessIds, stop);
-            _ = Microseconds(ofBare with { OnMeasuring = bareStacks.Switch }, bare.ProcessIds, stop);
-        }
+        Turns.Take(
+            duration,
+            [
+                turn => Microseconds(load with { OnMeasuring = stacks.Switch }, all.Count + turn, server.ProcessIds, stop),
+                turn => Microseconds(ofBare with { OnMeasuring = bareStacks.Switch }, all.Count + turn, bare.ProcessIds, stop),
+            ]);
 
         return new LoadProfile(
             RunsAtHalfOfEtcdsMaximum ? string.Create(CultureInfo.InvariantCulture, $"{Title}, {load.Rate:N0} a second") : Title,
             Divide(all, stacks.Stop(stop)),
             Divide(bares, bareStacks.Stop(stop)),
-            Median(echoed),
+            Turns.ErrorOfDifference(all, bares),
+            Mean(echoed),
             syncs,
-            Median(originals));
+            Mean(originals));
     }
 
     /// <summary>Lets .NET compile what the echo runs.</summary>
     public static void WarmUp(BareServer echo, CancellationToken stop) =>
         LoadGenerator.Run(new LoadOptions { Host = "127.0.0.1", Ports = echo.Ports, Duration = s_warmUp }, [], stop);
 
-    private static double? Median(List<double> values) => values.Count == 0 ? null : Medians.Of(values, value => value);
+    private static double? Mean(List<double> values) => values.Count == 0 ? null : values.Average();
 
-    /// <summary>Divides the median of what was measured among the steps, by their samples.</summary>
+    /// <summary>Divides the mean of what was measured among the steps, by their samples.</summary>
     private static Dictionary<ServerStep, double> Divide(List<double> measured, Dictionary<ServerStep, int> samples)
     {
-        double perSample = Median(measured)!.Value / samples.Values.Sum();
+        double perSample = measured.Average() / samples.Values.Sum();
         return samples.ToDictionary(step => step.Key, step => perSample * step.Value);
     }
 
@@ -119,8 +119,9 @@ internal sealed record ProfiledLoad(string Title, int Members, WorkloadKind Work
         return Drive((Members > 1 ? load with { Clients = FewClients, Rate = 500 } : load) with { Duration = s_warmUp }, [], stop).CallsPerSecond;
     }
 
-    private double Microseconds(LoadOptions load, IReadOnlyList<int> processIds, CancellationToken stop)
+    private double Microseconds(LoadOptions load, int turn, IReadOnlyList<int> processIds, CancellationToken stop)
     {
+        load = load.ForTurn(turn) with { Duration = Turns.Length, Ramp = Turns.Ramp };
         if (!IsIdle)
             return Drive(load, processIds, stop).ServerMicrosecondsPerCall.GetValueOrDefault();
 

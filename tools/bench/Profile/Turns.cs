@@ -1,0 +1,37 @@
+namespace Etcd.Bench.Profile;
+
+/// <summary>
+/// Measures several servers in short turns. A shared machine switches between fast and slow within seconds, so only many turns give all servers the
+/// same mix. Take their mean: the median of one server may be a fast turn, and that of the next a slow one.
+/// </summary>
+internal static class Turns
+{
+    /// <summary>The measured time of a turn.</summary>
+    public static readonly TimeSpan Length = TimeSpan.FromMilliseconds(250);
+
+    /// <summary>The time under load before it.</summary>
+    public static readonly TimeSpan Ramp = TimeSpan.FromMilliseconds(150);
+
+    /// <summary>Gives each server its turns. Their order changes, so that none always follows the same neighbour.</summary>
+    /// <param name="duration">The measured time of each server.</param>
+    /// <param name="servers">Each takes the number of a turn and measures it.</param>
+    public static void Take(TimeSpan duration, IEnumerable<Action<int>> servers)
+    {
+        Action<int>[] order = [.. servers];
+        var random = new Random(1);
+        for (int turn = 0; turn < duration / Length; turn++)
+        {
+            random.Shuffle(order);
+            foreach (Action<int> measure in order)
+                measure(turn);
+        }
+    }
+
+    /// <summary>The standard error of the mean difference between two servers. What slows both in a turn cancels out.</summary>
+    public static double ErrorOfDifference(IEnumerable<double> one, IEnumerable<double> other)
+    {
+        double[] differences = [.. one.Zip(other, (a, b) => a - b)];
+        double mean = differences.Average();
+        return Math.Sqrt(differences.Sum(difference => Math.Pow(difference - mean, 2)) / (differences.Length - 1) / differences.Length);
+    }
+}
