@@ -54,6 +54,8 @@ internal static class LoadGenerator
         foreach (LoadWorker worker in workers)
             worker.Join();
         LoadResult result = Combine(workers, before, after);
+        if (result.Calls == 0 && !options.MayStall)
+            throw new LoadFailedException(Describe(result.Errors));
         return result.Errors.Total == 0 && result.Latency.Count < options.CallsMax
             ? throw new LoadFailedException($"the server closed its connections after {result.Latency.Count} of {options.CallsMax} calls")
             : result;
@@ -68,8 +70,6 @@ internal static class LoadGenerator
             latency.Add(worker.Latency);
             errors.Add(worker.Errors);
         }
-        if (latency.Count == 0)
-            throw new LoadFailedException(Describe(errors));
         return new LoadResult
         {
             Elapsed = Stopwatch.GetElapsedTime(before.Timestamp, after.Timestamp),

@@ -67,16 +67,16 @@ internal sealed record ProfiledLoad(string Title, int Members, WorkloadKind Work
 
         // A lone client would call the echo so often that its threads never sleep.
         LoadOptions ofEcho = load with { Ports = echo.Ports, Rate = Clients == 1 ? warmRate : load.Rate };
-        List<double> all = [], bares = [], echoed = [], originals = [];
+        MeasuredTurns all = new(), bares = new(), echoed = new(), originals = new();
         List<Action<int>> measured =
         [
-            turn => all.Add(Microseconds(load, turn, server.ProcessIds, stop)),
-            turn => bares.Add(Microseconds(ofBare, turn, bare.ProcessIds, stop)),
+            turn => all.Add(Measure(load, turn, server.ProcessIds, stop)),
+            turn => bares.Add(Measure(ofBare, turn, bare.ProcessIds, stop)),
         ];
         if (!IsIdle)
-            measured.Add(turn => echoed.Add(Microseconds(ofEcho, turn, echo.ProcessIds, stop)));
+            measured.Add(turn => echoed.Add(Measure(ofEcho, turn, echo.ProcessIds, stop)));
         if (original is not null)
-            measured.Add(turn => originals.Add(Microseconds(load with { Ports = original.Ports(LoadTarget.All) }, turn, original.ProcessIds, stop)));
+            measured.Add(turn => originals.Add(Measure(load with { Ports = original.Ports(LoadTarget.All) }, turn, original.ProcessIds, stop)));
         Turns.Take(duration, measured);
 
         double? syncs = IsIdle || Clients > FewClients ? null : Members * BareSync.Microseconds(folder, TimeSpan.FromSeconds(Rate > 0 ? 1 / Rate : 0));
@@ -84,30 +84,28 @@ internal sealed record ProfiledLoad(string Title, int Members, WorkloadKind Work
         Turns.Take(
             duration,
             [
-                turn => Microseconds(load with { OnMeasuring = stacks.Switch }, all.Count + turn, server.ProcessIds, stop),
-                turn => Microseconds(ofBare with { OnMeasuring = bareStacks.Switch }, all.Count + turn, bare.ProcessIds, stop),
+                turn => Measure(load with { OnMeasuring = stacks.Switch }, all.Count + turn, server.ProcessIds, stop),
+                turn => Measure(ofBare with { OnMeasuring = bareStacks.Switch }, all.Count + turn, bare.ProcessIds, stop),
             ]);
 
         return new LoadProfile(
             RunsAtHalfOfEtcdsMaximum ? string.Create(CultureInfo.InvariantCulture, $"{Title}, {load.Rate:N0} a second") : Title,
             Divide(all, stacks.Stop(stop)),
             Divide(bares, bareStacks.Stop(stop)),
-            Turns.ErrorOfDifference(all, bares),
-            Mean(echoed),
+            all.ErrorBeside(bares),
+            IsIdle ? null : echoed.PerCall,
             syncs,
-            Mean(originals));
+            original is null ? null : originals.PerCall);
     }
 
     /// <summary>Lets .NET compile what the echo runs.</summary>
     public static void WarmUp(BareServer echo, CancellationToken stop) =>
         LoadGenerator.Run(new LoadOptions { Host = "127.0.0.1", Ports = echo.Ports, Duration = s_warmUp }, [], stop);
 
-    private static double? Mean(List<double> values) => values.Count == 0 ? null : values.Average();
-
-    /// <summary>Divides the mean of what was measured among the steps, by their samples.</summary>
-    private static Dictionary<ServerStep, double> Divide(List<double> measured, Dictionary<ServerStep, int> samples)
+    /// <summary>Divides what was measured among the steps, by their samples.</summary>
+    private static Dictionary<ServerStep, double> Divide(MeasuredTurns measured, Dictionary<ServerStep, int> samples)
     {
-        double perSample = measured.Average() / samples.Values.Sum();
+        double perSample = measured.PerCall / samples.Values.Sum();
         return samples.ToDictionary(step => step.Key, step => perSample * step.Value);
     }
 
@@ -119,16 +117,20 @@ internal sealed record ProfiledLoad(string Title, int Members, WorkloadKind Work
         return Drive((Members > 1 ? load with { Clients = FewClients, Rate = 500 } : load) with { Duration = s_warmUp }, [], stop).CallsPerSecond;
     }
 
-    private double Microseconds(LoadOptions load, int turn, IReadOnlyList<int> processIds, CancellationToken stop)
+    /// <summary>Measures a turn. For an idle cluster, seconds stand for calls.</summary>
+    private (double Microseconds, double Calls) Measure(LoadOptions load, int turn, IReadOnlyList<int> processIds, CancellationToken stop)
     {
-        load = load.ForTurn(turn) with { Duration = Turns.Length, Ramp = Turns.Ramp };
+        load = load.ForTurn(turn) with { Duration = Turns.Length, Ramp = Turns.Ramp, MayStall = true };
         if (!IsIdle)
-            return Drive(load, processIds, stop).ServerMicrosecondsPerCall.GetValueOrDefault();
+        {
+            LoadResult result = Drive(load, processIds, stop);
+            return (result.ServerCpu.GetValueOrDefault().TotalMicroseconds, result.Calls);
+        }
 
         load.OnMeasuring?.Invoke(true);
         double cores = IdleLoad.Cores(processIds, load.Duration, stop);
         load.OnMeasuring?.Invoke(false);
-        return 1e6 * cores;
+        return (cores * load.Duration.TotalMicroseconds, load.Duration.TotalSeconds);
     }
 
     private LoadResult Drive(LoadOptions load, IReadOnlyList<int> processIds, CancellationToken stop)

@@ -2,7 +2,7 @@ namespace Etcd.Bench.Profile;
 
 /// <summary>
 /// Measures several servers in short turns. A shared machine switches between fast and slow within seconds, so only many turns give all servers the
-/// same mix. Take their mean: the median of one server may be a fast turn, and that of the next a slow one.
+/// same mix.
 /// </summary>
 internal static class Turns
 {
@@ -25,13 +25,5 @@ internal static class Turns
             foreach (Action<int> measure in order)
                 measure(turn);
         }
-    }
-
-    /// <summary>The standard error of the mean difference between two servers. What slows both in a turn cancels out.</summary>
-    public static double ErrorOfDifference(IEnumerable<double> one, IEnumerable<double> other)
-    {
-        double[] differences = [.. one.Zip(other, (a, b) => a - b)];
-        double mean = differences.Average();
-        return Math.Sqrt(differences.Sum(difference => Math.Pow(difference - mean, 2)) / (differences.Length - 1) / differences.Length);
     }
 }
