@@ -10,7 +10,7 @@ internal static partial class Limits
     public const int PeerSnapshotMessageBytesMax = 64 * 1024 * 1024;
 
     /// <summary>
-    /// Entries in one message. Members send at most 512 KiB or one entry at a time, far below this; it limits the memory allocated for a
+    /// Entries in one message. Members send at most 1 MiB or one entry at a time, far below this; it limits the memory allocated for a
     /// count that a peer states. Beyond: the stream is closed.
     /// </summary>
     public const int PeerMessageEntriesMax = 1_000_000;

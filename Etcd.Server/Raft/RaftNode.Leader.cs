@@ -154,6 +154,15 @@ internal sealed partial class RaftNode
         return true;
     }
 
+    /// <summary>Begins a heartbeat interval.</summary>
+    private void Beat()
+    {
+        for (int i = 0; i < _members.Count; i++)
+            _members[i].WasRetried = false;
+
+        BroadcastHeartbeat();
+    }
+
     private void BroadcastHeartbeat()
     {
         ReadOnlyMemory<byte> mark = _reads.Mark;
@@ -234,9 +243,13 @@ internal sealed partial class RaftNode
     private void OnHeartbeatAnswer(Progress from, ReadOnlySpan<byte> mark)
     {
         from.RecentActive = true;
-        from.Release();
-        if (from.Match < _log.Last || from.State == ProgressState.Probe)
-            SendAppend(from, evenIfEmpty: true);
+        // Reads cause thousands of heartbeats a second. An append for each would flood a follower that is only slow.
+        if (!from.WasRetried)
+        {
+            from.Release();
+            if (from.Match < _log.Last || from.State == ProgressState.Probe)
+                from.WasRetried = SendAppend(from, evenIfEmpty: true);
+        }
 
         OnMark(from, mark);
     }
@@ -325,7 +338,7 @@ internal sealed partial class RaftNode
         if (Role == RaftRole.Leader && _heartbeatElapsed >= _options.HeartbeatTicks)
         {
             _heartbeatElapsed = 0;
-            BroadcastHeartbeat();
+            Beat();
         }
     }
 

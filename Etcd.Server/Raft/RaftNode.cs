@@ -260,7 +260,7 @@ internal sealed partial class RaftNode : IRaft
                 Hup();
                 return StepResult.Accepted;
             case MessageType.Beat when mine && Role == RaftRole.Leader:
-                BroadcastHeartbeat();
+                Beat();
                 return StepResult.Accepted;
             case MessageType.CheckQuorum when mine && Role == RaftRole.Leader:
                 CheckQuorum();

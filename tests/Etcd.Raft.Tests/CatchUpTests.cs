@@ -4,7 +4,7 @@ using Etcd.Server.Raft;
 
 namespace Etcd.Raft.Tests;
 
-/// <summary>The leader's default window beside the queue that its appends wait in.</summary>
+/// <summary>A leader with default options does not flood a follower that is behind.</summary>
 public sealed class CatchUpTests
 {
     [Fact]
@@ -32,6 +32,38 @@ public sealed class CatchUpTests
         Message[] appends = [.. group.Sent.Where(m => m.To == follower && m is { Type: MessageType.App, Entries.Length: > 0 })];
         Assert.True(appends.Length > 2, "the leader sends ahead");
         Assert.Equal([PeerChannel.MsgApp], appends.Select(append => outbox.Add(append)).Distinct().ToArray());
+
+        group.Drop = _ => false;
+        group.Tick(1);
+        Assert.Equal(group[1].LastIndex, group[3].Committed);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Reads_cause_one_append_per_heartbeat_interval_to_a_follower_that_answers_only_heartbeats(bool isProbed)
+    {
+        MemberId follower = Group.Id(3);
+        var group = new Group(3);
+        group.Campaign(1);
+        group.Drop = m => m.To == follower && m.Type == MessageType.App;
+        if (isProbed)
+            group.Step(1, new Message { Type = MessageType.Unreachable, From = follower });
+        group.Propose(1, "a");
+
+        for (int interval = 1; interval <= 2; interval++)
+        {
+            group.Sent.Clear();
+            group.Tick(1);
+            for (int read = 0; read < 100; read++)
+            {
+                group.Step(1, Group.Proposal(EntryType.Normal, $"{interval} {read}") with { Type = MessageType.ReadIndex });
+                group.Settle();
+            }
+
+            Assert.Equal(100 * interval, group.Reads.Count);
+            Assert.Single(group.Sent, group.Drop);
+        }
 
         group.Drop = _ => false;
         group.Tick(1);

@@ -34,6 +34,9 @@ internal sealed class Progress(MemberId id, bool isLearner, Inflights inflights)
     /// <summary>Whether sending waits for an answer to an append or heartbeat, because a probe is in flight or the window is full.</summary>
     public bool IsHeld { get; private set; }
 
+    /// <summary>Whether the answer to a heartbeat has already caused an append in this heartbeat interval.</summary>
+    public bool WasRetried { get; set; }
+
     /// <summary>The highest commit index sent. A hint; it may decrease.</summary>
     public LogIndex SentCommit { get; set; }
 
@@ -58,6 +61,7 @@ internal sealed class Progress(MemberId id, bool isLearner, Inflights inflights)
         Next = next;
         SentCommit = default;
         RecentActive = false;
+        WasRetried = false;
         AcknowledgedMark = 0;
         Enter(ProgressState.Probe);
     }

@@ -4,7 +4,7 @@ using Microsoft.Extensions.Logging.Testing;
 
 namespace Etcd.Server.Tests.Peers;
 
-/// <summary>While a member catches up, the leader may drop thousands of messages a second. They must not flood its log.</summary>
+/// <summary>While a member takes no messages, the leader may drop thousands a second. They must not flood its log.</summary>
 public sealed class DroppedMessagesTests
 {
     [Fact]
