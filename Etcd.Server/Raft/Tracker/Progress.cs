@@ -31,7 +31,7 @@ internal sealed class Progress(MemberId id, bool isLearner, Inflights inflights)
     /// <summary>Whether the leader has heard from the member since the last quorum check.</summary>
     public bool RecentActive { get; set; }
 
-    /// <summary>Whether sending waits for an answer to an append or heartbeat, because a probe is in flight or the window is full.</summary>
+    /// <summary>Whether sending waits for an answer to an append or for a retry, because a probe is in flight or the window is full.</summary>
     public bool IsHeld { get; private set; }
 
     /// <summary>Whether the answer to a heartbeat has already caused an append in this heartbeat interval.</summary>
@@ -125,7 +125,7 @@ internal sealed class Progress(MemberId id, bool isLearner, Inflights inflights)
         IsHeld = Inflights.IsFull;
     }
 
-    /// <summary>A heartbeat was answered: allow one more append, in case those in flight were lost.</summary>
+    /// <summary>Allows one more append, in case those in flight were lost.</summary>
     public void Release() => IsHeld = false;
 
     /// <summary>The follower has acknowledged all entries up to an index.</summary>

@@ -56,8 +56,8 @@ internal static class LoadGenerator
         LoadResult result = Combine(workers, before, after);
         if (result.Calls == 0 && !options.MayStall)
             throw new LoadFailedException(Describe(result.Errors));
-        return result.Errors.Total == 0 && result.Latency.Count < options.CallsMax
-            ? throw new LoadFailedException($"the server closed its connections after {result.Latency.Count} of {options.CallsMax} calls")
+        return result.Errors.Total == 0 && result.Calls < options.CallsMax
+            ? throw new LoadFailedException($"the server closed its connections after {result.Calls} of {options.CallsMax} calls")
             : result;
     }
 

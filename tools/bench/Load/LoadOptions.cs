@@ -41,7 +41,7 @@ internal sealed record LoadOptions
     /// <summary>If set, the measurement continues after the duration while this returns true. Called often, from one thread.</summary>
     public Func<bool>? GoesOn { get; init; }
 
-    /// <summary>Whether it is no failure if no call ends in the measured time, because that is only one short turn of many.</summary>
+    /// <summary>Whether the measured time may pass without a completed call, as one short turn of many may.</summary>
     public bool MayStall { get; init; }
 
     /// <summary>Called with true when the measured time begins, and with false when it ends.</summary>

@@ -6,8 +6,8 @@ namespace Etcd.Bench.Profile;
 /// </summary>
 internal static class Turns
 {
-    /// <summary>The measured time of a turn.</summary>
-    public static readonly TimeSpan Length = TimeSpan.FromMilliseconds(250);
+    /// <summary>The measured time of a turn. It holds a whole number of heartbeats, and begins and ends between two calls at 50 a second.</summary>
+    public static readonly TimeSpan Length = TimeSpan.FromMilliseconds(300);
 
     /// <summary>The time under load before it.</summary>
     public static readonly TimeSpan Ramp = TimeSpan.FromMilliseconds(150);
