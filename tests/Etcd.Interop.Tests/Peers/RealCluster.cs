@@ -38,7 +38,7 @@ internal sealed class RealCluster : IAsyncDisposable
             {
                 using HttpResponseMessage answer = await _http.GetAsync(new Uri(ClientUrl(member) + "/health"), cancellation);
                 return answer.IsSuccessStatusCode
-                    && !(await _http.GetStringAsync(new Uri(ClientUrl(member) + "/version"), cancellation)).Contains("not_decided", StringComparison.Ordinal);
+                    && await ClusterVersion.IsAgreedAsync(_http, new Uri(ClientUrl(member)), cancellation);
             }
             catch (Exception e) when (e is HttpRequestException or TaskCanceledException && !cancellation.IsCancellationRequested)
             {

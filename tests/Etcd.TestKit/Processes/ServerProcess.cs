@@ -133,7 +133,7 @@ internal sealed class ServerProcess : IAsyncDisposable
             using HttpResponseMessage answer = await _http.GetAsync(new Uri("/health", UriKind.Relative), cancellation);
             // etcd may be healthy before it has a cluster version. Until then it refuses all calls, and its log has one entry less.
             return answer.IsSuccessStatusCode
-                && !(await _http.GetStringAsync(new Uri("/version", UriKind.Relative), cancellation)).Contains("not_decided", StringComparison.Ordinal);
+                && await ClusterVersion.IsAgreedAsync(_http, _http.BaseAddress!, cancellation);
         }
         catch (Exception e) when (e is HttpRequestException or TaskCanceledException && !cancellation.IsCancellationRequested)
         {

@@ -157,12 +157,9 @@ internal sealed class ServerCluster : IAsyncDisposable
     /// <returns>Its id.</returns>
     public async Task<ulong> AddMemberAsync(ClusterMember asked, string peerUrl, bool isLearner, CancellationToken cancellation)
     {
-        // A new cluster agrees on its version shortly after its first election. Before that, etcd refuses to join.
-        using var http = new HttpClient { BaseAddress = new Uri(asked.Place.ClientUrl) };
-        await WaitUntilAsync(
-            "a cluster version",
-            async () => !(await http.GetStringAsync(new Uri("/version", UriKind.Relative), cancellation)).Contains("not_decided", StringComparison.Ordinal),
-            cancellation);
+        // etcd refuses to join a cluster that has no version yet.
+        using var http = new HttpClient();
+        await WaitUntilAsync("a cluster version", () => ClusterVersion.IsAgreedAsync(http, new Uri(asked.Place.ClientUrl), cancellation), cancellation);
 
         var request = new MemberAddRequest { PeerURLs = { peerUrl }, IsLearner = isLearner };
         MemberListResponse list = await ChangeMembersAsync(
