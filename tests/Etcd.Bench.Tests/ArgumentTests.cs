@@ -46,6 +46,18 @@ public sealed class ArgumentTests
     }
 
     [Fact]
+    public void A_baseline_takes_the_place_of_etcd_and_writes_no_table()
+    {
+        string path = Environment.ProcessPath!;
+
+        CompareOptions options = Compare("--baseline", path, "--rounds", "8", "--put-rate", "500");
+
+        Assert.Equal((path, 8, false, true, false, null), (options.BaselinePath, options.Rounds, options.RunEtcd, options.RunOurs, options.WithLightLoads, options.MarkdownPath));
+        Assert.Equal([Cell.Fixed(WorkloadKind.Put)], options.Cells.Where(cell => cell.FixedLoad));
+        Assert.Equal(["--baseline excludes --ours-only and --etcd-only"], Errors(CompareCommand.Create(), "--baseline", path, "--etcd-only"));
+    }
+
+    [Fact]
     public void A_failover_is_of_three_members_and_fifty_kills()
     {
         FailoverOptions options = Failover();
@@ -99,8 +111,8 @@ public sealed class ArgumentTests
         LightOptions whole = Light();
         LightOptions narrowed = Light("--starts", "1", "--ours-only");
 
-        Assert.Equal((7, 20, true, true, "RESULTS.md"), (whole.Starts, whole.Duration.TotalSeconds, whole.RunEtcd, whole.RunOurs, Path.GetFileName(whole.MarkdownPath)));
-        Assert.Equal((1, 20, false, true, null), (narrowed.Starts, narrowed.Duration.TotalSeconds, narrowed.RunEtcd, narrowed.RunOurs, narrowed.MarkdownPath));
+        Assert.Equal((7, 40, true, true, "RESULTS.md"), (whole.Starts, whole.Duration.TotalSeconds, whole.RunEtcd, whole.RunOurs, Path.GetFileName(whole.MarkdownPath)));
+        Assert.Equal((1, 40, false, true, null), (narrowed.Starts, narrowed.Duration.TotalSeconds, narrowed.RunEtcd, narrowed.RunOurs, narrowed.MarkdownPath));
     }
 
     [Fact]
@@ -132,6 +144,7 @@ public sealed class ArgumentTests
 
     [Theory]
     [InlineData("--target follower: it is one of all, leader", "--target", "follower")]
+    [InlineData("File does not exist: '/does/not/exist'.", "--baseline", "/does/not/exist")]
     [InlineData("Unrecognized command or argument '--kills'.", "--kills", "1")]
     public void What_is_wrong_with_a_comparison_is_said(string message, params string[] arguments) =>
         Assert.Contains(message, Errors(CompareCommand.Create(), arguments));

@@ -16,6 +16,29 @@ public sealed class TurnsTests
         Assert.Equal(turns, new Cell(WorkloadKind.Put, clients, isFixed).Turns(TimeSpan.FromSeconds(seconds)));
 
     [Fact]
+    public void Each_server_has_each_turn_once_and_follows_every_other()
+    {
+        var taken = new List<(int Turn, char Server)>();
+
+        new Turns().Take(40, "abc".Select<char, Action<int>>(server => turn => taken.Add((turn, server))));
+
+        Assert.Equal(Enumerable.Range(0, 40).SelectMany(turn => "abc".Select(server => (turn, server))), taken.Chunk(3).SelectMany(turn => turn.Order()));
+        Assert.Equal(6, taken.Zip(taken.Skip(1), (a, b) => (First: a.Server, Next: b.Server)).Where(pair => pair.First != pair.Next).Distinct().Count());
+    }
+
+    [Fact]
+    public void The_order_also_changes_between_loads_of_a_single_turn()
+    {
+        var turns = new Turns();
+        var taken = new List<char>();
+
+        for (int load = 0; load < 20; load++)
+            turns.Take(1, "ab".Select<char, Action<int>>(server => _ => taken.Add(server)));
+
+        Assert.Equal(["ab", "ba"], taken.Chunk(2).Select(order => new string(order)).Distinct().Order());
+    }
+
+    [Fact]
     public void A_slow_turn_counts_in_full()
     {
         LoadResult slow = Turn(seconds: 2, calls: 2, nanoseconds: 200, otherShare: 0.5);

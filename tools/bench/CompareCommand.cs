@@ -21,6 +21,10 @@ internal static class CompareCommand
 
     private static readonly Option<int[]> Clients = Values.Counts("--clients", "clients of the workloads without a fixed load", 1, 100, 1000);
     private static readonly Option<int> Passes = Values.Whole("--passes", "passes, of which the report has the medians", 3);
+    private static readonly Option<int> Rounds = Values.Whole("--rounds", "multiplies the turns of each workload in a pass", 1, 1, 1000);
+
+    private static readonly Option<FileInfo> Baseline =
+        new Option<FileInfo>("--baseline") { Description = "another version of our server in place of etcd", HelpName = "PATH" }.AcceptExistingOnly();
 
     private static readonly Option<double> WarmUp = Values.Number(
         "--warm-up", $"seconds before the first workload, in which all kinds of calls are made in turn [default: {WarmUpSeconds} for each member]", null, 0);
@@ -42,10 +46,15 @@ internal static class CompareCommand
             + "For a single member, the native executable is measured too and the command light follows, unless this one is narrowed. "
             + "The real one is taken from $ETCD_REFERENCE or ~/.cache/etcd-reference; .ci/get-etcd brings it.")
         {
-            Workloads, Clients, Passes, WarmUp, Members, Target, PutRate, RangeRate, Json, Markdown,
+            Workloads, Clients, Passes, Rounds, Baseline, WarmUp, Members, Target, PutRate, RangeRate, Json, Markdown,
         };
         command.AddSides();
         command.AddLoad();
+        command.Validators.Add(result =>
+        {
+            if (result.GetResult(Baseline) is not null && (result.GetValue(ServerOptions.EtcdOnly) || result.GetValue(ServerOptions.OursOnly)))
+                result.AddError("--baseline excludes --ours-only and --etcd-only");
+        });
         command.SetAction((typed, stop) =>
         {
             CompareOptions options = Read(typed);
@@ -60,6 +69,8 @@ internal static class CompareCommand
         List<Side> sides = options.WithLightLoads
             ? Side.ChooseWithNative(options.RunEtcd, options.RunOurs, options.ServerPath, cancellationToken)
             : Side.Choose(options.RunEtcd, options.RunOurs, options.ServerPath, cancellationToken);
+        if (options.BaselinePath is string baseline)
+            sides.Insert(0, new Side("baseline", baseline));
         string folder = WorkFolder.Create(options.WorkFolder);
         options = options with { WorkFolder = folder };
         bool failed = false;
@@ -107,22 +118,24 @@ internal static class CompareCommand
 
     internal static CompareOptions Read(ParseResult typed)
     {
-        bool whole = !typed.HasAny(Workloads, Clients, ServerOptions.EtcdOnly, ServerOptions.OursOnly, ServerOptions.Server, Target);
-        bool oursOnly = typed.GetValue(ServerOptions.OursOnly);
+        bool whole = !typed.HasAny(Workloads, Clients, ServerOptions.EtcdOnly, ServerOptions.OursOnly, ServerOptions.Server, Baseline, Target);
+        bool withoutEtcd = typed.GetValue(ServerOptions.OursOnly) || typed.HasAny(Baseline);
         var rates = new Dictionary<WorkloadKind, double> { [WorkloadKind.Put] = typed.GetValue(PutRate), [WorkloadKind.Range] = typed.GetValue(RangeRate) }
             .Where(rate => rate.Value > 0).ToDictionary();
         int members = typed.GetValue(Members);
         return new CompareOptions
         {
-            Cells = Cells(typed.GetValue(Workloads)!, typed.GetValue(Clients)!, oursOnly, rates),
+            Cells = Cells(typed.GetValue(Workloads)!, typed.GetValue(Clients)!, withoutEtcd, rates),
             Load = LoadSettings.Read(typed, "127.0.0.1"),
             Passes = typed.GetValue(Passes),
+            Rounds = typed.GetValue(Rounds),
             WarmUp = TimeSpan.FromSeconds(typed.HasAny(WarmUp) ? typed.GetValue(WarmUp) : WarmUpSeconds * members),
             Members = members,
             Target = typed.GetValue(Target),
-            RunEtcd = !oursOnly,
+            RunEtcd = !withoutEtcd,
             RunOurs = !typed.GetValue(ServerOptions.EtcdOnly),
             ServerPath = typed.GetValue(ServerOptions.Server)?.FullName,
+            BaselinePath = typed.GetValue(Baseline)?.FullName,
             WithLightLoads = whole && members == 1,
             WorkFolder = ServerOptions.WorkFolderOf(typed),
             JsonPath = typed.GetValue(Json),
@@ -132,7 +145,7 @@ internal static class CompareCommand
         };
     }
 
-    private static List<Cell> Cells(string[] workloads, int[] clients, bool oursOnly, Dictionary<WorkloadKind, double> rates)
+    private static List<Cell> Cells(string[] workloads, int[] clients, bool withoutEtcd, Dictionary<WorkloadKind, double> rates)
     {
         var cells = new List<Cell>();
         foreach (string workload in workloads)
@@ -142,7 +155,7 @@ internal static class CompareCommand
             WorkloadKind kind = Enum.GetValues<WorkloadKind>().First(known => Values.NameOf(known) == name);
             if (!isFixed)
                 cells.AddRange(clients.Select(count => new Cell(kind, count, false)));
-            else if (oursOnly && !rates.ContainsKey(kind))
+            else if (withoutEtcd && !rates.ContainsKey(kind))
                 Console.WriteLine($"{workload} is left out: without etcd its load must be given (--{name}-rate).");
             else
                 cells.Add(Cell.Fixed(kind));

@@ -9,7 +9,7 @@ namespace Etcd.Bench;
 internal static class LightCommand
 {
     private static readonly Option<int> Starts = Values.Whole("--starts", "starts of a single member", 7, 1, 99);
-    private static readonly Option<double> Seconds = Values.Number("--seconds", "measured time of each load", 20, 1);
+    private static readonly Option<double> Seconds = Values.Number("--seconds", "measured time of each load", 40, 1);
     private static readonly Option<string> Markdown = CommandOptions.Markdown("by default a section of tools/bench/RESULTS.md if nothing is narrowed");
 
     public static Command Create()

@@ -17,9 +17,6 @@ internal static class LimitsCommand
     private const int WarmUpKeyBytes = 8;
     private const int KeyBytes = 9;
 
-    // Ten times the usual keys are more than the quota that servers have by default.
-    private const string Quota = "--quota-backend-bytes=8589934592";
-
     private const double QuietCores = 0.1;
     private const int QuietLooksMax = 100;
 
@@ -103,7 +100,7 @@ internal static class LimitsCommand
         }
 
         RunningServer Start(Limit limit, Side of, int count) =>
-            RunningServer.StartHealthy(of, 1, folder, $"{of.Name}-{limit.Name}-{count}", cancellationToken, flags: [Quota]);
+            RunningServer.StartHealthy(of, 1, folder, $"{of.Name}-{limit.Name}-{count}", cancellationToken, flags: [RunningServer.LargeQuota]);
 
         IEnumerable<LimitFigure> Measure(Limit limit, RunningServer server, RunningServer other, int count)
         {

@@ -21,6 +21,9 @@ internal sealed record CompareOptions
 
     public required int Passes { get; init; }
 
+    /// <summary>How often a pass measures each cell, as a multiple of <see cref="Cell.Rounds"/>.</summary>
+    public int Rounds { get; init; } = 1;
+
     public required TimeSpan WarmUp { get; init; }
 
     /// <summary>The number of members per side.</summary>
@@ -34,6 +37,9 @@ internal sealed record CompareOptions
 
     /// <summary>The executable to use as our server; null to build Etcd.Server.</summary>
     public string? ServerPath { get; init; }
+
+    /// <summary>Another version of our server, which takes the place of etcd; null for none.</summary>
+    public string? BaselinePath { get; init; }
 
     /// <summary>Whether the command <c>light</c> follows.</summary>
     public bool WithLightLoads { get; init; }

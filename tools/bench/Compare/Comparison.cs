@@ -19,6 +19,8 @@ internal sealed class Comparison(CompareOptions options, IReadOnlyList<Side> sid
     private const int MaximumClients = 1000;
     private static readonly TimeSpan WarmUpSlice = TimeSpan.FromSeconds(1);
 
+    private readonly Turns _turns = new();
+
     public FixedRates Rates { get; } = new(options.Rates);
 
     public void Run(CancellationToken cancellationToken)
@@ -35,7 +37,7 @@ internal sealed class Comparison(CompareOptions options, IReadOnlyList<Side> sid
         {
             foreach (Side side in sides)
             {
-                var server = RunningServer.StartHealthy(side, options.Members, options.WorkFolder, $"{side.Name}-{pass}", cancellationToken);
+                var server = RunningServer.StartHealthy(side, options.Members, options.WorkFolder, $"{side.Name}-{pass}", cancellationToken, flags: [RunningServer.LargeQuota]);
                 servers.Add(server);
                 Console.WriteLine($"pass {pass}, {side.Name} (processes {string.Join(", ", server.ProcessIds)})");
                 WithLog(server, () => WarmUp(server.Ports(options.Target), options.Cells, cancellationToken));
@@ -75,15 +77,13 @@ internal sealed class Comparison(CompareOptions options, IReadOnlyList<Side> sid
             WithLog(servers[0], () => load = load with { Rate = FixedRate(servers[0], cell.Workload, pass, cancellationToken) });
 
         var found = new Dictionary<Side, List<LoadResult>>();
-        int allTurns = turns * cell.Rounds;
-        for (int turn = 0; turn < allTurns; turn++)
-        {
-            foreach (RunningServer server in servers)
-                WithLog(server, () => Measure(server.Side, server.Ports(options.Target), server.ProcessIds));
-
-            if (limit is not null)
-                OfBare(() => Measure(bare!, limit.Ports, limit.ProcessIds));
-        }
+        int allTurns = turns * cell.Rounds * options.Rounds;
+        List<Action<int>> measured = [];
+        foreach (RunningServer server in servers)
+            measured.Add(_ => WithLog(server, () => Measure(server.Side, server.Ports(options.Target), server.ProcessIds)));
+        if (limit is not null)
+            measured.Add(_ => OfBare(() => Measure(bare!, limit.Ports, limit.ProcessIds)));
+        _turns.Take(allTurns, measured);
 
         void Measure(Side side, IReadOnlyList<int> ports, IReadOnlyList<int> processIds)
         {

@@ -15,6 +15,7 @@ internal static class JsonReport
         json.WriteString("command", report.Options.Command);
         json.WriteNumber("members", report.Options.Members);
         json.WriteNumber("passes", report.Options.Passes);
+        json.WriteNumber("rounds", report.Options.Rounds);
         json.WriteNumber("secondsPerWorkload", report.Options.Load.Duration.TotalSeconds);
         WriteMachine(json, report.Machine);
         json.WriteStartObject("fixedLoadCallsPerSecond");

@@ -32,7 +32,7 @@ internal static class MarkdownReport
         LoadOptions load = options.Load;
         MachineFacts machine = report.Machine;
         text.AppendLine(CultureInfo.InvariantCulture, $"""
-            {(options.Members == 1 ? "## One member under load" : $"## {options.Members} members beside the real etcd")}
+            {(options.Members == 1 ? "## One member under load" : $"## {options.Members} members {(options.RunEtcd ? "beside the real etcd" : "under load")}")}
 
             Written by `{options.Command}` on {machine.Time}. Medians of {options.Passes} passes; each pass starts a fresh {(options.Members == 1 ? "server" : "cluster")} for each side, with empty data folders. A ratio is the row above it divided by that of {report.Sides[0].Name}.
 
@@ -40,7 +40,7 @@ internal static class MarkdownReport
             - Disk: {machine.Disk}.
             - {report.Quietness}.
             - Per pass: {load.KeySpace} keys put, warm-up {options.WarmUp.TotalSeconds:0.#} s of all these calls in turn, then each workload for {load.Duration.TotalSeconds:0.#} s after a ramp of {load.Ramp.TotalSeconds:0.#} s on new connections.
-            - The sides take turns at each workload. The others get no calls meanwhile, and may finish background work or return memory. A lone client's time is divided into turns of about a second, each with a ramp. Lone puts and fixed loads are measured {Cell.SmallLoadRounds} times in a pass. Figures are over all calls of these turns.
+            - The sides take turns at each workload, in changing order. The others get no calls meanwhile, and may finish background work or return memory. A lone client's time is divided into turns of about a second, each with a ramp. Lone puts and fixed loads are measured {Cell.SmallLoadRounds * options.Rounds} times in a pass, the rest {(options.Rounds == 1 ? "once" : $"{options.Rounds} times")}. Figures are over all calls of these turns.
             - Keys of {load.KeyBytes} bytes ({Values.NameOf(load.KeyOrder)} order), values of {load.ValueBytes} bytes. A client has one call at a time; clients share {(load.Connections > 0 ? $"{load.Connections} connections" : $"one connection each, up to {LoadOptions.ConnectionsDefaultMax}")}. Generator threads: {load.Threads}.
             """);
         foreach ((WorkloadKind workload, List<double> rates) in report.Rates)

@@ -11,6 +11,9 @@ namespace Etcd.Bench.Compare;
 /// </summary>
 internal sealed class RunningServer : IDisposable
 {
+    /// <summary>The flag for loads that may write more than the default quota of 2 GiB.</summary>
+    public const string LargeQuota = "--quota-backend-bytes=8589934592";
+
     private static readonly TimeSpan HealthyDeadline = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
 

@@ -6,6 +6,13 @@ internal sealed record LightOptions
 
     public required TimeSpan Duration { get; init; }
 
+    public TimeSpan WarmUp => Duration / 2;
+
+    /// <summary>One for each second. Two turns of the same cluster can differ by half, so the mean needs many.</summary>
+    public int Turns => (int)Duration.TotalSeconds;
+
+    public TimeSpan TurnLength => Duration / Turns;
+
     public required bool RunEtcd { get; init; }
 
     public required bool RunOurs { get; init; }

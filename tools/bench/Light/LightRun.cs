@@ -10,8 +10,6 @@ namespace Etcd.Bench.Light;
 /// </summary>
 internal sealed class LightRun(LightOptions options, IReadOnlyList<Side> sides, string folder, CancellationToken stop)
 {
-    public const int Turns = 5;
-
     /// <summary>The puts, and then the reads, before memory is measured: the same for all sides, so that they hold the same revisions.</summary>
     public const int CallsForMemory = 500_000;
 
@@ -43,8 +41,7 @@ internal sealed class LightRun(LightOptions options, IReadOnlyList<Side> sides, 
     private static List<TFigure>[] InTurns<T, TFigure>(IReadOnlyList<T> subjects, int turns, Func<T, TFigure> measure)
     {
         List<TFigure>[] found = [.. subjects.Select(_ => new List<TFigure>())];
-        for (int i = 0; i < turns * subjects.Count; i++)
-            found[i % subjects.Count].Add(measure(subjects[i % subjects.Count]));
+        new Turns().Take(turns, subjects.Select<T, Action<int>>((subject, i) => _ => found[i].Add(measure(subject))));
         return found;
     }
 
@@ -80,11 +77,11 @@ internal sealed class LightRun(LightOptions options, IReadOnlyList<Side> sides, 
             {
                 clusters.Add(RunningServer.StartHealthy(side, Members, folder, $"{side.Name}-cluster", stop));
                 // .NET compiles what runs often, so puts come first and the rest is measured as it stays.
-                _ = Percent(clusters[^1], PutsPerSecond[^1], options.Duration);
+                _ = Percent(clusters[^1], PutsPerSecond[^1], options.WarmUp);
             }
 
             Sleep(Settling);
-            return PutsPerSecond.ToDictionary(rate => rate, rate => InTurns(clusters, Turns, cluster => Percent(cluster, rate, options.Duration / Turns)));
+            return PutsPerSecond.ToDictionary(rate => rate, rate => InTurns(clusters, options.Turns, cluster => Percent(cluster, rate, options.TurnLength)));
         }
         finally
         {

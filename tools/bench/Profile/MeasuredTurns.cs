@@ -2,7 +2,7 @@ using Etcd.Bench.Load;
 
 namespace Etcd.Bench.Profile;
 
-/// <summary>What a server has spent in its <see cref="Turns"/>.</summary>
+/// <summary>What a server has spent in its <see cref="Compare.Turns"/>.</summary>
 internal sealed class MeasuredTurns
 {
     private readonly List<(double Microseconds, double Calls)> _turns = [];

@@ -25,11 +25,16 @@ internal sealed record ProfiledLoad(string Title, int Members, WorkloadKind Work
         new("a second of three idle members", 3, WorkloadKind.Put, Clients: 0),
     ];
 
+    /// <summary>The measured time of a turn. It holds a whole number of heartbeats, and begins and ends between two calls at 50 a second.</summary>
+    public static readonly TimeSpan TurnLength = TimeSpan.FromMilliseconds(300);
+
     // With more clients, several puts share a sync.
     private const int FewClients = 10;
 
     // By then, the compiler has done most of its work.
     private static readonly TimeSpan s_warmUp = TimeSpan.FromSeconds(15);
+
+    private static readonly TimeSpan s_turnRamp = TimeSpan.FromMilliseconds(150);
 
     /// <summary>Whether the rate is half of etcd's maximum, where etcd is measured.</summary>
     public bool RunsAtHalfOfEtcdsMaximum { get; init; }
@@ -77,12 +82,13 @@ internal sealed record ProfiledLoad(string Title, int Members, WorkloadKind Work
             measured.Add(turn => echoed.Add(Measure(ofEcho, turn, echo.ProcessIds, stop)));
         if (original is not null)
             measured.Add(turn => originals.Add(Measure(load with { Ports = original.Ports(LoadTarget.All) }, turn, original.ProcessIds, stop)));
-        Turns.Take(duration, measured);
+        var turns = new Turns();
+        turns.Take((int)Math.Ceiling(duration / TurnLength), measured);
 
         double? syncs = IsIdle || Clients > FewClients ? null : Members * BareSync.Microseconds(folder, TimeSpan.FromSeconds(Rate > 0 ? 1 / Rate : 0));
         using StackSampler stacks = new(server.ProcessIds, folder), bareStacks = new(bare.ProcessIds, folder);
-        Turns.Take(
-            duration,
+        turns.Take(
+            all.Count,
             [
                 turn => Measure(load with { OnMeasuring = stacks.Switch }, all.Count + turn, server.ProcessIds, stop),
                 turn => Measure(ofBare with { OnMeasuring = bareStacks.Switch }, all.Count + turn, bare.ProcessIds, stop),
@@ -120,7 +126,7 @@ internal sealed record ProfiledLoad(string Title, int Members, WorkloadKind Work
     /// <summary>Measures a turn. For an idle cluster, seconds stand for calls.</summary>
     private (double Microseconds, double Calls) Measure(LoadOptions load, int turn, IReadOnlyList<int> processIds, CancellationToken stop)
     {
-        load = load.ForTurn(turn) with { Duration = Turns.Length, Ramp = Turns.Ramp, MayStall = true };
+        load = load.ForTurn(turn) with { Duration = TurnLength, Ramp = s_turnRamp, MayStall = true };
         if (!IsIdle)
         {
             LoadResult result = Drive(load, processIds, stop);
