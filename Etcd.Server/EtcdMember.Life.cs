@@ -51,9 +51,9 @@ internal sealed partial class EtcdMember
         }
 
         MemberId? target = voters
-            .Select(m => (m.Id, Since: _peers.ActiveSince(m.Id)))
-            .Where(m => m.Since is not null && m.Id != MemberId)
-            .OrderBy(m => m.Since)
+            .Select(m => (m.Id, ActiveFor: _peers.ActiveFor(m.Id)))
+            .Where(m => m.ActiveFor is not null && m.Id != MemberId)
+            .OrderByDescending(m => m.ActiveFor)
             .Select(m => (MemberId?)m.Id)
             .FirstOrDefault();
         try

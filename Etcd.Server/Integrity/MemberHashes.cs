@@ -60,7 +60,7 @@ internal sealed class MemberHashes(RepairParts parts) : IHashSource
 
     private async Task<PeerHashAnswer> AskAsync(Member member, long revision, CancellationToken cancellation)
     {
-        if (parts.Peers.ActiveSince(member.Id) is null)
+        if (parts.Peers.ActiveFor(member.Id) is null)
             return new PeerHashAnswer(member.Id, member.PeerUrls, null);
 
         using var limit = new CancellationTokenSource(parts.RequestTimeout + new TimeSpan(TimesOwnHash * Volatile.Read(ref _ownHashTicks)), parts.Clock);

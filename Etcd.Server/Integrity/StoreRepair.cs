@@ -215,7 +215,7 @@ internal sealed class StoreRepair(RepairParts parts)
 
     // Never copy the state of a member with a CORRUPT alarm: two of three members would then have the wrong data.
     private bool CanBeAsked(Member member) =>
-        parts.Peers.ActiveSince(member.Id) is not null && !parts.Machine.Alarms.Contains(new RaisedAlarm(member.Id, AlarmKind.Corrupt));
+        parts.Peers.ActiveFor(member.Id) is not null && !parts.Machine.Alarms.Contains(new RaisedAlarm(member.Id, AlarmKind.Corrupt));
 
     private IEnumerable<Member> Others() => parts.Cluster.Current.Members.Where(m => m.Id != parts.Self && m.PeerUrls.Count > 0);
 

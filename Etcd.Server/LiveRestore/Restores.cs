@@ -157,7 +157,7 @@ internal sealed class Restores(RestoreParts parts) : IRestores
         if (parts.Node.IsDamaged || parts.Store.IsDamaged)
             throw new RestoreException(RestoreRefusal.NotNow, "this member's store is damaged and has to be repaired first");
 
-        if (Others().FirstOrDefault(m => parts.Peers.ActiveSince(m.Id) is null) is { } away)
+        if (Others().FirstOrDefault(m => parts.Peers.ActiveFor(m.Id) is null) is { } away)
             throw new RestoreException(RestoreRefusal.NotNow, $"member {NameOf(away)} cannot be reached, and all members must have the snapshot");
     }
 
@@ -291,7 +291,7 @@ internal sealed class Restores(RestoreParts parts) : IRestores
             // The member loads the snapshot before it answers. That may take long, but not if it is gone.
             while (await Task.WhenAny(sending, Task.Delay(ConnectionPoll, parts.Clock, limit.Token)) != sending && !limit.IsCancellationRequested)
             {
-                if (parts.Peers.ActiveSince(member.Id) is not null)
+                if (parts.Peers.ActiveFor(member.Id) is not null)
                     continue;
 
                 isAway = true;

@@ -25,8 +25,8 @@ internal interface IPeerTransport
     /// <param name="removed">Ids of former members: their requests are answered with "gone".</param>
     void SetPeers(IReadOnlyList<PeerAddress> peers, IReadOnlyCollection<MemberId> removed);
 
-    /// <summary>Since when a member has been connected without interruption; null if it is not connected.</summary>
-    DateTimeOffset? ActiveSince(MemberId member);
+    /// <summary>How long a member has been connected without interruption; null if it is not connected.</summary>
+    TimeSpan? ActiveFor(MemberId member);
 }
 
 /// <summary>The address of another member.</summary>

@@ -4,15 +4,15 @@ namespace Etcd.Server.Peers;
 internal sealed class PeerStatus(TimeProvider clock)
 {
     private readonly Lock _gate = new();
-    private DateTimeOffset? _since;
+    private long? _since;
 
-    /// <summary>Since when it has been reachable without interruption; null if it is not.</summary>
-    public DateTimeOffset? ActiveSince
+    /// <summary>How long it has been reachable without interruption; null if it is not.</summary>
+    public TimeSpan? ActiveFor
     {
         get
         {
             lock (_gate)
-                return _since;
+                return _since is long since ? clock.GetElapsedTime(since) : null;
         }
     }
 
@@ -24,7 +24,7 @@ internal sealed class PeerStatus(TimeProvider clock)
             if (_since is not null)
                 return false;
 
-            _since = clock.GetUtcNow();
+            _since = clock.GetTimestamp();
             return true;
         }
     }

@@ -8,11 +8,11 @@ internal sealed class LogThrottle(TimeProvider time, TimeSpan interval)
     /// <summary>Whether to log now. If so, it returns false for the next interval.</summary>
     public bool IsDue()
     {
-        long now = time.GetUtcNow().Ticks;
+        long now = time.GetTimestamp();
         if (now < Volatile.Read(ref _next))
             return false;
 
-        Volatile.Write(ref _next, now + interval.Ticks);
+        Volatile.Write(ref _next, now + (long)(interval.TotalSeconds * time.TimestampFrequency));
         return true;
     }
 }

@@ -54,7 +54,7 @@ internal sealed class MemberChanges(ChangeParts parts) : IMemberChanges
     /// <inheritdoc/>
     public Task<IReadOnlyList<Member>> RemoveAsync(MemberId id, CancellationToken cancellation)
     {
-        EtcdError? refusal = parts.IsStrict ? Strict().CheckRemove(id, parts.Peers.ActiveSince(id) is not null) : null;
+        EtcdError? refusal = parts.IsStrict ? Strict().CheckRemove(id, parts.Peers.ActiveFor(id) is not null) : null;
         if (refusal is not null)
         {
             MembershipLog.RemoveRefused(parts.Log, parts.Self.ToString(), id.ToString(), refusal.Text);
@@ -214,9 +214,6 @@ internal sealed class MemberChanges(ChangeParts parts) : IMemberChanges
         return parts.Cluster.Current.Members;
     }
 
-    private StrictReconfiguration Strict()
-    {
-        DateTimeOffset since = parts.Clock.GetUtcNow() - StrictReconfiguration.HealthInterval;
-        return new StrictReconfiguration(parts.Self, parts.Cluster.Current.Members, id => parts.Peers.ActiveSince(id) < since);
-    }
+    private StrictReconfiguration Strict() =>
+        new(parts.Self, parts.Cluster.Current.Members, id => parts.Peers.ActiveFor(id) > StrictReconfiguration.HealthInterval);
 }

@@ -51,14 +51,13 @@ internal sealed class RequestTimeouts(SharedParts shared, ReadRounds reads, Lead
         if (leader.IsNone)
             return EtcdErrors.Timeout;
 
-        DateTimeOffset since = _clock.GetUtcNow() - _clock.GetElapsedTime(began);
-        bool connected = leader == _raft.Id ? IsConnectedToQuorumSince(since) : IsConnectedSince(leader, since);
+        bool connected = leader == _raft.Id ? IsConnectedToQuorumSince(began) : IsConnectedSince(leader, began);
         return connected ? EtcdErrors.Timeout : EtcdErrors.TimeoutDueToConnectionLost;
     }
 
-    private bool IsConnectedSince(MemberId member, DateTimeOffset since) => _parts.Peers.ActiveSince(member) < since;
+    private bool IsConnectedSince(MemberId member, long since) => _parts.Peers.ActiveFor(member) > _clock.GetElapsedTime(since);
 
-    private bool IsConnectedToQuorumSince(DateTimeOffset since)
+    private bool IsConnectedToQuorumSince(long since)
     {
         IReadOnlyList<Member> members = _parts.Cluster.Current.Members;
         int connected = members.Count(m => m.Id == _raft.Id || IsConnectedSince(m.Id, since));

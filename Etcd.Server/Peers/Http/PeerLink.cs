@@ -51,8 +51,8 @@ internal sealed class PeerLink : IAsyncDisposable
     /// <summary>Messages waiting to be sent.</summary>
     public PeerOutbox Outbox { get; } = new();
 
-    /// <summary>Since when it has been connected; null if it is not.</summary>
-    public DateTimeOffset? ActiveSince => _status.ActiveSince;
+    /// <summary>How long it has been connected; null if it is not.</summary>
+    public TimeSpan? ActiveFor => _status.ActiveFor;
 
     /// <summary>Whether to drop all traffic with it: simulates a network partition in tests.</summary>
     public bool IsPaused { get; set; }
@@ -69,7 +69,7 @@ internal sealed class PeerLink : IAsyncDisposable
         if (_droppedLine.IsDue())
         {
             PeerLog.Dropped(
-                _context.Log, message.Type.ToString(), _context.Identity.Self.ToString(), message.From.ToString(), Member.ToString(), ActiveSince is not null);
+                _context.Log, message.Type.ToString(), _context.Identity.Self.ToString(), message.From.ToString(), Member.ToString(), ActiveFor is not null);
         }
 
         ReportLost();

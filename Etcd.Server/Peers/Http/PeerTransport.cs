@@ -65,7 +65,7 @@ internal sealed class PeerTransport : IPeerConnections, IPeerDirectory
     public bool IsStopped => _stopped;
 
     /// <summary>The number of connected members.</summary>
-    public int ActivePeers => Volatile.Read(ref _peers).Values.Count(p => p.ActiveSince is not null);
+    public int ActivePeers => Volatile.Read(ref _peers).Values.Count(p => p.ActiveFor is not null);
 
     /// <summary>Starts to accept messages. Call it once, before any other method of <see cref="IPeerTransport"/>.</summary>
     /// <param name="inbox">Receives the messages.</param>
@@ -156,7 +156,7 @@ internal sealed class PeerTransport : IPeerConnections, IPeerDirectory
     }
 
     /// <inheritdoc/>
-    public DateTimeOffset? ActiveSince(MemberId member) => Volatile.Read(ref _peers).GetValueOrDefault(member)?.ActiveSince;
+    public TimeSpan? ActiveFor(MemberId member) => Volatile.Read(ref _peers).GetValueOrDefault(member)?.ActiveFor;
 
     /// <inheritdoc/>
     public bool IsMember(MemberId member) => Volatile.Read(ref _peers).ContainsKey(member);

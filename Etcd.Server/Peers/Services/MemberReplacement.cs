@@ -74,7 +74,7 @@ internal sealed class MemberReplacement(
         if (!request.HasBegun || lost.Id == request.Pending || (lost.Id != request.Member && !IsInLog(lost.Id) && !starts.Knows(lost.Id)))
             return lost;
 
-        if (peers.ActiveSince(lost.Id) is not null)
+        if (peers.ActiveFor(lost.Id) is not null)
             throw new ReplacementException($"member {lost.Id} is running elsewhere", isFinal: false);
 
         if (cluster.Current.Members.FirstOrDefault(m => m.IsLearner && m.Id != lost.Id) is { } learner)

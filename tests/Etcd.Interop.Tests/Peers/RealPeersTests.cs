@@ -86,7 +86,7 @@ public sealed class RealPeersTests
             return metrics.Split('\n').Count(l => l.StartsWith("etcd_network_active_peers", StringComparison.Ordinal)
                 && l.Contains($"Remote=\"{id}\"", StringComparison.Ordinal) && l.EndsWith(" 1", StringComparison.Ordinal)) == 2;
         });
-        await UntilAsync(() => known.Members.Where(m => m.Id != place.Id).All(m => transport.ActiveSince(m.Id) is not null));
+        await UntilAsync(() => known.Members.Where(m => m.Id != place.Id).All(m => transport.ActiveFor(m.Id) is not null));
         await UntilAsync(() => known.Members.Any(m => transport.Metrics[m.Id].ReceivedBytes > 0 && transport.Metrics[m.Id].SentBytes > 0));
         await transport.DisposeAsync();
         await server.StopAsync(CancellationToken.None);

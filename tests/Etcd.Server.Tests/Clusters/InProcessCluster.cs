@@ -37,11 +37,13 @@ internal sealed class InProcessCluster : IAsyncDisposable
 
     public RunningMember this[string name] => Running[name];
 
+    private TimeProvider Clock { get; init; } = TimeProvider.System;
+
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
-    public static async Task<InProcessCluster> StartAsync(int members, Func<ServerOptions, ServerOptions>? configure = null)
+    public static async Task<InProcessCluster> StartAsync(int members, Func<ServerOptions, ServerOptions>? configure = null, TimeProvider? clock = null)
     {
-        var cluster = new InProcessCluster();
+        var cluster = new InProcessCluster { Clock = clock ?? TimeProvider.System };
         cluster.Configure = configure ?? cluster.Configure;
         string[] names = [.. Enumerable.Range(1, members).Select(i => $"m{i}")];
         foreach (string name in names)
@@ -86,7 +88,7 @@ internal sealed class InProcessCluster : IAsyncDisposable
         try
         {
             ClusterBootstrap bootstrap = await ClusterBootstrap.FindAsync(options, OsFileSystem.Instance, peers, Log, cancellation ?? Cancel);
-            member = MemberThreads.Open(options, OsFileSystem.Instance, TimeProvider.System, Log, bootstrap);
+            member = MemberThreads.Open(options, OsFileSystem.Instance, Clock, Log, bootstrap);
         }
         catch
         {
@@ -163,7 +165,7 @@ internal sealed record RunningMember(string Name, EtcdMember Member, PeerPort Pe
 {
     public ClusterService Cluster => new(Member.Api);
 
-    public bool KnowsAndReachesAll => Member.Members.All(m => m.ClientUrls.Count > 0 && (m.Id == Member.MemberId || Member.Peers.ActiveSince(m.Id) is not null));
+    public bool KnowsAndReachesAll => Member.Members.All(m => m.ClientUrls.Count > 0 && (m.Id == Member.MemberId || Member.Peers.ActiveFor(m.Id) is not null));
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 

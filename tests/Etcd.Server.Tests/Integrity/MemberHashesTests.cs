@@ -29,7 +29,7 @@ public sealed class MemberHashesTests
             Self = new MemberId(1),
             Store = new MvccStore(),
             Cluster = cluster,
-            Peers = new RecordingPeers([]) { Active = _ => DateTimeOffset.MinValue },
+            Peers = new RecordingPeers([]) { Active = _ => TimeSpan.MaxValue },
             Calls = calls,
             RequestTimeout = Patience,
             Clock = clock,

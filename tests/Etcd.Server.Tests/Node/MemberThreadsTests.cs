@@ -153,7 +153,7 @@ public sealed class MemberThreadsTests
         {
         }
 
-        public DateTimeOffset? ActiveSince(MemberId member) => DateTimeOffset.MinValue;
+        public TimeSpan? ActiveFor(MemberId member) => TimeSpan.MaxValue;
 
         private void Read()
         {

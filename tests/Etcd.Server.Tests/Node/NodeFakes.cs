@@ -53,7 +53,7 @@ internal sealed class RecordingPeers(List<string> trace) : IPeerTransport
     /// <summary>Called from inside the send.</summary>
     public Action<Message> Answer { get; set; } = static _ => { };
 
-    public Func<MemberId, DateTimeOffset?> Active { get; set; } = static _ => null;
+    public Func<MemberId, TimeSpan?> Active { get; set; } = static _ => null;
 
     public void Send(ReadOnlySpan<Message> messages)
     {
@@ -77,7 +77,7 @@ internal sealed class RecordingPeers(List<string> trace) : IPeerTransport
         Removed = removed;
     }
 
-    public DateTimeOffset? ActiveSince(MemberId member) => Active(member);
+    public TimeSpan? ActiveFor(MemberId member) => Active(member);
 }
 
 /// <summary>Snapshots in memory.</summary>

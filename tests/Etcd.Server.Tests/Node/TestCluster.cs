@@ -402,8 +402,8 @@ internal sealed class TestMember(TestCluster cluster, MemberId id, MemberBootstr
 
     public void SetPeers(IReadOnlyList<Etcd.Server.Peers.PeerAddress> peers, IReadOnlyCollection<MemberId> removed) => Peers = peers;
 
-    public DateTimeOffset? ActiveSince(MemberId member) =>
-        cluster.IsCut(Id, member) || !cluster.Members[member].IsUp ? null : DateTimeOffset.MinValue;
+    public TimeSpan? ActiveFor(MemberId member) =>
+        cluster.IsCut(Id, member) || !cluster.Members[member].IsUp ? null : TimeSpan.MaxValue;
 
     private void Receive(in Message message, ISnapshotContent content)
     {

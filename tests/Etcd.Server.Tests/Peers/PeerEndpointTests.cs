@@ -210,7 +210,7 @@ public sealed class PeerEndpointTests : IAsyncLifetime
     {
         await using var two = (LoopbackRig.Side)await _rig.StartAsync(2, 7, null);
         two.Transport.SetPeers([_rig.Address(1)], []);
-        await _rig.UntilAsync("acquaintance", () => _side.Transport.ActiveSince(new MemberId(2)) is not null);
+        await _rig.UntilAsync("acquaintance", () => _side.Transport.ActiveFor(new MemberId(2)) is not null);
         var content = new PatternContent(10) { LengthFails = true };
         _side.Transport.SendSnapshot(MessageSamples.Snap(1, 2, 77), content);
         await _rig.UntilAsync("the report", () => _side.Inbox.SentSnapshots.Count > 0);
@@ -229,7 +229,7 @@ public sealed class PeerEndpointTests : IAsyncLifetime
         await using var two = (LoopbackRig.Side)await rig.StartAsync(2, 7, null);
         one.Transport.SetPeers([rig.Address(2)], []);
         two.Transport.SetPeers([rig.Address(1)], []);
-        await rig.UntilAsync("acquaintance", () => one.Transport.ActiveSince(new MemberId(2)) is not null);
+        await rig.UntilAsync("acquaintance", () => one.Transport.ActiveFor(new MemberId(2)) is not null);
         one.Transport.SendSnapshot(MessageSamples.Snap(1, 2, 77), new PatternContent(3000));
         await rig.UntilAsync("the refusal", () => one.Inbox.SentSnapshots.Count == 1);
         Assert.Equal((new MemberId(2), false), one.Inbox.SentSnapshots.Single());
@@ -322,13 +322,12 @@ public sealed class PeerEndpointTests : IAsyncLifetime
         await using var two = (LoopbackRig.Side)await rig.StartAsync(2, 7, null);
         one.Transport.SetPeers([rig.Address(2)], []);
         two.Transport.SetPeers([rig.Address(1)], []);
-        await rig.UntilAsync("acquaintance", () => one.Transport.ActiveSince(new MemberId(2)) is not null);
+        await rig.UntilAsync("acquaintance", () => one.Transport.ActiveFor(new MemberId(2)) is not null);
         PeerTraffic traffic = one.Http.Metrics[new MemberId(2)];
 
         // Only signs of life go over both streams: one byte on one, 26 on the other.
         await rig.UntilAsync("signs of life", () => traffic.SentBytes > 100 && traffic.ReceivedBytes > 100);
-        DateTimeOffset? since = one.Transport.ActiveSince(new MemberId(2));
-        Assert.NotNull(since);
+        Assert.NotNull(one.Transport.ActiveFor(new MemberId(2)));
         Assert.Equal(1, traffic.Active);
         Assert.Empty(one.Inbox.Messages);
         Assert.Equal(0, traffic.Disconnects);

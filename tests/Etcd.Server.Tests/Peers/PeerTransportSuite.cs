@@ -49,7 +49,7 @@ public abstract class PeerTransportSuite
         await rig.UntilAsync("the loss is seen", () =>
         {
             one.Transport.Send([MessageSamples.Heartbeat(1, 2, 1)]);
-            return one.Transport.ActiveSince(Two) is null && one.Inbox.Unreachable.Contains(Two);
+            return one.Transport.ActiveFor(Two) is null && one.Inbox.Unreachable.Contains(Two);
         });
 
         await using IPeerSide again = await rig.StartAsync(2);
@@ -191,7 +191,7 @@ public abstract class PeerTransportSuite
             return two.WasRemoved;
         });
 
-        Assert.Null(one.Transport.ActiveSince(Two));
+        Assert.Null(one.Transport.ActiveFor(Two));
         Assert.False(one.WasRemoved);
     }
 
@@ -254,7 +254,7 @@ public abstract class PeerTransportSuite
         });
         Assert.Empty(one.Inbox.Messages);
         Assert.Empty(two.Inbox.Messages);
-        Assert.Null(one.Transport.ActiveSince(Two));
+        Assert.Null(one.Transport.ActiveFor(Two));
         Assert.False(one.WasRemoved);
     }
 
@@ -268,7 +268,7 @@ public abstract class PeerTransportSuite
 
     private static async Task ReachAsync(IPeerRig rig, IPeerSide one, IPeerSide other, ulong otherId)
     {
-        await rig.UntilAsync("acquaintance", () => one.Transport.ActiveSince(new MemberId(otherId)) is not null && other.Transport.ActiveSince(One) is not null);
+        await rig.UntilAsync("acquaintance", () => one.Transport.ActiveFor(new MemberId(otherId)) is not null && other.Transport.ActiveFor(One) is not null);
         if (one is LoopbackRig.Side loopback)
         {
             PeerOutbox outbox = loopback.Http.Peer(new MemberId(otherId))!.Outbox;

@@ -19,7 +19,7 @@ internal sealed class SimPeers(Machine machine, Life life, SimCluster cluster) :
 
     public PeerMetrics Metrics { get; } = new();
 
-    public int ActivePeers => _known.Count(member => ActiveSince(member) is not null);
+    public int ActivePeers => _known.Count(member => ActiveFor(member) is not null);
 
     public void Start(IPeerInbox inbox)
     {
@@ -75,8 +75,8 @@ internal sealed class SimPeers(Machine machine, Life life, SimCluster cluster) :
         _removed.UnionWith(removed);
     }
 
-    public DateTimeOffset? ActiveSince(MemberId member) =>
-        _known.Contains(member) && _network.ActiveFor(machine.Id, member) is { } ticks ? machine.Clock.GetUtcNow().AddTicks(-ticks) : null;
+    public TimeSpan? ActiveFor(MemberId member) =>
+        _known.Contains(member) && _network.ActiveFor(machine.Id, member) is { } ticks ? TimeSpan.FromTicks(ticks) : null;
 
     /// <summary>
     /// Whether messages from a member are accepted. Removed members are answered with "gone". Unknown ones are accepted and answered, because their

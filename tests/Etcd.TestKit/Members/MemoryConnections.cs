@@ -25,7 +25,7 @@ internal sealed class MemoryConnections(IPeerTransport peers) : IPeerConnections
     public void SetPeers(IReadOnlyList<PeerAddress> members, IReadOnlyCollection<MemberId> removed) =>
         peers.SetPeers(members, removed);
 
-    public DateTimeOffset? ActiveSince(MemberId member) => peers.ActiveSince(member);
+    public TimeSpan? ActiveFor(MemberId member) => peers.ActiveFor(member);
 
     public ValueTask DisposeAsync() => ValueTask.CompletedTask;
 }

@@ -117,7 +117,7 @@ internal sealed class MemoryPeerTransport : IPeerTransport, IPeerDirectory, IDis
         }
     }
 
-    public DateTimeOffset? ActiveSince(MemberId member) => Find(member)?.Status.ActiveSince;
+    public TimeSpan? ActiveFor(MemberId member) => Find(member)?.Status.ActiveFor;
 
     public bool IsMember(MemberId member) => Find(member) is not null;
 
