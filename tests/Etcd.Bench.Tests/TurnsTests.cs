@@ -20,22 +20,21 @@ public sealed class TurnsTests
     {
         var taken = new List<(int Turn, char Server)>();
 
-        new Turns().Take(40, "abc".Select<char, Action<int>>(server => turn => taken.Add((turn, server))));
+        Turns.Take(40, [.. "abc".Select<char, Action<int>>(server => turn => taken.Add((turn, server)))]);
 
         Assert.Equal(Enumerable.Range(0, 40).SelectMany(turn => "abc".Select(server => (turn, server))), taken.Chunk(3).SelectMany(turn => turn.Order()));
         Assert.Equal(6, taken.Zip(taken.Skip(1), (a, b) => (First: a.Server, Next: b.Server)).Where(pair => pair.First != pair.Next).Distinct().Count());
     }
 
     [Fact]
-    public void The_order_also_changes_between_loads_of_a_single_turn()
+    public void With_a_single_turn_in_each_pass_each_server_gets_each_place()
     {
-        var turns = new Turns();
         var taken = new List<char>();
 
-        for (int load = 0; load < 20; load++)
-            turns.Take(1, "ab".Select<char, Action<int>>(server => _ => taken.Add(server)));
+        for (int pass = 1; pass <= 3; pass++)
+            Turns.Take(1, [.. "abc".Select<char, Action<int>>(server => _ => taken.Add(server))], pass);
 
-        Assert.Equal(["ab", "ba"], taken.Chunk(2).Select(order => new string(order)).Distinct().Order());
+        Assert.Equal(9, taken.Select((server, i) => (server, Place: i % 3)).Distinct().Count());
     }
 
     [Fact]

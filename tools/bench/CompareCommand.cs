@@ -21,7 +21,7 @@ internal static class CompareCommand
 
     private static readonly Option<int[]> Clients = Values.Counts("--clients", "clients of the workloads without a fixed load", 1, 100, 1000);
     private static readonly Option<int> Passes = Values.Whole("--passes", "passes, of which the report has the medians", 3);
-    private static readonly Option<int> Rounds = Values.Whole("--rounds", "multiplies the turns of each workload in a pass", 1, 1, 1000);
+    private static readonly Option<int> Rounds = Values.Whole("--rounds", "how often a pass repeats each workload", 1, 1, 1000);
 
     private static readonly Option<FileInfo> Baseline =
         new Option<FileInfo>("--baseline") { Description = "another version of our server in place of etcd", HelpName = "PATH" }.AcceptExistingOnly();

@@ -19,8 +19,6 @@ internal sealed class Comparison(CompareOptions options, IReadOnlyList<Side> sid
     private const int MaximumClients = 1000;
     private static readonly TimeSpan WarmUpSlice = TimeSpan.FromSeconds(1);
 
-    private readonly Turns _turns = new();
-
     public FixedRates Rates { get; } = new(options.Rates);
 
     public void Run(CancellationToken cancellationToken)
@@ -83,7 +81,7 @@ internal sealed class Comparison(CompareOptions options, IReadOnlyList<Side> sid
             measured.Add(_ => WithLog(server, () => Measure(server.Side, server.Ports(options.Target), server.ProcessIds)));
         if (limit is not null)
             measured.Add(_ => OfBare(() => Measure(bare!, limit.Ports, limit.ProcessIds)));
-        _turns.Take(allTurns, measured);
+        Turns.Take(allTurns, measured, pass);
 
         void Measure(Side side, IReadOnlyList<int> ports, IReadOnlyList<int> processIds)
         {

@@ -9,9 +9,9 @@ internal sealed record LightOptions
     public TimeSpan WarmUp => Duration / 2;
 
     /// <summary>One for each second. Two turns of the same cluster can differ by half, so the mean needs many.</summary>
-    public int Turns => (int)Duration.TotalSeconds;
+    public int TurnCount => (int)Duration.TotalSeconds;
 
-    public TimeSpan TurnLength => Duration / Turns;
+    public TimeSpan TurnLength => Duration / TurnCount;
 
     public required bool RunEtcd { get; init; }
 

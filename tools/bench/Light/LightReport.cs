@@ -17,7 +17,7 @@ internal static class LightReport
         - Disk: {machine.Disk}.
         - Starts: one member with an empty folder, until it answers with a leader; medians of {options.Starts}.
         - Memory: the resident set of one member, five seconds after its start; and after {LightRun.CallsForMemory:N0} puts and as many reads of 100,000 keys, by 500 clients. An idle etcd collects its garbage only after two minutes, later than this looks.
-        - Load: three members, warmed up for {options.WarmUp.TotalSeconds:0.#} s at {LightRun.PutsPerSecond[^1]} puts a second; then the mean of {options.Turns} turns of {options.TurnLength.TotalSeconds:0.#} s in changing order, while the clusters of the other sides are idle. Ten clients put values of 256 bytes through all members. Processor time is of the three together, in percent of one core.
+        - Load: three members, warmed up for {options.WarmUp.TotalSeconds:0.#} s at {LightRun.PutsPerSecond[^1]} puts a second; then the mean of {options.TurnCount} turns of {options.TurnLength.TotalSeconds:0.#} s in changing order, while the clusters of the other sides are idle. Ten clients put values of 256 bytes through all members, on new connections and from {Turns.ShortRamp.TotalMilliseconds} ms before each turn. Processor time is of the three together, in percent of one core.
         - ours: run by .NET, published with ReadyToRun code. native: the same server as a native executable.
 
         {Table(found)}

@@ -25,7 +25,7 @@ internal sealed class LightRun(LightOptions options, IReadOnlyList<Side> sides, 
     public IReadOnlyList<LightFigures> Run()
     {
         Console.WriteLine("starts ...");
-        List<(double Wall, double Cpu)>[] starts = InTurns(sides, options.Starts, MeasureStart);
+        List<(double Wall, double Cpu)>[] starts = InTurns(sides, options.Starts, (side, _) => MeasureStart(side));
         Console.WriteLine("memory ...");
         MemberMemory[] memory = [.. sides.Select(MeasureMemory)];
         Console.WriteLine("clusters ...");
@@ -38,10 +38,10 @@ internal sealed class LightRun(LightOptions options, IReadOnlyList<Side> sides, 
             percents.ToDictionary(load => load.Key, load => load.Value[i].Average())))];
     }
 
-    private static List<TFigure>[] InTurns<T, TFigure>(IReadOnlyList<T> subjects, int turns, Func<T, TFigure> measure)
+    private static List<TFigure>[] InTurns<T, TFigure>(IReadOnlyList<T> subjects, int turns, Func<T, int, TFigure> measure)
     {
         List<TFigure>[] found = [.. subjects.Select(_ => new List<TFigure>())];
-        new Turns().Take(turns, subjects.Select<T, Action<int>>((subject, i) => _ => found[i].Add(measure(subject))));
+        Turns.Take(turns, [.. subjects.Select<T, Action<int>>((subject, i) => turn => found[i].Add(measure(subject, turn)))]);
         return found;
     }
 
@@ -77,11 +77,11 @@ internal sealed class LightRun(LightOptions options, IReadOnlyList<Side> sides, 
             {
                 clusters.Add(RunningServer.StartHealthy(side, Members, folder, $"{side.Name}-cluster", stop));
                 // .NET compiles what runs often, so puts come first and the rest is measured as it stays.
-                _ = Percent(clusters[^1], PutsPerSecond[^1], options.WarmUp);
+                _ = Percent(clusters[^1], PutsPerSecond[^1], options.WarmUp, turn: 0);
             }
 
             Sleep(Settling);
-            return PutsPerSecond.ToDictionary(rate => rate, rate => InTurns(clusters, options.Turns, cluster => Percent(cluster, rate, options.TurnLength)));
+            return PutsPerSecond.ToDictionary(rate => rate, rate => InTurns(clusters, options.TurnCount, (cluster, turn) => Percent(cluster, rate, options.TurnLength, turn)));
         }
         finally
         {
@@ -89,12 +89,12 @@ internal sealed class LightRun(LightOptions options, IReadOnlyList<Side> sides, 
         }
     }
 
-    private double Percent(RunningServer cluster, int rate, TimeSpan duration)
+    private double Percent(RunningServer cluster, int rate, TimeSpan duration, int turn)
     {
         if (rate == 0)
             return 100 * IdleLoad.Cores(cluster.ProcessIds, duration, stop);
 
-        LoadResult result = Run(cluster, LoadOf(cluster) with { Clients = Clients, Rate = rate, Duration = duration });
+        LoadResult result = Run(cluster, LoadOf(cluster).ForTurn(turn) with { Clients = Clients, Rate = rate, Duration = duration, Ramp = Turns.ShortRamp, MayStall = true });
         return 100 * result.ServerCpu.GetValueOrDefault() / result.Elapsed;
     }
 

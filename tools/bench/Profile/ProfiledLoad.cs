@@ -34,8 +34,6 @@ internal sealed record ProfiledLoad(string Title, int Members, WorkloadKind Work
     // By then, the compiler has done most of its work.
     private static readonly TimeSpan s_warmUp = TimeSpan.FromSeconds(15);
 
-    private static readonly TimeSpan s_turnRamp = TimeSpan.FromMilliseconds(150);
-
     /// <summary>Whether the rate is half of etcd's maximum, where etcd is measured.</summary>
     public bool RunsAtHalfOfEtcdsMaximum { get; init; }
 
@@ -82,12 +80,11 @@ internal sealed record ProfiledLoad(string Title, int Members, WorkloadKind Work
             measured.Add(turn => echoed.Add(Measure(ofEcho, turn, echo.ProcessIds, stop)));
         if (original is not null)
             measured.Add(turn => originals.Add(Measure(load with { Ports = original.Ports(LoadTarget.All) }, turn, original.ProcessIds, stop)));
-        var turns = new Turns();
-        turns.Take((int)Math.Ceiling(duration / TurnLength), measured);
+        Turns.Take((int)Math.Ceiling(duration / TurnLength), measured);
 
         double? syncs = IsIdle || Clients > FewClients ? null : Members * BareSync.Microseconds(folder, TimeSpan.FromSeconds(Rate > 0 ? 1 / Rate : 0));
         using StackSampler stacks = new(server.ProcessIds, folder), bareStacks = new(bare.ProcessIds, folder);
-        turns.Take(
+        Turns.Take(
             all.Count,
             [
                 turn => Measure(load with { OnMeasuring = stacks.Switch }, all.Count + turn, server.ProcessIds, stop),
@@ -126,7 +123,7 @@ internal sealed record ProfiledLoad(string Title, int Members, WorkloadKind Work
     /// <summary>Measures a turn. For an idle cluster, seconds stand for calls.</summary>
     private (double Microseconds, double Calls) Measure(LoadOptions load, int turn, IReadOnlyList<int> processIds, CancellationToken stop)
     {
-        load = load.ForTurn(turn) with { Duration = TurnLength, Ramp = s_turnRamp, MayStall = true };
+        load = load.ForTurn(turn) with { Duration = TurnLength, Ramp = Turns.ShortRamp, MayStall = true };
         if (!IsIdle)
         {
             LoadResult result = Drive(load, processIds, stop);
