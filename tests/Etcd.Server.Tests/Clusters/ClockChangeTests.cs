@@ -3,7 +3,7 @@ using Etcd.Server.Primitives;
 
 namespace Etcd.Server.Tests.Clusters;
 
-/// <summary>An operator or NTP may set the system's date back. That must not prolong what waits for some time to pass.</summary>
+/// <summary>An operator or NTP may set the system's date back. That must not make waits longer.</summary>
 public sealed class ClockChangeTests
 {
     private readonly SetClock _clock = new();
