@@ -69,7 +69,7 @@ internal static class ProfileCommand
         - In brackets is the limit of a step: the same step of a bare server. It has Kestrel and the gRPC library as our server uses them. One more thread syncs puts in groups and keeps them in a hash table. It has no checks, metrics, raft or history. At a fixed rate, a step of it can cost more than ours: it is done sooner, so fewer calls share a system call.
         - Three bare servers send the messages and make the syncs that ours do for a lone put, and exchange heartbeats. Their leader is fixed, and the messages go over plain TCP instead of HTTP. They send each put alone, so they are a limit only while puts do not overlap.
         - The echo is one process of Kestrel with the server's settings and threads, without the gRPC library and without any work. A single client calls it as often as our server has answered.
-        - Bare syncs are a write and a sync for each member, at the pace of the puts. With many clients, puts share them.
+        - Bare syncs are a write and a sync for each member, at the pace of the puts and with the wake-up before them. With many clients, puts share them.
 
         {table}
         """;
