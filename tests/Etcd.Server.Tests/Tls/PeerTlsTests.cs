@@ -19,7 +19,7 @@ public sealed class PeerTlsTests : IDisposable
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("etcd-peer-tls-");
 
     [Fact]
-    public async Task Members_of_one_authority_reach_each_other()
+    public async Task Members_of_one_authority_reach_each_other_and_the_reader_of_appends_writes_the_log()
     {
         await using var rig = new LoopbackRig { Scheme = "https" };
         using X509Certificate2 authority = Authority();
@@ -34,18 +34,6 @@ public sealed class PeerTlsTests : IDisposable
             one.Transport.Send([MessageSamples.Heartbeat(1, 2, 3)]);
             return two.Inbox.Messages.Count > 0 && one.Transport.ActiveFor(new MemberId(2)) is not null;
         });
-    }
-
-    [Fact]
-    public async Task The_reader_of_appends_writes_the_log_over_tls_too()
-    {
-        await using var rig = new LoopbackRig { Scheme = "https" };
-        using X509Certificate2 authority = Authority();
-        Use(rig, authority);
-        await using IPeerSide one = await rig.StartAsync(1, 7, null);
-        await using IPeerSide two = await rig.StartAsync(2, 7, null);
-        Introduce(rig, one, two);
-
         await rig.UntilAsync("a write by the reader", () =>
         {
             one.Transport.Send([MessageSamples.App(1, 2, 3, 1, MessageSamples.Entry(3, 2, 10))]);
