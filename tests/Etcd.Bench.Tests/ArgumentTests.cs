@@ -53,7 +53,8 @@ public sealed class ArgumentTests
         CompareOptions options = Compare("--baseline", path, "--rounds", "8", "--put-rate", "500");
 
         Assert.Equal((path, 8, false, true, false, null), (options.BaselinePath, options.Rounds, options.RunEtcd, options.RunOurs, options.WithLightLoads, options.MarkdownPath));
-        Assert.Equal([Cell.Fixed(WorkloadKind.Put)], options.Cells.Where(cell => cell.FixedLoad));
+        Assert.Equal((true, false), (options.PausesWaitingSide, Compare().PausesWaitingSide));
+        Assert.Equal(["put, 500 a second"], options.Cells.Where(cell => cell.FixedLoad).Select(cell => cell.Name));
         Assert.Equal(["--baseline excludes --ours-only and --etcd-only"], Errors(CompareCommand.Create(), "--baseline", path, "--etcd-only"));
     }
 

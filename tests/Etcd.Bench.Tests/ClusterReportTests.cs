@@ -15,6 +15,17 @@ public sealed class ClusterReportTests
         Assert.Equal(value, FailoverReport.Percentile([4, 1, 3, 2], percent));
 
     [Fact]
+    public void Kills_with_several_elections_count_in_all_times_and_are_told_apart()
+    {
+        string table = FailoverReport.Table([
+            new FailoverFigures(new Side("some", ""), [], [new(1200, 1), new(3000, 2), new(1700, 1)]),
+            new FailoverFigures(new Side("all", ""), [], [new(4000, 3)])]);
+
+        Assert.Contains("| some | 3 | 1700 | 3000 | 1200 | 3000 | 1 | 1700 |", table, StringComparison.Ordinal);
+        Assert.Contains("| all | 1 | 4000 | 4000 | 4000 | 4000 | 1 |  |", table, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void A_section_takes_its_earlier_ones_place_and_leaves_the_others()
     {
         string file = ResultsFile.WithSection("# Title\n", "one", "first\n");
@@ -28,10 +39,10 @@ public sealed class ClusterReportTests
     [Fact]
     public void A_status_says_who_it_is_who_leads_and_how_far_it_is()
     {
-        // header { cluster_id 1, member_id 300, revision 5 }, version "3", dbSize 9, leader 300, raftIndex 8
-        byte[] message = [0x0A, 7, 0x08, 1, 0x10, 0xAC, 0x02, 0x18, 5, 0x12, 1, (byte)'3', 0x18, 9, 0x20, 0xAC, 0x02, 0x28, 8];
+        // header { cluster_id 1, member_id 300, revision 5 }, version "3", dbSize 9, leader 300, raftIndex 8, raftTerm 2
+        byte[] message = [0x0A, 7, 0x08, 1, 0x10, 0xAC, 0x02, 0x18, 5, 0x12, 1, (byte)'3', 0x18, 9, 0x20, 0xAC, 0x02, 0x28, 8, 0x30, 2];
 
-        Assert.Equal(new MemberStatus(300, 300, 5), GrpcCall.ReadStatus(message));
+        Assert.Equal(new MemberStatus(300, 300, 5, 2), GrpcCall.ReadStatus(message));
     }
 
     [Fact]

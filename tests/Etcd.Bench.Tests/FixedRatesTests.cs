@@ -7,7 +7,7 @@ namespace Etcd.Bench.Tests;
 public sealed class FixedRatesTests
 {
     private readonly Side _etcd = new("etcd", "etcd");
-    private readonly FixedRates _rates = new(new Dictionary<WorkloadKind, double> { [WorkloadKind.Put] = 123 });
+    private readonly FixedRates _rates = new();
 
     [Fact]
     public void Each_pass_is_offered_half_of_its_own_maximum()
@@ -16,8 +16,8 @@ public sealed class FixedRatesTests
         Reached(new Cell(WorkloadKind.Range, 1000, false), 26_000, 16_000);
         Reached(new Cell(WorkloadKind.Stm, 1000, false), 90_000, 90_000);
 
-        _rates.Choose(WorkloadKind.Range, 1, _etcd, NotMeasured);
-        _rates.Choose(WorkloadKind.Range, 2, _etcd, NotMeasured);
+        _rates.Choose(Cell.Fixed(WorkloadKind.Range), 1, _etcd, NotMeasured);
+        _rates.Choose(Cell.Fixed(WorkloadKind.Range), 2, _etcd, NotMeasured);
 
         Assert.Equal([14_000, 8_000], _rates.Offered[WorkloadKind.Range]);
     }
@@ -29,7 +29,7 @@ public sealed class FixedRatesTests
         Reached(Cell.Fixed(WorkloadKind.Range), 9_000, 9_000);
         Reached(new Cell(WorkloadKind.Range, 100, false), 28_000);
 
-        Assert.Equal(10_000, _rates.Choose(WorkloadKind.Range, 2, _etcd, () => 20_000));
+        Assert.Equal(10_000, _rates.Choose(Cell.Fixed(WorkloadKind.Range), 2, _etcd, () => 20_000));
     }
 
     [Fact]
@@ -37,7 +37,7 @@ public sealed class FixedRatesTests
     {
         Reached(new Cell(WorkloadKind.Put, 100, false), 28_000);
 
-        Assert.Equal(123, _rates.Choose(WorkloadKind.Put, 1, _etcd, NotMeasured));
+        Assert.Equal(123, _rates.Choose(Cell.Fixed(WorkloadKind.Put, 123), 1, _etcd, NotMeasured));
     }
 
     private static double NotMeasured() => throw new InvalidOperationException("the maximum is known");

@@ -10,9 +10,6 @@ internal static class CompareCommand
 {
     private const string Fixed = "-fixed";
 
-    // .NET compiles what a server runs often, and the members of a cluster share the processors.
-    private const int WarmUpSeconds = 12;
-
     private static readonly Option<string[]> Workloads = Values.Names(
         "--workloads", $"what is measured; the {Fixed} ones offer half of the most that etcd did", [
             .. new[] { WorkloadKind.Put, WorkloadKind.Range }.Select(Values.NameOf),
@@ -27,7 +24,7 @@ internal static class CompareCommand
         new Option<FileInfo>("--baseline") { Description = "another version of our server in place of etcd", HelpName = "PATH" }.AcceptExistingOnly();
 
     private static readonly Option<double> WarmUp = Values.Number(
-        "--warm-up", $"seconds before the first workload, in which all kinds of calls are made in turn [default: {WarmUpSeconds} for each member]", null, 0);
+        "--warm-up", $"seconds before the first workload, in which all kinds of calls are made in turn [default: {RunningServer.WarmUpSeconds} for each member]", null, 0);
 
     private static readonly Option<int> Members = ServerOptions.Members(1, 1, 3, 5);
     private static readonly Option<LoadTarget> Target = Values.Choice("--target", "whom clients of a cluster call", LoadTarget.All);
@@ -129,7 +126,7 @@ internal static class CompareCommand
             Load = LoadSettings.Read(typed, "127.0.0.1"),
             Passes = typed.GetValue(Passes),
             Rounds = typed.GetValue(Rounds),
-            WarmUp = TimeSpan.FromSeconds(typed.HasAny(WarmUp) ? typed.GetValue(WarmUp) : WarmUpSeconds * members),
+            WarmUp = TimeSpan.FromSeconds(typed.HasAny(WarmUp) ? typed.GetValue(WarmUp) : RunningServer.WarmUpSeconds * members),
             Members = members,
             Target = typed.GetValue(Target),
             RunEtcd = !withoutEtcd,
@@ -140,7 +137,6 @@ internal static class CompareCommand
             WorkFolder = ServerOptions.WorkFolderOf(typed),
             JsonPath = typed.GetValue(Json),
             MarkdownPath = typed.GetValue(Markdown) ?? (whole ? ResultsFile.PathOf(members) : null),
-            Rates = rates,
             Command = typed.Command(),
         };
     }
@@ -155,7 +151,9 @@ internal static class CompareCommand
             WorkloadKind kind = Enum.GetValues<WorkloadKind>().First(known => Values.NameOf(known) == name);
             if (!isFixed)
                 cells.AddRange(clients.Select(count => new Cell(kind, count, false)));
-            else if (withoutEtcd && !rates.ContainsKey(kind))
+            else if (rates.TryGetValue(kind, out double rate))
+                cells.Add(Cell.Fixed(kind, rate));
+            else if (withoutEtcd)
                 Console.WriteLine($"{workload} is left out: without etcd its load must be given (--{name}-rate).");
             else
                 cells.Add(Cell.Fixed(kind));

@@ -67,7 +67,7 @@ internal static class FailoverCommand
 
     private static FailoverFigures RunSide(Side side, FailoverOptions options, string folder, CancellationToken cancellationToken)
     {
-        using var server = RunningServer.StartHealthy(side, options.Members, folder, side.Name, cancellationToken, options.RoundTrip);
+        using var server = RunningServer.StartHealthy(side, options.Members, folder, side.Name, cancellationToken, options.RoundTrip, [RunningServer.LargeQuota]);
         Console.WriteLine($"{side.Name}: {options.Members} members, {options.Kills} kills");
         var run = new FailoverRun(server, options.Kills);
         try
@@ -78,7 +78,7 @@ internal static class FailoverCommand
         {
             throw server.Explain($"{side.Name}: a process is gone");
         }
-        Console.WriteLine(string.Create(CultureInfo.InvariantCulture, $"  {string.Join(", ", run.Outages.Select(ms => ms.ToString("0", CultureInfo.InvariantCulture)))} ms"));
+        Console.WriteLine(string.Create(CultureInfo.InvariantCulture, $"  {string.Join(", ", run.Outages.Select(outage => outage.Milliseconds.ToString("0", CultureInfo.InvariantCulture)))} ms"));
         return new FailoverFigures(side, run.Puts, run.Outages);
     }
 }

@@ -11,7 +11,10 @@ internal sealed record Cell(WorkloadKind Workload, int Clients, bool FixedLoad)
     // An open loop needs enough clients that a slow answer does not delay the next call.
     private const int FixedLoadClients = 1000;
 
-    public static Cell Fixed(WorkloadKind workload) => new(workload, FixedLoadClients, true);
+    public static Cell Fixed(WorkloadKind workload, double? givenRate = null) => new(workload, FixedLoadClients, true) { GivenRate = givenRate };
+
+    /// <summary>The calls per second of a fixed load; null for half of etcd's maximum.</summary>
+    public double? GivenRate { get; private init; }
 
     /// <summary>
     /// Into how many turns the measured time of a side is divided. A lone client mostly costs wake-ups, whose price on a shared machine changes within seconds,
@@ -39,6 +42,8 @@ internal sealed record Cell(WorkloadKind Workload, int Clients, bool FixedLoad)
                 WorkloadKind.Stm => "stm, one key read and written",
                 _ => throw new InvalidOperationException($"{Workload} has no name"),
             };
+            if (GivenRate is double rate)
+                return string.Create(CultureInfo.InvariantCulture, $"{workload}, {rate} a second");
             if (FixedLoad)
                 return $"{workload}, half of etcd's maximum";
             return string.Create(CultureInfo.InvariantCulture, $"{workload}, {Clients} client{(Clients == 1 ? "" : "s")}");

@@ -41,6 +41,11 @@ internal sealed record CompareOptions
     /// <summary>Another version of our server, which takes the place of etcd; null for none.</summary>
     public string? BaselinePath { get; init; }
 
+    /// <summary>
+    /// Whether a side runs only in its own turns. Two versions differ by little: what one spends while idle would show as a loss of the other.
+    /// </summary>
+    public bool PausesWaitingSide => BaselinePath is not null;
+
     /// <summary>Whether the command <c>light</c> follows.</summary>
     public bool WithLightLoads { get; init; }
 
@@ -49,9 +54,6 @@ internal sealed record CompareOptions
     public string? JsonPath { get; init; }
 
     public string? MarkdownPath { get; init; }
-
-    /// <summary>Fixed offered loads, in calls per second; for other workloads the rate is measured.</summary>
-    public IReadOnlyDictionary<WorkloadKind, double> Rates { get; init; } = new Dictionary<WorkloadKind, double>();
 
     /// <summary>The command line, for the report.</summary>
     public required string Command { get; init; }

@@ -19,7 +19,7 @@ internal sealed class Comparison(CompareOptions options, IReadOnlyList<Side> sid
     private const int MaximumClients = 1000;
     private static readonly TimeSpan WarmUpSlice = TimeSpan.FromSeconds(1);
 
-    public FixedRates Rates { get; } = new(options.Rates);
+    public FixedRates Rates { get; } = new();
 
     public void Run(CancellationToken cancellationToken)
     {
@@ -38,7 +38,7 @@ internal sealed class Comparison(CompareOptions options, IReadOnlyList<Side> sid
                 var server = RunningServer.StartHealthy(side, options.Members, options.WorkFolder, $"{side.Name}-{pass}", cancellationToken, flags: [RunningServer.LargeQuota]);
                 servers.Add(server);
                 Console.WriteLine($"pass {pass}, {side.Name} (processes {string.Join(", ", server.ProcessIds)})");
-                WithLog(server, () => WarmUp(server.Ports(options.Target), options.Cells, cancellationToken));
+                TakeTurn(server, () => WarmUp(server.Ports(options.Target), options.Cells, cancellationToken));
             }
 
             if (limit is not null)
@@ -72,13 +72,13 @@ internal sealed class Comparison(CompareOptions options, IReadOnlyList<Side> sid
         int turns = cell.Turns(options.Load.Duration);
         LoadOptions load = options.Load with { Workload = cell.Workload, Clients = cell.Clients, Duration = options.Load.Duration / turns };
         if (cell.FixedLoad)
-            WithLog(servers[0], () => load = load with { Rate = FixedRate(servers[0], cell.Workload, pass, cancellationToken) });
+            TakeTurn(servers[0], () => load = load with { Rate = FixedRate(servers[0], cell, pass, cancellationToken) });
 
         var found = new Dictionary<Side, List<LoadResult>>();
         int allTurns = turns * cell.Rounds * options.Rounds;
         List<Action<int>> measured = [];
         foreach (RunningServer server in servers)
-            measured.Add(_ => WithLog(server, () => Measure(server.Side, server.Ports(options.Target), server.ProcessIds)));
+            measured.Add(_ => TakeTurn(server, () => Measure(server.Side, server.Ports(options.Target), server.ProcessIds)));
         if (limit is not null)
             measured.Add(_ => OfBare(() => Measure(bare!, limit.Ports, limit.ProcessIds)));
         Turns.Take(allTurns, measured, pass);
@@ -93,16 +93,17 @@ internal sealed class Comparison(CompareOptions options, IReadOnlyList<Side> sid
         }
     }
 
-    private double FixedRate(RunningServer server, WorkloadKind workload, int pass, CancellationToken cancellationToken)
+    private double FixedRate(RunningServer server, Cell cell, int pass, CancellationToken cancellationToken)
     {
-        LoadOptions full = options.Load with { Ports = server.Ports(options.Target), Workload = workload, Clients = MaximumClients };
-        double rate = Rates.Choose(workload, pass, server.Side, () => LoadGenerator.Run(full, [], cancellationToken).CallsPerSecond);
+        LoadOptions full = options.Load with { Ports = server.Ports(options.Target), Workload = cell.Workload, Clients = MaximumClients };
+        double rate = Rates.Choose(cell, pass, server.Side, () => LoadGenerator.Run(full, [], cancellationToken).CallsPerSecond);
         Console.WriteLine(string.Create(CultureInfo.InvariantCulture, $"    offered: {rate:0}/s"));
         return rate;
     }
 
-    /// <summary>Adds the end of the server's log to a failure of the step.</summary>
-    private static void WithLog(RunningServer server, Action step) => Explained(step, failure => server.Explain($"{server.Side.Name}: {failure}"));
+    /// <summary>Runs a step that calls the server. Adds the end of the server's log to a failure.</summary>
+    private void TakeTurn(RunningServer server, Action step) =>
+        Explained(options.PausesWaitingSide ? () => server.RunOnlyFor(step) : step, failure => server.Explain($"{server.Side.Name}: {failure}"));
 
     /// <summary>Names the side in a failure of the step. The bare server has no log.</summary>
     private static void OfBare(Action step) => Explained(step, failure => new LoadFailedException($"{Side.Bare}: {failure}"));

@@ -3,7 +3,7 @@ using System.Net;
 namespace Etcd.Bench.Compare;
 
 /// <summary>The parts of a member's status that the bench needs.</summary>
-internal sealed record MemberStatus(ulong Id, ulong Leader, ulong Revision);
+internal sealed record MemberStatus(ulong Id, ulong Leader, ulong Revision, ulong Term);
 
 /// <summary>
 /// Occasional unary gRPC calls with .NET's own HTTP/2 client, for queries beside the load, where the cost of a call does not matter. Safe for
@@ -36,15 +36,17 @@ internal static class GrpcCall
     public static async Task<byte[]?> SendAsync(int port, string method, byte[] request, CancellationToken cancellationToken) =>
         await PostAsync(port, "/etcdserverpb." + method, request, cancellationToken).ConfigureAwait(false);
 
-    /// <summary>Parses a StatusResponse: header 1 { member_id 2, revision 3 }, leader 4.</summary>
+    /// <summary>Parses a StatusResponse: header 1 { member_id 2, revision 3 }, leader 4, raftTerm 6.</summary>
     internal static MemberStatus ReadStatus(ReadOnlySpan<byte> message)
     {
-        ulong id = 0, revision = 0, leader = 0;
+        ulong id = 0, revision = 0, leader = 0, term = 0;
         var fields = new ProtoFields(message);
         while (fields.Next())
         {
             if (fields.Number == 4)
                 leader = fields.Value;
+            if (fields.Number == 6)
+                term = fields.Value;
             if (fields.Number != 1)
                 continue;
             var header = new ProtoFields(fields.Bytes);
@@ -54,7 +56,7 @@ internal static class GrpcCall
                 revision = header.Number == 3 ? header.Value : revision;
             }
         }
-        return new MemberStatus(id, leader, revision);
+        return new MemberStatus(id, leader, revision, term);
     }
 
     // Returns the answer's message; null if the call fails for any reason.

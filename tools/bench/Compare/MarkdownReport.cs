@@ -40,7 +40,7 @@ internal static class MarkdownReport
             - Disk: {machine.Disk}.
             - {report.Quietness}.
             - Per pass: {load.KeySpace} keys put, warm-up {options.WarmUp.TotalSeconds:0.#} s of all these calls in turn, then each workload for {load.Duration.TotalSeconds:0.#} s after a ramp of {load.Ramp.TotalSeconds:0.#} s on new connections.
-            - The sides take turns at each workload, in changing order. The others get no calls meanwhile, and may finish background work or return memory. A lone client's time is divided into turns of about a second, each with a ramp. Lone puts and fixed loads are measured {Cell.SmallLoadRounds * options.Rounds} times in a pass, the rest {(options.Rounds == 1 ? "once" : $"{options.Rounds} times")}. Figures are over all calls of these turns.
+            - The sides take turns at each workload, in changing order. {(options.PausesWaitingSide ? "The other version is paused meanwhile." : "The others get no calls meanwhile, and may finish background work or return memory.")} A lone client's time is divided into turns of about a second, each with a ramp. Lone puts and fixed loads are measured {Cell.SmallLoadRounds * options.Rounds} times in a pass, the rest {(options.Rounds == 1 ? "once" : $"{options.Rounds} times")}. Figures are over all calls of these turns.
             - Keys of {load.KeyBytes} bytes ({Values.NameOf(load.KeyOrder)} order), values of {load.ValueBytes} bytes. A client has one call at a time; clients share {(load.Connections > 0 ? $"{load.Connections} connections" : $"one connection each, up to {LoadOptions.ConnectionsDefaultMax}")}. Generator threads: {load.Threads}.
             """);
         foreach ((WorkloadKind workload, List<double> rates) in report.Rates)

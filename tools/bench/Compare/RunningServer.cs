@@ -14,6 +14,9 @@ internal sealed class RunningServer : IDisposable
     /// <summary>The flag for loads that may write more than the default quota of 2 GiB.</summary>
     public const string LargeQuota = "--quota-backend-bytes=8589934592";
 
+    /// <summary>The seconds of load for each member before a measurement. .NET compiles what a server runs often, and members share the processors.</summary>
+    public const int WarmUpSeconds = 12;
+
     private static readonly TimeSpan HealthyDeadline = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
 
@@ -89,6 +92,14 @@ internal sealed class RunningServer : IDisposable
     /// <summary>Adds the end of the server's log to a failure.</summary>
     public LoadFailedException Explain(string failure) =>
         new($"{failure}; {string.Join('\n', _members.Select(member => member.Describe()))}");
+
+    /// <summary>Lets the members run for the step, and pauses them after it.</summary>
+    public void RunOnlyFor(Action step)
+    {
+        Array.ForEach(_members, member => member.Resume());
+        step();
+        Array.ForEach(_members, member => member.Pause());
+    }
 
     /// <summary>Asks all members to stop, without waiting.</summary>
     public void RequestStop()

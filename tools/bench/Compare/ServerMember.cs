@@ -12,6 +12,8 @@ namespace Etcd.Bench.Compare;
 internal sealed partial class ServerMember : IDisposable
 {
     private const int SignalTerminate = 15;
+    private const int SignalContinue = 18;
+    private const int SignalStop = 19;
     private const int LogLinesShown = 20;
     private static readonly TimeSpan StopDeadline = TimeSpan.FromSeconds(15);
 
@@ -88,11 +90,17 @@ internal sealed partial class ServerMember : IDisposable
         _process = Launch();
     }
 
+    /// <summary>Keeps the process from running until <see cref="Resume"/>.</summary>
+    public void Pause() => Signal(SignalStop);
+
+    public void Resume() => Signal(SignalContinue);
+
     /// <summary>Asks the process to stop, without waiting.</summary>
     public void RequestStop()
     {
-        if (!_process.HasExited)
-            _ = Kill(_process.Id, SignalTerminate);
+        Signal(SignalTerminate);
+        // A paused process handles no signal.
+        Resume();
     }
 
     public void Dispose()
@@ -104,6 +112,12 @@ internal sealed partial class ServerMember : IDisposable
         _process.Dispose();
         if (Directory.Exists(_folder))
             Directory.Delete(_folder, recursive: true);
+    }
+
+    private void Signal(int signal)
+    {
+        if (!_process.HasExited)
+            _ = Kill(_process.Id, signal);
     }
 
     private Process Launch()

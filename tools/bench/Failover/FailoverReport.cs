@@ -20,7 +20,7 @@ internal static class FailoverReport
             - Machine: {machine.Processor}, {machine.Processors} processors, {machine.Memory}; {machine.System}; {machine.Runtime}; load average before the run {machine.LoadBefore}.
             - Disk: {machine.Disk}.
             - Servers: {string.Join(", ", sides.Select(side => $"{side.Side.Name} `{Path.GetFileName(side.Side.Executable)}` {side.Side.Version}"))}.
-            - Puts: values of 256 bytes, before the first kill. Clients are near all members; connections go to the members by turns, the first to the leader.
+            - Puts: values of 256 bytes, after a warm-up of {RunningServer.WarmUpSeconds * options.Members} s and before the first kill. Clients are near all members; connections go to the members by turns, the first to the leader.
             """);
         if (distant)
             text.AppendLine(CultureInfo.InvariantCulture, $"- All that members send each other passes a proxy that delays it by {options.RoundTrip.TotalMilliseconds / 2:0.#} ms.");
@@ -36,10 +36,16 @@ internal static class FailoverReport
         foreach (((int clients, LoadResult puts), string side) in sides.SelectMany(side => side.Puts.Select(puts => (puts, side.Side.Name))).OrderBy(row => row.puts.Clients))
             text.AppendLine(CultureInfo.InvariantCulture, $"| {clients} client{(clients == 1 ? "" : "s")} | {side} | {puts.CallsPerSecond:0} | {puts.Latency.Percentile(50) / 1e6:0.0} | {puts.Latency.Percentile(99) / 1e6:0.0} | {puts.ServerMicrosecondsPerCall:0} |");
         text.AppendLine();
-        text.AppendLine("| no put after a kill | kills | median ms | 95 % ms | least ms | most ms |");
-        text.AppendLine("| --- | ---: | ---: | ---: | ---: | ---: |");
-        foreach ((Side side, _, IReadOnlyList<double> outages) in sides)
-            text.AppendLine(CultureInfo.InvariantCulture, $"| {side.Name} | {outages.Count} | {Percentile(outages, 50):0} | {Percentile(outages, 95):0} | {outages.Min():0} | {outages.Max():0} |");
+        text.AppendLine("| no put after a kill | kills | median ms | 95 % ms | least ms | most ms | kills with several elections | most ms with one |");
+        text.AppendLine("| --- | ---: | ---: | ---: | ---: | ---: | ---: | ---: |");
+        foreach ((Side side, _, IReadOnlyList<Outage> outages) in sides)
+        {
+            double[] times = [.. outages.Select(outage => outage.Milliseconds)];
+            int repeated = outages.Count(outage => outage.Elections > 1);
+            double? mostWithOne = outages.Where(outage => outage.Elections == 1).Max(outage => (double?)outage.Milliseconds);
+            text.AppendLine(CultureInfo.InvariantCulture, $"| {side.Name} | {times.Length} | {Percentile(times, 50):0} | {Percentile(times, 95):0} | {times.Min():0} | {times.Max():0} | {repeated} | {mostWithOne:0} |");
+        }
+
         return text.ToString();
     }
 

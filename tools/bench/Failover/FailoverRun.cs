@@ -11,7 +11,6 @@ namespace Etcd.Bench.Failover;
 /// </summary>
 internal sealed class FailoverRun(RunningServer server, int kills)
 {
-    private static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan Measured = TimeSpan.FromSeconds(5);
 
     // The many come first: while few calls arrive, a server of .NET still compiles what many have called.
@@ -19,21 +18,23 @@ internal sealed class FailoverRun(RunningServer server, int kills)
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(10);
     private static readonly TimeSpan OutageMax = TimeSpan.FromSeconds(30);
 
-    /// <summary>The time without a working leader after each kill, in milliseconds.</summary>
-    public List<double> Outages { get; } = [];
+    /// <summary>The time without a working leader after each kill.</summary>
+    public List<Outage> Outages { get; } = [];
 
     /// <summary>The puts before the first kill, by the number of clients.</summary>
     public List<(int Clients, LoadResult Puts)> Puts { get; } = [];
 
     public void Run(CancellationToken cancellationToken)
     {
-        Put(Clients[0], WarmUp, cancellationToken);
+        Put(Clients[0], TimeSpan.FromSeconds(RunningServer.WarmUpSeconds * server.Members.Count), cancellationToken);
         foreach (int clients in Clients)
             Puts.Add((clients, Put(clients, Measured, cancellationToken)));
         while (Outages.Count < kills)
         {
             ServerMember leader = server.WaitForLeader(cancellationToken);
-            Outages.Add(Kill(leader, cancellationToken).TotalMilliseconds);
+            ulong before = Term(cancellationToken);
+            TimeSpan time = Kill(leader, cancellationToken);
+            Outages.Add(new Outage(time.TotalMilliseconds, (int)(Term(cancellationToken) - before)));
             leader.Restart();
         }
         server.WaitForLeader(cancellationToken);
@@ -48,6 +49,13 @@ internal sealed class FailoverRun(RunningServer server, int kills)
         var load = new LoadOptions { Host = "127.0.0.1", Ports = server.Ports(LoadTarget.All), Clients = clients, Duration = duration };
         LoadResult result = LoadGenerator.Run(load, server.ProcessIds, cancellationToken);
         return result.Errors.Total == 0 ? result : throw server.Explain($"a put failed before any kill: {result.Errors.MostFrequent.First().Key}");
+    }
+
+    private ulong Term(CancellationToken cancellationToken)
+    {
+        ulong? term = server.Members.Max(member => GrpcCall.Status(member.Port, cancellationToken)?.Term);
+        cancellationToken.ThrowIfCancellationRequested();
+        return term ?? throw server.Explain("no member told its term");
     }
 
     private TimeSpan Kill(ServerMember leader, CancellationToken cancellationToken)
