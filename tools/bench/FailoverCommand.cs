@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using Etcd.Bench.Compare;
 using Etcd.Bench.Failover;
+using Etcd.Bench.Load;
 using Etcd.Bench.Options;
 
 namespace Etcd.Bench;
@@ -31,9 +32,7 @@ internal static class FailoverCommand
         List<Side> sides = Side.Choose(options.RunEtcd, options.RunOurs, options.ServerPath, cancellationToken);
         string folder = WorkFolder.Create(options.WorkFolder);
         var machine = MachineFacts.Collect(folder);
-        var found = new List<FailoverFigures>();
-        foreach (Side side in sides)
-            found.Add(RunSide(side, options, folder, cancellationToken));
+        List<FailoverFigures> found = Measure(sides, options, folder, cancellationToken);
 
         // Delete the folder only on success: otherwise the logs help to find the cause.
         Directory.Delete(folder, recursive: true);
@@ -65,20 +64,30 @@ internal static class FailoverCommand
         };
     }
 
-    private static FailoverFigures RunSide(Side side, FailoverOptions options, string folder, CancellationToken cancellationToken)
+    private static List<FailoverFigures> Measure(List<Side> sides, FailoverOptions options, string folder, CancellationToken cancellationToken)
     {
-        using var server = RunningServer.StartHealthy(side, options.Members, folder, side.Name, cancellationToken, options.RoundTrip, [RunningServer.LargeQuota]);
-        Console.WriteLine($"{side.Name}: {options.Members} members, {options.Kills} kills");
-        var run = new FailoverRun(server, options.Kills);
+        var servers = new List<RunningServer>();
         try
         {
-            run.Run(cancellationToken);
+            foreach (Side side in sides)
+                servers.Add(RunningServer.StartHealthy(side, options.Members, folder, side.Name, cancellationToken, options.RoundTrip, [RunningServer.LargeQuota]));
+
+            Console.WriteLine("puts ...");
+            ILookup<Side, (int, LoadResult)> puts = PutsBeforeKills.Measure(servers, cancellationToken);
+            return [.. servers.Select(server => new FailoverFigures(server.Side, [.. puts[server.Side]], KillLeaders(server, options.Kills, cancellationToken)))];
         }
-        catch (IOException)
+        finally
         {
-            throw server.Explain($"{side.Name}: a process is gone");
+            RunningServer.DisposeAll(servers);
         }
-        Console.WriteLine(string.Create(CultureInfo.InvariantCulture, $"  {string.Join(", ", run.Outages.Select(outage => outage.Milliseconds.ToString("0", CultureInfo.InvariantCulture)))} ms"));
-        return new FailoverFigures(side, run.Puts, run.Outages);
+    }
+
+    private static List<Outage> KillLeaders(RunningServer server, int kills, CancellationToken cancellationToken)
+    {
+        Console.WriteLine($"{server.Side.Name}: {server.Members.Count} members, {kills} kills");
+        var run = new FailoverRun(server, kills);
+        run.Run(cancellationToken);
+        Console.WriteLine($"  {string.Join(", ", run.Outages.Select(outage => outage.Milliseconds.ToString("0", CultureInfo.InvariantCulture)))} ms");
+        return run.Outages;
     }
 }

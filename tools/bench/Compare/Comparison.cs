@@ -21,6 +21,9 @@ internal sealed class Comparison(CompareOptions options, IReadOnlyList<Side> sid
 
     public FixedRates Rates { get; } = new();
 
+    // The clock goes on during a pause. Members must not take it for silence, and connect anew in their next turn.
+    private string[] Flags => options.PausesWaitingSide ? [RunningServer.LargeQuota, "--raft-read-timeout=1h", "--raft-write-timeout=1h"] : [RunningServer.LargeQuota];
+
     public void Run(CancellationToken cancellationToken)
     {
         for (int pass = 1; pass <= options.Passes; pass++)
@@ -35,7 +38,7 @@ internal sealed class Comparison(CompareOptions options, IReadOnlyList<Side> sid
         {
             foreach (Side side in sides)
             {
-                var server = RunningServer.StartHealthy(side, options.Members, options.WorkFolder, $"{side.Name}-{pass}", cancellationToken, flags: [RunningServer.LargeQuota]);
+                var server = RunningServer.StartHealthy(side, options.Members, options.WorkFolder, $"{side.Name}-{pass}", cancellationToken, flags: Flags);
                 servers.Add(server);
                 Console.WriteLine($"pass {pass}, {side.Name} (processes {string.Join(", ", server.ProcessIds)})");
                 TakeTurn(server, () => WarmUp(server.Ports(options.Target), options.Cells, cancellationToken));
@@ -49,9 +52,7 @@ internal sealed class Comparison(CompareOptions options, IReadOnlyList<Side> sid
         }
         finally
         {
-            // First, so that no process stays if a folder cannot be deleted.
-            servers.ForEach(server => server.RequestStop());
-            servers.ForEach(server => server.Dispose());
+            RunningServer.DisposeAll(servers);
         }
     }
 

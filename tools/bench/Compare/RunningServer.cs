@@ -67,6 +67,13 @@ internal sealed class RunningServer : IDisposable
         }
     }
 
+    public static void DisposeAll(List<RunningServer> servers)
+    {
+        // First, so that no process stays if a folder cannot be deleted.
+        servers.ForEach(server => server.RequestStop());
+        servers.ForEach(server => server.Dispose());
+    }
+
     /// <summary>The ports to send the load to, the leader's first.</summary>
     public IReadOnlyList<int> Ports(LoadTarget target)
     {

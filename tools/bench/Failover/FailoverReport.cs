@@ -20,7 +20,7 @@ internal static class FailoverReport
             - Machine: {machine.Processor}, {machine.Processors} processors, {machine.Memory}; {machine.System}; {machine.Runtime}; load average before the run {machine.LoadBefore}.
             - Disk: {machine.Disk}.
             - Servers: {string.Join(", ", sides.Select(side => $"{side.Side.Name} `{Path.GetFileName(side.Side.Executable)}` {side.Side.Version}"))}.
-            - Puts: values of 256 bytes, after a warm-up of {RunningServer.WarmUpSeconds * options.Members} s and before the first kill. Clients are near all members; connections go to the members by turns, the first to the leader.
+            - Puts: values of 256 bytes, after a warm-up of {RunningServer.WarmUpSeconds * options.Members} s and before the first kill. The sides take {PutsBeforeKills.TurnCount} turns of {PutsBeforeKills.TurnLength.TotalSeconds} s each. Clients are near all members; connections go to the members by turns, the first to the leader.
             """);
         if (distant)
             text.AppendLine(CultureInfo.InvariantCulture, $"- All that members send each other passes a proxy that delays it by {options.RoundTrip.TotalMilliseconds / 2:0.#} ms.");

@@ -1,34 +1,23 @@
 using System.Diagnostics;
 using Etcd.Bench.Compare;
-using Etcd.Bench.Load;
 
 namespace Etcd.Bench.Failover;
 
 /// <summary>
-/// Measures the puts of a side's cluster with one and with many clients, then kills its leader repeatedly. After each kill, it sends puts at short
+/// Kills the leader of a side's cluster repeatedly. After each kill, it sends puts at short
 /// intervals, each to the next survivor, without waiting for earlier ones: a put that a member forwarded to the dead leader may hang for seconds, as
 /// with etcd, while the next one succeeds. It measures the time from the signal to the first acknowledged put.
 /// </summary>
 internal sealed class FailoverRun(RunningServer server, int kills)
 {
-    private static readonly TimeSpan Measured = TimeSpan.FromSeconds(5);
-
-    // The many come first: while few calls arrive, a server of .NET still compiles what many have called.
-    private static readonly int[] Clients = [1000, 100, 1];
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(10);
     private static readonly TimeSpan OutageMax = TimeSpan.FromSeconds(30);
 
     /// <summary>The time without a working leader after each kill.</summary>
     public List<Outage> Outages { get; } = [];
 
-    /// <summary>The puts before the first kill, by the number of clients.</summary>
-    public List<(int Clients, LoadResult Puts)> Puts { get; } = [];
-
     public void Run(CancellationToken cancellationToken)
     {
-        Put(Clients[0], TimeSpan.FromSeconds(RunningServer.WarmUpSeconds * server.Members.Count), cancellationToken);
-        foreach (int clients in Clients)
-            Puts.Add((clients, Put(clients, Measured, cancellationToken)));
         while (Outages.Count < kills)
         {
             ServerMember leader = server.WaitForLeader(cancellationToken);
@@ -43,13 +32,6 @@ internal sealed class FailoverRun(RunningServer server, int kills)
     // Field 1 is the key, field 2 the value.
     internal static byte[] PutRequest(int number) =>
         [0x0A, 8, .. System.Text.Encoding.ASCII.GetBytes(number.ToString("D8", System.Globalization.CultureInfo.InvariantCulture)), 0x12, 1, (byte)'v'];
-
-    private LoadResult Put(int clients, TimeSpan duration, CancellationToken cancellationToken)
-    {
-        var load = new LoadOptions { Host = "127.0.0.1", Ports = server.Ports(LoadTarget.All), Clients = clients, Duration = duration };
-        LoadResult result = LoadGenerator.Run(load, server.ProcessIds, cancellationToken);
-        return result.Errors.Total == 0 ? result : throw server.Explain($"a put failed before any kill: {result.Errors.MostFrequent.First().Key}");
-    }
 
     private ulong Term(CancellationToken cancellationToken)
     {
