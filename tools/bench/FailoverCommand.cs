@@ -74,7 +74,10 @@ internal static class FailoverCommand
 
             Console.WriteLine("puts ...");
             ILookup<Side, (int, LoadResult)> puts = PutsBeforeKills.Measure(servers, cancellationToken);
-            return [.. servers.Select(server => new FailoverFigures(server.Side, [.. puts[server.Side]], KillLeaders(server, options.Kills, cancellationToken)))];
+            var found = new List<FailoverFigures>();
+            foreach (RunningServer server in servers)
+                found.Add(new FailoverFigures(server.Side, [.. puts[server.Side]], KillLeaders(server, options.Kills, cancellationToken)));
+            return found;
         }
         finally
         {
@@ -85,9 +88,8 @@ internal static class FailoverCommand
     private static List<Outage> KillLeaders(RunningServer server, int kills, CancellationToken cancellationToken)
     {
         Console.WriteLine($"{server.Side.Name}: {server.Members.Count} members, {kills} kills");
-        var run = new FailoverRun(server, kills);
-        run.Run(cancellationToken);
-        Console.WriteLine($"  {string.Join(", ", run.Outages.Select(outage => outage.Milliseconds.ToString("0", CultureInfo.InvariantCulture)))} ms");
-        return run.Outages;
+        List<Outage> outages = new FailoverRun(server, kills).Run(cancellationToken);
+        Console.WriteLine($"  {string.Join(", ", outages.Select(outage => outage.Milliseconds.ToString("0", CultureInfo.InvariantCulture)))} ms");
+        return outages;
     }
 }

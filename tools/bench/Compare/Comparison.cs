@@ -21,7 +21,7 @@ internal sealed class Comparison(CompareOptions options, IReadOnlyList<Side> sid
 
     public FixedRates Rates { get; } = new();
 
-    // The clock goes on during a pause. Members must not take it for silence, and connect anew in their next turn.
+    // The clock goes on during a pause. With the usual timeouts, members would take it for silence and reconnect in their next turn.
     private string[] Flags => options.PausesWaitingSide ? [RunningServer.LargeQuota, "--raft-read-timeout=1h", "--raft-write-timeout=1h"] : [RunningServer.LargeQuota];
 
     public void Run(CancellationToken cancellationToken)

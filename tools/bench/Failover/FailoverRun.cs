@@ -13,20 +13,20 @@ internal sealed class FailoverRun(RunningServer server, int kills)
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(10);
     private static readonly TimeSpan OutageMax = TimeSpan.FromSeconds(30);
 
-    /// <summary>The time without a working leader after each kill.</summary>
-    public List<Outage> Outages { get; } = [];
-
-    public void Run(CancellationToken cancellationToken)
+    /// <summary>Returns the time without a working leader after each kill.</summary>
+    public List<Outage> Run(CancellationToken cancellationToken)
     {
-        while (Outages.Count < kills)
+        var outages = new List<Outage>();
+        while (outages.Count < kills)
         {
             ServerMember leader = server.WaitForLeader(cancellationToken);
             ulong before = Term(cancellationToken);
             TimeSpan time = Kill(leader, cancellationToken);
-            Outages.Add(new Outage(time.TotalMilliseconds, (int)(Term(cancellationToken) - before)));
+            outages.Add(new Outage(time.TotalMilliseconds, (int)(Term(cancellationToken) - before)));
             leader.Restart();
         }
         server.WaitForLeader(cancellationToken);
+        return outages;
     }
 
     // Field 1 is the key, field 2 the value.
