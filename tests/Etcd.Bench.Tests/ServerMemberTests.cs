@@ -1,10 +1,9 @@
-using System.Runtime.Versioning;
+using System.Diagnostics;
 using Etcd.Bench.Compare;
 
 namespace Etcd.Bench.Tests;
 
 /// <summary>Goal: a paused server does not run, and is not left behind. Method: a script in place of the server, and its state in /proc.</summary>
-[SupportedOSPlatform("linux")]
 public sealed class ServerMemberTests : IDisposable
 {
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
@@ -17,11 +16,13 @@ public sealed class ServerMemberTests : IDisposable
     public void A_paused_member_can_be_resumed_or_asked_to_stop()
     {
         string script = Path.Combine(_folder.FullName, "server");
-        File.WriteAllText(script, "#!/bin/sh\nexec sleep 600\n");
-        File.SetUnixFileMode(script, UnixFileMode.UserRead | UnixFileMode.UserExecute);
+        // A shell writes it. If this process did, a child of another test could inherit the open file, and Linux would refuse to run it.
+        using var writer = Process.Start("/bin/sh", ["-c", "echo \"$1\" >\"$0\" && chmod +x \"$0\"", script, "#!/bin/sh\nexec sleep 600"]);
+        writer.WaitForExit();
         using var member = new ServerMember(script, Path.Combine(_folder.FullName, "data"), "m", port: 0, peerPort: 0, advertisedPeerPort: 0, "", []);
         bool IsPaused() => File.ReadAllText($"/proc/{member.ProcessId}/status").Contains("(stopped)", StringComparison.Ordinal);
 
+        Assert.True(SpinWait.SpinUntil(() => File.ReadAllText($"/proc/{member.ProcessId}/comm") == "sleep\n", Patience));
         member.Pause();
         Assert.True(SpinWait.SpinUntil(IsPaused, Patience));
         member.Resume();

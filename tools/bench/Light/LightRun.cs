@@ -85,7 +85,7 @@ internal sealed class LightRun(LightOptions options, IReadOnlyList<Side> sides, 
         }
         finally
         {
-            clusters.ForEach(cluster => cluster.Dispose());
+            RunningServer.DisposeAll(clusters);
         }
     }
 
