@@ -139,6 +139,7 @@ public sealed class SlowRequestLogTests : IDisposable
     private List<JsonElement> Lines()
     {
         using var reader = new StreamReader(new FileStream(File, FileMode.Open, FileAccess.Read, FileShare.ReadWrite));
-        return [.. reader.ReadToEnd().Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(l => JsonDocument.Parse(l).RootElement)];
+        // The last line may be unfinished: a reader can see a part of a single write.
+        return [.. reader.ReadToEnd().Split('\n').SkipLast(1).Select(l => JsonDocument.Parse(l).RootElement)];
     }
 }
