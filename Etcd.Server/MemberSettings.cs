@@ -69,8 +69,9 @@ internal sealed record MemberSettings(ServerOptions Options)
         ElectionTicks = Options.ElectionMilliseconds / Options.HeartbeatMilliseconds,
         PreVote = Options.PreVote,
         CatchUpEntries = Options.SnapshotCatchUpEntries,
-        // The seed must differ between members; it need not be secret.
-        Random = new Random(unchecked((int)(id.Value ^ (id.Value >> 32)))).Next,
+#pragma warning disable RS0030 // With a fixed seed, two members whose votes split after one start would do so after each. The simulator brings its own.
+        Random = Random.Shared.Next,
+#pragma warning restore RS0030
     };
 
     private static TimeSpan RequestTimeoutOf(ServerOptions options) => TimeSpan.FromMilliseconds(5000 + (2 * options.ElectionMilliseconds));

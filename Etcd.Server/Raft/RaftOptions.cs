@@ -48,7 +48,7 @@ internal sealed record RaftOptions
     public int CatchUpEntries { get; init; } = 5000;
 
     /// <summary>
-    /// Returns a random number in [0, n). The owner provides and seeds it, so that a run can be repeated. It must differ between members, or
+    /// Returns a random number in [0, n). The owner provides it, so that a test can repeat a run. It must differ between members, or
     /// votes would split forever.
     /// </summary>
     public required Func<int, int> Random { get; init; }
