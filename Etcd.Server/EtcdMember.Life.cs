@@ -234,10 +234,11 @@ internal sealed partial class EtcdMember
     {
         try
         {
-            var waited = Task.Delay(_options.WaitClusterReadyTimeout, _clock, _stopping.Token);
-            if (await Task.WhenAny(_started.Task, waited) == waited)
+            CancellationToken stopping = _stopping.Token;
+            await _started.Task.WaitAtMostAsync(_options.WaitClusterReadyTimeout, _clock, stopping);
+            if (!_started.Task.IsCompleted)
             {
-                await waited;
+                stopping.ThrowIfCancellationRequested();
                 MemberLog.NotReadyInTime(_log);
                 await WhenWholeAsync();
                 await _node.WhenApplied(_recovered.Log.HardState.Commit);
@@ -305,7 +306,7 @@ internal sealed partial class EtcdMember
             // Wait until another member confirms the removal. If that message were lost, the last of two members would lack the vote it needs to find
             // out. (In etcd a removed leader goes on to lead for a second.)
             var limit = TimeSpan.FromMilliseconds(1000 + (ElectionTimeoutsToLeave * _options.ElectionMilliseconds));
-            await Task.WhenAny(_removed.Task, Task.Delay(limit, _clock, _stopping.Token));
+            await _removed.Task.WaitAtMostAsync(limit, _clock, _stopping.Token);
             _removed.TrySetResult();
         }
         catch (OperationCanceledException)

@@ -117,10 +117,11 @@ internal sealed class StateTransfer(RepairParts parts)
         using var given = CancellationTokenSource.CreateLinkedTokenSource(stop);
         Task<bool> installing = parts.Node.ReplaceStateAsync(state.Index, state.Term, state.Open, given.Token);
         (LogIndex Committed, LogIndex Applied) seen = Progress(state.Index);
-        while (await Task.WhenAny(installing, Task.Delay(InstallStall, parts.Clock, stop)) != installing)
+        while (!installing.IsCompleted)
         {
+            await installing.WaitAtMostAsync(InstallStall, parts.Clock, stop);
             (LogIndex Committed, LogIndex Applied) now = Progress(state.Index);
-            if (now == seen)
+            if (!installing.IsCompleted && now == seen)
             {
                 // No effect if the installation has begun.
                 given.Cancel();

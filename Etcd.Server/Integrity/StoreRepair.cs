@@ -109,7 +109,7 @@ internal sealed class StoreRepair(RepairParts parts)
                 break;
             }
 
-            await Task.WhenAny(found, Task.Delay(pause, parts.Clock, stop));
+            await found.WaitAtMostAsync(pause, parts.Clock, stop);
         }
 
         await found;

@@ -289,9 +289,10 @@ internal sealed class Restores(RestoreParts parts) : IRestores
         {
             Task sending = parts.Calls.HoldStateAsync(member.PeerUrls, name, bytes, () => parts.States.Files.Open(name), limit.Token);
             // The member loads the snapshot before it answers. That may take long, but not if it is gone.
-            while (await Task.WhenAny(sending, Task.Delay(ConnectionPoll, parts.Clock, limit.Token)) != sending && !limit.IsCancellationRequested)
+            while (!sending.IsCompleted && !limit.IsCancellationRequested)
             {
-                if (parts.Peers.ActiveFor(member.Id) is not null)
+                await sending.WaitAtMostAsync(ConnectionPoll, parts.Clock, limit.Token);
+                if (sending.IsCompleted || parts.Peers.ActiveFor(member.Id) is not null)
                     continue;
 
                 isAway = true;

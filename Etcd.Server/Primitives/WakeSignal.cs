@@ -20,8 +20,7 @@ internal sealed class WakeSignal
     /// <exception cref="OperationCanceledException">Cancelled.</exception>
     public async Task WaitAsync(TimeSpan limit, TimeProvider clock, CancellationToken cancellation)
     {
-        await _set.Task.WaitAsync(limit, clock, cancellation)
-            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        await _set.Task.WaitAtMostAsync(limit, clock, cancellation);
         cancellation.ThrowIfCancellationRequested();
         Reset();
     }

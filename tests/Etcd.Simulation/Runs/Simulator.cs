@@ -47,7 +47,7 @@ internal sealed class Simulator
         SimulationFailure? failure = null;
         try
         {
-            RunPhases();
+            ThreadPoolChecker.Check(RunPhases);
         }
         catch (SimulationFailure found)
         {

@@ -35,6 +35,15 @@ public sealed class CheckerTests
         Assert.Equal(isRight ? null : "one change at a time", (found as SimulationFailure)?.Checker);
         Assert.Equal(isRight, found is null);
     }
+
+    [Fact]
+    public void Work_on_the_thread_pool_is_noticed()
+    {
+        var simulator = new Simulator(1);
+        simulator.Cluster.Scheduler.At(0, static () => _ = Task.Run(static () => { }));
+        Assert.Equal("thread pool", simulator.Run().Failure?.Checker);
+    }
+
     [Fact]
     public void A_cluster_that_cannot_talk_makes_no_progress() => Assert.Equal("progress", FailureWith(static _ => false));
 
