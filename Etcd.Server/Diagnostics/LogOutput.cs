@@ -1,3 +1,4 @@
+using Etcd.Server.Io.Os;
 using Microsoft.Extensions.Logging;
 
 namespace Etcd.Server.Diagnostics;
@@ -40,15 +41,22 @@ internal static class LogOutput
                 string path = name.StartsWith(FileScheme, StringComparison.Ordinal) ? name[FileScheme.Length..] : name;
                 try
                 {
-                    return rotation is not null
-                        ? new RotatingFile(path, rotation, clock)
-                        : new StreamOutput(new FileStream(path, FileMode.Append, FileAccess.Write, FileShare.ReadWrite | FileShare.Delete, bufferSize: 0));
+                    return rotation is not null ? new RotatingFile(path, rotation, clock) : new StreamOutput(OpenFile(path));
                 }
                 catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException or NotSupportedException)
                 {
                     throw new IOException($"the log output {name} cannot be opened: {e.Message.TrimEnd('.')}", e);
                 }
         }
+    }
+
+    /// <summary>Opens a log file for appending, without a buffer.</summary>
+    public static FileStream OpenFile(string path)
+    {
+        var file = new FileStream(path, FileMode.Append, FileAccess.Write, FileShare.ReadWrite | FileShare.Delete, bufferSize: 0);
+        // .NET keeps its own position: it would leave zeros in a file that logrotate has emptied, and overwrite the lines of other processes.
+        Unix.AlwaysAppend(file.SafeFileHandle);
+        return file;
     }
 
     private sealed class StreamOutput(Stream stream) : ILogOutput

@@ -28,7 +28,7 @@ internal sealed class RotatingFile : ILogOutput
         _rotation = rotation;
         _clock = clock;
         Directory.CreateDirectory(Folder);
-        _file = Open(FileMode.Append);
+        _file = LogOutput.OpenFile(_path);
         Tidy();
     }
 
@@ -51,8 +51,6 @@ internal sealed class RotatingFile : ILogOutput
         _tidying.Wait(TimeSpan.FromSeconds(1));
     }
 
-    private FileStream Open(FileMode mode) => new(_path, mode, FileAccess.Write, FileShare.ReadWrite | FileShare.Delete, bufferSize: 0);
-
     private void Rotate()
     {
         try
@@ -61,7 +59,7 @@ internal sealed class RotatingFile : ILogOutput
                 File.Move(_path, NextOld());
 
             FileStream full = _file;
-            _file = Open(FileMode.Append);
+            _file = LogOutput.OpenFile(_path);
             full.Dispose();
             Tidy();
         }

@@ -10,6 +10,7 @@ internal static partial class Unix
     private const int EAgainMac = 35;
     private const int ReadOnlyCloseOnExecLinux = 0x80000, ReadOnlyCloseOnExecMac = 0x1000000;
     private const int OfdSetLock = 37;
+    private const int SetStatusFlags = 4, Append = 0x400;
     private const int FlockExclusiveNonBlocking = 2 | 4, FlockUnlock = 8;
     private const int PriorityOfProcess = 0, LowPriority = 10;
     private const int ReadWithoutWaiting = 8;
@@ -127,6 +128,13 @@ internal static partial class Unix
             _ = setpriority(PriorityOfProcess, 0, LowPriority);
     }
 
+    /// <summary>Makes each write go to the file's end, whatever offset it names (O_APPEND). Only Linux does that; a file that refuses stays as it is.</summary>
+    public static void AlwaysAppend(SafeFileHandle file)
+    {
+        if (OperatingSystem.IsLinux())
+            _ = fcntl(file, SetStatusFlags, Append);
+    }
+
     private static int LockCall(SafeFileHandle file, short type, int flockOperation)
     {
         if (!OperatingSystem.IsLinux())
@@ -150,6 +158,9 @@ internal static partial class Unix
 
     [LibraryImport("libc", SetLastError = true)]
     private static partial int fcntl(SafeFileHandle fd, int command, ref FileLock argument);
+
+    [LibraryImport("libc")]
+    private static partial int fcntl(SafeFileHandle fd, int command, nint argument);
 
     [LibraryImport("libc", SetLastError = true)]
     private static partial int flock(SafeFileHandle fd, int operation);

@@ -84,6 +84,24 @@ public sealed class LogOutputTests : IDisposable
         Assert.Equal("last\n", System.IO.File.ReadAllText(File));
     }
 
+    /// <summary>As logrotate's copytruncate does, or a second member with the same output.</summary>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Lines_go_to_the_end_of_a_file_that_others_empty_or_write_to(bool rotates)
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "Elsewhere .NET writes at its own position.");
+        string path = _folder.File("etcd.log");
+        using ILogOutput one = LogOutput.Open(path, rotates ? new LogRotation() : null, _clock);
+        using ILogOutput other = LogOutput.Open(path, rotates ? new LogRotation() : null, _clock);
+        Write(one, "an old line\n");
+        new FileStream(path, FileMode.Truncate, FileAccess.Write, FileShare.ReadWrite).Dispose();
+        Write(one, "1\n");
+        Write(other, "2\n");
+        Write(one, "3\n");
+        Assert.Equal("1\n2\n3\n", System.IO.File.ReadAllText(path));
+    }
+
     [Fact]
     public void The_next_start_goes_on_in_the_same_file()
     {
@@ -156,7 +174,7 @@ public sealed class LogOutputTests : IDisposable
     public void An_output_that_cannot_be_opened_is_named(string path) => Assert.Contains(
         $"the log output {path} cannot be opened", Assert.Throws<IOException>(() => LogOutput.Open(path, null, _clock)).Message, StringComparison.Ordinal);
 
-    private static void Write(RotatingFile output, params string[] lines)
+    private static void Write(ILogOutput output, params string[] lines)
     {
         foreach (string line in lines)
             output.Write(LogLevel.Information, "", Encoding.UTF8.GetBytes(line));
