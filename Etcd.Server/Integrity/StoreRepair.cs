@@ -110,6 +110,7 @@ internal sealed class StoreRepair(RepairParts parts)
             }
 
             await found.WaitAtMostAsync(pause, parts.Clock, stop);
+            stop.ThrowIfCancellationRequested();
         }
 
         await found;

@@ -4,10 +4,12 @@ namespace Etcd.Server.Primitives;
 
 internal static class TimedWaits
 {
-    /// <summary>Waits until a task ends, the time is up or the wait is cancelled. It throws nothing: the caller looks at the task and the token.</summary>
+    /// <summary>
+    /// Waits until a task ends, the time is up or the wait is cancelled, and throws for none of these. A loop must look at the token itself: it may
+    /// continue inside of the cancelling call, before other tasks have learned of it.
+    /// </summary>
     /// <remarks>
-    /// <c>Task.WhenAny</c> over a <c>Task.Delay</c> does the same, but a cancelled delay tells it through the thread pool, which a simulated member must
-    /// not use.
+    /// Use it instead of <c>Task.WhenAny</c> over a <c>Task.Delay</c>. A cancelled delay goes through the thread pool, which a simulated member must not use.
     /// </remarks>
     public static ConfiguredTaskAwaitable WaitAtMostAsync(this Task task, TimeSpan limit, TimeProvider clock, CancellationToken cancellation) =>
         task.WaitAsync(limit, clock, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);

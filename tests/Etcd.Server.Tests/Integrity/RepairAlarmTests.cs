@@ -1,4 +1,5 @@
 using System.Reflection;
+using Etcd.Protocol.Errors;
 using Etcd.Server.Integrity;
 using Etcd.Server.Io;
 using Etcd.Server.Node;
@@ -50,24 +51,7 @@ public sealed class RepairAlarmTests
         };
         var full = new SimDisk(new SimDiskOptions { CapacityBytes = 0 });
         full.CreateDirectoryDurably(TestMember.Folders.Snapshots);
-        var repair = new StoreRepair(new RepairParts
-        {
-            Self = damaged.Id,
-            Node = damaged.Node,
-            Machine = damaged.Machine,
-            Store = damaged.Store,
-            Folder = damaged.Recovered.Store,
-            Cluster = damaged.State,
-            Peers = damaged,
-            Calls = calls,
-            Files = full,
-            SnapshotFolder = TestMember.Folders.Snapshots,
-            Hashes = new FakeHashes(),
-            RequestTimeout = TimeSpan.FromSeconds(7),
-            Metrics = new IntegrityMetrics(),
-            Clock = cluster.Clock,
-            Log = NullLogger.Instance,
-        });
+        var repair = new StoreRepair(PartsOf(cluster, damaged) with { Calls = calls, Files = full });
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(TestContext.Current.CancellationToken);
         Task running = repair.RunAsync(stop.Token);
         repair.OnDamage(new StoreDamage(file, 30, "lost", IsLost: true));
@@ -86,6 +70,43 @@ public sealed class RepairAlarmTests
         await stop.CancelAsync();
         await running;
     }
+
+    [Fact]
+    public async Task A_member_that_cannot_lower_its_alarm_after_a_repair_still_stops()
+    {
+        var cluster = new TestCluster(1);
+        TestMember member = cluster.Elect();
+        // A note about a file that is gone is what a repair leaves.
+        member.Recovered.Store.NoteDamage(new StoreDamage(TestMember.Folders.Store + "/00000000000000ff.seg", 30, "lost", IsLost: true));
+        member.Crash();
+        member.Boot();
+        Assert.True(member.Recovered.Store.WasRepaired);
+        var repair = new StoreRepair(PartsOf(cluster, member) with { Hashes = new FakeHashes { LinearizeFails = EtcdErrors.Stopped } });
+        using var stop = new CancellationTokenSource();
+
+        Task running = repair.RunAsync(stop.Token);
+        Assert.False(running.IsCompleted);
+        await Task.WhenAll(stop.CancelAsync(), running).WaitAsync(TimeSpan.FromSeconds(30), TestContext.Current.CancellationToken);
+    }
+
+    private static RepairParts PartsOf(TestCluster cluster, TestMember member) => new()
+    {
+        Self = member.Id,
+        Node = member.Node,
+        Machine = member.Machine,
+        Store = member.Store,
+        Folder = member.Recovered.Store,
+        Cluster = member.State,
+        Peers = member,
+        Calls = DispatchProxy.Create<IPeerCalls, Refusals>(),
+        Files = member.Disk,
+        SnapshotFolder = TestMember.Folders.Snapshots,
+        Hashes = new FakeHashes(),
+        RequestTimeout = TimeSpan.FromSeconds(7),
+        Metrics = new IntegrityMetrics(),
+        Clock = cluster.Clock,
+        Log = NullLogger.Instance,
+    };
 
     /// <summary>Members that give their state to nobody.</summary>
     public class Refusals : DispatchProxy
