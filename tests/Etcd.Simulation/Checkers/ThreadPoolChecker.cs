@@ -8,6 +8,8 @@ namespace Etcd.Simulation.Checkers;
 /// </summary>
 internal static class ThreadPoolChecker
 {
+    public const string Rule = "thread pool";
+
     private static readonly Lazy<Listener> Listening = new(Listen);
 
     // The stack of this thread's first call that has queued work.
@@ -20,9 +22,19 @@ internal static class ThreadPoolChecker
     {
         _ = Listening.Value;
         t_queued = null;
-        run();
+        Exception? later = null;
+        try
+        {
+            run();
+        }
+        catch (Exception e) when (t_queued is not null)
+        {
+            // The queued work may be its cause, and then the seed would not repeat it.
+            later = e;
+        }
+
         if (t_queued is { } stack)
-            throw new SimulationFailure("thread pool", "work has left the simulator: " + stack.ReplaceLineEndings(" | "));
+            throw new SimulationFailure(Rule, "work has left the simulator: " + stack.ReplaceLineEndings(" | "), later);
     }
 
     private static Listener Listen()

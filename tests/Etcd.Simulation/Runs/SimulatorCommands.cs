@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
+using Etcd.Simulation.Checkers;
 using Etcd.Simulation.Mutations;
 
 namespace Etcd.Simulation.Runs;
@@ -55,7 +56,7 @@ internal static class SimulatorCommands
         for (int i = 0; i < count; i++)
         {
             RunResult result = new Simulator(from + (ulong)i, mutation: AllMutations.ByName[mutation]()).Run();
-            if (result.Failure is not null)
+            if (result.Failure is { Checker: not ThreadPoolChecker.Rule })
             {
                 return (result, i + 1);
             }
