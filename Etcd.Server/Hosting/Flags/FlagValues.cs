@@ -10,6 +10,9 @@ namespace Etcd.Server.Hosting.Flags;
 /// <summary>Parses flag values. Invalid values throw a <see cref="FormatException"/>, with etcd's text where etcd has one.</summary>
 internal static class FlagValues
 {
+    // Timers of .NET throw above 49 days, and its HTTP handler above 24.
+    private static readonly TimeSpan WaitMax = TimeSpan.FromDays(24);
+
     /// <summary>Parses a boolean like Go.</summary>
     public static bool Bool(string text) => text switch
     {
@@ -22,6 +25,9 @@ internal static class FlagValues
 
     /// <summary>Parses a number for which this server has a lower maximum than etcd; larger values are reduced to it.</summary>
     public static int NumberAtMost(string text, int min, int most) => (int)GoInteger.ParseAtMost(text, min, most);
+
+    /// <summary>Parses a duration that a timer waits for. People write years to mean "forever"; these are reduced to what a timer takes.</summary>
+    public static TimeSpan Wait(string text) => GoDuration.Parse(text) is var given && given < WaitMax ? given : WaitMax;
 
     public static string NotEmpty(string text) => text.Length > 0 ? text : throw new FormatException("it must not be empty");
 

@@ -19,6 +19,9 @@ internal sealed class DiscoveryConnection : IDisposable
     // etcd disconnects clients that ping more often than every 5 s. grpc-go, which etcd's own members use, never does.
     private static readonly TimeSpan PingIntervalMin = TimeSpan.FromSeconds(10);
 
+    // The HTTP handler throws for less.
+    private static readonly TimeSpan PingTimeoutMin = TimeSpan.FromSeconds(1);
+
     private readonly DiscoveryOptions _options;
     private readonly GrpcChannel[] _channels;
     private int _current;
@@ -118,9 +121,9 @@ internal sealed class DiscoveryConnection : IDisposable
             HttpHandler = new SocketsHttpHandler
             {
                 UseProxy = false,
-                ConnectTimeout = _options.DialTimeout,
+                ConnectTimeout = _options.DialTimeout > TimeSpan.Zero ? _options.DialTimeout : Timeout.InfiniteTimeSpan,
                 KeepAlivePingDelay = _options.KeepAliveTime < PingIntervalMin ? PingIntervalMin : _options.KeepAliveTime,
-                KeepAlivePingTimeout = _options.KeepAliveTimeout,
+                KeepAlivePingTimeout = _options.KeepAliveTimeout < PingTimeoutMin ? PingTimeoutMin : _options.KeepAliveTimeout,
                 SslOptions = Tls(),
             },
         });

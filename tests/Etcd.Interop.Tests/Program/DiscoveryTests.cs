@@ -57,6 +57,21 @@ public sealed class DiscoveryTests
             "discovery: size key not found: put the number of members into /_etcd/registry/t1/_config/size first", (await member.Process.WaitForExitAsync(Token)).Output, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("0")]
+    [InlineData("876000h")]
+    public async Task A_member_serves_with_times_that_no_timer_takes(string time)
+    {
+        RealEtcd.Require();
+        await using ServerProcess service = await ServerProcess.StartAsync(ServerProgram.Ours, ["--unsafe-no-fsync"], Token);
+        await EtcdCtl.RunAsync(service.Endpoint, ["put", Root + "_config/size", "1"], Token);
+        await using ServerProcess member = Create("m1", service);
+        string[] flags = ["discovery-dial-timeout", "discovery-keepalive-time", "discovery-keepalive-timeout", "wait-cluster-ready-timeout"];
+        member.Flags = [.. member.Flags, .. flags.Select(flag => $"--{flag}={time}")];
+        await member.StartAsync("ready to serve client requests", Token);
+        Assert.Equal("OK", (await EtcdCtl.RunAsync(member.Endpoint, ["put", "a", "b"], Token)).Stdout.Trim());
+    }
+
     private static ServerProcess Create(string name, ServerProcess service)
     {
         var member = ServerProcess.Create(ServerProgram.Ours);
