@@ -121,7 +121,7 @@ internal sealed class StateTransfer(RepairParts parts)
         {
             await installing.WaitAtMostAsync(InstallStall, parts.Clock, stop);
             (LogIndex Committed, LogIndex Applied) now = Progress(state.Index);
-            if (!installing.IsCompleted && now == seen)
+            if (!installing.IsCompleted && (now == seen || stop.IsCancellationRequested))
             {
                 // No effect if the installation has begun.
                 given.Cancel();

@@ -56,7 +56,11 @@ internal static class SimulatorCommands
         for (int i = 0; i < count; i++)
         {
             RunResult result = new Simulator(from + (ulong)i, mutation: AllMutations.ByName[mutation]()).Run();
-            if (result.Failure is { Checker: not ThreadPoolChecker.Rule })
+            // That is a fault of the product or of the simulator, not the mutation's.
+            if (result.Failure is { Checker: ThreadPoolChecker.Rule })
+                throw new InvalidOperationException(result.FailureLine());
+
+            if (result.Failure is not null)
             {
                 return (result, i + 1);
             }

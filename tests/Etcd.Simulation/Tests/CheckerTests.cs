@@ -36,11 +36,16 @@ public sealed class CheckerTests
         Assert.Equal(isRight, found is null);
     }
 
-    [Fact]
-    public void Work_on_the_thread_pool_is_noticed()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Work_on_the_thread_pool_is_noticed(bool failsLater)
     {
         var simulator = new Simulator(1);
         simulator.Cluster.Scheduler.At(0, static () => _ = Task.Run(static () => { }));
+        if (failsLater)
+            simulator.Cluster.Scheduler.At(1, static () => throw new SimulationFailure("progress", "none"));
+
         Assert.Equal("thread pool", simulator.Run().Failure?.Checker);
     }
 
