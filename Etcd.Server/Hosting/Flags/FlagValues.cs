@@ -10,7 +10,7 @@ namespace Etcd.Server.Hosting.Flags;
 /// <summary>Parses flag values. Invalid values throw a <see cref="FormatException"/>, with etcd's text where etcd has one.</summary>
 internal static class FlagValues
 {
-    // Timers of .NET throw above 49 days, and its HTTP handler above 24.
+    // Timers of .NET throw above 49 days, and its HTTP handler above 24. Centuries overflow a timestamp.
     private static readonly TimeSpan WaitMax = TimeSpan.FromDays(24);
 
     /// <summary>Parses a boolean like Go.</summary>

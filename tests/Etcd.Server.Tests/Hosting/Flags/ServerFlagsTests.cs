@@ -161,6 +161,23 @@ public sealed class ServerFlagsTests : IDisposable
     }
 
     [Fact]
+    public void The_longest_duration_of_Go_counts_as_24_days()
+    {
+        string[] flags =
+        [
+            "wait-cluster-ready-timeout", "downgrade-check-time", "watch-progress-notify-interval", "grpc-keepalive-interval", "grpc-keepalive-timeout",
+            "discovery-dial-timeout", "discovery-request-timeout", "discovery-keepalive-time", "discovery-keepalive-timeout",
+        ];
+        ServerOptions o = Parse([.. flags.Select(flag => $"--{flag}=2562047h")]);
+        TimeSpan[] times =
+        [
+            o.WaitClusterReadyTimeout, o.DowngradeCheckTime, o.WatchProgressNotifyInterval, o.GrpcKeepAliveInterval, o.GrpcKeepAliveTimeout,
+            o.Discovery.DialTimeout, o.Discovery.RequestTimeout, o.Discovery.KeepAliveTime, o.Discovery.KeepAliveTimeout,
+        ];
+        Assert.All(times, time => Assert.Equal(TimeSpan.FromDays(24), time));
+    }
+
+    [Fact]
     public void Certificates_that_a_member_makes_need_no_files()
     {
         ServerOptions options = Parse(
