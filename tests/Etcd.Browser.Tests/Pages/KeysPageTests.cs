@@ -195,6 +195,21 @@ public sealed class KeysPageTests(ShownStore store) : IClassFixture<ShownStore>
     }
 
     [Fact]
+    public async Task Keys_that_are_pressed_while_a_folder_is_read_wait_for_it()
+    {
+        await PutAsync("quick/a/1", "one");
+        await PutAsync("quick/b", "two");
+        IPage page = await store.OpenAsync();
+        await Expect(page.Row("quick/")).ToBeVisibleAsync();
+        await page.GetByRole(AriaRole.Searchbox).FillAsync("quick/");
+        await Expect(page.Row("quick/a/")).ToBeVisibleAsync();
+
+        await page.GetByRole(AriaRole.Tree).EvaluateAsync(
+            "tree => ['Home', 'ArrowRight', 'ArrowRight', 'Enter'].forEach(key => tree.dispatchEvent(new KeyboardEvent('keydown', { key, bubbles: true })))");
+        await Expect(page.Value).ToHaveValueAsync("one");
+    }
+
+    [Fact]
     public async Task A_phone_shows_the_tree_or_a_key()
     {
         await PutAsync("phone/color", "blue");
