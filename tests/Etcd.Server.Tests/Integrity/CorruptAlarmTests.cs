@@ -1,12 +1,10 @@
 using Etcd.Server.Alarms;
 using Etcd.Server.Commands;
 using Etcd.Server.Integrity;
-using Etcd.Server.Node;
 using Etcd.Server.Peers;
 using Etcd.Server.Primitives;
 using Etcd.Server.Storage;
 using Etcd.Server.Tests.Node;
-using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Etcd.Server.Tests.Integrity;
 
@@ -123,24 +121,7 @@ public sealed class CorruptAlarmTests
 
     private CorruptAlarm Of(TestMember member) => new(PartsOf(member));
 
-    private RepairParts PartsOf(TestMember member) => new()
-    {
-        Self = member.Id,
-        Node = member.Node,
-        Machine = member.Machine,
-        Store = member.Store,
-        Folder = member.Recovered.Store,
-        Cluster = member.State,
-        Peers = member,
-        Calls = null!,
-        Files = member.Disk,
-        SnapshotFolder = TestMember.Folders.Snapshots,
-        Hashes = _hashes,
-        RequestTimeout = TimeSpan.FromSeconds(7),
-        Metrics = new IntegrityMetrics(),
-        Clock = _cluster.Clock,
-        Log = NullLogger.Instance,
-    };
+    private RepairParts PartsOf(TestMember member) => TestRepairParts.Of(_cluster, member) with { Hashes = _hashes };
 
     // The members work on this thread, until the attempt has ended elsewhere.
     private bool Lowers(CorruptAlarm alarm, Func<long, object> second, Func<long, object> third, int ticks = 0)

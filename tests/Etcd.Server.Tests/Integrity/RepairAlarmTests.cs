@@ -2,13 +2,11 @@ using System.Reflection;
 using Etcd.Protocol.Errors;
 using Etcd.Server.Integrity;
 using Etcd.Server.Io;
-using Etcd.Server.Node;
 using Etcd.Server.Peers;
 using Etcd.Server.Storage.Damage;
 using Etcd.Server.Storage.Disk;
 using Etcd.Server.Tests.Node;
 using Etcd.TestKit.Disk;
-using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Etcd.Server.Tests.Integrity;
 
@@ -51,7 +49,7 @@ public sealed class RepairAlarmTests
         };
         var full = new SimDisk(new SimDiskOptions { CapacityBytes = 0 });
         full.CreateDirectoryDurably(TestMember.Folders.Snapshots);
-        var repair = new StoreRepair(PartsOf(cluster, damaged) with { Calls = calls, Files = full });
+        var repair = new StoreRepair(TestRepairParts.Of(cluster, damaged) with { Calls = calls, Files = full });
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(TestContext.Current.CancellationToken);
         Task running = repair.RunAsync(stop.Token);
         repair.OnDamage(new StoreDamage(file, 30, "lost", IsLost: true));
@@ -81,32 +79,13 @@ public sealed class RepairAlarmTests
         member.Crash();
         member.Boot();
         Assert.True(member.Recovered.Store.WasRepaired);
-        var repair = new StoreRepair(PartsOf(cluster, member) with { Hashes = new FakeHashes { LinearizeFails = EtcdErrors.Stopped } });
+        var repair = new StoreRepair(TestRepairParts.Of(cluster, member) with { Hashes = new FakeHashes { LinearizeFails = EtcdErrors.Stopped } });
         using var stop = new CancellationTokenSource();
 
         Task running = repair.RunAsync(stop.Token);
         Assert.False(running.IsCompleted);
         await Task.WhenAll(stop.CancelAsync(), running).WaitAsync(TimeSpan.FromSeconds(30), TestContext.Current.CancellationToken);
     }
-
-    private static RepairParts PartsOf(TestCluster cluster, TestMember member) => new()
-    {
-        Self = member.Id,
-        Node = member.Node,
-        Machine = member.Machine,
-        Store = member.Store,
-        Folder = member.Recovered.Store,
-        Cluster = member.State,
-        Peers = member,
-        Calls = DispatchProxy.Create<IPeerCalls, Refusals>(),
-        Files = member.Disk,
-        SnapshotFolder = TestMember.Folders.Snapshots,
-        Hashes = new FakeHashes(),
-        RequestTimeout = TimeSpan.FromSeconds(7),
-        Metrics = new IntegrityMetrics(),
-        Clock = cluster.Clock,
-        Log = NullLogger.Instance,
-    };
 
     /// <summary>Members that give their state to nobody.</summary>
     public class Refusals : DispatchProxy

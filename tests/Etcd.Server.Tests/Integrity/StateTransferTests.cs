@@ -1,6 +1,5 @@
 using System.Security.Cryptography;
 using Etcd.Server.Integrity;
-using Etcd.Server.Node;
 using Etcd.Server.Peers;
 using Etcd.Server.Primitives;
 using Etcd.Server.Snapshots.State;
@@ -133,24 +132,9 @@ public sealed class StateTransferTests : IDisposable
         return TakeAsync(member, new OneState(() => new PeerState(index, member.Node.Term, _sent, new MemoryStream()) { Bytes = said }));
     }
 
-    private Task<TransferResult> TakeAsync(TestMember member, OneState calls) => new StateTransfer(new RepairParts
-    {
-        Self = member.Id,
-        Node = member.Node,
-        Machine = member.Machine,
-        Store = member.Store,
-        Folder = member.Recovered.Store,
-        Cluster = member.State,
-        Peers = member,
-        Calls = calls,
-        Files = member.Disk,
-        SnapshotFolder = TestMember.Folders.Snapshots,
-        Hashes = new FakeHashes(),
-        RequestTimeout = TimeSpan.FromSeconds(7),
-        Metrics = new IntegrityMetrics(),
-        Clock = _cluster.Clock,
-        Log = _log,
-    }).TakeFromAsync(_cluster.Members.Values.Select(m => TestCluster.NewMember(m.Id.Value)).First(m => m.Id != member.Id), TestContext.Current.CancellationToken);
+    private Task<TransferResult> TakeAsync(TestMember member, OneState calls) =>
+        new StateTransfer(TestRepairParts.Of(_cluster, member) with { Calls = calls, Log = _log })
+            .TakeFromAsync(_cluster.Members.Values.Select(m => TestCluster.NewMember(m.Id.Value)).First(m => m.Id != member.Id), TestContext.Current.CancellationToken);
 
     // The members work on this thread, until the transfer has ended elsewhere.
     private async Task<TransferResult> EndAsync(Task<TransferResult> taking, int ticks = 0)
