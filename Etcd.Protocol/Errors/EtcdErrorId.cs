@@ -236,4 +236,7 @@ public enum EtcdErrorId
 
     /// <summary>A range stream with revision filters.</summary>
     RangeStreamRevisionFilters,
+
+    /// <summary>The member is stalled and refused the call without running it. Another member may serve it.</summary>
+    MemberStalled,
 }

@@ -256,6 +256,10 @@ public static class EtcdErrors
     /// <summary>A range stream with revision filters.</summary>
     public static readonly EtcdError RangeStreamRevisionFilters = Add(new(EtcdErrorId.RangeStreamRevisionFilters, StatusCode.Unimplemented, "RangeStream does not support revision filters"));
 
+    // Only this project's server sends these.
+    /// <summary>The member is stalled and refused the call without running it. Another member may serve it.</summary>
+    public static readonly EtcdError MemberStalled = Add(new(EtcdErrorId.MemberStalled, StatusCode.Unavailable, "etcdserver: member is stalled"));
+
     // Must stay below the members, which fill the table.
     private static readonly FrozenDictionary<string, EtcdError> ByText =
         Table.ToFrozenDictionary(error => error.Text, StringComparer.Ordinal);
