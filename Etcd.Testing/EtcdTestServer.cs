@@ -2,6 +2,7 @@ using Etcd.Client;
 using Etcd.Server.Diagnostics;
 using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Primitives;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 
 namespace Etcd.Testing;
@@ -257,7 +258,13 @@ public sealed class EtcdTestServer : IAsyncDisposable
     private static ILoggerFactory CreateLogging(EtcdTestServerOptions options) => LoggerFactory.Create(logging =>
     {
         logging.SetMinimumLevel(options.LogLevel);
-        if (options.LogLevel != LogLevel.None)
-            logging.AddProvider(options.LoggerProvider ?? new ZapLoggerProvider(["stderr"], LogFormat.Json, TimeProvider.System));
+        if (options.LogLevel == LogLevel.None)
+            return;
+
+        // The factory disposes only of providers that it has created. Ours needs that to flush its lines and end its thread.
+        if (options.LoggerProvider is { } given)
+            logging.AddProvider(given);
+        else
+            logging.Services.AddSingleton<ILoggerProvider>(_ => new ZapLoggerProvider(["stderr"], LogFormat.Json, TimeProvider.System));
     });
 }

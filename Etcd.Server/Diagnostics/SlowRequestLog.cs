@@ -10,9 +10,8 @@ using Microsoft.Extensions.Logging;
 namespace Etcd.Server.Diagnostics;
 
 /// <summary>
-/// Logs slow operations, with the texts and field names that operators and their tools know from etcd's log. Any thread; callers never wait: lines
-/// are formatted and written on another thread, because the log may be on the slow disk itself. A few lines per text are logged each second; the next
-/// line says how many were left out.
+/// Logs slow operations, with the texts and field names that operators and their tools know from etcd's log. Any thread.
+/// A few lines per text are logged each second; the next line says how many were left out.
 /// </summary>
 /// <param name="log">The log.</param>
 /// <param name="clock">The time.</param>
@@ -97,7 +96,7 @@ internal sealed class SlowRequestLog(ILogger log, TimeProvider clock, TimeSpan e
         public void Warn(Func<List<KeyValuePair<string, object?>>> values)
         {
             if (log.IsEnabled(LogLevel.Warning) && TryBegin(out int leftOut))
-                ThreadPool.UnsafeQueueUserWorkItem(_ => Write(values, leftOut), null);
+                Write(values, leftOut);
         }
 
         private bool TryBegin(out int leftOut)
@@ -128,7 +127,7 @@ internal sealed class SlowRequestLog(ILogger log, TimeProvider clock, TimeSpan e
             }
             catch (Exception)
             {
-                // The log may be closed before the last line, or belong to the host application. A lost line must not fail the member.
+                // The logger may belong to the host application. A lost line must not fail the member.
             }
         }
     }

@@ -3,8 +3,6 @@ using System.Collections.Concurrent;
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
-using Etcd.Server.Hosting.SocketThread;
-using Etcd.Server.Primitives;
 using Microsoft.Extensions.Logging;
 
 namespace Etcd.Server.Diagnostics;
@@ -12,19 +10,17 @@ namespace Etcd.Server.Diagnostics;
 /// <summary>
 /// Log lines in the format that etcd's users and tools expect: one JSON object per line with <c>level</c>, <c>ts</c> (UTC, microseconds),
 /// <c>caller</c> and <c>msg</c>, then the values by name; or the same as tab-separated text. The message is the constant template, so that it can be
-/// searched for. Thread safe: lines never interleave.
+/// searched for. Thread safe: lines never interleave, and logging never waits for an output (<see cref="QueuedOutput"/>).
 /// </summary>
 internal sealed class ZapLoggerProvider : ILoggerProvider
 {
-    private const int WaitingMax = 1024;
+    // How long a blocked output can delay the exit.
+    private static readonly TimeSpan FlushTimeout = TimeSpan.FromSeconds(2);
 
     private readonly ConcurrentDictionary<string, ILogger> _loggers = new(StringComparer.Ordinal);
-    private readonly IReadOnlyList<ILogOutput> _outputs;
+    private readonly IReadOnlyList<QueuedOutput> _outputs;
     private readonly LogFormat _format;
     private readonly TimeProvider _clock;
-    private readonly Lock _gate = new();
-    private readonly ConcurrentQueue<Line> _waiting = new();
-    private int _isDrainQueued;
 
     /// <summary>Writes to the given outputs.</summary>
     /// <param name="outputs">"default" and "stderr", "stdout", "systemd/journal", or paths of files to append to.</param>
@@ -34,23 +30,21 @@ internal sealed class ZapLoggerProvider : ILoggerProvider
     /// <exception cref="IOException">An output cannot be opened; the message names it.</exception>
     public ZapLoggerProvider(IReadOnlyList<string> outputs, LogFormat format, TimeProvider clock, LogRotation? rotation = null)
     {
-        _outputs = [.. outputs.Select(output => LogOutput.Open(output, rotation, clock))];
         _format = format;
         _clock = clock;
+        // Open all before starting a thread for any: opening may throw.
+        ILogOutput[] opened = [.. outputs.Select(output => LogOutput.Open(output, rotation, clock))];
+        _outputs = [.. opened.Select(output => new QueuedOutput(output, DescribeGap))];
     }
 
     /// <inheritdoc/>
     public ILogger CreateLogger(string categoryName) => _loggers.GetOrAdd(categoryName, name => new ZapLogger(this, Caller(name)));
 
-    /// <inheritdoc/>
+    /// <summary>Writes the queued lines and closes the outputs, but gives up on one that stays blocked.</summary>
     public void Dispose()
     {
-        lock (_gate)
-        {
-            Drain();
-            foreach (ILogOutput output in _outputs)
-                output.Dispose();
-        }
+        foreach (QueuedOutput output in _outputs)
+            output.Complete(FlushTimeout);
     }
 
     /// <summary>Etcd.Server.EtcdMember becomes server/EtcdMember.cs, the form of Go's callers.</summary>
@@ -69,7 +63,21 @@ internal sealed class ZapLoggerProvider : ILoggerProvider
         _ => "fatal",
     };
 
-    private void Write(LogLevel level, string caller, string message, IReadOnlyList<KeyValuePair<string, object?>>? values, Exception? exception)
+    private void Write(OutputLine line)
+    {
+        foreach (QueuedOutput output in _outputs)
+            output.Add(line);
+    }
+
+    private OutputLine DescribeGap(long dropped) => Format(
+        LogLevel.Warning,
+        Caller(typeof(QueuedOutput).FullName!),
+        "dropped log lines because the output was blocked or failing",
+        [new("dropped-lines", dropped)],
+        exception: null);
+
+    private OutputLine Format(
+        LogLevel level, string caller, string message, IReadOnlyList<KeyValuePair<string, object?>>? values, Exception? exception)
     {
         string time = _clock.GetUtcNow().ToString("yyyy-MM-ddTHH:mm:ss.ffffffZ", CultureInfo.InvariantCulture);
         var line = new ArrayBufferWriter<byte>(256);
@@ -83,35 +91,7 @@ internal sealed class ZapLoggerProvider : ILoggerProvider
         }
 
         line.Write("\n"u8);
-        _waiting.Enqueue(new Line(level, caller, line.WrittenMemory));
-        // An output may block, and these threads are needed elsewhere. They wait only if the pool cannot keep up: no line is dropped.
-        if (!(Trampoline.IsRunning || ReceiveScheduler.IsOnSocketThread) || _waiting.Count > WaitingMax)
-            Drain();
-        else if (Interlocked.Exchange(ref _isDrainQueued, 1) == 0)
-            ThreadPool.UnsafeQueueUserWorkItem(static provider => provider.Drain(), this, preferLocal: false);
-    }
-
-    private void Drain()
-    {
-        lock (_gate)
-        {
-            Interlocked.Exchange(ref _isDrainQueued, 0);
-            // Later lines bring their own call, and must not keep this thread.
-            for (int left = _waiting.Count; left > 0 && _waiting.TryDequeue(out Line line); left--)
-            {
-                foreach (ILogOutput output in _outputs)
-                {
-                    try
-                    {
-                        output.Write(line.Level, line.Caller, line.Bytes.Span);
-                    }
-                    catch (Exception e) when (e is IOException or UnauthorizedAccessException or ObjectDisposedException)
-                    {
-                        // The reader of the log is gone, or the program is ending. The member continues; there is nowhere left to report it.
-                    }
-                }
-            }
-        }
+        return new OutputLine(level, caller, line.WrittenSpan.ToArray());
     }
 
     private static void WriteJson(
@@ -220,8 +200,6 @@ internal sealed class ZapLoggerProvider : ILoggerProvider
         return text.ToString();
     }
 
-    private readonly record struct Line(LogLevel Level, string Caller, ReadOnlyMemory<byte> Bytes);
-
     private sealed class ZapLogger(ZapLoggerProvider provider, string caller) : ILogger
     {
         public IDisposable? BeginScope<TState>(TState state)
@@ -231,7 +209,7 @@ internal sealed class ZapLoggerProvider : ILoggerProvider
         public bool IsEnabled(LogLevel logLevel) => logLevel != LogLevel.None;
 
         public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
-            provider.Write(
-                logLevel, caller, formatter(state, exception), state as IReadOnlyList<KeyValuePair<string, object?>>, exception);
+            provider.Write(provider.Format(
+                logLevel, caller, formatter(state, exception), state as IReadOnlyList<KeyValuePair<string, object?>>, exception));
     }
 }

@@ -72,6 +72,7 @@ internal static class EtcdProgram
             return 1;
         }
 
+        CrashHandler.Install(provider);
         using (provider)
             return await RunAsync(parsed, provider);
     }

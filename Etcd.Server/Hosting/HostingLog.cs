@@ -40,6 +40,9 @@ internal static partial class HostingLog
     [LoggerMessage(1015, LogLevel.Critical, "failed to start etcd server")]
     public static partial void FailedToStart(ILogger log, Exception error);
 
+    [LoggerMessage(1061, LogLevel.Critical, "unhandled exception; aborting")]
+    public static partial void Crashed(ILogger log, Exception? error);
+
     [LoggerMessage(1017, LogLevel.Warning, "flags")]
     public static partial void FlagWarning(ILogger log, string warning);
 

@@ -131,6 +131,9 @@ internal static partial class Limits
     /// <summary>Segments of the write-ahead log to keep (--max-wals, etcd's default).</summary>
     public const int WalsMax = 5;
 
+    /// <summary>Bytes of lines queued for one of --log-outputs. Beyond: the oldest are dropped and counted. (etcd blocks.)</summary>
+    public const int LoggerQueueBytesMax = 4 * 1024 * 1024;
+
     /// <summary>Lifetime of an unused simple token (--auth-token-ttl, etcd's default).</summary>
     public static readonly TimeSpan SimpleTokenLifetime = TimeSpan.FromSeconds(300);
 

@@ -1,9 +1,10 @@
 using System.Diagnostics;
 using System.Globalization;
+using Etcd.Server.Primitives;
 
 namespace Etcd.Server.Api.Metrics;
 
-/// <summary>OS metrics of this process, named as by Prometheus' process collector, and two of etcd's own.</summary>
+/// <summary>Metrics of this process: those of Prometheus' process collector, two of etcd's own, and the logger's.</summary>
 internal static class ProcessMetrics
 {
     private const string Descriptors = "/proc/self/fd";
@@ -22,6 +23,10 @@ internal static class ProcessMetrics
             "process_start_time_seconds",
             "Start time of the process since unix epoch in seconds.",
             new DateTimeOffset(process.StartTime.ToUniversalTime(), TimeSpan.Zero).ToUnixTimeMilliseconds() / 1000.0);
+        text.Counter(
+            "etcd_server_logger_dropped_lines_total",
+            "The total number of log lines dropped because an output was blocked or failing.",
+            LoggerMetrics.DroppedLines.Value);
         if (Directory.Exists(Descriptors))
             WriteDescriptors(text);
 

@@ -9,7 +9,7 @@ namespace Etcd.Server.Hosting.SocketThread;
 internal sealed class ReceiveScheduler(PipeScheduler otherwise, SocketThreadLoad load) : StepScheduler(otherwise)
 {
     /// <summary>Whether the calling thread is one with which .NET polls sockets.</summary>
-    public static bool IsOnSocketThread => Thread.CurrentThread is { IsThreadPoolThread: false, Name: ".NET Sockets" };
+    private static bool IsOnSocketThread => Thread.CurrentThread is { IsThreadPoolThread: false, Name: ".NET Sockets" };
 
     /// <inheritdoc/>
     public override void Schedule(Action<object?> action, object? state)

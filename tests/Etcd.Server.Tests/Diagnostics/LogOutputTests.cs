@@ -4,7 +4,6 @@ using System.IO.Pipes;
 using System.Net.Sockets;
 using System.Text;
 using Etcd.Server.Diagnostics;
-using Etcd.Server.Primitives;
 using Etcd.TestKit.Processes;
 using Microsoft.Extensions.Logging;
 
@@ -37,7 +36,7 @@ public sealed class LogOutputTests : IDisposable
     }
 
     [Fact]
-    public async Task An_output_that_is_not_read_holds_no_trampoline_and_loses_no_line()
+    public async Task An_output_that_is_not_read_blocks_no_caller_and_loses_no_line_that_fits_the_queue()
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "It needs a name for the end of a pipe.");
         var pipe = new AnonymousPipeServerStream(PipeDirection.In);
@@ -50,7 +49,7 @@ public sealed class LogOutputTests : IDisposable
         string[] lines = [.. Enumerable.Range(0, 1000).Select(i => $"{i} {new string('x', 1000)}")];
         CancellationToken cancel = TestContext.Current.CancellationToken;
 
-        await Task.Run(() => Trampoline.Run(_ => Array.ForEach(lines, line => log.Log(LogLevel.Warning, default, line, null, (text, _) => text)), null), cancel)
+        await Task.Run(() => Array.ForEach(lines, line => log.Log(LogLevel.Warning, default, line, null, (text, _) => text)), cancel)
             .WaitAsync(TimeSpan.FromSeconds(60), cancel);
 
         foreach (string line in lines)
@@ -58,14 +57,14 @@ public sealed class LogOutputTests : IDisposable
     }
 
     [Fact]
-    public void All_lines_of_a_trampoline_are_written_by_the_end()
+    public void All_lines_are_written_by_the_end()
     {
         string path = _folder.File("etcd.log");
         using (var provider = new ZapLoggerProvider([path], LogFormat.Json, _clock))
         {
             ILogger log = provider.CreateLogger("test");
             for (int i = 0; i < 5000; i++)
-                Trampoline.Run(number => log.Log(LogLevel.Warning, default, $"line {number}", null, (text, _) => text), i);
+                log.Log(LogLevel.Warning, default, $"line {i}", null, (text, _) => text);
         }
 
         Assert.Equal(Enumerable.Range(0, 5000).Select(i => $"line {i}\"}}"), System.IO.File.ReadLines(path).Select(line => line[line.IndexOf("line ", StringComparison.Ordinal)..]));

@@ -1,3 +1,4 @@
+using System.Threading.Channels;
 using Etcd.Server.Hosting;
 
 namespace Etcd.Server.Tests.Hosting;
@@ -5,24 +6,21 @@ namespace Etcd.Server.Tests.Hosting;
 public sealed class TickerTests
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(5);
+
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Ticks_go_on_while_one_is_held_up()
+    public async Task Ticks_need_no_pool_and_their_thread_ends_with_the_ticker()
     {
-        CancellationToken cancel = TestContext.Current.CancellationToken;
-        using var others = new SemaphoreSlim(0);
-        var wentOn = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
-        int holds = 0;
-        await using IAsyncDisposable ticker = Ticker.Start("test", Tick, TimeSpan.FromMilliseconds(5), TimeProvider.System);
-
-        Assert.True(await wentOn.Task.WaitAsync(2 * Patience, cancel));
-
-        void Tick()
+        var ticks = Channel.CreateUnbounded<Thread>();
+        var threads = new HashSet<Thread>();
+        await using (Ticker.Start("test", () => ticks.Writer.TryWrite(Thread.CurrentThread), Interval, TimeProvider.System))
         {
-            if (!Thread.CurrentThread.IsThreadPoolThread && Interlocked.Exchange(ref holds, 1) == 0)
-                wentOn.SetResult(Enumerable.Range(0, 5).All(_ => others.Wait(Patience, CancellationToken.None)));
-            else if (Volatile.Read(ref holds) == 1)
-                others.Release();
+            for (int i = 0; i < 5; i++)
+                threads.Add(await ticks.Reader.ReadAsync(Cancel).AsTask().WaitAsync(Patience, Cancel));
         }
+
+        Assert.False(Assert.Single(threads).IsAlive);
     }
 }

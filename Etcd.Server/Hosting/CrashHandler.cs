@@ -1,0 +1,31 @@
+using System.Diagnostics;
+using Microsoft.Extensions.Logging;
+
+namespace Etcd.Server.Hosting;
+
+/// <summary>On an unhandled exception: logs it, flushes the queued lines, and makes sure that the process ends.</summary>
+internal static class CrashHandler
+{
+    private static readonly TimeSpan ExitTimeout = TimeSpan.FromSeconds(3);
+
+    /// <summary>Installs the handler for the rest of the process's life.</summary>
+    /// <param name="provider">Flushes its lines when disposed of.</param>
+    public static void Install(ILoggerProvider provider)
+    {
+        ILogger log = provider.CreateLogger(typeof(CrashHandler).FullName!);
+        AppDomain.CurrentDomain.UnhandledException += (_, crash) =>
+        {
+            new Thread(KillLater) { Name = "etcd-crash", IsBackground = true }.Start();
+            HostingLog.Crashed(log, crash.ExceptionObject as Exception);
+            provider.Dispose();
+        };
+    }
+
+    /// <summary>The runtime prints the exception before it aborts. If stderr is blocked, the other threads would keep serving.</summary>
+    private static void KillLater()
+    {
+        Thread.Sleep(ExitTimeout);
+        using var self = Process.GetCurrentProcess();
+        self.Kill();
+    }
+}
