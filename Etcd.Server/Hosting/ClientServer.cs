@@ -100,7 +100,6 @@ internal static class ClientServer
         builder.Services.AddSingleton<ILoggerFactory>(new HandshakeLoggers(new CallLoggers(logging)));
         builder.Services.AddSingleton<IHostLifetime, ProgramLifetime>();
         builder.Services.AddEtcdListeners();
-        RecentBlocksPool.AddTo(builder.Services);
         builder.Services.Configure<SocketTransportOptions>(KestrelDefaults.Apply);
         if (options.SocketReusePort)
             builder.Services.Configure<SocketTransportOptions>(static sockets => sockets.CreateBoundListenSocket = SharedPorts.Bind);

@@ -40,7 +40,6 @@ internal sealed class ListenerHost : IAsyncDisposable
         // A stop that comes to its end does so by itself.
         builder.Services.Configure<Microsoft.Extensions.Hosting.HostOptions>(host => host.ShutdownTimeout = TimeSpan.FromMinutes(5));
         builder.Services.AddEtcdListeners(options);
-        RecentBlocksPool.AddTo(builder.Services);
         builder.Services.Configure<SocketTransportOptions>(KestrelDefaults.Apply);
         builder.WebHost.ConfigureKestrel(kestrel =>
         {
