@@ -33,7 +33,11 @@ internal static class ClientServer
     {
         bool separates = options.ListenClientHttpUrls.Count > 0;
         TlsPort? tls = ClientTls.For(options, [.. options.ListenClientUrls, .. options.ListenClientHttpUrls]);
-        var socketThread = new SocketThreadCalls(load ?? SocketThreadLoad.OfProcess, () => member.Members.Count > 1, logging.CreateLogger("Etcd.Server.Listeners"));
+        var socketThread = new SocketThreadCalls(
+            load ?? SocketThreadLoad.OfProcess,
+            () => member.Members.Count > 1,
+            logging.CreateLogger("Etcd.Server.Listeners"),
+            options.SocketThreadCalls);
         WebApplicationBuilder builder = NewBuilder(
             logging, options.ListenClientUrls, options, tls, listen => ConfigurePort(listen, options, socketThread, separates ? new PortTraffic(IsGrpc: true) : null));
         if (separates)

@@ -35,6 +35,7 @@ internal static class EffectiveSettings
         new("listen-metrics-urls", Texts(o.ListenMetricsUrls)),
         new("local-address", o.LocalAddress?.ToString() ?? ""),
         new("socket-reuse-port", o.SocketReusePort),
+        new("socket-thread-calls", o.SocketThreadCalls),
     ];
 
     private static IEnumerable<KeyValuePair<string, object?>> Cluster(ServerOptions o)

@@ -134,6 +134,9 @@ internal sealed record ServerOptions
     /// <summary>Whether other processes may listen on the same ports (--socket-reuse-port).</summary>
     public bool SocketReusePort { get; init; }
 
+    /// <summary>Whether the socket thread may serve short calls, through private members of Kestrel (--socket-thread-calls).</summary>
+    public bool SocketThreadCalls { get; init; } = true;
+
     /// <summary>Interval of progress notifications (--watch-progress-notify-interval).</summary>
     public TimeSpan WatchProgressNotifyInterval { get; init; } = TimeSpan.FromMilliseconds(Limits.WatchProgressMilliseconds);
 

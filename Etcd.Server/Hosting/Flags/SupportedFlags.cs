@@ -93,6 +93,8 @@ internal static class SupportedFlags
             (o, v) => o with { GrpcKeepAliveTimeout = Wait(v) }),
         new("socket-reuse-port", "false", "Let other processes listen on the same ports (SO_REUSEPORT).",
             (o, v) => o with { SocketReusePort = Bool(v) }, IsBool: true),
+        new("socket-thread-calls", "true", "Save CPU time at small loads by serving short calls on the socket thread. Uses Kestrel internals.",
+            (o, v) => o with { SocketThreadCalls = Bool(v) }, IsBool: true),
         new("socket-reuse-address", "false", "Listen on ports whose old connections are still closing (SO_REUSEADDR); always on.",
             (o, v) => Bool(v) ? o : o, IsBool: true),
         new("watch-progress-notify-interval", "10m", "Interval of progress notifications to idle watchers.",

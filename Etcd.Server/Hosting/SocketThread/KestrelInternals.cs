@@ -14,6 +14,9 @@ namespace Etcd.Server.Hosting.SocketThread;
 /// </summary>
 internal static class KestrelInternals
 {
+    /// <summary>The major version of .NET that the switches are tested with. In another, the same names may behave differently.</summary>
+    public const int TestedMajorVersion = 10;
+
     private const string Core = "Microsoft.AspNetCore.Server.Kestrel.Core.";
     private const string InCore = ", Microsoft.AspNetCore.Server.Kestrel.Core";
     private const string Server = Core + "KestrelServerImpl" + InCore;

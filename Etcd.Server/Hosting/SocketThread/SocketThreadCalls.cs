@@ -20,15 +20,18 @@ namespace Etcd.Server.Hosting.SocketThread;
 /// <summary>
 /// While a server has little to do, the thread that polls its sockets serves <see cref="ShortCalls"/> from the first byte to the last, on a
 /// <see cref="Trampoline"/>. Kestrel would hand each call to the pool six times. A connection takes part from its first short call on, so TLS handshakes
-/// and HTTP/1.1 stay on the pool. With a version of Kestrel that lacks one of the switches, all calls do, and the log says so.
+/// and HTTP/1.1 stay on the pool. On an untested major version of .NET, or if Kestrel lacks a switch, all calls do, and the log says so.
 /// </summary>
 /// <param name="load">How much the socket thread has to do.</param>
 /// <param name="hasPeers">Whether the cluster has other members now.</param>
 /// <param name="logger">The log.</param>
-internal sealed class SocketThreadCalls(SocketThreadLoad load, Func<bool> hasPeers, ILogger logger)
+/// <param name="isEnabled">False to touch none of the switches (--socket-thread-calls).</param>
+/// <param name="runtime">The version of .NET; null for the running one.</param>
+internal sealed class SocketThreadCalls(
+    SocketThreadLoad load, Func<bool> hasPeers, ILogger logger, bool isEnabled = true, Version? runtime = null)
 {
     // Windows completes socket operations on the pool.
-    private volatile bool _isOff = OperatingSystem.IsWindows();
+    private volatile bool _isOff = !isEnabled || OperatingSystem.IsWindows() || !CheckRuntime(runtime ?? Environment.Version, logger);
 
     /// <summary>Prepares the sockets of a listener, before it accepts any.</summary>
     public void Prepare(SocketConnectionContextFactory connections) => Try(() => KestrelInternals.ReplacePipes(
@@ -51,6 +54,15 @@ internal sealed class SocketThreadCalls(SocketThreadLoad load, Func<bool> hasPee
     {
         Try(() => KestrelInternals.SetScheduler(app.ApplicationServices.GetRequiredService<IServer>(), new StepScheduler(PipeScheduler.ThreadPool)));
         app.Use(next => http => http.Features.Get<Switch>() is { } connection ? Begin(next, http, connection) : next(http));
+    }
+
+    private static bool CheckRuntime(Version runtime, ILogger logger)
+    {
+        if (runtime.Major == KestrelInternals.TestedMajorVersion)
+            return true;
+
+        ListenerLog.CallsStayOnPool(logger, $"running on .NET {runtime}, but tested with .NET {KestrelInternals.TestedMajorVersion}");
+        return false;
     }
 
     private static PipeOptions With(PipeOptions pipe, PipeScheduler reader) => new(

@@ -230,18 +230,37 @@ public sealed class SocketThreadCallsTests : IDisposable
         Assert.Equal([true, true, true], _witness.Seen.Where(seen => seen.Event == RequestRead).Select(seen => seen.IsOnPool));
     }
 
-    [Fact(Skip = "Windows completes socket operations on the pool", SkipUnless = nameof(HasSocketThread))]
-    public async Task With_an_unknown_server_the_pool_serves_all_calls_and_the_log_says_so()
+    [Fact]
+    public async Task With_the_flag_off_the_pool_serves_all_calls()
     {
-        var calls = new SocketThreadCalls(AlwaysSmall(), static () => false, _witness);
+        ServerOptions flags = ServerFlags.Parse(["--socket-thread-calls=false"], new Dictionary<string, string>()).Options;
+        await using ApiHost host = await StartAsync(o => o with { SocketThreadCalls = flags.SocketThreadCalls });
+        var kv = new KV.KVClient(host.Channel);
+
+        for (int version = 1; version <= 50; version++)
+        {
+            await kv.PutAsync(new PutRequest { Key = Key }, cancellationToken: Cancel);
+            Assert.Equal(version, (await kv.RangeAsync(new RangeRequest { Key = Key }, cancellationToken: Cancel)).Kvs[0].Version);
+        }
+
+        Assert.Equal([true], _witness.Seen.Where(s => s.Event is RequestRead or ResponseWritten or FrameSent).Select(s => s.IsOnPool).Distinct());
+        Assert.DoesNotContain(_witness.Seen, seen => seen.Level >= LogLevel.Warning);
+    }
+
+    [Theory(Skip = "Windows completes socket operations on the pool", SkipUnless = nameof(HasSocketThread))]
+    [InlineData(false, KestrelInternals.TestedMajorVersion)]
+    [InlineData(true, KestrelInternals.TestedMajorVersion + 1)]
+    public async Task With_an_unknown_server_or_runtime_the_pool_serves_all_calls_and_the_log_says_so(bool isKestrel, int runtime)
+    {
+        var calls = new SocketThreadCalls(AlwaysSmall(), static () => false, _witness, runtime: new Version(runtime, 0));
         WebApplicationBuilder builder = ClientServer.NewBuilder(NullLoggerFactory.Instance, [EtcdUrl.Parse("http://127.0.0.1:0")], new ServerOptions(), tls: null, calls.Prepare);
         builder.Services.Configure<EtcdListenerOptions>(listeners => listeners.PrepareConnections = calls.Prepare);
         await using WebApplication server = builder.Build();
         await using ServiceProvider unknown = new ServiceCollection().AddSingleton<IServer, UnknownServer>().BuildServiceProvider();
-        var app = new ApplicationBuilder(unknown);
+        var app = new ApplicationBuilder(isKestrel ? server.Services : unknown);
         calls.Prepare(app);
         // No switch is tried after one was missing, so this logs nothing more.
-        calls.Prepare(new ApplicationBuilder(unknown));
+        calls.Prepare(app.New());
         app.Run(static http => http.Response.WriteAsync(Thread.CurrentThread.IsThreadPoolThread ? "pool" : "socket thread"));
         ((IApplicationBuilder)server).Run(app.Build());
         await server.StartAsync(Cancel);
