@@ -179,12 +179,12 @@ internal static class ErrorMapper
         _ => "",
     };
 
-    // etcd answers "no leader" before it proposes anything. Other Unavailable errors, and the end of a request's time, may follow after the request
-    // went into the log. A learner refuses until somebody promotes it.
+    // A member answers "no leader" or "stalled" before it proposes anything. Other Unavailable errors, and the end of a request's time, may
+    // follow after the request went into the log. A learner refuses until somebody promotes it.
     private static RetryAdvice AdviceFor(EtcdError error) => error.Id switch
     {
         EtcdErrorId.InvalidAuthToken or EtcdErrorId.AuthOldRevision or EtcdErrorId.UserEmpty => RetryAdvice.WithNewToken,
-        EtcdErrorId.NoLeader => RetryAdvice.Always,
+        EtcdErrorId.NoLeader or EtcdErrorId.MemberStalled => RetryAdvice.Always,
         EtcdErrorId.NotSupportedForLearner => RetryAdvice.Elsewhere,
         EtcdErrorId.Canceled or EtcdErrorId.DeadlineExceeded or EtcdErrorId.TimeoutLeaderTransfer => RetryAdvice.IfRepeatable,
         _ => error.Code == StatusCode.Unavailable ? RetryAdvice.IfRepeatable : RetryAdvice.No,

@@ -4,9 +4,13 @@ namespace Etcd.Client;
 internal sealed class Backoff(EtcdRetryOptions options, TimeProvider time)
 {
     private int _failures;
+    private int _skipped;
 
     /// <summary>Call this once the stream has worked.</summary>
-    public void Reset() => _failures = 0;
+    public void Reset() => (_failures, _skipped) = (0, 0);
+
+    /// <summary>Whether to reopen the stream without waiting: after a refusal, until each endpoint has had an attempt.</summary>
+    public bool TrySkip(EtcdException failure, int endpoints) => failure.Advice == RetryAdvice.Always && ++_skipped < endpoints;
 
     /// <summary>Waits; each failure in a row doubles the delay.</summary>
     public Task WaitAsync(CancellationToken cancellation) => WaitAsync(options.MaxDelay, cancellation);

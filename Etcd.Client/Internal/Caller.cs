@@ -166,7 +166,7 @@ internal sealed class Caller
             _tokens.Refused(headers);
         if (!IsOfTheMember(failure))
             return;
-        endpoint?.Failed();
+        endpoint?.Failed(isStalled: failure.ErrorId == Protocol.Errors.EtcdErrorId.MemberStalled);
         if (failure is EtcdUnavailableException && !EndedConnection(failure) && _pool.HaveAllFailed)
             _contact.Lost(failure);
     }
@@ -194,7 +194,7 @@ internal sealed class Caller
     {
         null => failure.IsTransient || failure.Advice == RetryAdvice.Elsewhere,
         Protocol.Errors.EtcdErrorId.NoLeader or Protocol.Errors.EtcdErrorId.Stopped
-            or Protocol.Errors.EtcdErrorId.NotSupportedForLearner => true,
+            or Protocol.Errors.EtcdErrorId.MemberStalled or Protocol.Errors.EtcdErrorId.NotSupportedForLearner => true,
         _ => false,
     };
 

@@ -18,12 +18,12 @@ internal sealed class ClusterContact(ILogger log)
     /// <summary>Notes that no endpoint works.</summary>
     public void Lost(EtcdException reason)
     {
-        int state = reason.ErrorId == EtcdErrorId.NoLeader ? WithoutLeader : Unreachable;
+        int state = reason.ErrorId is EtcdErrorId.NoLeader or EtcdErrorId.MemberStalled ? WithoutLeader : Unreachable;
         if (Interlocked.CompareExchange(ref _state, state, Available) == Available)
             ClientLog.ClusterLost(log, reason.Message);
     }
 
-    /// <summary>Notes an answer. Without a leader a member still answers some calls, so they do not end that state.</summary>
+    /// <summary>Notes an answer. A stalled or leaderless member still answers some calls, so they do not end that state.</summary>
     public void Answered(Endpoint endpoint, bool hasLeader)
     {
         int state = Volatile.Read(ref _state);

@@ -86,12 +86,25 @@ internal sealed class Endpoint
     }
 
     /// <summary>Marks the endpoint as failed: for a while, calls prefer the others.</summary>
-    public void Failed()
+    /// <param name="isStalled">Whether the member is stalled or silent, which tends to last longer than an election or a reconnect.</param>
+    public void Failed(bool isStalled)
     {
         int failures = Math.Min(Interlocked.Increment(ref _failures), 10);
         TimeSpan penalty = FirstPenalty * Math.Pow(2, failures - 1);
-        if (penalty > LongestPenalty)
+        if (isStalled || penalty > LongestPenalty)
             penalty = LongestPenalty;
-        Volatile.Write(ref _avoidUntil, _time.GetTimestamp() + (long)(penalty.TotalSeconds * _time.TimestampFrequency));
+        Volatile.Write(ref _avoidUntil, After(penalty));
     }
+
+    /// <summary>
+    /// Whether a call should use this endpoint now. After a penalty, a single call tests it, as in a half-open circuit breaker:
+    /// otherwise every caller would soon wait for a member that still hangs.
+    /// </summary>
+    public bool TryAdmit(long now)
+    {
+        long until = AvoidUntil;
+        return until <= now && (!HasFailed || Interlocked.CompareExchange(ref _avoidUntil, After(LongestPenalty), until) == until);
+    }
+
+    private long After(TimeSpan span) => _time.GetTimestamp() + (long)(span.TotalSeconds * _time.TimestampFrequency);
 }

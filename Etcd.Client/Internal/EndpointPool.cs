@@ -113,7 +113,7 @@ internal sealed class EndpointPool : IDisposable
             Endpoint endpoint = endpoints[(first + i) % (uint)endpoints.Length];
             if (tried is not null && tried.Contains(endpoint))
                 continue;
-            if (endpoint.AvoidUntil <= now)
+            if (endpoint.TryAdmit(now))
                 return endpoint;
             if (best is null || endpoint.AvoidUntil < best.AvoidUntil)
                 best = endpoint;

@@ -7,8 +7,8 @@ namespace Etcd.Client;
 
 /// <summary>
 /// Renews all kept leases over one LeaseKeepAlive call, to one endpoint at a time. If a renewal is not answered within a third of the time to live,
-/// the call is closed, which leaves time to try another endpoint. Detecting a lost lease needs only the timer, no running call or loop. Safe for
-/// concurrent use.
+/// the call moves to another endpoint. From half of the TTL on, renewals are also hedged (<see cref="HedgedRenewals"/>). Detecting a lost
+/// lease needs only the timer, no running call or loop. Safe for concurrent use.
 /// </summary>
 internal sealed class KeepAliveHub : IAsyncDisposable
 {
@@ -30,6 +30,7 @@ internal sealed class KeepAliveHub : IAsyncDisposable
     // Leases dropped while a renewal was under way: the next answer for such a lease does not belong to its current keeper's request.
     private readonly List<long> _unawaited = [];
     private readonly ITimer _timer;
+    private readonly HedgedRenewals _hedges;
     private Channel<LeaseKeepAliveRequest>? _requests;
     private CancellationTokenSource? _session;
     private Task _loop = Task.CompletedTask;
@@ -40,6 +41,7 @@ internal sealed class KeepAliveHub : IAsyncDisposable
     {
         _connection = connection;
         _time = connection.Time;
+        _hedges = new HedgedRenewals(connection, TakeHedged);
         _timer = _time.CreateTimer(static hub => ((KeepAliveHub)hub!).Work(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
@@ -61,9 +63,7 @@ internal sealed class KeepAliveHub : IAsyncDisposable
                 Telemetry.LeasesChanged(1);
             }
 
-            Moment? underWay = lease.SentAt;
             lease.Renewed(sentAt, timeToLive, _time);
-            lease.SentAt = underWay;
             lease.Renewers++;
             keeper = new EtcdLeaseKeeper(this, lease);
             lease.Keepers.Add(keeper);
@@ -119,7 +119,7 @@ internal sealed class KeepAliveHub : IAsyncDisposable
         await _timer.DisposeAsync().ConfigureAwait(false);
         Task loop;
         lock (_gate)
-            loop = _loop;
+            loop = Task.WhenAll(_loop, _hedges.Completion);
         await loop.ConfigureAwait(false);
         // Nothing renews the leases or watches the clock any more, so they count as lost.
         lock (_gate)
@@ -191,10 +191,12 @@ internal sealed class KeepAliveHub : IAsyncDisposable
             if (_connection.IsDisposed)
                 return;
             Moment now = Now;
+            // A lease that waits for a call is always due. Handling each of its entries would multiply them.
+            HashSet<KeptLease> handled = [];
             while (_due.TryPeek(out KeptLease? lease, out long at) && at <= now.Timestamp)
             {
                 _due.Dequeue();
-                if (_leases.GetValueOrDefault(lease.Id.Value) == lease && lease.DueAt <= now.Timestamp)
+                if (_leases.GetValueOrDefault(lease.Id.Value) == lease && lease.DueAt <= now.Timestamp && handled.Add(lease))
                     Handle(lease, now);
             }
 
@@ -221,16 +223,28 @@ internal sealed class KeepAliveHub : IAsyncDisposable
             _requests = null;
         }
 
-        if (lease.RenewAt <= now.Timestamp)
-            TrySend(lease, now);
+        if (lease.HedgeAt <= now.Timestamp)
+            Hedge(now);
         if (lease.SentAt is null && lease.RenewAt <= now.Timestamp)
-        {
-            // Without a call, it waits for the next one; until then only the loss needs watching.
-            _due.Enqueue(lease, lease.LostAt);
+            TrySend(lease, now);
+        // Without a call, the renewal waits for the next one.
+        bool waits = lease.SentAt is null && lease.RenewAt <= now.Timestamp;
+        _due.Enqueue(lease, waits ? lease.DueWithoutStreamAt : lease.DueAt);
+    }
+
+    // All renewals that are due go together, so that the number of calls does not grow with the number of leases.
+    private void Hedge(Moment now)
+    {
+        KeptLease[] late = [.. _leases.Values.Where(lease => lease.Renewers != 0 && Math.Min(lease.RenewAt, lease.HedgeAt) <= now.Timestamp)];
+        if (late.Length == 0)
             return;
+        foreach (KeptLease lease in late)
+        {
+            lease.Hedged(now.Timestamp);
+            _due.Enqueue(lease, lease.DueAt);
         }
 
-        _due.Enqueue(lease, lease.DueAt);
+        _hedges.Send([.. late.Select(lease => lease.Id)], now, timeout: late.Min(lease => lease.TimeToLive) / 2);
     }
 
     private void TrySend(KeptLease lease, Moment now)
@@ -247,10 +261,11 @@ internal sealed class KeepAliveHub : IAsyncDisposable
         var backoff = new Backoff(_connection.Options.Retry, _time);
         while (!MayRest())
         {
-            if (!await RunSessionAsync(backoff).ConfigureAwait(false))
+            if (await RunSessionAsync(backoff).ConfigureAwait(false) is not { } failure)
                 continue;
             Telemetry.Reconnected(Operation);
-            await backoff.WaitAsync(LongestPause(), _connection.Ending).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (!backoff.TrySkip(failure, _connection.Pool.Count))
+                await backoff.WaitAsync(LongestPause(), _connection.Ending).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
@@ -272,8 +287,8 @@ internal sealed class KeepAliveHub : IAsyncDisposable
     }
 
     /// <summary>Runs one call until it ends.</summary>
-    /// <returns>Whether the call failed, so that the next one must back off.</returns>
-    private async Task<bool> RunSessionAsync(Backoff backoff)
+    /// <returns>Why the call failed; null if this hub closed it.</returns>
+    private async Task<EtcdException?> RunSessionAsync(Backoff backoff)
     {
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(_connection.Ending);
         Endpoint? endpoint = null;
@@ -294,25 +309,22 @@ internal sealed class KeepAliveHub : IAsyncDisposable
                 Take(call.ResponseStream.Current);
             }
 
-            Broke(ErrorMapper.FromTable(EtcdErrors.Canceled, null, endpoint.Address.Text, changes: false), endpoint, headers);
-            return true;
+            return Broke(ErrorMapper.FromTable(EtcdErrors.Canceled, null, endpoint.Address.Text, changes: false), endpoint, headers);
         }
         catch (Exception) when (ending.IsCancellationRequested)
         {
             // It was closed because the endpoint did not answer, so avoid that endpoint; or because no lease needs it.
             if (_isCutOff)
-                endpoint?.Failed();
-            return false;
+                endpoint?.Failed(isStalled: true);
+            return null;
         }
         catch (Exception e) when (Caller.Translate(e, endpoint, changes: false, CancellationToken.None) is EtcdException failure)
         {
-            Broke(failure, endpoint, headers);
-            return true;
+            return Broke(failure, endpoint, headers);
         }
         catch (Exception e)
         {
-            Broke(new EtcdException("The keep-alive stream failed.", e), endpoint, headers);
-            return true;
+            return Broke(new EtcdException("The keep-alive stream failed.", e), endpoint, headers);
         }
         finally
         {
@@ -324,10 +336,11 @@ internal sealed class KeepAliveHub : IAsyncDisposable
     }
 
     // Keep trying even if the user was refused: an administrator may fix that before the leases run out.
-    private void Broke(EtcdException failure, Endpoint? endpoint, CallHeaders? headers)
+    private EtcdException Broke(EtcdException failure, Endpoint? endpoint, CallHeaders? headers)
     {
         _connection.Caller.NoteFailure(failure, endpoint, headers);
         ClientLog.KeepAliveStreamBroke(_connection.Log, endpoint?.Address.Text ?? "none", _leases.Count, failure.Message);
+        return failure;
     }
 
     private void SetSession(CancellationTokenSource ending)
@@ -392,10 +405,27 @@ internal sealed class KeepAliveHub : IAsyncDisposable
                 return;
             }
 
-            if (lease.SentAt is not { } sentAt || lease.Remaining(Now) == TimeSpan.Zero)
+            if (lease.SentAt is not { } sentAt)
                 return;
-            lease.Renewed(sentAt, TimeSpan.FromSeconds(response.TTL), _time);
-            Schedule(lease);
+            lease.SentAt = null;
+            Extend(lease, sentAt, response);
         }
+    }
+
+    // The renewal on the main call stays pending, so that a silent endpoint is still left.
+    private void TakeHedged(LeaseKeepAliveResponse response, Moment sentAt)
+    {
+        lock (_gate)
+        {
+            if (response.TTL > 0 && _leases.TryGetValue(response.ID, out KeptLease? lease))
+                Extend(lease, sentAt, response);
+        }
+    }
+
+    private void Extend(KeptLease lease, Moment sentAt, LeaseKeepAliveResponse response)
+    {
+        if (lease.Remaining(Now) != TimeSpan.Zero)
+            lease.Renewed(sentAt, TimeSpan.FromSeconds(response.TTL), _time);
+        Schedule(lease);
     }
 }

@@ -6,6 +6,9 @@ internal sealed class KeptLease(EtcdLeaseId id)
     private const int RenewalsPerTimeToLive = 3;
     private const int MarginPart = 10;
 
+    // Five rounds fit between half of the TTL and the margin.
+    private const int HedgeIntervalPart = 12;
+
     private static readonly TimeSpan MarginMax = TimeSpan.FromSeconds(1);
 
     public EtcdLeaseId Id { get; } = id;
@@ -26,8 +29,14 @@ internal sealed class KeptLease(EtcdLeaseId id)
     /// <summary>When the pending renewal was sent; null if none is pending.</summary>
     public Moment? SentAt { get; set; }
 
+    /// <summary>When to send its renewal to all endpoints, unless one has succeeded by then.</summary>
+    public long HedgeAt { get; private set; }
+
     /// <summary>When this lease next needs attention.</summary>
-    public long DueAt => Renewers == 0 ? LostAt : Math.Min(LostAt, SentAt is { } sent ? sent.Timestamp + Third(TimeToLive) : RenewAt);
+    public long DueAt => Renewers == 0 ? LostAt : Math.Min(DueWithoutStreamAt, SentAt is { } sent ? sent.Timestamp + Third(TimeToLive) : RenewAt);
+
+    /// <summary>When it next needs attention while no stream is open.</summary>
+    public long DueWithoutStreamAt => Math.Min(LostAt, HedgeAt);
 
     private DateTimeOffset LostAtUtc { get; set; }
 
@@ -44,10 +53,12 @@ internal sealed class KeptLease(EtcdLeaseId id)
         // Answers may arrive out of order; never shorten the lease because of that.
         long lostAt = sentAt.Timestamp + Ticks(timeToLive - margin);
         if (lostAt > LostAt)
-            (LostAt, LostAtUtc) = (lostAt, sentAt.Utc + (timeToLive - margin));
+            (LostAt, LostAtUtc, HedgeAt) = (lostAt, sentAt.Utc + (timeToLive - margin), sentAt.Timestamp + Ticks(timeToLive / 2));
         RenewAt = sentAt.Timestamp + Third(timeToLive);
-        SentAt = null;
     }
+
+    /// <summary>Records that its renewal was sent to all endpoints.</summary>
+    public void Hedged(long now) => HedgeAt = Math.Max(HedgeAt, now + Ticks(TimeToLive / HedgeIntervalPart));
 
     /// <summary>
     /// How long the lease is guaranteed to last. The smaller of the two clocks' values counts, so that a machine which slept past the lease's end

@@ -152,7 +152,8 @@ internal sealed class WatchHub(EtcdConnection connection, bool requireLeader) : 
             }
 
             Telemetry.Reconnected(Operation);
-            await backoff.WaitAsync(connection.Ending).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (!backoff.TrySkip(failure, connection.Pool.Count))
+                await backoff.WaitAsync(connection.Ending).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 

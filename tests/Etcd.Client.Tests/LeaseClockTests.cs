@@ -91,6 +91,26 @@ public sealed class LeaseClockTests(OurMember member) : ClientSuite, IClassFixtu
         Assert.False(session.LostToken.IsCancellationRequested);
     }
 
+    /// <summary>As when the leader hangs: the others are silent too until they have elected one. There is no time to try them in turn.</summary>
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    [InlineData(2)]
+    public async Task A_late_renewal_reaches_whichever_endpoint_responds_in_the_end(int responding)
+    {
+        FaultProxy[] proxies = [NewProxy(), NewProxy(), NewProxy()];
+        EtcdSession session = await NewSessionAsync(string.Join(',', proxies.Select(proxy => proxy.Url)));
+        await RenewAsync(session);
+        Array.ForEach(proxies, proxy => proxy.Hold(ProxyDirection.ToClient));
+
+        _time.Advance(Third);
+        _time.Advance(Third);
+        TimeSpan before = session.Remaining;
+        proxies[responding].Release();
+
+        await UntilAsync(() => session.Remaining > before);
+    }
+
     /// <summary>After many failures the pauses are long, but never so long that a lease is lost to them alone.</summary>
     [Fact]
     public async Task A_cluster_that_comes_back_in_time_finds_the_lease_renewed()

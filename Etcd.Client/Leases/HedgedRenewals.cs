@@ -1,0 +1,77 @@
+using Etcd.Protocol.Etcdserverpb;
+using Grpc.Core;
+
+namespace Etcd.Client;
+
+/// <summary>
+/// Sends late renewals to all endpoints at once. Silence does not tell whether a member hangs or waits for a leader that does, and a short
+/// TTL leaves no time to try the members in turn. Each endpoint gets one such call at a time, which bounds the extra load on a cluster that
+/// is merely slow. Guarded by the hub's lock.
+/// </summary>
+/// <param name="connection">The endpoints.</param>
+/// <param name="take">Gets each response and the time of its request, on the thread pool.</param>
+internal sealed class HedgedRenewals(EtcdConnection connection, Action<LeaseKeepAliveResponse, Moment> take)
+{
+    private static readonly TimeSpan TimeoutMax = TimeSpan.FromMinutes(1);
+
+    private readonly List<(Endpoint Endpoint, Task Call)> _running = [];
+
+    /// <summary>Completes when the running calls have ended. Never faults.</summary>
+    public Task Completion => Task.WhenAll(_running.Select(running => running.Call));
+
+    /// <summary>Starts the calls. Does nothing if there is only one endpoint.</summary>
+    public void Send(EtcdLeaseId[] leases, Moment now, TimeSpan timeout)
+    {
+        if (connection.Pool.Count == 1)
+            return;
+        _running.RemoveAll(running => running.Call.IsCompleted);
+        foreach (Endpoint endpoint in connection.Pool.All)
+        {
+            if (!_running.Exists(running => running.Endpoint == endpoint) && endpoint.TryEnter())
+                _running.Add((endpoint, Task.Run(() => RenewAsync(endpoint, leases, now, timeout < TimeoutMax ? timeout : TimeoutMax))));
+        }
+    }
+
+    private static async Task WriteAsync(IClientStreamWriter<LeaseKeepAliveRequest> stream, EtcdLeaseId[] leases, CancellationToken ending)
+    {
+        foreach (EtcdLeaseId lease in leases)
+        {
+            if (!await stream.TryWriteAsync(new LeaseKeepAliveRequest { ID = lease.Value }, ending).ConfigureAwait(false))
+                return;
+        }
+
+        await stream.TryCompleteAsync().ConfigureAwait(false);
+    }
+
+    private async Task RenewAsync(Endpoint endpoint, EtcdLeaseId[] leases, Moment sentAt, TimeSpan timeout)
+    {
+        using var limit = new CancellationTokenSource(timeout, connection.Time);
+        using var ending = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, connection.Ending);
+        CallHeaders? headers = null;
+        Task writing = Task.CompletedTask;
+        try
+        {
+            (headers, CallOptions options) = await connection.Caller.StreamOptionsAsync(requireLeader: true, ending.Token).ConfigureAwait(false);
+            using AsyncDuplexStreamingCall<LeaseKeepAliveRequest, LeaseKeepAliveResponse> call =
+                endpoint.Streams.AsyncDuplexStreamingCall(Methods.LeaseKeepAlive, null, options);
+            writing = WriteAsync(call.RequestStream, leases, ending.Token);
+            while (await call.ResponseStream.MoveNext(ending.Token).ConfigureAwait(false))
+            {
+                connection.Caller.NoteSuccess(endpoint, hasLeader: true);
+                take(call.ResponseStream.Current, sentAt);
+            }
+        }
+        catch (Exception e)
+        {
+            // The hub tries again for as long as a lease is late. A failed sign-in says nothing about this endpoint.
+            if (headers is not null && Caller.Translate(e, endpoint, changes: false, ending.Token) is EtcdException failure)
+                connection.Caller.NoteFailure(failure, endpoint, headers);
+        }
+        finally
+        {
+            await ending.CancelAsync().ConfigureAwait(false);
+            await writing.ConfigureAwait(false);
+            endpoint.Leave();
+        }
+    }
+}
