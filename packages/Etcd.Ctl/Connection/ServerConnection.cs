@@ -3,6 +3,7 @@ using Etcd.CommandLine;
 using Etcd.CommandLine.Commands;
 using Etcd.CommandLine.Output;
 using Etcd.Ctl.Output;
+using Etcd.Protocol.Errors;
 using Etcd.Protocol.Etcdserverpb;
 using Grpc.Core;
 using Grpc.Core.Interceptors;
@@ -75,6 +76,23 @@ internal sealed class ServerConnection : IAsyncDisposable
         {
             _log.Tell("", Failures.StatusTextOf(e));
             throw;
+        }
+    }
+
+    /// <summary>Runs a streaming call, and repeats it at the next endpoint if a member refuses it. The client does so for unary calls.</summary>
+    public async Task FailOverAsync(Func<Task> stream)
+    {
+        for (int attempt = 1; ; attempt++)
+        {
+            try
+            {
+                await stream();
+                return;
+            }
+            catch (EtcdException e) when (e.ErrorId is EtcdErrorId.MemberStalled or EtcdErrorId.NoLeader && attempt < Settings.Endpoints.Count)
+            {
+                // The client now avoids that endpoint.
+            }
         }
     }
 

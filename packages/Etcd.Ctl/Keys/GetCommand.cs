@@ -107,11 +107,14 @@ internal sealed class GetCommand : ClientCommand
     {
         // A large range takes its time, so there is a limit only if the user sets one.
         DateTime? deadline = isLimited ? DateTime.UtcNow + server.Settings.Options.Timeout : null;
-        using AsyncServerStreamingCall<RangeStreamResponse> stream = server.Keys.RangeStream(request, deadline: deadline, cancellationToken: cancellation);
         var whole = new RangeResponse();
-        while (await stream.ResponseStream.MoveNext(cancellation))
-            whole.MergeFrom(stream.ResponseStream.Current.RangeResponse);
-
+        await server.FailOverAsync(async () =>
+        {
+            using AsyncServerStreamingCall<RangeStreamResponse> stream = server.Keys.RangeStream(request, null, deadline, cancellation);
+            whole = new RangeResponse();
+            while (await stream.ResponseStream.MoveNext(cancellation))
+                whole.MergeFrom(stream.ResponseStream.Current.RangeResponse);
+        });
         return whole;
     }
 

@@ -32,7 +32,7 @@ internal sealed class LeaseKeepAliveCommand : ClientCommand
         try
         {
             if (call.Get(_once))
-                await RenewOnceAsync(server, lease, cancellation);
+                await server.FailOverAsync(() => RenewOnceAsync(server, lease, cancellation));
             else
                 await KeepAsync(server, lease, cancellation);
         }
@@ -59,27 +59,50 @@ internal sealed class LeaseKeepAliveCommand : ClientCommand
     {
         var left = TimeSpan.FromSeconds(5);
         long renewed = Stopwatch.GetTimestamp();
+        bool isGone = false;
         while (true)
         {
             try
             {
-                using AsyncDuplexStreamingCall<LeaseKeepAliveRequest, LeaseKeepAliveResponse> stream = server.Leases.LeaseKeepAlive(cancellationToken: cancellation);
-                while (await RenewAsync(stream, lease, cancellation) is { } response)
-                {
-                    if (response.TTL <= 0)
-                        return;
-
-                    (left, renewed) = (TimeSpan.FromSeconds(response.TTL), Stopwatch.GetTimestamp());
-                    server.Answer(LeaseOutput.Renewal(response, server.Style));
-                    await Task.Delay(left / 3 < LongestWait ? left / 3 : LongestWait, cancellation);
-                }
+                await server.FailOverAsync(RenewOnOneStreamAsync);
+                if (isGone)
+                    return;
             }
             catch (EtcdException e) when (e.IsTransient && Stopwatch.GetElapsedTime(renewed) < left)
             {
                 // Another connection may work.
             }
+            catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
+            {
+                // The member is silent, and the next stream goes to another.
+                continue;
+            }
 
             await Task.Delay(Pause, cancellation);
+        }
+
+        TimeSpan Interval() => left / 3 < LongestWait ? left / 3 : LongestWait;
+
+        async Task RenewOnOneStreamAsync()
+        {
+            using var silence = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+            using AsyncDuplexStreamingCall<LeaseKeepAliveRequest, LeaseKeepAliveResponse> stream =
+                server.Leases.LeaseKeepAlive(cancellationToken: silence.Token);
+            while (true)
+            {
+                if (server.Settings.Endpoints.Count > 1 && Stopwatch.GetElapsedTime(renewed) < left)
+                    silence.CancelAfter(Interval());
+
+                LeaseKeepAliveResponse? response = await RenewAsync(stream, lease, silence.Token);
+                silence.CancelAfter(Timeout.InfiniteTimeSpan);
+                isGone = response is { TTL: <= 0 };
+                if (response is null || isGone)
+                    return;
+
+                (left, renewed) = (TimeSpan.FromSeconds(response.TTL), Stopwatch.GetTimestamp());
+                server.Answer(LeaseOutput.Renewal(response, server.Style));
+                await Task.Delay(Interval(), cancellation);
+            }
         }
     }
 
