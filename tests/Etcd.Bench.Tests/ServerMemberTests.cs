@@ -20,15 +20,14 @@ public sealed class ServerMemberTests : IDisposable
         using var writer = Process.Start("/bin/sh", ["-c", "echo \"$1\" >\"$0\" && chmod +x \"$0\"", script, "#!/bin/sh\nexec sleep 600"]);
         writer.WaitForExit();
         using var member = new ServerMember(script, Path.Combine(_folder.FullName, "data"), "m", port: 0, peerPort: 0, advertisedPeerPort: 0, "", []);
-        bool IsPaused() => File.ReadAllText($"/proc/{member.ProcessId}/status").Contains("(stopped)", StringComparison.Ordinal);
 
         Assert.True(SpinWait.SpinUntil(() => File.ReadAllText($"/proc/{member.ProcessId}/comm") == "sleep\n", Patience));
         member.Pause();
-        Assert.True(SpinWait.SpinUntil(IsPaused, Patience));
+        Assert.True(SpinWait.SpinUntil(() => member.IsPaused, Patience));
         member.Resume();
-        Assert.True(SpinWait.SpinUntil(() => !IsPaused(), Patience));
+        Assert.True(SpinWait.SpinUntil(() => !member.IsPaused, Patience));
         member.Pause();
-        Assert.True(SpinWait.SpinUntil(IsPaused, Patience));
+        Assert.True(SpinWait.SpinUntil(() => member.IsPaused, Patience));
         member.RequestStop();
         Assert.True(SpinWait.SpinUntil(() => member.HasExited, Patience));
     }

@@ -25,6 +25,7 @@ var root = new RootCommand("Measures the server, the client and the consensus co
     ProfileCommand.Create(),
     BareCommand.Create(),
     FailoverCommand.Create(),
+    FaultsCommand.Create(),
     LeaderCommand.Create(),
     CandidateCommand.Create(),
     WatchCommand.Create(),

@@ -17,6 +17,9 @@ internal static class ResultsFile
     /// <summary>The file for ten times the usual numbers.</summary>
     public static string OfLimits => Path.Combine(Repository.Root, "tools", "bench", "RESULTS-limits.md");
 
+    /// <summary>The file for injected faults.</summary>
+    public static string OfFaults => Path.Combine(Repository.Root, "tools", "bench", "RESULTS-faults.md");
+
     /// <summary>The file for profiles.</summary>
     public static string OfProfiles => Path.Combine(Repository.Root, "tools", "bench", "RESULTS-profile.md");
 

@@ -21,10 +21,14 @@ internal sealed partial class ServerMember : IDisposable
     private readonly string _folder;
     private readonly string _log;
     private readonly string[] _flags;
+    private readonly IMemberHost _host;
     private Process _process;
 
-    public ServerMember(string executable, string folder, string name, int port, int peerPort, int advertisedPeerPort, string initialCluster, IReadOnlyList<string> flags)
+    public ServerMember(
+        string executable, string folder, string name, int port, int peerPort, int advertisedPeerPort, string initialCluster,
+        IReadOnlyList<string> flags, IMemberHost? host = null)
     {
+        _host = host ?? LoopbackHost.Instance;
         _executable = executable;
         _folder = folder;
         _log = folder + ".log";
@@ -35,7 +39,8 @@ internal sealed partial class ServerMember : IDisposable
         string client = $"http://127.0.0.1:{port}";
         _flags = ["--name", name, "--data-dir", folder,
             "--listen-client-urls", client, "--advertise-client-urls", client,
-            "--listen-peer-urls", $"http://127.0.0.1:{peerPort}", "--initial-advertise-peer-urls", $"http://127.0.0.1:{advertisedPeerPort}",
+            "--listen-peer-urls", $"http://{_host.PeerAddress}:{peerPort}",
+            "--initial-advertise-peer-urls", $"http://{_host.PeerAddress}:{advertisedPeerPort}",
             "--initial-cluster", initialCluster, .. flags];
         _process = Launch();
     }
@@ -49,6 +54,8 @@ internal sealed partial class ServerMember : IDisposable
     public int ProcessId => _process.Id;
 
     public bool HasExited => _process.HasExited;
+
+    public bool IsPaused => !HasExited && File.ReadAllText($"/proc/{ProcessId}/status").Contains("(stopped)", StringComparison.Ordinal);
 
     /// <summary>Returns the exit code and the end of the log.</summary>
     public string Describe()
@@ -120,13 +127,7 @@ internal sealed partial class ServerMember : IDisposable
             _ = Kill(_process.Id, signal);
     }
 
-    private Process Launch()
-    {
-        // The shell redirects the output to the file and then replaces itself with the server, so the process id stays the same.
-        string[] command = ["-c", "log=$1; shift; exec \"$@\" >>\"$log\" 2>&1", "sh", _log, _executable];
-        return Process.Start(new ProcessStartInfo("/bin/sh", [.. command, .. _flags]))
-            ?? throw new Load.LoadFailedException($"{_executable} did not start");
-    }
+    private Process Launch() => _host.Start(_executable, _flags, _log);
 
     [LibraryImport("libc", EntryPoint = "kill", SetLastError = true)]
     private static partial int Kill(int processId, int signal);

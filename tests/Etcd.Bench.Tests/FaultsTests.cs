@@ -1,0 +1,130 @@
+using System.Diagnostics;
+using Etcd.Bench.Compare;
+using Etcd.Bench.Faults;
+using Etcd.Bench.Faults.Clients;
+using Etcd.Bench.Faults.Scenarios;
+
+namespace Etcd.Bench.Tests;
+
+/// <summary>Goal: <c>faults</c> hides no outage, and fails for the right reasons. Method: its pure parts, with made-up outcomes.</summary>
+public sealed class FaultsTests
+{
+    private static readonly RequestFigures Quick = new(100, 0, TimeSpan.FromSeconds(0.01), TimeSpan.FromSeconds(0.05));
+    private static readonly MemberFigures Unharmed = new(Quick, Quick, Quick, []);
+
+    [Fact]
+    public void Requests_in_flight_at_either_end_count_and_failures_do_not_end_a_gap()
+    {
+        var history = new RequestHistory();
+        history.Add(At(0), At(9), succeeded: false);
+        history.Add(At(19), At(26), succeeded: true);
+        history.Add(At(9), At(11), succeeded: true);
+        history.Add(At(12), At(15), succeeded: false);
+        history.Add(At(21), At(40), succeeded: false);
+
+        Assert.Equal(new RequestFigures(3, 1, TimeSpan.FromSeconds(7), TimeSpan.FromSeconds(9)), history.Summarize(At(10), At(20)));
+    }
+
+    [Fact]
+    public void Without_a_success_the_gap_is_the_whole_period() =>
+        Assert.Equal(TimeSpan.FromSeconds(14), new RequestHistory().Summarize(At(1), At(15)).LongestGap);
+
+    [Fact]
+    public async Task An_open_loop_sends_without_responses_and_awaits_them_when_stopped()
+    {
+        using var stop = new CancellationTokenSource();
+        TaskCompletionSource response = new(), sentAll = new();
+        var history = new RequestHistory();
+        int sent = 0;
+
+        Task loop = OpenLoop.RunAsync(1000, Send, history, stop.Token);
+        await sentAll.Task.WaitAsync(TimeSpan.FromMinutes(1), TestContext.Current.CancellationToken);
+        response.SetException(new IOException());
+        await loop;
+
+        Assert.Equal(5, history.Summarize(0, Stopwatch.GetTimestamp()).Failed);
+
+        Task Send()
+        {
+            if (++sent == 5)
+            {
+                stop.Cancel();
+                sentAll.SetResult();
+            }
+
+            return response.Task;
+        }
+    }
+
+    [Theory]
+    [InlineData("cut-link", Side.Ours, 5, true)]
+    [InlineData("rolling-restart", Side.Ours, 10, true)]
+    [InlineData("cut-link", Side.Ours, 3, false)]
+    [InlineData("cut-link", "etcd", 10, false)]
+    [InlineData("pause", Side.Ours, 10, false)]
+    public void Only_our_loss_of_a_long_lease_at_a_healthy_member_fails(string fault, string side, int ttl, bool fails) =>
+        Assert.Equal(fails, Run(fault, side, Unharmed with { LostTtls = [ttl] }).Violations().Any());
+
+    [Theory]
+    [InlineData("slow-all", 1, true)]
+    [InlineData("slow-all", 0, false)]
+    [InlineData("slow-leader", 1, false)]
+    public void An_election_fails_when_all_disks_are_slow(string fault, int elections, bool fails) =>
+        Assert.Equal(fails, (Run(fault, Side.Ours, Unharmed) with { Elections = elections }).Violations().Any());
+
+    [Fact]
+    public void An_invalid_run_or_a_missing_recovery_fails_and_is_reported()
+    {
+        FaultFigures invalid = Run("pause", "etcd", Unharmed) with { Members = [], Error = "no effect\nlog" };
+        FaultFigures stuck = Run("pause", Side.Ours, Unharmed) with { Recovered = false };
+
+        Assert.Single(invalid.Violations());
+        Assert.Single(stuck.Violations());
+        Assert.EndsWith("| **not measured:** no effect |", FaultReport.Summary([invalid]), StringComparison.Ordinal);
+        Assert.Contains("did not recover", FaultReport.Summary([stuck]), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void The_faulty_member_is_marked_in_the_details_and_left_out_of_the_summary()
+    {
+        var puts = new RequestFigures(100, 25, TimeSpan.FromSeconds(7), TimeSpan.FromSeconds(11));
+        FaultFigures[] runs = [Run("pause", Side.Ours, Unharmed with { Puts = puts, LostTtls = [3, 3, 10] })];
+
+        Assert.Contains(
+            "| m0, first leader, **faulty** | 7.00 / 0.01 / 0.01 | 11.00 | 25 of 100 | 0 of 100 | 0 of 100 | 2 / 0 / 1 |",
+            FaultReport.Details(runs), StringComparison.Ordinal);
+        Assert.Contains("| pause | 3 | ours | 0 | 0.01 | 0.05 | 0 | 0 / 0 / 0 |", FaultReport.Summary(runs), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Completed_and_running_snapshot_transfers_count() => Assert.Equal(3, ReturningFollower.SnapshotsIn(
+        "# TYPE etcd_network_snapshot_send_success counter\n"
+        + "etcd_network_snapshot_send_success{To=\"a\"} 2\n"
+        + "etcd_network_snapshot_send_inflights_total{To=\"a\"} 1\n"
+        + "etcd_network_snapshot_receive_success{From=\"b\"} 7\n"));
+
+    [Fact]
+    public void Heavy_faults_run_alone() => Assert.Equal(
+        ["pause-5-a pause-5-b kill-5-a", "kill-5-b", "heavy-txn-5-a", "heavy-txn-5-b"],
+        Read("--faults kill,heavy-txn,pause --members 5 --jobs 3").Batches([new Side("a", ""), new Side("b", "")])
+            .OrderBy(batch => batch[0].Fault.IsHeavy)
+            .Select(batch => string.Join(' ', batch.Select(one => one.Label))));
+
+    [Theory]
+    [InlineData("--jobs 1 --keep-logs", "RESULTS-faults.md")]
+    [InlineData("--faults kill", null)]
+    [InlineData("--members 3", null)]
+    [InlineData("--ours-only --markdown x.md", "x.md")]
+    public void A_narrowed_run_leaves_the_results_file_alone(string arguments, string? file) =>
+        Assert.Equal(file, Path.GetFileName(Read(arguments).MarkdownPath));
+
+    private static long At(int seconds) => seconds * Stopwatch.Frequency;
+
+    private static FaultOptions Read(string arguments) => FaultsCommand.Read(FaultsCommand.Create().Parse(arguments));
+
+    private static FaultFigures Run(string fault, string side, MemberFigures firstLeader) =>
+        new(new FaultCase(FaultCatalog.All.Single(one => one.Name == fault), 3, new Side(side, "")))
+        {
+            Members = [firstLeader, Unharmed, Unharmed],
+        };
+}

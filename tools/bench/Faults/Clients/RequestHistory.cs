@@ -1,0 +1,26 @@
+using System.Collections.Concurrent;
+using System.Diagnostics;
+
+namespace Etcd.Bench.Faults.Clients;
+
+/// <summary>The outcomes of one kind of request at one member. Times are <see cref="Stopwatch"/> timestamps. Thread-safe.</summary>
+internal sealed class RequestHistory
+{
+    private readonly ConcurrentQueue<Request> _requests = new();
+
+    public void Add(long due, long ended, bool succeeded) => _requests.Enqueue(new Request(due, ended, succeeded));
+
+    /// <summary>Summarizes the requests that overlap the period, including those that were in flight at either end.</summary>
+    public RequestFigures Summarize(long from, long to)
+    {
+        Request[] requests = [.. _requests.Where(request => request.Ended >= from && request.Due <= to)];
+        long[] successes = [from, .. requests.Where(request => request.Succeeded).Select(request => Math.Min(request.Ended, to)).Order(), to];
+        return new RequestFigures(
+            requests.Length,
+            requests.Count(request => !request.Succeeded),
+            requests.Select(request => Stopwatch.GetElapsedTime(request.Due, request.Ended)).DefaultIfEmpty().Max(),
+            successes.Zip(successes.Skip(1), Stopwatch.GetElapsedTime).Max());
+    }
+
+    private readonly record struct Request(long Due, long Ended, bool Succeeded);
+}

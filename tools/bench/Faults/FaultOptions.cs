@@ -1,0 +1,14 @@
+using Etcd.Bench.Compare;
+
+namespace Etcd.Bench.Faults;
+
+/// <summary>Which faults to run, and where the results go.</summary>
+internal sealed record FaultOptions(
+    IReadOnlyList<Fault> Faults, IReadOnlyList<int> Sizes, int Jobs, bool KeepLogs, string? MarkdownPath, string Command)
+{
+    /// <summary>Groups the runs into batches that run concurrently. The sides are adjacent, so they meet similar conditions.</summary>
+    public IEnumerable<FaultCase[]> Batches(IReadOnlyList<Side> sides) =>
+        (from fault in Faults from size in Sizes from side in sides select new FaultCase(fault, size, side))
+        .GroupBy(one => one.Fault.IsHeavy)
+        .SelectMany(cases => cases.Chunk(cases.Key ? 1 : Jobs));
+}
