@@ -84,7 +84,8 @@ internal sealed class FaultCluster(FaultCase faultCase, string workFolder) : IDi
 
             // All but the current leader refuse.
             var move = new MoveLeaderRequest { TargetID = status.Header.MemberId };
-            IEnumerable<Task> moves = _clients.Select(client => client.Maintenance.MoveLeaderAsync(move, MemberClient.Options(cancellationToken)).ResponseAsync);
+            IEnumerable<Task> moves =
+                _clients.Select(client => client.Maintenance.MoveLeaderAsync(move, MemberClient.Options(cancellationToken)).ResponseAsync);
             await Task.WhenAll(moves).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             return false;
         }

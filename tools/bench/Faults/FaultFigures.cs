@@ -33,6 +33,9 @@ internal sealed record FaultFigures(FaultCase Case)
     /// <summary>The increase of the Raft term, so a leadership transfer counts too.</summary>
     public int Elections { get; init; }
 
+    /// <summary>The longest delay within the bench itself, which the latencies include.</summary>
+    public TimeSpan ClientLag { get; init; }
+
     /// <summary>What proves that the fault took effect.</summary>
     public string Evidence { get; init; } = "";
 

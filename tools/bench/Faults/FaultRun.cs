@@ -8,6 +8,9 @@ namespace Etcd.Bench.Faults;
 /// <summary>Measures one fault on one cluster, from the fault's start until shortly after every member serves again.</summary>
 internal sealed class FaultRun(FaultCase faultCase, string workFolder) : IDisposable
 {
+    // A server that is still compiling its request path could lose a short lease without any fault.
+    private static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(2);
+
     // Lets the leader revoke the leases that expired during the fault; etcd looks for them every 500 ms.
     private static readonly TimeSpan Aftermath = TimeSpan.FromSeconds(1);
 
@@ -62,9 +65,11 @@ internal sealed class FaultRun(FaultCase faultCase, string workFolder) : IDispos
         long from, to;
         try
         {
-            // This takes about two seconds, which also warm up the servers.
+            await Task.Delay(WarmUp, cancellationToken);
             await Task.WhenAll(loads.Select(load => load.StartLeasesAsync(bystander)));
             ulong firstTerm = await _cluster.EnsureLeaderAsync(cancellationToken);
+            if (loads.Any(load => load.LostTtls.Any()))
+                throw new LoadFailedException("a lease expired before the fault; is the machine overloaded?");
 
             from = Stopwatch.GetTimestamp();
             string evidence = await _fault.InjectAsync(_cluster, cancellationToken);
@@ -82,7 +87,11 @@ internal sealed class FaultRun(FaultCase faultCase, string workFolder) : IDispos
         }
 
         cancellationToken.ThrowIfCancellationRequested();
-        return figures with { Members = [.. loads.Select(load => load.Summarize(from, to))] };
+        return figures with
+        {
+            Members = [.. loads.Select(load => load.Summarize(from, to))],
+            ClientLag = loads.Max(load => load.TimerLag(from, to)),
+        };
     }
 
     // Retries, because a late election fails the reads in flight.

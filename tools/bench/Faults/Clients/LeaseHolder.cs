@@ -28,11 +28,11 @@ internal sealed class LeaseHolder(int ttl, IReadOnlyList<MemberClient> endpoints
 
     private string Key => $"lease/{_id}";
 
-    public async Task GrantAsync(MemberClient client, CancellationToken cancellationToken)
-    {
+    public async Task GrantAsync(MemberClient client, CancellationToken cancellationToken) =>
         _id = (await client.Leases.LeaseGrantAsync(new LeaseGrantRequest { TTL = ttl }, MemberClient.Options(cancellationToken))).ID;
-        await client.PutAsync(new PutRequest { Key = ByteString.CopyFromUtf8(Key), Lease = _id }, cancellationToken);
-    }
+
+    public Task AttachKeyAsync(MemberClient client, CancellationToken cancellationToken) =>
+        client.PutAsync(new PutRequest { Key = ByteString.CopyFromUtf8(Key), Lease = _id }, cancellationToken);
 
     public async Task CheckAsync(MemberClient client, CancellationToken cancellationToken)
     {

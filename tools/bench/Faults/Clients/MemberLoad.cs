@@ -15,6 +15,7 @@ internal sealed class MemberLoad : IAsyncDisposable
     private readonly RequestHistory _puts = new();
     private readonly RequestHistory _reads = new();
     private readonly RequestHistory _renewals = new();
+    private readonly RequestHistory _ticks = new();
     private readonly ConcurrentBag<Task> _loops = [];
     private readonly CancellationTokenSource _stop = new();
     private readonly CancellationTokenSource _abort;
@@ -31,9 +32,12 @@ internal sealed class MemberLoad : IAsyncDisposable
         _leases = [.. Ttls.SelectMany(ttl => Enumerable.Repeat(ttl, LeasesPerTtl)).Select(ttl => new LeaseHolder(ttl, endpoints, _renewals))];
         _loops.Add(OpenLoop.RunAsync(PutsPerSecond + extraPutsPerSecond, PutAsync, _puts, _stop.Token));
         _loops.Add(OpenLoop.RunAsync(ReadsPerSecond, () => endpoints[0].GetAsync(key, _abort.Token), _reads, _stop.Token));
+        _loops.Add(OpenLoop.RunAsync(ReadsPerSecond, () => Task.CompletedTask, _ticks, _stop.Token));
 
         Task PutAsync() => endpoints[0].PutAsync(MemberClient.RandomPut(key, ValueBytes), _abort.Token);
     }
+
+    public IEnumerable<int> LostTtls => _leases.Where(lease => lease.IsLost).Select(lease => lease.Ttl);
 
     /// <summary>Grants the leases of each TTL spread over one renewal interval: survival depends on how recent the last renewal was.</summary>
     public Task StartLeasesAsync(MemberClient grantor) => Task.WhenAll(_leases.Select(async (lease, i) =>
@@ -41,6 +45,7 @@ internal sealed class MemberLoad : IAsyncDisposable
         await Task.Delay(TimeSpan.FromSeconds(lease.Ttl / 3.0) * (i % LeasesPerTtl) / LeasesPerTtl, _abort.Token);
         await lease.GrantAsync(grantor, _abort.Token);
         _loops.Add(lease.RenewAsync(_stop.Token, _abort.Token));
+        await lease.AttachKeyAsync(grantor, _abort.Token);
     }));
 
     public Task CheckLeasesAsync(MemberClient witness) => Task.WhenAll(_leases.Select(lease => lease.CheckAsync(witness, _abort.Token)));
@@ -50,7 +55,10 @@ internal sealed class MemberLoad : IAsyncDisposable
         _puts.Summarize(from, to),
         _reads.Summarize(from, to),
         _renewals.Summarize(from, to),
-        [.. _leases.Where(lease => lease.IsLost).Select(lease => lease.Ttl)]);
+        [.. LostTtls]);
+
+    /// <summary>The highest latency of a request that does nothing.</summary>
+    public TimeSpan TimerLag(long from, long to) => _ticks.Summarize(from, to).Slowest;
 
     public async ValueTask DisposeAsync()
     {

@@ -14,6 +14,7 @@ internal static class DiskFaults
     {
         DiskCalls = DiskCalls.Sync,
         ExtraPutsPerSecond = PutsPerSecond,
+        IsHeavy = true,
     };
 
     public static Fault Stalled(string name, string description, DiskCalls calls) =>
