@@ -19,11 +19,6 @@ internal interface IStateMachine
         set { }
     }
 
-    /// <summary>Prepares the processor's caches for entries that are about to be applied. Changes nothing.</summary>
-    /// <param name="next">The next entries.</param>
-    /// <returns>For how many of them, from the first on.</returns>
-    int Prefetch(ReadOnlySpan<Entry> next) => next.Length;
-
     /// <summary>Applies one committed entry of type <see cref="EntryType.Normal"/>. Readers see it only after <see cref="Publish"/>.</summary>
     /// <param name="entry">The next entry.</param>
     /// <param name="requestId">The id of the request in the entry; zero if none.</param>

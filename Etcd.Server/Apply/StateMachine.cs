@@ -10,7 +10,6 @@ using Etcd.Server.Primitives;
 using Etcd.Server.Quota;
 using Etcd.Server.Raft;
 using Etcd.Server.Storage;
-using Etcd.Server.Storage.Index;
 
 namespace Etcd.Server.Apply;
 
@@ -89,26 +88,6 @@ internal sealed partial class StateMachine : IStateMachine
     public StoreMetrics Metrics => _kv.Metrics;
 
     public CompactionProgress CompactionProgress { get; } = new();
-
-    /// <inheritdoc/>
-    public int Prefetch(ReadOnlySpan<Entry> next)
-    {
-        // A lone entry has no other to share its waits with.
-        if (next.Length < 2)
-            return next.Length;
-
-        next = next[..Math.Min(next.Length, KeyPrefetch.KeysMax)];
-        var keys = default(KeyPrefetch.PerKey<ReadOnlyMemory<byte>>);
-        int count = 0;
-        foreach (ref readonly Entry entry in next)
-        {
-            if (entry.Type == EntryType.Normal && CommandReader.PeekPutKey(entry.Data) is { IsEmpty: false } key)
-                keys[count++] = key;
-        }
-
-        _store.Prefetch(keys[..count]);
-        return next.Length;
-    }
 
     /// <inheritdoc/>
     public ApplyOutcome? Apply(in Entry entry, out ulong requestId)

@@ -19,7 +19,6 @@ internal readonly record struct CommandReader(ulong RequestId, int Field, ReadOn
     private const int HeaderIdField = 1;
     private const int HeaderUserField = 2;
     private const int HeaderAuthRevisionField = 3;
-    private const int PutKeyField = 1;
 
     /// <summary>The name of the user who sent the request, in UTF-8; empty if there is none.</summary>
     public ReadOnlyMemory<byte> User { get; init; }
@@ -96,30 +95,6 @@ internal readonly record struct CommandReader(ulong RequestId, int Field, ReadOn
         }
 
         return 0;
-    }
-
-    /// <summary>Reads only the key of a put, as a hint. Empty for other entries, and for puts that do not begin with their key.</summary>
-    /// <param name="data">The entry's data.</param>
-    public static ReadOnlyMemory<byte> PeekPutKey(ReadOnlyMemory<byte> data)
-    {
-        try
-        {
-            var entry = new ProtoReader(data.Span);
-            if (entry.ReadTag() != ProtoWriter.Tag(CommandFields.Put, ProtoWireType.LengthDelimited))
-                return default;
-
-            var put = new ProtoReader(entry.ReadBytes(out int putAt));
-            if (put.ReadTag() != ProtoWriter.Tag(PutKeyField, ProtoWireType.LengthDelimited))
-                return default;
-
-            int length = put.ReadBytes(out int keyAt).Length;
-            return data.Slice(putAt + keyAt, length);
-        }
-        catch (ProtoFormatException)
-        {
-            // This method does not decide whether the entry can be applied.
-            return default;
-        }
     }
 
     private CommandReader WithHeader(ReadOnlyMemory<byte> header)

@@ -64,7 +64,6 @@ internal sealed class MemberThreads : IMemberHost
         AnnounceTakeOver(files, settings.Folders.Snapshots, log);
         settings = settings with
         {
-            Node = settings.Node with { HasFewProcessors = Environment.ProcessorCount <= 2 },
             Leases = settings.Leases with { Clock = leaseClock },
             Watches = settings.Watches with
             {

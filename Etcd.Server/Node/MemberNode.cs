@@ -21,14 +21,14 @@ namespace Etcd.Server.Node;
 /// It has no threads of its own, but three step machines:
 /// <list type="bullet">
 /// <item>the owner of raft, <see cref="RaftOwner"/>: any thread, one at a time; never blocks;</item>
-/// <item>the log, <see cref="LogWriter"/>: one thread at a time, which blocks in the log store's sync;</item>
-/// <item>apply, <see cref="ApplyLoop"/>: any thread, one at a time.</item>
+/// <item>the log, <see cref="LogWriter"/>: the log thread, which blocks in the log store's sync;</item>
+/// <item>apply, <see cref="ApplyLoop"/>: the apply thread, except as <see cref="InlinePolicy"/> allows.</item>
 /// </list>
 /// <see cref="IMemberEvents"/> is notified when there is work for the last two.
 /// <para>Order: messages that depend on no write are sent before the write begins; votes and append responses are sent once
 /// it is durable; an entry is applied when it is committed and durable here; a received snapshot is durable and recorded in
 /// the log before it is acknowledged, and acknowledged before it is installed; a request is answered when its entry is applied and
-/// visible. Proposals wait while this member is writing, which groups them into batches.</para>
+/// visible. Proposals wait for the write in progress, which groups them into batches.</para>
 /// A failure of the log store or the state machine is final: see <see cref="Failed"/>.
 /// </summary>
 internal sealed class MemberNode : IProposals, IPeerInbox
@@ -57,7 +57,7 @@ internal sealed class MemberNode : IProposals, IPeerInbox
         _log = new LogWriter(_shared, _owner);
         _proposals = new ClientProposals(_shared, _owner);
         _reads = new LinearizableReads(_shared, _owner);
-        _peers = new PeerMessages(_shared, _owner, _log);
+        _peers = new PeerMessages(_shared, _owner);
         _questions = new RaftQuestions(_shared, _owner);
         _keeper = new ExpiredLeases(this, parts.Leases, parts.Cluster, parts.Auth, parts.Clock, parts.Events);
     }
@@ -115,7 +115,7 @@ internal sealed class MemberNode : IProposals, IPeerInbox
     public bool RunLogOnce() => _log.RunOnce();
 
     /// <summary>
-    /// Waits for a write that is under way, and reports how far the log has come, unless a failure has left that in doubt. Call it after <see cref="Stop"/>.
+    /// Reports how far the log has come, unless a failure has left that in doubt. Call it after the log thread has ended.
     /// </summary>
     public void EndLog() => _log.End();
 
@@ -201,9 +201,6 @@ internal sealed class MemberNode : IProposals, IPeerInbox
 
     /// <inheritdoc/>
     public void Deliver(in Message message) => _peers.Deliver(message);
-
-    /// <inheritdoc/>
-    public void DeliverAppends(ReadOnlySpan<Message> appends) => _peers.DeliverAppends(appends);
 
     /// <inheritdoc/>
     public void DeliverSnapshot(in Message message, string file) => _peers.DeliverSnapshot(message, file);

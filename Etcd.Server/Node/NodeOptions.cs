@@ -29,12 +29,6 @@ internal sealed record NodeOptions
     /// <summary>Pending requests that fit into the lock-free ring; a power of two.</summary>
     public int PendingRequestSlots { get; init; } = 1 << 16;
 
-    /// <summary>
-    /// Whether no processor is left for the apply thread under load. Applying beside the next sync then only costs wake-ups, so a sole voter's log thread
-    /// applies more itself.
-    /// </summary>
-    public bool HasFewProcessors { get; init; }
-
     internal long RequestTimeoutTimestamps(TimeProvider clock) => Timestamps(RequestTimeout, clock);
 
     internal static long Timestamps(TimeSpan duration, TimeProvider clock) => (long)(duration.TotalSeconds * clock.TimestampFrequency);

@@ -34,19 +34,13 @@ internal interface IPeerTransport
 /// <param name="Urls">Its peer URLs, as in the membership.</param>
 internal sealed record PeerAddress(MemberId Member, IReadOnlyList<string> Urls);
 
-/// <summary>Receives what the other members send; the node implements it. Any thread; only <see cref="DeliverAppends"/> may wait.</summary>
+/// <summary>Receives what the other members send; the node implements it. Any thread; never blocks.</summary>
 internal interface IPeerInbox
 {
     /// <summary>
     /// Delivers a message whose cluster and version were checked. The node owns the entries' bytes from now on. Dropped if the queue is full.
     /// </summary>
     void Deliver(in Message message);
-
-    /// <summary>
-    /// Delivers a few short messages of the stream for appends, and may write and sync their entries on this thread. Only for a reader that has nothing
-    /// else to read: further entries could share the sync.
-    /// </summary>
-    void DeliverAppends(ReadOnlySpan<Message> appends);
 
     /// <summary>Delivers a snapshot that has arrived completely and is durable.</summary>
     /// <param name="message">The message.</param>

@@ -214,9 +214,6 @@ internal sealed class MvccStore : IEventHistory, IStoreSize
     /// <returns>The transaction. End it before the next one begins.</returns>
     public WriteTxn Begin() => _writer.Begin();
 
-    /// <inheritdoc cref="KeyPrefetch.Run"/>
-    public void Prefetch(ReadOnlySpan<ReadOnlyMemory<byte>> keys) => KeyPrefetch.Run(_state.Index, keys);
-
     /// <summary>
     /// Ends a batch: makes it visible to readers, then passes its events to the sink. Cheap if nothing has changed. Writer thread only.
     /// </summary>

@@ -4,8 +4,8 @@ namespace Etcd.Server.Node.Apply;
 
 /// <summary>
 /// Applies committed entries and snapshots to the state machine. A step machine: <see cref="RunOnce"/> does what is there and returns.
-/// Any thread may call it; it returns at once if another thread is inside. After an exception no thread gets in again: entries after a
-/// failed one must not be applied.
+/// The apply thread calls it, and the log thread if <see cref="InlinePolicy"/> allows; it returns at once if the other is inside. After an
+/// exception no thread gets in again: entries after a failed one must not be applied.
 /// </summary>
 internal sealed class ApplyLoop(SharedParts shared, NoSpaceAlarm noSpace)
 {
@@ -21,9 +21,6 @@ internal sealed class ApplyLoop(SharedParts shared, NoSpaceAlarm noSpace)
     private readonly StateExporter _exporter = new(shared);
     private readonly StateInstaller _installer = new(shared);
     private int _running;
-
-    /// <summary>Whether the queue is empty and no thread is inside.</summary>
-    public bool IsIdle => _committed.IsEmpty && Volatile.Read(ref _running) == 0;
 
     private bool HasWork => _exports.HasAny || _committed.HasWork(snapshots: !_retry.IsWaiting) || _replacement.IsDue;
 

@@ -37,9 +37,6 @@ internal sealed class CommittedQueue
 
     public bool HasSnapshot => Volatile.Read(ref _snapshots) > 0;
 
-    /// <summary>The entry that was peeked, and those after it that were committed with it. They may be held back. Applying thread only.</summary>
-    public ReadOnlySpan<Entry> Next => _first.Entries.AsSpan(_taken);
-
     // A snapshot supersedes any hold.
     private long TakenThrough => HasSnapshot ? long.MaxValue : Volatile.Read(ref _holdAfter);
 

@@ -23,6 +23,8 @@ internal sealed class EntryApplier(SharedParts shared, NoSpaceAlarm noSpace)
     /// </summary>
     private const int BatchMax = 1024;
 
+    // Slow entries end their batch early, so that their results do not wait for each other.
+    private readonly long _batchTimestampsMax = NodeOptions.Timestamps(TimeSpan.FromMilliseconds(50), shared.Parts.Clock);
     private readonly IStateMachine _machine = shared.Parts.Machine;
     private readonly ICompletions _completions = shared.Parts.Completions;
     private readonly TimeProvider _clock = shared.Parts.Clock;
@@ -41,16 +43,13 @@ internal sealed class EntryApplier(SharedParts shared, NoSpaceAlarm noSpace)
         LogIndex last = default;
         Term term = default;
         long time = _clock.GetTimestamp();
+        long until = time + _batchTimestampsMax;
         int count = 0;
-        int prefetched = 0;
         long revision = 0;
         ApplyNews? news = null;
         // A membership change ends its batch: raft must learn of it soon, but not before it is visible.
-        while (count < BatchMax && news is null && !_progress.IsDamaged && _committed.TryPeekEntry(out Entry entry))
+        while (count < BatchMax && time < until && news is null && !_progress.IsDamaged && _committed.TryPeekEntry(out Entry entry))
         {
-            if (count >= prefetched)
-                prefetched = count + _machine.Prefetch(_committed.Next);
-
             _committed.Take();
             count++;
             last = entry.Index;
@@ -91,8 +90,8 @@ internal sealed class EntryApplier(SharedParts shared, NoSpaceAlarm noSpace)
 
         _progress.Advance(last, term, revision);
         shared.Waiters.Release(last);
-        if (AnswerBatch.IfShort(_done, isSoleVoter: shared.Status.ReadsAreLocal) is { } few)
-            _completions.RunShort(few);
+        if (InlinePolicy.MayAnswer(_done))
+            _completions.RunShort(new AnswerBatch([.. _done]));
         else
             AnswerBatch.Post(_completions, _done);
 

@@ -30,9 +30,6 @@ internal sealed class LogQueue(IMemberEvents events)
     /// <summary>Whether there is something to write. Log thread only.</summary>
     public bool HasJobs => !_jobs.IsEmpty || _postponed is not null;
 
-    /// <summary>Whether a <see cref="Discard"/> or a <see cref="PurgeBefore"/> is still to be done.</summary>
-    public bool HasFilesToDelete => !_unwanted.IsEmpty || Volatile.Read(ref _purgeBefore) != 0;
-
     /// <summary>The last entry that is durable here and committed. Written by the owner.</summary>
     public LogIndex Proven
     {

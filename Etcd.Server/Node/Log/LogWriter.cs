@@ -9,31 +9,23 @@ namespace Etcd.Server.Node.Log;
 /// <summary>
 /// Writes the log, and the files of received snapshots. The log thread blocks in the log store's sync. The jobs that the
 /// owner queues meanwhile form the next group (group commit).
-/// <para>While that thread is idle, a peer's reader may <see cref="TryStandIn">stand in</see> for it. A lock keeps them apart, so what is for the log thread only is safe for the reader too.</para>
 /// </summary>
 internal sealed class LogWriter(SharedParts shared, RaftOwner owner)
 {
     // Under constant load, report progress after this many entries.
     private const ulong ProvenUntoldMax = 1000;
 
-    // Only the log thread fills the file with zeros ahead, so a reader wakes it after this many writes.
-    // They add about half a MiB at most, and the log thread prepares at least that much.
-    private const int StandInsPerWake = 64;
-
-    private readonly Lock _turn = new();
     private readonly ILogStore _log = shared.Parts.Log;
     private readonly ISnapshotStore _snapshots = shared.Parts.Snapshots;
     private readonly IMemberEvents _events = shared.Parts.Events;
     private readonly LogQueue _queue = shared.Log;
     private readonly List<AppendJob> _group = [];
     private LogIndex _provenTold;
-    private uint _standIns;
 
     /// <summary>Runs the owner, writes and syncs the queued jobs as one group, and runs the owner again with the result.</summary>
     /// <returns>Whether there was anything to do.</returns>
     public bool RunOnce()
     {
-        using Lock.Scope turn = _turn.EnterScope();
         if (shared.End.Reason is not null)
             return false;
 
@@ -59,44 +51,9 @@ internal sealed class LogWriter(SharedParts shared, RaftOwner owner)
         }
     }
 
-    /// <summary>Runs the owner and writes one group on the thread of a peer's reader, which saves the log thread a wake-up.</summary>
-    /// <returns>False if the owner was not run.</returns>
-    public bool TryStandIn()
-    {
-        if (!_turn.TryEnter())
-            return false;
-
-        try
-        {
-            if (shared.End.Reason is not null || _queue.IsWriting)
-                return false;
-
-            // Work from this run of the owner does not wake the log thread; later work does.
-            _queue.Enter();
-            owner.RunOnce();
-            _queue.Leave();
-            WriteGroup();
-            TellProven();
-        }
-        catch (Exception e)
-        {
-            owner.Fail(e);
-        }
-        finally
-        {
-            _turn.Exit();
-        }
-
-        if (Interlocked.Increment(ref _standIns) % StandInsPerWake == 0 || _queue.HasFilesToDelete)
-            _events.OnLogWork();
-
-        return true;
-    }
-
     /// <inheritdoc cref="MemberNode.EndLog"/>
     public void End()
     {
-        using Lock.Scope turn = _turn.EnterScope();
         if (!shared.End.Failed.IsFaulted)
             TellProven();
     }

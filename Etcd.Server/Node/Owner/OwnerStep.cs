@@ -27,7 +27,7 @@ internal sealed class OwnerStep
     private readonly List<Proposal> _refused = [];
     private uint _ticksEver;
 
-    public OwnerStep(SharedParts shared, ApplyLoop apply, StateRepair repair)
+    public OwnerStep(SharedParts shared, StateRepair repair)
     {
         _shared = shared;
         _raft = shared.Parts.Raft;
@@ -35,10 +35,10 @@ internal sealed class OwnerStep
         _repair = repair;
         _reads = new ReadRounds(shared);
         _guard = new GuardedProposals(shared.Parts.Cluster);
-        _proposals = new ProposalBatches(shared.Proposals, _guard, shared.Parts.Options.HasFewProcessors);
+        _proposals = new ProposalBatches(shared.Proposals, _guard);
         _transfers = new LeaderTransfers(shared.Parts);
         _leadership = new LeadershipChanges(shared, _reads, _transfers, repair);
-        _ready = new ReadyHandler(shared, apply, _reads, _leadership);
+        _ready = new ReadyHandler(shared, _reads, _leadership);
         _peers = new PeerList(shared);
         _timeouts = new RequestTimeouts(shared, _reads, _transfers, _leadership);
         shared.Status.Publish(_raft);
@@ -51,13 +51,13 @@ internal sealed class OwnerStep
         bool written = _ready.TakeWritten();
         bool any = written | TakeArrivals() | TakeTicks() | TakeApplied() | TakeQuestions();
 
-        // A sole voter's write is committed at once. The log thread applies it, and proposes more in its next turn: so it wakes fewer threads, and
-        // more requests share the next sync. Not for a single request: two clients that take turns would only wait for each other.
-        bool appliesFirst = written && _proposals.LastAreAppliedFirst && _shared.Status.ReadsAreLocal && _shared.Log.IsLogThread;
         bool more;
         do
         {
-            more = _reads.Run(_raft) | (!appliesFirst && Propose());
+            // Requests accumulate while a write is in progress, but only until that one completes: other members' entries may keep
+            // the log busy forever.
+            more = _reads.Run(_raft) | Propose(takesRequests: written || !_shared.Log.IsWriting);
+            written = false;
             if (_ready.Run())
                 more = any = true;
         }
@@ -66,8 +66,8 @@ internal sealed class OwnerStep
         return any | more;
     }
 
-    /// <inheritdoc cref="ReadyHandler.TakeToApply"/>
-    public CommittedWork TakeToApply() => _ready.TakeToApply();
+    /// <inheritdoc cref="ReadyHandler.TakeApplyWork"/>
+    public bool TakeApplyWork() => _ready.TakeApplyWork();
 
     /// <inheritdoc cref="ReadRounds.TakeShort"/>
     public AnswerBatch? TakeShortReads() => _reads.TakeShort();
@@ -200,10 +200,9 @@ internal sealed class OwnerStep
         return any;
     }
 
-    private bool Propose()
+    private bool Propose(bool takesRequests)
     {
-        // While a write is in progress, requests accumulate for the next one.
-        bool any = !_shared.Log.IsWriting && _proposals.Propose(_raft, _refused);
+        bool any = takesRequests && _proposals.Propose(_raft, _refused);
         if (_ready.HasAppliedEarlierTerms)
             any |= _proposals.ProposeChange(_raft);
 

@@ -11,16 +11,12 @@ namespace Etcd.Server.Node.Owner;
 /// </summary>
 /// <param name="inbox">The requests.</param>
 /// <param name="guard">Passes them to raft.</param>
-/// <param name="hasFewProcessors">See <see cref="NodeOptions.HasFewProcessors"/>.</param>
-internal sealed class ProposalBatches(ProposalInbox inbox, GuardedProposals guard, bool hasFewProcessors = false)
+internal sealed class ProposalBatches(ProposalInbox inbox, GuardedProposals guard)
 {
     private readonly List<Proposal> _batch = [];
     private Entry[] _entries = new Entry[256];
     private Proposal? _changeUnderWay;
     private Term _changeTerm;
-
-    /// <summary>Whether the last batch had several requests, which a sole voter's log thread is to apply before it writes again.</summary>
-    public bool LastAreAppliedFirst { get; private set; }
 
     /// <summary>Proposes up to one batch of waiting requests.</summary>
     /// <param name="raft">Raft.</param>
@@ -123,9 +119,7 @@ internal sealed class ProposalBatches(ProposalInbox inbox, GuardedProposals guar
             From = raft.Id,
             Entries = _entries.AsMemory(0, proposals.Count),
         });
-        Span<Entry> entries = _entries.AsSpan(0, proposals.Count);
-        LastAreAppliedFirst = entries.Length > 1 && (AnswerBatch.AreShort(proposals, isSoleVoter: true) || (hasFewProcessors && ShortPuts.Are(entries)));
-        entries.Clear();
+        Array.Clear(_entries, 0, proposals.Count);
         return result == StepResult.Accepted;
     }
 }

@@ -1,7 +1,6 @@
 using Etcd.Protocol.Errors;
 using Etcd.Server.Node.Apply;
 using Etcd.Server.Node.Requests;
-using Etcd.Server.Primitives;
 
 namespace Etcd.Server.Node.Owner;
 
@@ -15,7 +14,7 @@ internal sealed class RaftOwner(SharedParts shared, ApplyLoop apply, StateRepair
     private readonly SharedParts _shared = shared;
     private readonly NodeEnd _end = shared.End;
     private readonly ApplyLoop _apply = apply;
-    private readonly OwnerStep _step = new(shared, apply, repair);
+    private readonly OwnerStep _step = new(shared, repair);
 
     // Above zero while a thread is inside: the number of calls since it last looked.
     private int _calls;
@@ -28,6 +27,7 @@ internal sealed class RaftOwner(SharedParts shared, ApplyLoop apply, StateRepair
             return false;
 
         bool any = false;
+        bool applies = false;
         int seen;
         try
         {
@@ -42,6 +42,7 @@ internal sealed class RaftOwner(SharedParts shared, ApplyLoop apply, StateRepair
                 }
 
                 any |= _step.Run();
+                applies = (_step.TakeApplyWork() || applies) && !TryWakeApply();
             }
             while (Interlocked.CompareExchange(ref _calls, 0, seen) != seen);
         }
@@ -57,7 +58,10 @@ internal sealed class RaftOwner(SharedParts shared, ApplyLoop apply, StateRepair
         if (_step.TakeShortReads() is { } reads)
             _shared.Parts.Completions.RunShort(reads);
 
-        return HandOver() | any;
+        if (applies)
+            ApplyInline();
+
+        return any;
     }
 
     /// <summary>Applies committed entries, and lets the owner see the news at once.</summary>
@@ -93,23 +97,19 @@ internal sealed class RaftOwner(SharedParts shared, ApplyLoop apply, StateRepair
         }
     }
 
-    /// <summary>
-    /// Runs after the thread has left the owner's step. Applies a small batch inline, unless a write must go first; otherwise wakes the apply thread.
-    /// </summary>
-    private bool HandOver()
+    /// <returns>False if this thread is to apply the entries itself, once it has left the owner.</returns>
+    private bool TryWakeApply()
     {
-        CommittedWork toApply = _step.TakeToApply();
-        if (toApply == CommittedWork.None)
+        long entries = (long)(_shared.Status.Committed.Value - _shared.Progress.Applied.Value);
+        if (_shared.Log.IsLogThread && InlinePolicy.MayApplyOnLogThread(_shared.Status.ReadsAreLocal, _shared.Log.HasJobs, entries))
             return false;
 
-        bool logGoesFirst = toApply != CommittedWork.QuickBatch && _shared.Log.IsLogThread && _shared.Log.HasJobs;
-        // Applying may read files, which the thread of a trampoline must not.
-        if (toApply == CommittedWork.Much || logGoesFirst || Trampoline.IsRunning)
-        {
-            _shared.Parts.Events.OnApplyWork();
-            return true;
-        }
+        _shared.Parts.Events.OnApplyWork();
+        return true;
+    }
 
+    private void ApplyInline()
+    {
         try
         {
             Apply();
@@ -120,7 +120,5 @@ internal sealed class RaftOwner(SharedParts shared, ApplyLoop apply, StateRepair
         {
             Fail(e);
         }
-
-        return true;
     }
 }

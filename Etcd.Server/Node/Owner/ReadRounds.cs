@@ -66,7 +66,7 @@ internal sealed class ReadRounds(SharedParts shared)
         List<IRead> reads = TakeAsking();
         if (_progress.Applied >= state.Index)
         {
-            if (AnswerBatch.IfShort(reads, isSoleVoter: false) is not { } few || Interlocked.CompareExchange(ref _short, few, null) is not null)
+            if (!InlinePolicy.MayAnswer(reads) || Interlocked.CompareExchange(ref _short, new AnswerBatch([.. reads]), null) is not null)
                 AnswerBatch.Post(_parts.Completions, reads);
         }
         else

@@ -7,48 +7,31 @@ using Etcd.Server.Raft;
 
 namespace Etcd.Server.Node.Owner;
 
-/// <summary>How much was committed, and so must be applied.</summary>
-internal enum CommittedWork
-{
-    None,
-
-    /// <summary>Little enough for the thread that committed it to apply it at once.</summary>
-    SmallBatch,
-
-    /// <summary>The same, and even a write that waits for that thread may come after it.</summary>
-    QuickBatch,
-    Much,
-}
-
 /// <summary>
 /// Hands out what raft has ready: messages to the peers, entries to the log thread, committed entries to <see cref="ApplyLoop"/>. Only for the
 /// thread inside <see cref="RaftOwner"/>.
 /// </summary>
 internal sealed class ReadyHandler
 {
-    private const int InlineMax = AnswerBatch.Size;
-
     private readonly SharedParts _shared;
     private readonly IRaft _raft;
     private readonly LogQueue _log;
-    private readonly ApplyLoop _apply;
     private readonly ReadRounds _reads;
     private readonly LeadershipChanges _leadership;
     private readonly MessageSender _sender;
     private readonly Ready _ready = new();
     private readonly Dictionary<(LogIndex, Term), string> _received = [];
-    private volatile CommittedWork _toApply;
+    private bool _hasApplyWork;
 
     // The term of the newest entry known to be committed, and the index of an entry in that term.
     private Term _committedTerm;
     private LogIndex _committedInTerm;
 
-    public ReadyHandler(SharedParts shared, ApplyLoop apply, ReadRounds reads, LeadershipChanges leadership)
+    public ReadyHandler(SharedParts shared, ReadRounds reads, LeadershipChanges leadership)
     {
         _shared = shared;
         _raft = shared.Parts.Raft;
         _log = shared.Log;
-        _apply = apply;
         _reads = reads;
         _leadership = leadership;
         _sender = new MessageSender(shared, leadership);
@@ -83,7 +66,7 @@ internal sealed class ReadyHandler
             {
                 // Before raft is told, so that what it commits next comes after the snapshot.
                 _shared.Committed.Enqueue(snapshot);
-                _toApply = CommittedWork.Much;
+                _hasApplyWork = true;
             }
 
             if (!job.Entries.IsEmpty)
@@ -121,8 +104,13 @@ internal sealed class ReadyHandler
         }
     }
 
-    /// <summary>Returns how much was committed since the last call. Any thread, after it has left the owner's step.</summary>
-    public CommittedWork TakeToApply() => Interlocked.Exchange(ref _toApply, CommittedWork.None);
+    /// <summary>Whether anything was queued for applying since the last call.</summary>
+    public bool TakeApplyWork()
+    {
+        bool any = _hasApplyWork;
+        _hasApplyWork = false;
+        return any;
+    }
 
     private void Handle()
     {
@@ -135,12 +123,9 @@ internal sealed class ReadyHandler
 
         if (_ready.CommittedEntries.Count > 0)
         {
-            // Pending work takes too long to apply inline.
-            CommittedWork work = _apply.IsIdle && _toApply != CommittedWork.Much ? WorkOf(CollectionsMarshal.AsSpan(_ready.CommittedEntries)) : CommittedWork.Much;
             _shared.Traces.Enter(CollectionsMarshal.AsSpan(_ready.CommittedEntries), WriteStage.Apply);
             _shared.Committed.Enqueue(_ready.CommittedEntries);
-            // Only now: a thread that has just left the owner may take this, and must then find the entries.
-            _toApply = work;
+            _hasApplyWork = true;
             Entry last = _ready.CommittedEntries[^1];
             NoteCommitted(last.Index, last.Term);
             // Entries handed over for applying are durable here, too.
@@ -153,16 +138,6 @@ internal sealed class ReadyHandler
         QueueAppend();
         // Otherwise the entries' bytes would stay in memory until the next batch.
         _ready.Clear();
-    }
-
-    private CommittedWork WorkOf(ReadOnlySpan<Entry> entries)
-    {
-        bool isSoleVoter = _shared.Status.ReadsAreLocal;
-        if (entries.Length > InlineMax)
-            return isSoleVoter && _shared.Parts.Options.HasFewProcessors && ShortPuts.Are(entries) ? CommittedWork.SmallBatch : CommittedWork.Much;
-
-        // A write that a sole voter has queued goes first: it is all that its requests wait for.
-        return !isSoleVoter && ShortPuts.Are(entries) ? CommittedWork.QuickBatch : CommittedWork.SmallBatch;
     }
 
     private void NoteCommitted(LogIndex index, Term term)

@@ -1,4 +1,3 @@
-using Etcd.Server.Node.Log;
 using Etcd.Server.Node.Owner;
 using Etcd.Server.Peers;
 using Etcd.Server.Primitives;
@@ -7,28 +6,12 @@ using Etcd.Server.Raft;
 namespace Etcd.Server.Node.Requests;
 
 /// <summary>Brings messages from other members to the owner of raft. Thread-safe.</summary>
-internal sealed class PeerMessages(SharedParts shared, RaftOwner owner, LogWriter log) : IPeerInbox
+internal sealed class PeerMessages(SharedParts shared, RaftOwner owner) : IPeerInbox
 {
     /// <inheritdoc/>
     public void Deliver(in Message message)
     {
         if (TryAdd(message))
-            owner.RunOnce();
-    }
-
-    /// <inheritdoc/>
-    public void DeliverAppends(ReadOnlySpan<Message> appends)
-    {
-        LogIndex? beforeEntries = null;
-        foreach (ref readonly Message append in appends)
-        {
-            if (TryAdd(append) && !append.Entries.IsEmpty)
-                beforeEntries ??= append.Index;
-        }
-
-        // The earlier entries must be committed: the reader would learn of that only after its sync, and their clients would wait.
-        bool mayWrite = beforeEntries is { } before && appends[^1].Commit >= before;
-        if (!mayWrite || !log.TryStandIn())
             owner.RunOnce();
     }
 

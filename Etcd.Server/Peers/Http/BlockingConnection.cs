@@ -16,17 +16,6 @@ internal sealed class BlockingConnection(Socket socket) : NetworkStream(socket, 
     [ThreadStatic]
     private static CancellationToken s_reading;
 
-    [ThreadStatic]
-    private static bool s_drained;
-
-    /// <summary>Whether this thread has received since the last call, and then took all that had arrived.</summary>
-    public static bool TakeDrained()
-    {
-        bool drained = s_drained;
-        s_drained = false;
-        return drained;
-    }
-
     /// <summary>Runs a reader, which makes blocking reads of an answer's body, on a thread of its own.</summary>
     /// <param name="read">The reader.</param>
     /// <param name="cancellation">Ends its reads.</param>
@@ -62,9 +51,7 @@ internal sealed class BlockingConnection(Socket socket) : NetworkStream(socket, 
         using CancellationTokenRegistration closing = CloseAt(this, s_reading);
         try
         {
-            int count = Socket.Receive(buffer);
-            s_drained = count < buffer.Length;
-            return count;
+            return Socket.Receive(buffer);
         }
         catch (Exception e) when (e is SocketException or ObjectDisposedException)
         {

@@ -1,5 +1,4 @@
 using System.Net;
-using System.Runtime.InteropServices;
 using Etcd.Server.Diagnostics.Causes;
 using Etcd.Server.Peers.Codec;
 using Etcd.Server.Primitives;
@@ -14,9 +13,6 @@ namespace Etcd.Server.Peers.Http;
 /// </summary>
 internal sealed class StreamReader(PeerContext context, PeerLink link, StreamKind kind)
 {
-    // With more, decoding and writing gain by running side by side.
-    private const int FewAppendsBytes = 8 * 1024;
-
     private static readonly Version OldestWithStreams = new(2, 1);
 
     private volatile CancellationTokenSource? _reading;
@@ -168,46 +164,29 @@ internal sealed class StreamReader(PeerContext context, PeerLink link, StreamKin
             ? new MsgAppStreamDecoder(context.Identity.Self, link.Member)
             : new MessageStreamDecoder();
         using var buffer = new ReceiveBuffer();
-        List<Message> arrived = [];
-        while (ReadOnce(body, decoder, buffer, arrived))
+        while (ReadOnce(body, decoder, buffer))
         {
         }
     }
 
     /// <summary>Receives and delivers what has arrived. A method of its own: .NET never optimizes a precompiled loop that keeps running.</summary>
     /// <returns>False at the end of the stream.</returns>
-    private bool ReadOnce(Stream body, IStreamDecoder decoder, ReceiveBuffer buffer, List<Message> arrived)
+    private bool ReadOnce(Stream body, IStreamDecoder decoder, ReceiveBuffer buffer)
     {
         Volatile.Write(ref _lastRead, context.Clock.GetTimestamp());
         int read = body.Read(buffer.Free().Span);
         if (read == 0)
             return false;
 
-        // Delivering may wait for the disk. Tick must not take that for a silent connection.
-        Volatile.Write(ref _lastRead, 0);
         buffer.Advance(read);
         link.Traffic.CountReceived(read);
-
-        // Heartbeats and votes come on the other stream, whose reader never waits for the log.
-        bool mayWrite = kind == StreamKind.MsgApp && BlockingConnection.TakeDrained() && buffer.Received.Length <= FewAppendsBytes;
         while (decoder.Decode(buffer.Received, out int taken, out Message message) is var item and not StreamItem.Incomplete)
         {
             buffer.Take(taken);
             if (item == StreamItem.Message && !link.IsPaused && context.Admits(message, out _))
-                arrived.Add(message);
-        }
-
-        if (mayWrite && buffer.Received.IsEmpty && arrived.Count > 0)
-        {
-            context.Inbox.DeliverAppends(CollectionsMarshal.AsSpan(arrived));
-        }
-        else
-        {
-            foreach (ref readonly Message message in CollectionsMarshal.AsSpan(arrived))
                 context.Inbox.Deliver(message);
         }
 
-        arrived.Clear();
         return true;
     }
 }

@@ -59,14 +59,6 @@ internal abstract class IndexNode
         return -1;
     }
 
-    /// <summary>The handle of the first key with the same chunk, without reading any key; 0 if there is none.</summary>
-    public uint Guess(ReadOnlySpan<byte> key)
-    {
-        ulong chunk = KeyRecord.Chunk(key, Skip);
-        int at = FirstChunkNotBelow(chunk);
-        return at < Count && Chunks[at] == chunk ? Keys[at] : 0;
-    }
-
     /// <summary>Inserts a key at a position. The caller ensures order and room.</summary>
     public void InsertKey(Slabs slabs, int at, uint handle)
     {

@@ -61,9 +61,6 @@ internal sealed class KeyVersions(Slabs slabs)
         return ChunkAt(head.Handle).Version(head.Count - 1);
     }
 
-    /// <summary>Asks for the memory that <see cref="Newest"/> reads: the beginning of the chunk, and its last entry.</summary>
-    public void PrefetchNewest(uint key) => PrefetchNewest(ReadHead(key));
-
     /// <summary>Whether the key still has this exact revision and it is the newest at or before <paramref name="atMain"/>.</summary>
     public bool IsNewestAt(uint key, Revision revision, long atMain) =>
         TryFind(key, atMain, out KeyVersion version) && version.Modified == revision;

@@ -297,12 +297,6 @@ public sealed class RealPeersTests
 
         public IEnumerable<Message> Received => _received;
 
-        public void DeliverAppends(ReadOnlySpan<Message> appends)
-        {
-            foreach (ref readonly Message append in appends)
-                Deliver(append);
-        }
-
         public void Deliver(in Message message)
         {
             _received.Enqueue(message);

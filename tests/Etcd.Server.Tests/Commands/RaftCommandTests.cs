@@ -41,28 +41,6 @@ public sealed class RaftCommandTests
     }
 
     [Fact]
-    public void The_key_of_a_put_is_seen_ahead_in_our_entries_and_in_the_originals()
-    {
-        var put = new PutRequest { Key = ByteString.CopyFromUtf8("some/key"), Value = ByteString.CopyFrom(new byte[300]) };
-        var command = RaftCommand.Create(RaftCommandKind.Put, put.ToByteArray());
-        command.Seal(42);
-        byte[] original = new InternalRaftRequest { Header = new RequestHeader { ID = 42 }, Put = put }.ToByteArray();
-        Assert.Equal("some/key"u8, CommandReader.PeekPutKey(command.Data).Span);
-        Assert.Equal("some/key"u8, CommandReader.PeekPutKey(original).Span);
-    }
-
-    [Fact]
-    public void No_key_is_seen_ahead_in_other_entries_or_in_a_put_that_is_cut_short()
-    {
-        var key = ByteString.CopyFromUtf8("k");
-        byte[] delete = new InternalRaftRequest { DeleteRange = new DeleteRangeRequest { Key = key } }.ToByteArray();
-        byte[] put = new InternalRaftRequest { Put = new PutRequest { Key = key, Value = key } }.ToByteArray();
-        Assert.True(CommandReader.PeekPutKey(delete).IsEmpty);
-        for (int length = 0; length < put.Length; length++)
-            Assert.True(CommandReader.PeekPutKey(put.AsMemory(0, length)).IsEmpty);
-    }
-
-    [Fact]
     public void The_time_is_in_a_field_that_the_original_skips()
     {
         var command = RaftCommand.Create(RaftCommandKind.Put, [8, 1]);

@@ -40,16 +40,6 @@ public sealed class CommittedQueueTests
         Assert.Equal([10UL, 11], TakeEntries());
     }
 
-    [Fact]
-    public void The_entries_ahead_begin_with_the_one_that_was_peeked()
-    {
-        Commit(1, 2, 3);
-        Assert.True(_queue.TryPeekEntry(out _));
-        _queue.Take();
-        Assert.True(_queue.TryPeekEntry(out _));
-        Assert.Equal([2UL, 3], _queue.Next.ToArray().Select(entry => entry.Index.Value));
-    }
-
     private void Commit(params ulong[] indexes) =>
         _queue.Enqueue([.. indexes.Select(index => new Entry(new Term(1), new LogIndex(index), EntryType.Normal, default))]);
 

@@ -137,68 +137,20 @@ public sealed class MemberNodeTests : IMemberEvents
     }
 
     [Theory]
-    [InlineData(1, true, false)]
-    [InlineData(2, false, false)]
-    [InlineData(2, true, true)]
-    [InlineData(16, true, true)]
-    [InlineData(17, true, false)]
-    public void A_few_short_calls_are_applied_by_the_log_thread_and_what_comes_meanwhile_shares_the_next_sync(int calls, bool areShort, bool isAppliedFirst)
+    [InlineData(1, true)]
+    [InlineData(16, true)]
+    [InlineData(17, false)]
+    public void A_sole_voters_log_thread_applies_and_answers_a_few_requests_itself(int calls, bool isInline)
     {
         Lead();
         for (int i = 0; i < calls; i++)
-        {
-            if (areShort)
-                Trampoline.Run(_ => _node.ProposeAsync(Command("a")), null);
-            else
-                _ = _node.ProposeAsync(Command("a"));
-        }
+            Trampoline.Run(_ => _node.ProposeAsync(Command("a")), null);
 
-        List<Task> later = [];
-        _log.DuringSync = () => later.Add(_node.ProposeAsync(Command("b")));
         _applyWoken = false;
         Assert.True(_node.RunLogOnce());
-        Assert.Equal((isAppliedFirst, !isAppliedFirst), (_trace.Contains("apply 2"), _applyWoken));
-        Assert.Equal(isAppliedFirst ? 1 : 0, _completions.ShortBatches);
-
-        _log.DuringSync = null;
-        later.Add(_node.ProposeAsync(Command("c")));
+        Assert.Equal((isInline, !isInline), (_trace.Contains("apply 2"), _applyWoken));
         Drain();
-        Assert.All(later, put => Assert.True(put.IsCompletedSuccessfully));
-        Assert.Equal(isAppliedFirst, _trace.Contains($"append {calls + 2} {calls + 3}"));
-    }
-
-    [Theory]
-    [InlineData(true, 2, 0, true)]
-    [InlineData(true, 128, 0, true)]
-    [InlineData(true, 129, 0, false)]
-    [InlineData(true, 2, 1, false)]
-    [InlineData(true, 50, 1, false)]
-    [InlineData(false, 50, 0, false)]
-    public void With_few_processors_the_log_thread_applies_short_puts_before_it_writes_again(bool hasFew, int puts, int deletes, bool isAppliedFirst)
-    {
-        _node = NewNode(new NodeOptions { HasFewProcessors = hasFew });
-        Lead();
-        List<Task> calls =
-            [.. Enumerable.Range(0, puts + deletes).Select(i => _node.ProposeAsync(RaftCommand.Create(i < puts ? RaftCommandKind.Put : RaftCommandKind.DeleteRange, [])))];
-        _log.DuringSync = () => calls.Add(_node.ProposeAsync(Command("b")));
-        _applyWoken = false;
-        _node.RunLogOnce();
-        Assert.Equal((isAppliedFirst, !isAppliedFirst), (_trace.Contains("apply 2"), _applyWoken));
-
-        _log.DuringSync = null;
-        Drain();
-        Assert.All(calls, call => Assert.True(call.IsCompletedSuccessfully));
-    }
-
-    [Fact]
-    public void A_trampoline_leaves_applying_to_the_apply_thread()
-    {
-        Lead();
-        _ = _node.ProposeAsync(Command("a"));
-        _applyWoken = false;
-        Trampoline.Run(_ => _node.RunLogOnce(), null);
-        Assert.True(_applyWoken);
-        Assert.Equal(["append 2", "sync"], _trace);
+        Assert.Equal(isInline ? 1 : 0, _completions.ShortBatches);
     }
 
     [Fact]

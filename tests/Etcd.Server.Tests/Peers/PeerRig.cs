@@ -209,7 +209,6 @@ internal sealed class LoopbackRig : IPeerRig
         public async ValueTask DisposeAsync()
         {
             inbox.Door.Set();
-            inbox.Disk.Set();
             await transport.DisposeAsync();
             await server.StopAsync(CancellationToken.None);
             await server.DisposeAsync();

@@ -9,19 +9,12 @@ internal sealed class RecordingInbox : IPeerInbox
 {
     private readonly Lock _gate = new();
     private readonly List<Message> _messages = [];
-    private readonly List<Message> _writes = [];
     private readonly List<(Message Message, string File)> _snapshots = [];
     private readonly List<MemberId> _unreachable = [];
     private readonly List<(MemberId Member, bool Arrived)> _sent = [];
 
     /// <summary>Open unless a test shuts it.</summary>
     public ManualResetEventSlim Door { get; } = new(initialState: true);
-
-    /// <summary>Like <see cref="Door"/>, but only for <see cref="DeliverAppends"/>.</summary>
-    public ManualResetEventSlim Disk { get; } = new(initialState: true);
-
-    /// <summary>The last message of each call of <see cref="DeliverAppends"/>.</summary>
-    public IReadOnlyList<Message> Writes => Copy(_writes);
 
     public IReadOnlyList<Message> Messages => Copy(_messages);
 
@@ -35,14 +28,6 @@ internal sealed class RecordingInbox : IPeerInbox
     {
         Door.Wait();
         Add(_messages, message);
-    }
-
-    public void DeliverAppends(ReadOnlySpan<Message> appends)
-    {
-        Add(_writes, appends[^1]);
-        Disk.Wait();
-        foreach (Message append in appends)
-            Deliver(append);
     }
 
     public void DeliverSnapshot(in Message message, string file) => Add(_snapshots, (message, file));

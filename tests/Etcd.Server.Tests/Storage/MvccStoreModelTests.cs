@@ -82,8 +82,6 @@ public class MvccStoreModelTests
 
         public void RandomTxn()
         {
-            // Any keys, in any shape of the index: live, deleted, compacted away or never there.
-            store.Prefetch([.. Enumerable.Range(0, random.Next(KeyPrefetch.KeysMax + 1)).Select(_ => Bytes(RandomBounds().Key))]);
             Begin();
             for (int ops = random.Next(1, 5); ops > 0; ops--)
                 RandomOp();

@@ -19,7 +19,7 @@ public sealed class PeerTlsTests : IDisposable
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("etcd-peer-tls-");
 
     [Fact]
-    public async Task Members_of_one_authority_reach_each_other_and_the_reader_of_appends_writes_the_log()
+    public async Task Members_of_one_authority_reach_each_other()
     {
         await using var rig = new LoopbackRig { Scheme = "https" };
         using X509Certificate2 authority = Authority();
@@ -33,11 +33,6 @@ public sealed class PeerTlsTests : IDisposable
         {
             one.Transport.Send([MessageSamples.Heartbeat(1, 2, 3)]);
             return two.Inbox.Messages.Count > 0 && one.Transport.ActiveFor(new MemberId(2)) is not null;
-        });
-        await rig.UntilAsync("a write by the reader", () =>
-        {
-            one.Transport.Send([MessageSamples.App(1, 2, 3, 1, MessageSamples.Entry(3, 2, 10))]);
-            return two.Inbox.Writes.Count > 0;
         });
     }
 

@@ -21,8 +21,6 @@ internal sealed record SwarmOptions
 
     public bool PreVote { get; init; } = true;
 
-    public bool HasFewProcessors { get; init; } = true;
-
     public int MessageBytesMax { get; init; } = 1024 * 1024;
 
     public int InflightMessagesMax { get; init; } = 512;
@@ -251,7 +249,6 @@ internal sealed record SwarmOptions
             DiskLossRate = members > 2 ? Sometimes(0.4, 0.1, 1) : 0,
             Rejoins = random.Chance(0.7),
             RestoreRate = Sometimes(0.35, 0.3, 3),
-            HasFewProcessors = random.Chance(0.5),
         };
         // A member can only mend its data while others have them.
         if (drawn.MembershipRate > 0)

@@ -266,7 +266,7 @@ internal sealed class Life : SimProcess, IMemberHost, ICompletions
             Leases = new LeaseOptions { Checkpoints = true, CheckpointInterval = TimeSpan.FromSeconds(options.LeaseCheckpointSeconds) },
             Checkpoints = new CheckpointOptions { Entries = options.CheckpointEntries },
             Watches = options.WatchHub,
-            Node = new NodeOptions { PendingRequestSlots = 64, HasFewProcessors = options.HasFewProcessors },
+            Node = new NodeOptions { PendingRequestSlots = 64 },
             Raft = id => new RaftOptions
             {
                 Id = id,

@@ -261,12 +261,8 @@ internal sealed class Machine : INetworkMember
         if (Life is not { } life)
             return;
 
-        // A reader's write takes no simulated time, so most appends go to the log's step, whose syncs do.
-        bool readerMayWrite = message.Type == MessageType.App && (message.Index.Value + Id.Value) % 4 == 0;
         if (!life.Takes(message.From))
             _cluster.Machines.Find(machine => machine.Id == message.From)?.LearnRemoval();
-        else if (readerMayWrite)
-            Do(life, () => life.Inbox.DeliverAppends([message]));
         else
             Do(life, () => life.Inbox.Deliver(message));
     }

@@ -15,8 +15,6 @@ internal abstract class WrappedStateMachine(IStateMachine inner) : IStateMachine
 
     public bool NeedsMaintenance => inner.NeedsMaintenance;
 
-    public int Prefetch(ReadOnlySpan<Entry> next) => inner.Prefetch(next);
-
     public virtual ApplyOutcome? Apply(in Entry entry, out ulong requestId) => inner.Apply(entry, out requestId);
 
     public ApplyOutcome ApplyConfChange(in Entry entry, out ulong requestId, out ConfChange change) =>
