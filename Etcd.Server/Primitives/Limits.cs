@@ -27,6 +27,12 @@ internal static partial class Limits
     public const long UnappliedBytesMax = 256L * 1024 * 1024;
 
     /// <summary>
+    /// Memory for applied entries that are retained for lagging members, bytes; at most an eighth of the member's memory. Beyond: the
+    /// oldest are dropped, and a member that needs them gets a snapshot. etcd has no limit.
+    /// </summary>
+    public const long CatchUpBytesMax = 1024L * 1024 * 1024;
+
+    /// <summary>
     /// Disk space that another member's state must leave free for the log, bytes; at most half of the free space. While the state arrives,
     /// the log cannot be shortened and grows by up to <see cref="UnappliedBytesMax"/>. Beyond: the state is refused.
     /// </summary>

@@ -20,6 +20,9 @@ internal sealed class RaftLog
     // Size of the committed entries that are not applied.
     private long _unappliedBytes;
 
+    // Size of the applied entries that are still in memory.
+    private long _retainedBytes;
+
     /// <summary>Starts from the recovered log.</summary>
     public RaftLog(RecoveredLog recovered)
     {
@@ -37,6 +40,7 @@ internal sealed class RaftLog
         Applied = recovered.Applied;
         Durable = Last;
         _unappliedBytes = CostBetween(Applied, Committed);
+        _retainedBytes = CostBetween(Forgotten, Applied);
         _takenMost = Last;
         _toAppend = Last.Next;
         _toApply = Applied.Next;
@@ -183,6 +187,7 @@ internal sealed class RaftLog
         Replace(Committed.Next);
         _entries.Restart(snapshot.Index, snapshot.Term);
         _unappliedBytes = 0;
+        _retainedBytes = 0;
         Committed = snapshot.Index;
         _toAppend = snapshot.Index.Next;
         _toApply = snapshot.Index.Next;
@@ -235,22 +240,29 @@ internal sealed class RaftLog
 
     /// <summary>Entries or a snapshot were applied.</summary>
     /// <param name="index">The last applied index.</param>
-    /// <param name="keep">Number of applied entries to keep in memory.</param>
-    public void OnApplied(LogIndex index, int keep)
+    public void OnApplied(LogIndex index)
     {
         Invariant.Check(index < _toApply && index >= Applied, "only what was taken can have been applied, once");
         // Entries that a snapshot replaced are not in memory and were not counted.
-        _unappliedBytes -= CostBetween(Applied > Forgotten ? Applied : Forgotten, index);
+        long bytes = CostBetween(Applied > Forgotten ? Applied : Forgotten, index);
+        _unappliedBytes -= bytes;
+        _retainedBytes += bytes;
         Applied = index;
-        if (index.Value > (ulong)keep)
-            _entries.ForgetThrough(new LogIndex(index.Value - (ulong)keep));
     }
 
     /// <summary>Drops applied entries from memory, up to and including an index.</summary>
     public void Forget(LogIndex index)
     {
         Invariant.Check(index <= Applied, "only applied entries are dropped");
+        _retainedBytes -= CostBetween(Forgotten, index);
         _entries.ForgetThrough(index);
+    }
+
+    /// <summary>Drops the oldest applied entries until the rest fits into a number of bytes.</summary>
+    public void LimitRetained(long bytesMax)
+    {
+        while (_retainedBytes > bytesMax)
+            Forget(Forgotten.Next);
     }
 
     private long CostBetween(LogIndex after, LogIndex through)

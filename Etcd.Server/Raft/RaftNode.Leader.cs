@@ -103,7 +103,7 @@ internal sealed partial class RaftNode
             long payload = 0;
             long bytes = 0;
             // With a full window, still send an empty message: the answer shows whether those in flight were lost.
-            if (to.State == ProgressState.Probe || !to.Inflights.IsFull)
+            if (to.State == ProgressState.Probe ? !to.AwaitsLargeProbe : !to.Inflights.IsFull)
                 entries = _log.Slice(to.Next, budget, out payload, out bytes);
 
             if (entries.IsEmpty && (sent || !evenIfEmpty))
@@ -204,6 +204,9 @@ internal sealed partial class RaftNode
                 from.Inflights.FreeThrough(index);
                 break;
         }
+
+        if (from.Match >= _log.Applied)
+            from.EndCatchUp();
 
         if (!AdvanceCommit() && from.CanRaiseCommit(_log.Committed))
             SendAppend(from, evenIfEmpty: true);
@@ -332,6 +335,7 @@ internal sealed partial class RaftNode
             if (_options.CheckQuorum)
                 CheckQuorum();
 
+            EndIdleCatchUps();
             TransferTarget = MemberId.None;
         }
 

@@ -164,8 +164,8 @@ internal sealed partial class RaftNode : IRaft
     /// <inheritdoc/>
     public void OnApplied(LogIndex index)
     {
-        bool keepsForOthers = _members.Count > 1;
-        _log.OnApplied(index, keepsForOthers ? _options.CatchUpEntries : 0);
+        _log.OnApplied(index);
+        TrimLog();
         _appliedConfiguration = _members.Configuration;
         while (_changesToApply.TryPeek(out LogIndex change) && change <= index)
             _changesToApply.Dequeue();

@@ -48,6 +48,11 @@ internal sealed record RaftOptions
     public int CatchUpEntries { get; init; } = 5000;
 
     /// <summary>
+    /// The most memory for applied entries: <see cref="CatchUpEntries"/>, and those that a follower needs after its snapshot.
+    /// </summary>
+    public long CatchUpBytesMax { get; init; } = Limits.CatchUpBytesMax;
+
+    /// <summary>
     /// Returns a random number in [0, n). The owner provides it, so that a test can repeat a run. It must differ between members, or
     /// votes would split forever.
     /// </summary>

@@ -13,6 +13,9 @@ namespace Etcd.Server.Peers.Http;
 /// </summary>
 internal sealed class AttachedStream : IDisposable
 {
+    // The write timeout applies to each piece, so that a backlog on a slow link is not mistaken for a dead connection.
+    private const int WriteBytesMax = 256 * 1024;
+
     private readonly PeerContext _context;
     private readonly PeerLink _link;
     private readonly StreamOutbox _outbox;
@@ -119,13 +122,18 @@ internal sealed class AttachedStream : IDisposable
                 answered = Volatile.Read(ref _kicks);
                 while (_closedBy is null && _outbox.Take(_number, ref _sending))
                 {
-                    Volatile.Write(ref _writeStarted, _context.Clock.GetTimestamp());
-                    FlushResult result = await _body.WriteAsync(_sending.Written, _cut.Token);
-                    Volatile.Write(ref _writeStarted, 0);
-                    _link.Traffic.CountSent(_sending.Length);
+                    for (int at = 0; at < _sending.Length && _closedBy is null; at += WriteBytesMax)
+                    {
+                        ReadOnlyMemory<byte> piece = _sending.Written.Slice(at, Math.Min(WriteBytesMax, _sending.Length - at));
+                        Volatile.Write(ref _writeStarted, _context.Clock.GetTimestamp());
+                        FlushResult result = await _body.WriteAsync(piece, _cut.Token);
+                        Volatile.Write(ref _writeStarted, 0);
+                        _link.Traffic.CountSent(piece.Length);
+                        if (result.IsCompleted)
+                            Close("the connection was closed by the remote peer");
+                    }
+
                     _sending.Clear();
-                    if (result.IsCompleted)
-                        Close("the connection was closed by the remote peer");
                 }
 
                 if (_closedBy is not null)

@@ -12,6 +12,8 @@ namespace Etcd.Server.Raft.Tracker;
 /// <param name="inflights">Its window.</param>
 internal sealed class Progress(MemberId id, bool isLearner, Inflights inflights)
 {
+    private const int LargeProbeBytes = 4096;
+
     public MemberId Id { get; } = id;
 
     public bool IsLearner { get; set; } = isLearner;
@@ -27,6 +29,17 @@ internal sealed class Progress(MemberId id, bool isLearner, Inflights inflights)
 
     /// <summary>The index of the snapshot in transit; zero if there is none.</summary>
     public LogIndex PendingSnapshot { get; private set; }
+
+    /// <summary>From the start of a snapshot until the member has caught up: the index after which it needs the log. Else null.</summary>
+    public LogIndex? CatchesUpAfter { get; private set; }
+
+    /// <summary>Election timeouts in which <see cref="CatchesUpAfter"/> has not advanced.</summary>
+    public int IdleTimeouts { get; set; }
+
+    /// <summary>
+    /// Whether a large probe is unanswered. On a slow link it takes many heartbeat intervals, so its retries must not repeat the entries.
+    /// </summary>
+    public bool AwaitsLargeProbe { get; private set; }
 
     /// <summary>Whether the leader has heard from the member since the last quorum check.</summary>
     public bool RecentActive { get; set; }
@@ -63,6 +76,7 @@ internal sealed class Progress(MemberId id, bool isLearner, Inflights inflights)
         RecentActive = false;
         WasRetried = false;
         AcknowledgedMark = 0;
+        EndCatchUp();
         Enter(ProgressState.Probe);
     }
 
@@ -90,14 +104,21 @@ internal sealed class Progress(MemberId id, bool isLearner, Inflights inflights)
         PendingSnapshot = index;
         Next = index.Next;
         SentCommit = index;
+        (CatchesUpAfter, IdleTimeouts) = (index, 0);
     }
+
+    /// <summary>The log is no longer retained for this member.</summary>
+    public void EndCatchUp() => CatchesUpAfter = null;
 
     /// <summary>The result of sending a snapshot was reported.</summary>
     /// <param name="failed">Whether the snapshot did not arrive.</param>
     public void EndSnapshot(bool failed)
     {
         if (failed)
+        {
             PendingSnapshot = default;
+            EndCatchUp();
+        }
 
         BecomeProbe();
         // After success, the follower's own answer comes next. After a failure, wait a heartbeat before the next attempt.
@@ -112,7 +133,8 @@ internal sealed class Progress(MemberId id, bool isLearner, Inflights inflights)
         Invariant.Check(State != ProgressState.Snapshot, "nothing is appended while a snapshot is under way");
         if (State == ProgressState.Probe)
         {
-            IsHeld |= entries > 0;
+            AwaitsLargeProbe |= bytes > LargeProbeBytes;
+            IsHeld |= entries > 0 || AwaitsLargeProbe;
             return;
         }
 
@@ -134,6 +156,9 @@ internal sealed class Progress(MemberId id, bool isLearner, Inflights inflights)
     {
         if (index <= Match)
             return false;
+
+        if (index > CatchesUpAfter)
+            (CatchesUpAfter, IdleTimeouts) = (index, 0);
 
         Match = index;
         Next = index.Next > Next ? index.Next : Next;
@@ -165,6 +190,7 @@ internal sealed class Progress(MemberId id, bool isLearner, Inflights inflights)
         Next = next > Match ? next : Match.Next;
         LimitSentCommit();
         IsHeld = false;
+        AwaitsLargeProbe = false;
         return true;
     }
 
@@ -178,6 +204,7 @@ internal sealed class Progress(MemberId id, bool isLearner, Inflights inflights)
     {
         IsHeld = false;
         PendingSnapshot = default;
+        AwaitsLargeProbe = false;
         State = state;
         Inflights.Clear();
     }
