@@ -113,7 +113,7 @@ internal sealed partial class EtcdMember
             Features = FeatureGates.Metrics(_options),
             ArchiveLag = () => _archive?.Lag.Current,
         };
-        var leader = new LeaderCalls(_node, _cluster, _clock, settings.RequestTimeout);
+        var leader = new LeaderCalls(_node, _cluster, _peers, _clock, settings.Node);
         _changes = new MemberChanges(new ChangeParts
         {
             Self = recovered.Id,
@@ -192,7 +192,7 @@ internal sealed partial class EtcdMember
             Log = _log,
             Stopping = _stopping.Token,
         });
-        PeerServices = new PeerServices(_node, _cluster, Store, _leaseRouter, _changes, _replacement, _auth, _restores, _clock);
+        PeerServices = new PeerServices(_node, _cluster, Store, _leaseRouter, _changes, _replacement, _auth, _restores);
         _meter = new MemberMeter(MemberId, new MemberFigures(Api).All, _metrics.Grpc);
         // Only recovery needs the entries. Keeping them would hold the whole log in memory.
         _recovered = recovered with { Log = recovered.Log with { Entries = [] } };

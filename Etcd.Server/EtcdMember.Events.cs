@@ -1,5 +1,6 @@
 using Etcd.Protocol.Errors;
 using Etcd.Server.Apply;
+using Etcd.Server.Leadership;
 using Etcd.Server.Node;
 using Etcd.Server.Primitives;
 using Etcd.Server.Quota;
@@ -54,6 +55,13 @@ internal sealed partial class EtcdMember : IMemberEvents
     void IMemberEvents.OnQuotaExceeded() => QuotaLog.BeyondQuota(_log, Quota.Bytes, HumanBytes.Of(Quota.Bytes), EtcdErrors.NoSpace.Text);
 
     void IMemberEvents.OnRevokeFailed(LeaseId lease, EtcdError error) => MemberLog.LeaseRevokeFailed(_log, lease.ToString(), error.Text);
+
+    void IMemberEvents.OnOutage(Outage outage) => MemberLog.CannotServe(_log, MemberId.ToString(), outage.Cause);
+
+    void IMemberEvents.OnOutageEnded(TimeSpan duration) => MemberLog.ServesAgain(_log, MemberId.ToString(), GoDuration.ToText(duration));
+
+    void IMemberEvents.OnHandover(MemberId target, string cause) =>
+        LeadershipLog.HandingOver(_log, MemberId.ToString(), target.ToString(), cause);
 
     void IMemberEvents.OnSlowRequest(in SlowRequest request) => _slow.Applied(request);
 

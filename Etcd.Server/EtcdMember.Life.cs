@@ -2,8 +2,10 @@ using Etcd.Protocol.Errors;
 using Etcd.Server.Leadership;
 using Etcd.Server.Membership;
 using Etcd.Server.Membership.Bootstrap;
+using Etcd.Server.Node;
 using Etcd.Server.Peers.Services;
 using Etcd.Server.Primitives;
+using Etcd.Server.Raft;
 using Etcd.Server.Recovery;
 using Etcd.Server.Storage.Disk;
 
@@ -32,7 +34,7 @@ internal sealed partial class EtcdMember
     }
 
     /// <summary>
-    /// Called before a clean stop. A leader transfers leadership to the voter it has been connected to for the longest, so that the others need not
+    /// Called before a clean stop. A leader transfers leadership to the connected voter with the longest log, so that the others need not
     /// wait for an election timeout. Never throws; takes half a second at most.
     /// </summary>
     public async Task HandOverAsync()
@@ -50,10 +52,12 @@ internal sealed partial class EtcdMember
             return;
         }
 
+        IReadOnlyList<MemberProgress> progress = await ProgressOrNoneAsync();
         MemberId? target = voters
             .Select(m => (m.Id, ActiveFor: _peers.ActiveFor(m.Id)))
             .Where(m => m.ActiveFor is not null && m.Id != MemberId)
-            .OrderByDescending(m => m.ActiveFor)
+            .OrderByDescending(m => progress.FirstOrDefault(p => p.Member == m.Id).Match.Value)
+            .ThenByDescending(m => m.ActiveFor)
             .Select(m => (MemberId?)m.Id)
             .FirstOrDefault();
         try
@@ -121,7 +125,10 @@ internal sealed partial class EtcdMember
     public void Tick()
     {
         _node.Tick();
-        _auth.Tokens.RunOnce();
+        // There may be any number of tokens.
+        if (_auth.IsEnabled && ++_ticks % _settings.Node.StallTicks == 0)
+            _host.Completions.Post(new WorkItem(_auth.Tokens.RunOnce));
+
         AdvanceElection();
         _leadership.Tick();
         _upkeep.Tick();
@@ -161,6 +168,19 @@ internal sealed partial class EtcdMember
             MemberLog.ElectionAdvanced(_log, MemberId.ToString(), ticks, _settings.ElectionTicks, active);
             for (int i = 0; i < ticks; i++)
                 _node.Tick();
+        }
+    }
+
+    private async Task<IReadOnlyList<MemberProgress>> ProgressOrNoneAsync()
+    {
+        try
+        {
+            return await _node.ProgressAsync();
+        }
+        catch (EtcdErrorException)
+        {
+            // The node has stopped, which the transfer reports.
+            return [];
         }
     }
 

@@ -85,6 +85,7 @@ internal sealed partial class EtcdMember : IMemberStatus, IReads, IWatchesAndLea
     private readonly CancellationTokenSource _stopping = new();
     private Task _monitoring = Task.CompletedTask;
     private int _ticksToAdvance;
+    private uint _ticks;
     private int _peersReached;
     private bool _keptLeases;
     private int _disposed;
@@ -117,6 +118,9 @@ internal sealed partial class EtcdMember : IMemberStatus, IReads, IWatchesAndLea
 
     /// <inheritdoc/>
     public MemberId Leader => _node.Leader;
+
+    /// <inheritdoc/>
+    public Outage? Outage => _node.Outage;
 
     /// <inheritdoc/>
     public LogIndex Committed => _node.Committed;

@@ -47,4 +47,10 @@ internal static partial class MemberLog
 
     [LoggerMessage(1095, LogLevel.Warning, "the disk is full: a write failed and will be retried; no data is lost")]
     public static partial void DiskFull(ILogger log, string folder);
+
+    [LoggerMessage(1140, LogLevel.Warning, "member cannot serve; refusing writes and linearizable reads")]
+    public static partial void CannotServe(ILogger log, string localMemberId, string cause);
+
+    [LoggerMessage(1141, LogLevel.Information, "member is serving again")]
+    public static partial void ServesAgain(ILogger log, string localMemberId, string unavailableFor);
 }

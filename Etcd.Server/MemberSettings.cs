@@ -54,6 +54,7 @@ internal sealed record MemberSettings(ServerOptions Options)
         RequestBytesMax = Options.MaxRequestBytes,
         RequestTimeout = RequestTimeoutOf(Options),
         ElectionTimeout = TimeSpan.FromMilliseconds(Options.ElectionMilliseconds),
+        StallTicks = Math.Max(1000, Options.ElectionMilliseconds) / Options.HeartbeatMilliseconds,
         SlowApply = Options.WarningApplyDuration,
         ReadRetryTicks = Math.Max(1, ReadRetryMilliseconds / Options.HeartbeatMilliseconds),
     };

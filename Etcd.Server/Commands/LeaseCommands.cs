@@ -1,4 +1,5 @@
 using Etcd.Protocol.Etcdserverpb;
+using Etcd.Protocol.Wire;
 using Etcd.Server.Lease;
 using Etcd.Server.Primitives;
 using Google.Protobuf;
@@ -11,6 +12,20 @@ internal static class LeaseCommands
     /// <summary>Encodes a LeaseRevokeRequest.</summary>
     /// <param name="lease">The lease.</param>
     public static byte[] Revoke(LeaseId lease) => new LeaseRevokeRequest { ID = lease.Value }.ToByteArray();
+
+    /// <summary>The lease that a revoke names; none if the entry is malformed, which applying it reports.</summary>
+    /// <param name="entry">The entry's data.</param>
+    public static LeaseId RevokedBy(ReadOnlyMemory<byte> entry)
+    {
+        try
+        {
+            return new LeaseId(LeaseRevokeRequest.Parser.ParseFrom(CommandReader.Read(entry).Payload.Span).ID);
+        }
+        catch (Exception e) when (e is ProtoFormatException or InvalidProtocolBufferException)
+        {
+            return LeaseId.None;
+        }
+    }
 
     /// <summary>Encodes a LeaseCheckpointRequest.</summary>
     /// <param name="records">The leases with their remaining time.</param>

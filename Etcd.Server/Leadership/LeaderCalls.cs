@@ -2,8 +2,22 @@ using Etcd.Protocol.Errors;
 using Etcd.Server.Membership;
 using Etcd.Server.Node;
 using Etcd.Server.Peers;
+using Etcd.Server.Primitives;
 
 namespace Etcd.Server.Leadership;
+
+/// <summary>How hard <see cref="LeaderCalls"/> may try to get a request through.</summary>
+internal enum LeaderCallKind
+{
+    /// <summary>An attempt is awaited to its end, because a second one could fail on the effect of the first.</summary>
+    Change,
+
+    /// <summary>An attempt is abandoned when the leader changes, or when the leader does not respond in time.</summary>
+    Idempotent,
+
+    /// <summary>The same. While this member reaches no leader, it asks the other members, which relay the request to theirs.</summary>
+    Relayed,
+}
 
 /// <summary>
 /// Requests that only the leader can answer, made by any member: locally if this member leads, else over the peer port. Retries while the leader
@@ -11,9 +25,10 @@ namespace Etcd.Server.Leadership;
 /// </summary>
 /// <param name="node">The node.</param>
 /// <param name="cluster">Provides the leader's URLs.</param>
+/// <param name="peers">Tells which members are connected.</param>
 /// <param name="clock">The time.</param>
-/// <param name="requestTimeout">How long to retry one request.</param>
-internal sealed class LeaderCalls(MemberNode node, ClusterState cluster, TimeProvider clock, TimeSpan requestTimeout)
+/// <param name="options">The timeouts.</param>
+internal sealed class LeaderCalls(MemberNode node, ClusterState cluster, IPeerTransport peers, TimeProvider clock, NodeOptions options)
 {
     // The pause between two attempts, so that a leader in trouble is not polled in a busy loop (etcd: 50 ms).
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
@@ -23,69 +38,105 @@ internal sealed class LeaderCalls(MemberNode node, ClusterState cluster, TimePro
     /// </summary>
     public static bool IsOfNoLeader(EtcdError error) =>
         error == EtcdErrors.NotLeader || error == EtcdErrors.LessorNotPrimary || error == EtcdErrors.LeaderChanged
-        || error == EtcdErrors.NoLeader || error == EtcdErrors.Timeout;
+        || error == EtcdErrors.NoLeader || error == EtcdErrors.Timeout || error == EtcdErrors.MemberStalled;
 
     /// <summary>The start time of a request, for <see cref="AskAsync"/>.</summary>
     public long Now => clock.GetTimestamp();
 
+    /// <summary>The leader, if one is known.</summary>
+    public Member? Leader => cluster.Current.Find(node.Leader);
+
     /// <summary>Retries until there is an answer.</summary>
+    /// <param name="kind">The kind of request.</param>
     /// <param name="here">Asks this member; false if it does not lead.</param>
-    /// <param name="there">Asks the leader at its peer URLs.</param>
+    /// <param name="there">Asks another member at its peer URLs.</param>
     /// <param name="began">When the request began.</param>
     /// <param name="cancellation">Cancels the wait.</param>
     /// <returns>Faults with the error of a refusal, with Timeout, with NoLeader if there is no leader in the end, or with Canceled.</returns>
     public async Task<T> AskAsync<T>(
+        LeaderCallKind kind,
         Func<CancellationToken, Task<(bool Answered, T Answer)>> here,
         Func<IReadOnlyList<string>, CancellationToken, Task<T>> there,
         long began,
         CancellationToken cancellation)
     {
-        TimeSpan left = requestTimeout - clock.GetElapsedTime(began);
-        using var timeout = new CancellationTokenSource(left > TimeSpan.Zero ? left : TimeSpan.Zero, clock);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellation, timeout.Token);
-        while (!either.IsCancellationRequested)
+        bool mayHaveChanged = false;
+        // A new connection gets past lost packets sooner than TCP's backoff. The limit doubles, so that a slow leader can still respond.
+        TimeSpan patience = options.ElectionTimeout;
+        for (int round = 0; !cancellation.IsCancellationRequested && Left(began) > TimeSpan.Zero; round++)
         {
+            MemberId leader = node.Leader;
             bool leads = node.LeadsIn != default;
-            try
+            using var abandoned = new CancellationTokenSource();
+            Task<(bool Answered, T Answer)>? attempt = leads ? here(abandoned.Token)
+                : (Leader ?? Relay(kind, round)) is { PeerUrls.Count: > 0 } other ? AskThereAsync(other, abandoned.Token)
+                : null;
+            if (attempt is not null)
             {
-                if (leads)
+                mayHaveChanged |= kind == LeaderCallKind.Change;
+                long sent = Now;
+                while (!attempt.IsCompleted && !cancellation.IsCancellationRequested && Left(began) > TimeSpan.Zero
+                    && (kind == LeaderCallKind.Change || (node.Leader == leader && (leads || clock.GetElapsedTime(sent) < patience))))
                 {
-                    (bool answered, T answer) = await here(either.Token);
-                    if (answered)
-                        return answer;
+                    await attempt.WaitAtMostAsync(Pause, clock, cancellation);
                 }
-                else if (Leader is { PeerUrls.Count: > 0 } leader)
+
+                if (!attempt.IsCompleted)
                 {
-                    return await there(leader.PeerUrls, either.Token);
+                    _ = attempt.MayFailLate();
+                    patience *= node.Leader == leader ? 2 : 1;
+                    Abandon(abandoned);
                 }
-            }
-            catch (Exception e) when (e is PeerCallException or OperationCanceledException)
-            {
-                // The leader cannot be reached: retry with the next one.
-            }
-            catch (EtcdErrorException e) when (IsOfNoLeader(e.Error) || (!leads && e.Error == EtcdErrors.TimeoutWaitAppliedIndex))
-            {
-                // The leader is changing, or is behind with applying entries.
+                else if (await OutcomeAsync(attempt, leads) is (true, var answer))
+                {
+                    return answer;
+                }
             }
 
-            await SleepAsync(either.Token);
+            if (node.Outage is not null && Leader is null)
+                break;
+
+            if (node.Leader == leader)
+                await TaskSource.New().Task.WaitAtMostAsync(Pause, clock, cancellation);
         }
 
+        // Clients take "no leader" as proof that nothing has changed.
         throw (cancellation.IsCancellationRequested ? EtcdErrors.Canceled
-            : Leader is null ? EtcdErrors.NoLeader : EtcdErrors.Timeout).ToException();
+            : Leader is null && !mayHaveChanged ? EtcdErrors.NoLeader : EtcdErrors.Timeout).ToException();
+
+        async Task<(bool, T)> AskThereAsync(Member member, CancellationToken stop) => (true, await there(member.PeerUrls, stop));
     }
 
-    private Member? Leader => cluster.Current.Find(node.Leader);
+    // Not CancelAsync, which goes through the thread pool.
+    private static void Abandon(CancellationTokenSource attempt) => attempt.Cancel();
 
-    private async Task SleepAsync(CancellationToken cancellation)
+    private static async Task<(bool Answered, T Answer)> OutcomeAsync<T>(Task<(bool Answered, T Answer)> attempt, bool isLocal)
     {
         try
         {
-            await Task.Delay(Pause, clock, cancellation);
+            return await attempt;
         }
-        catch (OperationCanceledException)
+        catch (Exception e) when (e is PeerCallException or OperationCanceledException)
         {
-            // The loop checks for cancellation.
+            // The leader cannot be reached.
+            return default;
         }
+        catch (EtcdErrorException e) when (IsOfNoLeader(e.Error) || (!isLocal && e.Error == EtcdErrors.TimeoutWaitAppliedIndex))
+        {
+            // The leader is changing, or is behind with applying entries.
+            return default;
+        }
+    }
+
+    private TimeSpan Left(long began) => options.RequestTimeout - clock.GetElapsedTime(began);
+
+    /// <summary>A member that may still reach the leader; not the lost leader itself, whose connection takes longer to time out.</summary>
+    private Member? Relay(LeaderCallKind kind, int round)
+    {
+        if (kind != LeaderCallKind.Relayed)
+            return null;
+
+        Member[] connected = [.. cluster.Current.Members.Where(m => m.Id != node.LastLeader && peers.ActiveFor(m.Id) is not null)];
+        return connected.Length > 0 ? connected[round % connected.Length] : null;
     }
 }

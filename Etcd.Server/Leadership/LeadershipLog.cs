@@ -34,4 +34,7 @@ internal static partial class LeadershipLog
 
     [LoggerMessage(1035, LogLevel.Warning, "leadership transfer failed")]
     public static partial void TransferFailed(ILogger log, string localMemberId, string error);
+
+    [LoggerMessage(1142, LogLevel.Warning, "handing over leadership to a healthier member")]
+    public static partial void HandingOver(ILogger log, string localMemberId, string transfereeMemberId, string cause);
 }

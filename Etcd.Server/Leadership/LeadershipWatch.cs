@@ -7,7 +7,8 @@ namespace Etcd.Server.Leadership;
 
 /// <summary>
 /// Watches the leadership at every tick: logs changes, ends the streams of clients that require a leader when there has been none for three election
-/// timeouts, and warns if ticks, and with them heartbeats, are late. <see cref="Tick"/>: the timer; the rest: any thread.
+/// timeouts or the member stalls, and warns if ticks, and with them heartbeats, are late.
+/// <see cref="Tick"/>: the timer; the rest: any thread.
 /// </summary>
 /// <param name="node">The node.</param>
 /// <param name="self">This member.</param>
@@ -27,6 +28,7 @@ internal sealed class LeadershipWatch(
     private string? _version;
     private long _lastTick;
     private int _ticksWithoutLeader;
+    private bool _isStalled;
 
     /// <summary>See <see cref="IMemberStatus.LeaderLost"/>.</summary>
     public CancellationToken LeaderLost => Volatile.Read(ref _lost).Token;
@@ -38,7 +40,9 @@ internal sealed class LeadershipWatch(
         LogLeader();
         LogVersion();
         _ticksWithoutLeader = node.Leader.IsNone ? _ticksWithoutLeader + 1 : 0;
-        if (_ticksWithoutLeader > 0 && _ticksWithoutLeader % (TimeoutsWithoutLeader * electionTicks) == 0)
+        bool wasStalled = _isStalled;
+        _isStalled = node.Outage is { IsStall: true };
+        if ((_isStalled && !wasStalled) || (_ticksWithoutLeader > 0 && _ticksWithoutLeader % (TimeoutsWithoutLeader * electionTicks) == 0))
         {
             // Not disposed, because another thread may be about to take its token. Cancelled asynchronously, because thousands of streams may end by
             // it and ticks must not wait.

@@ -83,13 +83,12 @@ internal sealed partial class LeaseManager
     /// </summary>
     public void AllowCheckpoints(bool resetByAll)
     {
-        bool writes = _options.Checkpoints ?? resetByAll;
-        if (Volatile.Read(ref _writesCheckpoints) == writes)
+        if (!ChangesCheckpoints(resetByAll))
             return;
 
         lock (_gate)
         {
-            Volatile.Write(ref _writesCheckpoints, writes);
+            Volatile.Write(ref _writesCheckpoints, resetByAll);
             _checkpointsDue.Clear();
             foreach (LeaseEntry lease in _leases.Values)
             {
@@ -99,6 +98,9 @@ internal sealed partial class LeaseManager
             }
         }
     }
+
+    /// <summary>Whether <see cref="AllowCheckpoints"/> would change anything. Thread-safe.</summary>
+    public bool ChangesCheckpoints(bool resetByAll) => _options.Checkpoints is null && Volatile.Read(ref _writesCheckpoints) != resetByAll;
 
     /// <summary>
     /// Restarts a lease's TTL. Thread-safe. The caller must first confirm by a read index that this member still leads: a leader
@@ -162,18 +164,28 @@ internal sealed partial class LeaseManager
         return NothingToDispose.Instance;
     }
 
-    /// <summary>Whether <see cref="RunOnce(List{LeaseId}, List{LeaseRecord})"/> would return anything. Thread-safe.</summary>
+    /// <summary>
+    /// Whether <see cref="RunOnce(List{LeaseId}, List{LeaseRecord})"/> may return anything. Thread-safe. Never waits for the lock, whose
+    /// holder may be visiting every lease.
+    /// </summary>
     public bool HasDue
     {
         get
         {
-            lock (_gate)
+            if (!_gate.TryEnter())
+                return IsPrimary;
+
+            try
             {
                 long now = _time.GetTimestamp();
                 return _isPrimary
                     && (_foreignCheckpoints.Count > 0
                         || _heap.Earliest is { } lease && lease.DueAt <= now
                         || _checkpointsDue.TryPeek(out (LeaseEntry Lease, long DueAt) first) && first.DueAt <= now);
+            }
+            finally
+            {
+                _gate.Exit();
             }
         }
     }

@@ -22,6 +22,9 @@ internal interface IMemberStatus
     /// <summary>The leader, if one is known.</summary>
     MemberId Leader { get; }
 
+    /// <summary>Why this member refuses writes and linearizable reads; null while it serves them.</summary>
+    Outage? Outage { get; }
+
     LogIndex Committed { get; }
 
     LogIndex Applied { get; }
@@ -50,8 +53,8 @@ internal interface IMemberStatus
     Task Started { get; }
 
     /// <summary>
-    /// Cancelled once this member has had no leader for three election timeouts; a new token replaces it then. Ends the streams whose
-    /// clients require a leader.
+    /// Cancelled once this member has had no leader for three election timeouts, or when it stalls; a new token replaces it then.
+    /// Ends the streams whose clients require a leader.
     /// </summary>
     CancellationToken LeaderLost { get; }
 }
@@ -180,7 +183,7 @@ internal interface IProposals
     /// <returns>
     /// The outcome, with <see cref="ApplyOutcome.Error"/> null. Fails with <see cref="Etcd.Protocol.Errors.EtcdErrorException"/>:
     /// the state machine's error, or "too many requests", "request is too large", "request timed out" (which leaves
-    /// open whether it will be applied), "no leader", "server stopped".
+    /// open whether it will be applied), "no leader", "member is stalled", "server stopped".
     /// </returns>
     Task<ApplyOutcome> ProposeAsync(RaftCommand command);
 }

@@ -68,5 +68,20 @@ internal interface IMemberEvents : IStateEvents
     {
     }
 
+    /// <summary>The member has begun to refuse calls, or the cause has changed.</summary>
+    void OnOutage(Outage outage)
+    {
+    }
+
+    /// <summary>The member serves calls again.</summary>
+    void OnOutageEnded(TimeSpan duration)
+    {
+    }
+
+    /// <summary>This member is unfit to lead, and begins to transfer leadership.</summary>
+    void OnHandover(MemberId target, string cause)
+    {
+    }
+
     private sealed class Silence : IMemberEvents;
 }

@@ -59,7 +59,7 @@ internal sealed class MemberNode : IProposals, IPeerInbox
         _reads = new LinearizableReads(_shared, _owner);
         _peers = new PeerMessages(_shared, _owner);
         _questions = new RaftQuestions(_shared, _owner);
-        _keeper = new ExpiredLeases(this, parts.Leases, parts.Cluster, parts.Auth, parts.Clock, parts.Events);
+        _keeper = new ExpiredLeases(this, parts.Leases, parts.Cluster, parts.Auth, parts.Clock, parts.Events, parts.Completions);
     }
 
     public NodeMetrics Metrics => _shared.Metrics;
@@ -73,8 +73,17 @@ internal sealed class MemberNode : IProposals, IPeerInbox
 
     public MemberId Leader => _shared.Status.Leader;
 
+    /// <inheritdoc cref="NodeStatus.LastLeader"/>
+    public MemberId LastLeader => _shared.Status.LastLeader;
+
     /// <inheritdoc cref="NodeStatus.LeadsIn"/>
     public Term LeadsIn => _shared.Status.LeadsIn;
+
+    /// <inheritdoc cref="LeaseRole.KeepsIn"/>
+    public Term KeepsLeasesIn => _shared.LeaseRole.KeepsIn;
+
+    /// <inheritdoc cref="NodeStatus.Outage"/>
+    public Outage? Outage => _shared.Status.Outage;
 
     public LogIndex Committed => _shared.Status.Committed;
 
@@ -180,6 +189,12 @@ internal sealed class MemberNode : IProposals, IPeerInbox
 
     /// <inheritdoc cref="IReads.LinearizeAsync"/>
     public ValueTask LinearizeAsync(CancellationToken cancellation) => _reads.LinearizeAsync(cancellation);
+
+    /// <summary>Completes when a quorum has confirmed the current leader (ReadIndex). Waits for neither the disk nor apply.</summary>
+    public Task ConfirmLeaderAsync(CancellationToken cancellation) => _reads.ConfirmLeaderAsync(cancellation);
+
+    /// <summary>Whether an entry that this leader has not applied yet may end a lease, or the permission to renew it.</summary>
+    public bool MayEndLease(LeaseId lease) => _shared.Revokes.MayEnd(lease);
 
     /// <summary>Completes when an index is applied and visible, however long that takes; fails when the member stops.</summary>
     public Task WhenApplied(LogIndex index) => _reads.WhenApplied(index);

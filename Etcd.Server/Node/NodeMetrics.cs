@@ -11,6 +11,7 @@ internal sealed class NodeMetrics(IMemberEvents? events = null)
 {
     private readonly ConcurrentDictionary<string, long> _promoteFailures = new(StringComparer.Ordinal);
     private long _leaderChanges;
+    private long _handovers;
     private long _proposalsFailed;
     private long _heartbeatsLate;
     private long _slowReadIndexes;
@@ -22,6 +23,9 @@ internal sealed class NodeMetrics(IMemberEvents? events = null)
 
     /// <summary>etcd_server_leader_changes_seen_total.</summary>
     public long LeaderChanges => Volatile.Read(ref _leaderChanges);
+
+    /// <summary>etcd_server_leader_handovers_total.</summary>
+    public long Handovers => Volatile.Read(ref _handovers);
 
     /// <summary>etcd_server_proposals_failed_total: timed out, or could not be proposed.</summary>
     public long ProposalsFailed => Volatile.Read(ref _proposalsFailed);
@@ -60,6 +64,8 @@ internal sealed class NodeMetrics(IMemberEvents? events = null)
     public DurationHistogram Commits { get; } = new(0.001, 14);
 
     internal void CountLeaderChange() => Interlocked.Increment(ref _leaderChanges);
+
+    internal void CountHandover() => Interlocked.Increment(ref _handovers);
 
     internal void CountFailedProposals(int count) => Interlocked.Add(ref _proposalsFailed, count);
 

@@ -17,6 +17,9 @@ internal sealed record NodeOptions
     /// </summary>
     public TimeSpan ElectionTimeout { get; init; } = TimeSpan.FromMilliseconds(Limits.ElectionTimeoutMilliseconds);
 
+    /// <summary>The unit of time in which a member judges its health: an election timeout, but at least a second.</summary>
+    public int StallTicks { get; init; } = Limits.ElectionTimeoutMilliseconds / Limits.HeartbeatMilliseconds;
+
     /// <summary>Ticks between checks for timed-out requests.</summary>
     public uint SweepTicks { get; init; } = 5;
 

@@ -8,6 +8,7 @@ internal sealed class NodeStatus
 {
     private long _term;
     private long _leader;
+    private long _lastLeader;
     private long _committed;
     private long _leadsIn;
     private bool _readsAreLocal;
@@ -15,6 +16,9 @@ internal sealed class NodeStatus
     public Term Term => new((ulong)Volatile.Read(ref _term));
 
     public MemberId Leader => new((ulong)Volatile.Read(ref _leader));
+
+    /// <summary>The leader, or the one that was lost last.</summary>
+    public MemberId LastLeader => new((ulong)Volatile.Read(ref _lastLeader));
 
     /// <summary>The term in which this member leads; zero if it does not.</summary>
     public Term LeadsIn => new((ulong)Volatile.Read(ref _leadsIn));
@@ -24,6 +28,13 @@ internal sealed class NodeStatus
     /// <summary>Whether this member, as a sole voter, knows the read index without asking anyone.</summary>
     public bool ReadsAreLocal => Volatile.Read(ref _readsAreLocal);
 
+    /// <summary>Why this member cannot serve; null if it can.</summary>
+    public Outage? Outage
+    {
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
+    }
+
     public void Publish(IRaft raft)
     {
         Volatile.Write(ref _term, (long)raft.Term.Value);
@@ -31,5 +42,7 @@ internal sealed class NodeStatus
         Volatile.Write(ref _leadsIn, (long)(raft.Role == RaftRole.Leader ? raft.Term.Value : 0));
         Volatile.Write(ref _committed, (long)raft.Committed.Value);
         Volatile.Write(ref _readsAreLocal, raft.LocalReadIndex is not null);
+        if (!raft.Leader.IsNone)
+            Volatile.Write(ref _lastLeader, (long)raft.Leader.Value);
     }
 }

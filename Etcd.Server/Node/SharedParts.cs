@@ -30,6 +30,8 @@ internal sealed class SharedParts
         Exports = new ExportRequests(Progress, End, parts.Events);
         InstallRetry = new InstallRetry(parts.Clock);
         Replacement = new PendingReplacement(Committed, Progress);
+        LeaseRole = new LeaseRole(parts);
+        Revokes = new UnappliedRevokes(Progress);
     }
 
     public MemberParts Parts { get; }
@@ -72,6 +74,12 @@ internal sealed class SharedParts
 
     /// <summary>From callers to the applying thread.</summary>
     public PendingReplacement Replacement { get; }
+
+    /// <summary>From the owner to the applying thread.</summary>
+    public LeaseRole LeaseRole { get; }
+
+    /// <summary>From the owner to renewals.</summary>
+    public UnappliedRevokes Revokes { get; }
 
     public InstallRetry InstallRetry { get; }
 

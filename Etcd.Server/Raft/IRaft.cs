@@ -30,6 +30,9 @@ internal interface IRaft
     /// <summary>The last index of the log, durable or not.</summary>
     LogIndex LastIndex { get; }
 
+    /// <summary>The index up to which the log is durable on this member. A majority of others may commit beyond it.</summary>
+    LogIndex DurableIndex { get; }
+
     /// <summary>
     /// The index at which a read that begins now is linearizable, if this member can tell without asking others: it must be the only voter,
     /// lead, and have committed an entry of its own term (raft thesis 6.4, step 1). Otherwise null, and the read must use

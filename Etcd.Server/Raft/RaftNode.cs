@@ -80,6 +80,9 @@ internal sealed partial class RaftNode : IRaft
     public LogIndex LastIndex => _log.Last;
 
     /// <inheritdoc/>
+    public LogIndex DurableIndex => _log.Durable;
+
+    /// <inheritdoc/>
     public LogIndex? LocalReadIndex =>
         Role == RaftRole.Leader && _members.IsSoleVoter(Id) && HasCommittedInTerm ? _log.Committed : null;
 

@@ -25,6 +25,28 @@ tests:
                 The member has seen no leader for a minute. If this is true of most members, the cluster accepts no writes. Check that a majority of
                 the members runs and that they reach each other.
 
+  - name: stalled member
+    interval: 30s
+    input_series:
+      - series: etcd_server_unavailable{job="etcd", instance="a", cause="disk"}
+        values: 0 0 1x8
+      - series: etcd_server_unavailable{job="etcd", instance="b", cause="disk"}
+        values: 0 0 1 0x7
+      - series: etcd_server_unavailable{job="etcd", instance="c", cause="no_leader"}
+        values: 1x10
+    alert_rule_test:
+      - alertname: EtcdMemberStalled
+        eval_time: 2m
+      - alertname: EtcdMemberStalled
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: etcd, instance: a, cause: disk}
+            exp_annotations:
+              summary: a is stalled (disk)
+              description: >-
+                The member refuses writes and linearizable reads. Check its disk if the cause is disk or apply, and its link to the leader
+                if the cause is behind.
+
   - name: leader changes
     interval: 1m
     input_series:

@@ -13,6 +13,18 @@ groups:
             The member has seen no leader for a minute. If this is true of most members, the cluster accepts no writes. Check that a majority of the
             members runs and that they reach each other.
 
+      # The original etcd lacks this metric. A stall that comes and goes keeps the alert firing.
+      - alert: EtcdMemberStalled
+        expr: max_over_time(etcd_server_unavailable{cause!="no_leader"}[1m]) == 1
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} is stalled ({{ $labels.cause }})"
+          description: >-
+            The member refuses writes and linearizable reads. Check its disk if the cause is disk or apply, and its link to the leader
+            if the cause is behind.
+
       # A leader that stops properly hands over, which is one change. Three members can be restarted in turn without an alert.
       - alert: EtcdLeaderChanges
         expr: max by (job) (increase(etcd_server_leader_changes_seen_total[15m])) >= 4

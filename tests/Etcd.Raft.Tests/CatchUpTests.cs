@@ -38,6 +38,23 @@ public sealed class CatchUpTests
         Assert.Equal(group[1].LastIndex, group[3].Committed);
     }
 
+    [Fact]
+    public void A_large_probe_is_retried_without_its_entries()
+    {
+        var group = new Group(3);
+        group.Campaign(1);
+        group.Drop = m => m.To == Group.Id(3) && m.Type == MessageType.App;
+        group.Step(1, new Message { Type = MessageType.Unreachable, From = Group.Id(3) });
+        group.Sent.Clear();
+        group.Propose(1, new string('x', 100_000));
+        group.Tick(1, 3);
+        Assert.Equal([1, 0, 0, 0], group.Sent.FindAll(group.Drop).Select(m => m.Entries.Length));
+
+        group.Drop = _ => false;
+        group.Tick(1, 2);
+        Assert.Equal(group[1].LastIndex, group[3].Committed);
+    }
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]

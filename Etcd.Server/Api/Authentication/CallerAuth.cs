@@ -152,8 +152,9 @@ internal sealed class CallerAuth(AuthStore store, IMemberStatus status, IReads r
         {
             await reads.LinearizeAsync(cancellation);
         }
-        catch (Exception e) when (e is EtcdErrorException or OperationCanceledException)
+        catch (Exception e) when (e is EtcdErrorException or OperationCanceledException && status.Outage is null)
         {
+            // During an outage the refusal is passed on instead: the token may well be valid on another member.
             throw Refuse(token);
         }
 

@@ -18,6 +18,8 @@ internal static class CallAdmission
     // The service itself checks that the read is serializable, as learners serve no others.
     private const string Range = "/etcdserverpb.KV/Range";
 
+    private const string Watch = "/etcdserverpb.Watch/Watch";
+
     /// <summary>The error for a refused call; null if it is admitted.</summary>
     public static Status? Refuse(HttpContext http, IMemberStatus status)
     {
@@ -26,6 +28,10 @@ internal static class CallAdmission
 
         if (status.IsLearner && !IsForLearners(http.Request.Path.Value))
             return EtcdErrors.NotSupportedForLearner.ToStatus();
+
+        // A watch would silently fall behind. The node refuses the other calls that it cannot serve.
+        if (status.Outage is { IsStall: true } stall && http.Request.Path.Value == Watch)
+            return stall.Refusal.ToStatus();
 
         return IsLeaderRequired(http.Request.Headers[RequireLeader]) && status.Leader.IsNone ? EtcdErrors.NoLeader.ToStatus() : null;
     }

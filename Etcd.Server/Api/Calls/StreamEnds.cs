@@ -8,7 +8,7 @@ namespace Etcd.Server.Api.Calls;
 /// <summary>Ends streams from the server's side, so that the client learns why.</summary>
 internal static class StreamEnds
 {
-    /// <summary>Cancelled when the member has lost its leader for too long, if the client requires one; else never.</summary>
+    /// <summary>Cancelled when the member has lost its leader for too long or stalls, if the client requires one; else never.</summary>
     public static CancellationToken LeaderLost(this ServerCallContext context, IMemberStatus status) =>
         context.RequestHeaders.GetValue(CallAdmission.RequireLeader) == "true" ? status.LeaderLost : CancellationToken.None;
 
@@ -41,7 +41,7 @@ internal static class StreamEnds
     {
         ArgumentNullException.ThrowIfNull(api);
         return api.Stopping.IsCancellationRequested ? EtcdErrors.Stopped
-            : leaderLost.IsCancellationRequested ? EtcdErrors.NoLeader
+            : leaderLost.IsCancellationRequested ? api.Status.Outage?.Refusal ?? EtcdErrors.NoLeader
             : otherwise;
     }
 }

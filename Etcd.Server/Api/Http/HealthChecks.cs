@@ -1,5 +1,4 @@
 using System.Text;
-using Etcd.Protocol.Errors;
 using Etcd.Server.Alarms;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
@@ -25,15 +24,16 @@ internal sealed class HealthChecks
     }
 
     /// <summary>Liveness: the process answers from its own state and needs no restart.</summary>
-    public static HealthChecks Live(ApiContext api) => new(api, "livez", ("serializable_read", stop => Read(api, serializable: true, stop)));
+    public static HealthChecks Live(ApiContext api) =>
+        new(api, "livez", ("serializable_read", stop => ReadCheck.RunAsync(api, serializable: true, stop)));
 
     /// <summary>Readiness: clients may be sent to this member.</summary>
     public static HealthChecks Ready(ApiContext api) => new(
         api,
         "readyz",
         ("data_corruption", _ => Task.FromResult(Corruption(api))),
-        ("serializable_read", stop => Read(api, serializable: true, stop)),
-        ("linearizable_read", stop => Read(api, serializable: false, stop)),
+        ("serializable_read", stop => ReadCheck.RunAsync(api, serializable: true, stop)),
+        ("linearizable_read", stop => ReadCheck.RunAsync(api, serializable: false, stop)),
         ("non_learner", _ => Task.FromResult(api.Status.IsLearner ? "not supported for learner" : null)));
 
     /// <summary>Maps the combined path and one for each check.</summary>
@@ -53,12 +53,6 @@ internal sealed class HealthChecks
         }
 
         return null;
-    }
-
-    private static async Task<string?> Read(ApiContext api, bool serializable, CancellationToken cancellation)
-    {
-        EtcdError? error = await ReadCheck.RunAsync(api, serializable, cancellation);
-        return error?.Text;
     }
 
     private IReadOnlyList<(string Name, Func<CancellationToken, Task<string?>> Run)> Wanted(HttpContext http)

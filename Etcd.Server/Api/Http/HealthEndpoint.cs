@@ -1,5 +1,4 @@
 using System.Text.Json;
-using Etcd.Protocol.Errors;
 using Etcd.Server.Alarms;
 using Etcd.Server.Api.Maintenance;
 using Etcd.Server.Primitives;
@@ -65,7 +64,7 @@ internal static class HealthEndpoint
 
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         timeout.CancelAfter(api.Options.RequestTimeout);
-        EtcdError? error = await ReadCheck.RunAsync(api, serializable, timeout.Token);
-        return error is null ? "" : "RANGE ERROR:" + error.Text;
+        string? error = await ReadCheck.RunAsync(api, serializable, timeout.Token);
+        return error is null ? "" : "RANGE ERROR:" + error;
     }
 }

@@ -43,6 +43,9 @@ internal sealed class MaintenanceService(ApiContext api) : Protocol.Etcdserverpb
         if (api.Status.Leader.IsNone)
             response.Errors.Add(EtcdErrors.NoLeader.Text);
 
+        if (api.Status.Outage is { IsStall: true } stall)
+            response.Errors.Add(stall.Text);
+
         response.Errors.AddRange(api.Alarms.Raised.Select(AlarmText.Of));
 
         return response;

@@ -47,6 +47,15 @@ internal sealed partial class MemberFigures(ApiContext api)
             Gauge("etcd_server_is_learner", "Whether or not this member is a learner. 1 if is, 0 otherwise.", () => status.IsLearner ? 1 : 0),
             Counter("etcd_server_leader_changes_seen_total", "The number of leader changes seen.", () => node.LeaderChanges)
                 .As("etcd.server.leader_changes", "{change}"),
+            Gauge(
+                "etcd_server_unavailable",
+                "1 for the cause while this member refuses writes and linearizable reads, 0 otherwise.",
+                () => Outage.All.Select(outage => new Sample(status.Outage == outage ? 1 : 0, ("cause", outage.Name))))
+                .As("etcd.server.unavailable", "1"),
+            Counter(
+                "etcd_server_leader_handovers_total",
+                "The total number of leadership transfers that this member began because it was stalled or its disk was slow.",
+                () => node.Handovers).As("etcd.server.leader_handovers", "{transfer}"),
             Counter(
                 "etcd_server_heartbeat_send_failures_total",
                 "The total number of leader heartbeat send failures (likely overloaded from slow disk).",

@@ -35,6 +35,6 @@ internal interface ITokens
 
     void Clear();
 
-    /// <summary>Removes expired tokens from time to time. Called at every tick, by one thread at a time.</summary>
+    /// <summary>Removes expired tokens from time to time. Called about once a second, by any thread.</summary>
     void RunOnce();
 }

@@ -17,7 +17,8 @@ namespace Etcd.Server.Lease.Expiry;
 /// <para>A renewal resets the checkpoint to zero. That zero must follow any remainder computed before the renewal, so it is proposed
 /// only when no remainder is between its computation and the node's queue.</para>
 /// </summary>
-internal sealed class ExpiredLeases(MemberNode node, LeaseManager leases, ClusterState cluster, AuthStore? auth, TimeProvider clock, IMemberEvents events)
+internal sealed class ExpiredLeases(
+    MemberNode node, LeaseManager leases, ClusterState cluster, AuthStore? auth, TimeProvider clock, IMemberEvents events, ICompletions pool)
 {
     private readonly List<LeaseId> _expired = [];
     private readonly List<LeaseRecord> _checkpoints = [];
@@ -27,6 +28,8 @@ internal sealed class ExpiredLeases(MemberNode node, LeaseManager leases, Cluste
     // Incomplete while remainders are computed but not yet in the node's queue.
     private volatile Task _noted = Task.CompletedTask;
 
+    private bool AllResetCheckpoints => cluster.Current.Members.All(static member => member.ResetsLeaseCheckpoints);
+
     /// <summary>Call once per heartbeat interval. Thread-safe.</summary>
     public void Tick()
     {
@@ -34,12 +37,18 @@ internal sealed class ExpiredLeases(MemberNode node, LeaseManager leases, Cluste
         if (clock.GetElapsedTime(Volatile.Read(ref _checkedAt), now) < TimeSpan.FromMilliseconds(Limits.LeaseTickMilliseconds))
             return;
 
-        leases.AllowCheckpoints(cluster.Current.Members.All(static member => member.ResetsLeaseCheckpoints));
+        if (leases.ChangesCheckpoints(AllResetCheckpoints))
+        {
+            // The change visits every lease, which the tick's thread must not.
+            pool.Post(new WorkItem(() => leases.AllowCheckpoints(AllResetCheckpoints)));
+            return;
+        }
+
         if (!leases.HasDue || Interlocked.CompareExchange(ref _busy, 1, 0) != 0)
             return;
 
         Volatile.Write(ref _checkedAt, now);
-        Term term = node.LeadsIn;
+        Term term = node.KeepsLeasesIn;
         if (term == default)
         {
             Volatile.Write(ref _busy, 0);
@@ -63,7 +72,7 @@ internal sealed class ExpiredLeases(MemberNode node, LeaseManager leases, Cluste
 
     private void Confirmed(Term term, EtcdError? error)
     {
-        if (error is null && node.LeadsIn == term)
+        if (error is null && node.KeepsLeasesIn == term)
         {
             _expired.Clear();
             _checkpoints.Clear();

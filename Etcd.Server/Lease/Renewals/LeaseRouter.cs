@@ -18,14 +18,14 @@ internal sealed class LeaseRouter(MemberNode node, LeaseManager leases, IPeerCal
     public async Task<long> RenewAsync(LeaseId lease, Func<ValueTask>? check, CancellationToken cancellation)
     {
         long began = leader.Now;
-        // Fast path for the common case: clients of the leader need no retry logic.
+        // Fast path for the common case: on the leader, a renewal that needs no log entry needs no timers either.
         if (node.LeadsIn != default)
         {
             try
             {
-                (LeaseStatus status, long ttl) = await RenewHereAsync(lease, check, cancellation);
-                if (status != LeaseStatus.NotPrimary)
-                    return ttl;
+                (LeaseRenewal renewal, _) = await ResetTtlAsync(lease, check, cancellation);
+                if (renewal is { Status: LeaseStatus.Ok or LeaseStatus.NotFound, HasCheckpoint: false })
+                    return renewal.TtlSeconds;
             }
             catch (EtcdErrorException e) when (LeaderCalls.IsOfNoLeader(e.Error))
             {
@@ -34,6 +34,7 @@ internal sealed class LeaseRouter(MemberNode node, LeaseManager leases, IPeerCal
         }
 
         return await leader.AskAsync(
+            LeaderCallKind.Relayed,
             async stop =>
             {
                 (LeaseStatus status, long ttl) = await RenewHereAsync(lease, check, stop);
@@ -60,6 +61,7 @@ internal sealed class LeaseRouter(MemberNode node, LeaseManager leases, IPeerCal
     /// <inheritdoc/>
     public async Task<LeaseTimeToLive> TimeToLiveAsync(LeaseId lease, bool withKeys, CancellationToken cancellation) =>
         await leader.AskAsync(
+            LeaderCallKind.Idempotent,
             async stop =>
             {
                 LeaseTimeToLive known = await TimeToLiveHereAsync(lease, withKeys, stop);
@@ -84,12 +86,7 @@ internal sealed class LeaseRouter(MemberNode node, LeaseManager leases, IPeerCal
     /// <returns>Ok with the TTL; NotFound or NotPrimary with zero. Fails like a linearizable read or the check.</returns>
     public async Task<(LeaseStatus Status, long Ttl)> RenewHereAsync(LeaseId lease, Func<ValueTask>? check, CancellationToken cancellation)
     {
-        await node.LinearizeAsync(cancellation);
-        if (check is not null)
-            await check();
-
-        Term term = node.LeadsIn;
-        LeaseRenewal renewal = leases.Renew(lease);
+        (LeaseRenewal renewal, Term term) = await ResetTtlAsync(lease, check, cancellation);
         switch (renewal.Status)
         {
             case LeaseStatus.Ok when renewal.HasCheckpoint:
@@ -112,7 +109,41 @@ internal sealed class LeaseRouter(MemberNode node, LeaseManager leases, IPeerCal
         await node.LinearizeAsync(cancellation);
         LeaseTimeToLive known = leases.TimeToLive(lease, withKeys);
         // A member that has just lost leadership still knows the leases, but its answer may be outdated.
-        return leases.IsPrimary ? known : known with { Status = LeaseStatus.NotPrimary };
+        return node.KeepsLeasesIn != default ? known : known with { Status = LeaseStatus.NotPrimary };
+    }
+
+    /// <summary>Passes on the renewal of a member that cannot reach the leader. One attempt: that member retries.</summary>
+    /// <returns>The TTL. Fails with LeaseNotFound, or with LessorNotPrimary if this member reaches no leader either.</returns>
+    public async Task<long> RelayRenewalAsync(LeaseId lease, CancellationToken cancellation)
+    {
+        try
+        {
+            // This cannot loop: a former leader only knows leaders of later terms.
+            if (leader.Leader is { } current)
+                return await calls.RenewAsync(current.PeerUrls, lease, cancellation);
+        }
+        catch (PeerCallException)
+        {
+            // As if there were no leader.
+        }
+
+        throw EtcdErrors.LessorNotPrimary.ToException();
+    }
+
+    /// <summary>Waits for apply only if that may change the result, so that a slow disk or an expensive entry costs no lease.</summary>
+    private async ValueTask<(LeaseRenewal Renewal, Term Term)> ResetTtlAsync(
+        LeaseId lease, Func<ValueTask>? check, CancellationToken cancellation)
+    {
+        await node.ConfirmLeaderAsync(cancellation);
+        // In this order: what is no longer unapplied shows in the leases.
+        if (node.KeepsLeasesIn == default || node.MayEndLease(lease) || !leases.Exists(lease))
+            await node.LinearizeAsync(cancellation);
+
+        if (check is not null)
+            await check();
+
+        Term term = node.KeepsLeasesIn;
+        return (term == default ? new LeaseRenewal(LeaseStatus.NotPrimary, 0) : leases.Renew(lease), term);
     }
 
     /// <summary>
@@ -120,9 +151,6 @@ internal sealed class LeaseRouter(MemberNode node, LeaseManager leases, IPeerCal
     /// </summary>
     private async Task<bool> ForgetCheckpointAsync(LeaseId lease, LeaseRenewal renewal, Term term)
     {
-        if (term == default)
-            return false;
-
         try
         {
             await node.ForgetCheckpointAsync(lease, renewal, term);

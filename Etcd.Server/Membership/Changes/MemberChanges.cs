@@ -86,6 +86,7 @@ internal sealed class MemberChanges(ChangeParts parts) : IMemberChanges
 
     /// <inheritdoc/>
     public Task<IReadOnlyList<Member>> PromoteAsync(MemberId id, string? token, CancellationToken cancellation) => parts.Leader.AskAsync(
+        LeaderCallKind.Change,
         async stop =>
         {
             try

@@ -92,8 +92,10 @@ internal sealed class OwnAttributes(
             }
             catch (EtcdErrorException e) when (e.Error != EtcdErrors.Stopped)
             {
-                // No quorum yet, or the disk stalls. Retry: the entry may be applied twice.
-                MembershipLog.PublishFailed(log, self.ToString(), e.Error.Text);
+                // No quorum yet, or the disk stalls. Retry: the entry may be applied twice. An outage is logged once, elsewhere.
+                if (node.Outage is null)
+                    MembershipLog.PublishFailed(log, self.ToString(), e.Error.Text);
+
                 await Task.Delay(RetryDelay, clock, stop);
             }
         }

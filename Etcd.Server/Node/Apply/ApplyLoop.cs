@@ -15,6 +15,7 @@ internal sealed class ApplyLoop(SharedParts shared, NoSpaceAlarm noSpace)
     private readonly PendingReplacement _replacement = shared.Replacement;
     private readonly InstallRetry _retry = shared.InstallRetry;
     private readonly StoreMaintenance _maintenance = shared.Maintenance;
+    private readonly LeaseRole _leaseRole = shared.LeaseRole;
 
     // Only for the thread inside.
     private readonly EntryApplier _entries = new(shared, noSpace);
@@ -22,7 +23,7 @@ internal sealed class ApplyLoop(SharedParts shared, NoSpaceAlarm noSpace)
     private readonly StateInstaller _installer = new(shared);
     private int _running;
 
-    private bool HasWork => _exports.HasAny || _committed.HasWork(snapshots: !_retry.IsWaiting) || _replacement.IsDue;
+    private bool HasWork => _exports.HasAny || _committed.HasWork(snapshots: !_retry.IsWaiting) || _replacement.IsDue || _leaseRole.IsDue;
 
     /// <summary>Does one step of the state machine's maintenance, if no thread is applying.</summary>
     /// <returns>When to call again, as <see cref="IStateMachine.Maintain"/> says.</returns>
@@ -46,7 +47,7 @@ internal sealed class ApplyLoop(SharedParts shared, NoSpaceAlarm noSpace)
         // Look again after leaving: a thread that enqueued in between found this one inside and left.
         while (HasWork && TryEnter())
         {
-            while (_exporter.ExportState() || _entries.ApplyBatch() || _entries.SkipDamaged()
+            while (_leaseRole.Run() || _exporter.ExportState() || _entries.ApplyBatch() || _entries.SkipDamaged()
                 || _installer.InstallSnapshot() || _installer.ReplaceState())
             {
                 any = true;

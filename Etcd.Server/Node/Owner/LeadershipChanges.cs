@@ -46,7 +46,7 @@ internal sealed class LeadershipChanges(SharedParts shared, ReadRounds reads, Le
         if (_keepsLeases)
         {
             _keepsLeases = false;
-            _parts.Leases.Demote();
+            shared.LeaseRole.Set(default);
         }
 
         _ledTerm = led;
@@ -92,14 +92,7 @@ internal sealed class LeadershipChanges(SharedParts shared, ReadRounds reads, Le
             return;
 
         _keepsLeases = keeps;
-        if (keeps)
-        {
-            _parts.Leases.Promote(_parts.Options.ElectionTimeout);
-        }
-        else
-        {
-            _parts.Leases.Demote();
-        }
+        shared.LeaseRole.Set(keeps ? _ledTerm : default);
     }
 
     private void AwaitApplied()

@@ -24,6 +24,10 @@ internal sealed class OwnerStep
     private readonly ReadyHandler _ready;
     private readonly PeerList _peers;
     private readonly RequestTimeouts _timeouts;
+    private readonly ForwardedProposals _forwarded;
+    private readonly DiskPace _pace;
+    private readonly OutageDetector _outages;
+    private readonly LeaderHandover _handover;
     private readonly List<Proposal> _refused = [];
     private uint _ticksEver;
 
@@ -41,6 +45,10 @@ internal sealed class OwnerStep
         _ready = new ReadyHandler(shared, _reads, _leadership);
         _peers = new PeerList(shared);
         _timeouts = new RequestTimeouts(shared, _reads, _transfers, _leadership);
+        _forwarded = new ForwardedProposals(shared.Parts, _guard);
+        _pace = new DiskPace(shared.Parts);
+        _outages = new OutageDetector(shared, _pace, _reads);
+        _handover = new LeaderHandover(shared, _pace);
         shared.Status.Publish(_raft);
         _leadership.OnApplied();
     }
@@ -49,8 +57,12 @@ internal sealed class OwnerStep
     public bool Run()
     {
         bool written = _ready.TakeWritten();
-        bool any = written | TakeArrivals() | TakeTicks() | TakeApplied() | TakeQuestions();
+        if (written)
+            _outages.OnWritten();
 
+        bool any = written | TakeArrivals() | TakeTicks() | TakeApplied() | TakeQuestions();
+        _outages.Observe();
+        _forwarded.Release();
         bool more;
         do
         {
@@ -62,6 +74,7 @@ internal sealed class OwnerStep
                 more = any = true;
         }
         while (more && (_reads.CanStart || (_shared.Proposals.HasRequests && !_shared.Log.IsWriting)));
+        _pace.Observe();
         _shared.Status.Publish(_raft);
         return any | more;
     }
@@ -103,10 +116,11 @@ internal sealed class OwnerStep
             }
             else if (message.Type == MessageType.Prop)
             {
-                _guard.Step(_raft, message);
+                _forwarded.Step(arrival);
             }
-            else
+            else if (message.Type != MessageType.TimeoutNow || _shared.Status.Outage is not { IsStall: true })
             {
+                // A stalled member declines the leadership: it would only hand it on.
                 _raft.Step(message);
             }
 
@@ -121,6 +135,7 @@ internal sealed class OwnerStep
         int ticks = _inbox.TakeTicks();
         for (int i = 0; i < ticks; i++)
         {
+            CheckHealth();
             _raft.Tick();
             _reads.Tick();
             _shared.Log.Tick();
@@ -136,6 +151,22 @@ internal sealed class OwnerStep
         }
 
         return ticks > 0;
+    }
+
+    private void CheckHealth()
+    {
+        _pace.Tick();
+        _outages.Tick();
+        _handover.Tick();
+        if (_shared.Status.Outage is not { } outage)
+            return;
+
+        // What waits and has had no effect is refused like a new call, so that its client can go elsewhere.
+        _proposals.TakeUnproposed(_refused);
+        Refuse(outage.Refusal);
+        _shared.Waiters.Expire(long.MaxValue, outage.Refusal);
+        if (_raft.Leader.IsNone)
+            _reads.Expire(long.MaxValue, outage.Refusal);
     }
 
     /// <summary>Tells raft what was applied, so that it can release entries, and passes on membership changes in log order.</summary>
@@ -207,18 +238,18 @@ internal sealed class OwnerStep
             any |= _proposals.ProposeChange(_raft);
 
         if (_refused.Count > 0)
-            Refuse();
+            Refuse(EtcdErrors.NotLeader);
 
         return any;
     }
 
-    /// <summary>Answers requests that only the leader of another term could have proposed.</summary>
-    private void Refuse()
+    /// <summary>Fails requests that were never proposed.</summary>
+    private void Refuse(EtcdError error)
     {
         // Skip requests that were answered meanwhile.
         _refused.RemoveAll(proposal => !_shared.Pending.TryTake(proposal.Id, out _));
         _shared.Metrics.CountFailedProposals(_refused.Count);
-        Proposal.Refuse(_refused, EtcdErrors.NotLeader, _shared.Parts.Completions);
+        Proposal.Refuse(_refused, error, _shared.Parts.Completions);
         _refused.Clear();
     }
 }

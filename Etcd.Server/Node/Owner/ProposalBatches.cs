@@ -72,6 +72,18 @@ internal sealed class ProposalBatches(ProposalInbox inbox, GuardedProposals guar
         return false;
     }
 
+    /// <summary>Removes all requests that raft has not accepted.</summary>
+    public void TakeUnproposed(List<Proposal> into)
+    {
+        into.AddRange(_batch);
+        _batch.Clear();
+        while (inbox.TryTakeRequest(out Proposal? request))
+            into.Add(request);
+
+        for (; inbox.TryPeekChange(out Proposal? change); inbox.TakeChange())
+            into.Add(change);
+    }
+
     private void TakeBatch(IRaft raft, List<Proposal> refused)
     {
         _batch.RemoveAll(static proposal => proposal.IsSettled);

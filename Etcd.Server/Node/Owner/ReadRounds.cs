@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using Etcd.Protocol.Errors;
 using Etcd.Server.Node.Apply;
 using Etcd.Server.Node.Requests;
+using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
 
 namespace Etcd.Server.Node.Owner;
@@ -26,6 +27,9 @@ internal sealed class ReadRounds(SharedParts shared)
 
     /// <summary>Whether the next request can be sent.</summary>
     public bool CanStart => _contexts.Count == 0 && _inbox.HasAny;
+
+    /// <summary>The highest read index received. A member that lags learns the leader's commit index only from this.</summary>
+    public LogIndex HighestIndex { get; private set; }
 
     /// <summary>Sends a request for the waiting reads if none is in progress; repeats one that was not answered in time.</summary>
     /// <returns>Whether anything was sent.</returns>
@@ -64,19 +68,17 @@ internal sealed class ReadRounds(SharedParts shared)
         }
 
         List<IRead> reads = TakeAsking();
-        if (_progress.Applied >= state.Index)
+        HighestIndex = state.Index;
+        if (_progress.Applied < state.Index && reads.FindAll(static read => read.AwaitsApply) is { Count: > 0 } waiting)
         {
-            if (!InlinePolicy.MayAnswer(reads) || Interlocked.CompareExchange(ref _short, new AnswerBatch([.. reads]), null) is not null)
-                AnswerBatch.Post(_parts.Completions, reads);
-        }
-        else
-        {
-            _waiters.Add(state.Index, reads);
+            reads.RemoveAll(static read => read.AwaitsApply);
+            _waiters.Add(state.Index, waiting);
             if (_progress.Applied >= state.Index)
                 _waiters.Release(state.Index);
         }
 
-        reads.Clear();
+        if (!InlinePolicy.MayAnswer(reads) || Interlocked.CompareExchange(ref _short, new AnswerBatch([.. reads]), null) is not null)
+            AnswerBatch.Post(_parts.Completions, reads);
     }
 
     /// <summary>Takes the confirmed reads that need not wake the pool, for the caller to answer. Any thread.</summary>
@@ -93,14 +95,14 @@ internal sealed class ReadRounds(SharedParts shared)
     }
 
     /// <summary>Answers the reads whose deadline is before a timestamp.</summary>
-    public void Expire(long before)
+    public void Expire(long before, EtcdError error)
     {
         List<IRead> expired = [];
-        _asking.RemoveAll(read => read.Expire(before, EtcdErrors.Timeout, expired));
+        _asking.RemoveAll(read => read.Expire(before, error, expired));
         if (_asking.Count == 0)
             EndRound();
 
-        _inbox.Expire(before, expired);
+        _inbox.Expire(before, error, expired);
         if (expired.Count > 0)
             _metrics.CountSlowReadIndex();
 

@@ -117,6 +117,9 @@ internal sealed class ReadyHandler
         _raft.Ready(_ready);
         _leadership.Check();
         _shared.Status.Publish(_raft);
+        if (_raft.Role == RaftRole.Leader)
+            _shared.Revokes.Add(CollectionsMarshal.AsSpan(_ready.Entries));
+
         _sender.Send(_ready.Messages);
         foreach (ReadState state in _ready.ReadStates)
             _reads.Answer(state);

@@ -28,8 +28,8 @@ internal sealed class RequestTimeouts(SharedParts shared, ReadRounds reads, Lead
 
         AnswerBatch.Post(_parts.Completions, expired);
         shared.Proposals.DropSettled();
-        reads.Expire(now);
-        shared.Waiters.Expire(now);
+        reads.Expire(now, EtcdErrors.Timeout);
+        shared.Waiters.Expire(now, EtcdErrors.TimeoutWaitAppliedIndex);
         transfers.EndReached();
     }
 

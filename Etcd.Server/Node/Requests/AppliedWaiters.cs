@@ -49,13 +49,13 @@ internal sealed class AppliedWaiters(ICompletions completions)
     }
 
     /// <summary>Answers the reads whose deadline is before a timestamp.</summary>
-    public void Expire(long before)
+    public void Expire(long before, EtcdError error)
     {
         List<IRead> expired = [];
         lock (_gate)
         {
             foreach ((Waiter waiter, _) in _waiting.UnorderedItems)
-                waiter.Reads.RemoveAll(read => read.Expire(before, EtcdErrors.TimeoutWaitAppliedIndex, expired));
+                waiter.Reads.RemoveAll(read => read.Expire(before, error, expired));
         }
 
         AnswerBatch.Post(completions, expired);

@@ -25,6 +25,9 @@ internal sealed class ClientProposals(SharedParts shared, RaftOwner owner)
         if (isDamaged && command.Kind != RaftCommandKind.Alarm)
             return Task.FromException<ApplyOutcome>(EtcdErrors.Corrupt.ToException());
 
+        if (shared.Status.Outage is { } outage)
+            return Task.FromException<ApplyOutcome>(outage.Refusal.ToException());
+
         if ((!isDamaged && shared.Status.Committed > shared.Progress.Applied + Limits.CommittedApplyGapMax) || shared.Proposals.IsFull)
             return Task.FromException<ApplyOutcome>(EtcdErrors.TooManyRequests.ToException());
 
@@ -47,6 +50,9 @@ internal sealed class ClientProposals(SharedParts shared, RaftOwner owner)
     {
         if (shared.End.Reason is { } stopped)
             return Task.FromException<ApplyOutcome>(stopped.ToException());
+
+        if (shared.Status.Outage is { } outage)
+            return Task.FromException<ApplyOutcome>(outage.Refusal.ToException());
 
         if (shared.Proposals.HasManyChanges)
             return Task.FromException<ApplyOutcome>(EtcdErrors.TooManyRequests.ToException());

@@ -12,6 +12,9 @@ internal interface IRead : IAnswer
     /// <summary>Whether its caller has stopped waiting.</summary>
     bool IsGone { get; }
 
+    /// <summary>Whether it waits until the read index is applied, or only until a quorum has confirmed the leader.</summary>
+    bool AwaitsApply => true;
+
     /// <summary>Why it failed; null if the read may go on.</summary>
     EtcdError? Error { get; set; }
 
@@ -46,6 +49,8 @@ internal sealed class ClientRead : TaskCompletionSource, IRead
     public long Deadline { get; }
 
     public bool IsShort { get; } = Trampoline.IsRunning;
+
+    public bool AwaitsApply { get; init; } = true;
 
     public bool IsGone => Task.IsCompleted;
 

@@ -27,6 +27,9 @@ internal sealed class LinearizableReads(SharedParts shared, RaftOwner owner)
         if (_progress.IsDamaged)
             return ValueTask.FromException(EtcdErrors.Corrupt.ToException());
 
+        if (_status.Outage is { } outage)
+            return ValueTask.FromException(outage.Refusal.ToException());
+
         if (!_status.ReadsAreLocal)
         {
             var asking = new ClientRead(Deadline(), cancellation);
@@ -36,6 +39,17 @@ internal sealed class LinearizableReads(SharedParts shared, RaftOwner owner)
 
         LogIndex index = _status.Committed;
         return _progress.Applied >= index ? ValueTask.CompletedTask : new ValueTask(WaitApplied(index, cancellation));
+    }
+
+    /// <inheritdoc cref="MemberNode.ConfirmLeaderAsync"/>
+    public Task ConfirmLeaderAsync(CancellationToken cancellation)
+    {
+        if (_status.ReadsAreLocal && _end.Reason is null)
+            return Task.CompletedTask;
+
+        var asking = new ClientRead(Deadline(), cancellation) { AwaitsApply = false };
+        Ask(asking);
+        return asking.Task;
     }
 
     /// <inheritdoc cref="MemberNode.WhenApplied"/>

@@ -53,12 +53,13 @@ internal sealed class ReadInbox(ICompletions completions)
 
     /// <summary>Removes the reads whose deadline is before a timestamp.</summary>
     /// <param name="before">The timestamp.</param>
+    /// <param name="error">Their error.</param>
     /// <param name="expired">Receives the reads to answer.</param>
-    public void Expire(long before, List<IRead> expired)
+    public void Expire(long before, EtcdError error, List<IRead> expired)
     {
         lock (_gate)
         {
-            _reads.RemoveAll(read => read.Expire(before, EtcdErrors.Timeout, expired));
+            _reads.RemoveAll(read => read.Expire(before, error, expired));
             Volatile.Write(ref _hasAny, _reads.Count > 0);
         }
     }

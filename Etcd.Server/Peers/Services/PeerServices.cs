@@ -23,7 +23,6 @@ namespace Etcd.Server.Peers.Services;
 /// <param name="replacement">Answers members without data.</param>
 /// <param name="auth">Checks the user on whose behalf another member asks.</param>
 /// <param name="restores">Takes prepared states.</param>
-/// <param name="clock">The clock.</param>
 internal sealed class PeerServices(
     MemberNode node,
     ClusterState cluster,
@@ -32,12 +31,8 @@ internal sealed class PeerServices(
     MemberChanges changes,
     MemberReplacement replacement,
     CallerAuth auth,
-    Restores restores,
-    TimeProvider clock) : IPeerServices
+    Restores restores) : IPeerServices
 {
-    // etcd's time limit for the apply loop to catch up (applyTimeout).
-    private static readonly TimeSpan ApplyTimeout = TimeSpan.FromSeconds(1);
-
     /// <inheritdoc/>
     public IReadOnlyList<Member> Members => cluster.Current.Members;
 
@@ -86,7 +81,10 @@ internal sealed class PeerServices(
     /// <inheritdoc/>
     public async ValueTask<long> RenewAsync(LeaseId lease, CancellationToken cancellation)
     {
-        (LeaseStatus status, long ttl) = await HereAsync(stop => leases.RenewHereAsync(lease, null, stop), cancellation);
+        if (node.LeadsIn == default)
+            return await leases.RelayRenewalAsync(lease, cancellation);
+
+        (LeaseStatus status, long ttl) = await leases.RenewHereAsync(lease, null, cancellation);
         return status switch
         {
             LeaseStatus.Ok => ttl,
@@ -98,7 +96,10 @@ internal sealed class PeerServices(
     /// <inheritdoc/>
     public async ValueTask<PeerLease> LeaseTimeToLiveAsync(LeaseId lease, bool withKeys, CancellationToken cancellation)
     {
-        LeaseTimeToLive known = await HereAsync(stop => leases.TimeToLiveHereAsync(lease, withKeys, stop), cancellation);
+        if (node.LeadsIn == default)
+            throw EtcdErrors.LessorNotPrimary.ToException();
+
+        LeaseTimeToLive known = await leases.TimeToLiveHereAsync(lease, withKeys, cancellation);
         return known.Status switch
         {
             LeaseStatus.Ok => new PeerLease(known.RemainingSeconds, known.GrantedSeconds, known.Keys),
@@ -133,22 +134,5 @@ internal sealed class PeerServices(
     {
         if (store.IsDamaged)
             throw EtcdErrors.Corrupt.ToException();
-    }
-
-    private async Task<T> HereAsync<T>(Func<CancellationToken, Task<T>> ask, CancellationToken cancellation)
-    {
-        if (node.LeadsIn == default)
-            throw EtcdErrors.LessorNotPrimary.ToException();
-
-        try
-        {
-            await node.WhenApplied(node.Committed).WaitAsync(ApplyTimeout, clock, cancellation);
-        }
-        catch (TimeoutException)
-        {
-            throw EtcdErrors.Timeout.ToException();
-        }
-
-        return await ask(cancellation);
     }
 }

@@ -264,6 +264,8 @@ public sealed class HttpEndpointTests
 
         public MemberId Leader => MemberId.None;
 
+        public Outage? Outage => status.Outage;
+
         public LogIndex Committed => status.Committed;
 
         public LogIndex Applied => status.Applied;

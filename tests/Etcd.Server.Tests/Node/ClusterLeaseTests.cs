@@ -278,7 +278,7 @@ public sealed class ClusterLeaseTests
         at.Node.ProposeAsync(RaftCommand.Create(RaftCommandKind.ClusterMemberAttrSet, attributes));
 
     private static LeaseRouter Desk(TestCluster cluster, TestMember member) => new(
-        member.Node, member.Leases, new UnreachablePeers(), new LeaderCalls(member.Node, member.State, cluster.Clock, TimeSpan.FromSeconds(7)));
+        member.Node, member.Leases, new UnreachablePeers(), new LeaderCalls(member.Node, member.State, member, cluster.Clock, new()));
 
     private static async Task<EtcdError> RefusalAsync(Task request) => (await Assert.ThrowsAsync<EtcdErrorException>(
         () => request.WaitAsync(TimeSpan.FromSeconds(60), TestContext.Current.CancellationToken))).Error;

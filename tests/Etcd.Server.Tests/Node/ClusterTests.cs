@@ -148,14 +148,14 @@ public sealed class ClusterTests
     }
 
     [Fact]
-    public async Task A_read_of_a_member_that_is_cut_off_times_out()
+    public async Task A_read_of_a_member_that_is_cut_off_is_refused()
     {
         var cluster = new TestCluster(3);
         TestMember leader = cluster.Elect();
         cluster.Isolate(leader);
         Task read = leader.Node.LinearizeAsync(Token).AsTask();
         cluster.Tick(80);
-        Assert.Equal(EtcdErrors.Timeout, (await Assert.ThrowsAsync<EtcdErrorException>(() => read)).Error);
+        Assert.Equal(EtcdErrors.NoLeader, (await Assert.ThrowsAsync<EtcdErrorException>(() => read)).Error);
     }
 
     [Fact]
@@ -235,7 +235,7 @@ public sealed class ClusterTests
     }
 
     [Fact]
-    public async Task A_write_that_timed_out_before_it_was_proposed_never_enters_the_log()
+    public async Task A_write_that_failed_before_it_was_proposed_never_enters_the_log()
     {
         var cluster = new TestCluster(3);
         TestMember leader = cluster.Elect();
@@ -247,7 +247,7 @@ public sealed class ClusterTests
         Assert.Equal(MemberId.None, leader.Node.Leader);
         Task<ApplyOutcome> put = leader.Put("lost");
         cluster.Tick(80);
-        Assert.Equal(EtcdErrors.Timeout, (await Assert.ThrowsAsync<EtcdErrorException>(() => put)).Error);
+        Assert.Equal(EtcdErrors.NoLeader, (await Assert.ThrowsAsync<EtcdErrorException>(() => put)).Error);
         foreach (TestMember other in cluster.Members.Values.Where(m => m != leader))
             other.Boot();
 

@@ -45,6 +45,9 @@ public sealed class LateFailureTests
         cluster.Isolate(leader);
         Ask(leader);
         cluster.Tick(100);
+        cluster.Heal();
+        cluster.Tick();
+        cluster.Isolate(leader);
         Ask(leader);
         leader.Node.Stop();
         cluster.Run();

@@ -98,6 +98,7 @@ public sealed partial class MemberOrderTests
         Assert.Equal(["send App 2", "send App 3", "append 2", "sync"], _trace);
         Assert.False(put.IsCompleted);
         _node.Deliver(Taken(Second, 2));
+        _node.RunApplyOnce();
         Assert.Contains("apply 2", _trace);
         _completions.Run();
         Assert.True(put.IsCompletedSuccessfully);
@@ -113,6 +114,7 @@ public sealed partial class MemberOrderTests
         _node.RunApplyOnce();
         Assert.DoesNotContain("apply 2", _trace);
         _node.RunLogOnce();
+        _node.RunApplyOnce();
         Assert.True(_trace.IndexOf("apply 2") > _trace.LastIndexOf("sync"));
     }
 

@@ -189,6 +189,7 @@ internal sealed class TestMember(TestCluster cluster, MemberId id, MemberBootstr
     private int _lives;
     private int _received;
     private DateTimeOffset _archiveDue;
+    private DateTimeOffset _lastWrite;
 
     public MemberId Id { get; } = id;
 
@@ -212,6 +213,11 @@ internal sealed class TestMember(TestCluster cluster, MemberId id, MemberBootstr
 
     /// <summary>Neither hears, nor ticks, nor runs.</summary>
     public bool IsPaused { get; set; }
+
+    /// <summary>How long each step of its log thread takes; <see cref="TimeSpan.MaxValue"/> for a stalled disk.</summary>
+    public TimeSpan DiskLatency { get; set; }
+
+    public bool IsApplyStalled { get; set; }
 
     /// <summary>What the store is said to take.</summary>
     public FakeStoreSize Size { get; } = new();
@@ -298,7 +304,7 @@ internal sealed class TestMember(TestCluster cluster, MemberId id, MemberBootstr
         if (IsPaused)
             return false;
 
-        bool any = _host.RunIfAwake(MemberStep.Log, Node.RunLogOnce) | (Node.RunApplyOnce() == TimeSpan.Zero) | RunDisk() | RunArchive() | _host.RunAnswers();
+        bool any = RunLog() | (!IsApplyStalled && Node.RunApplyOnce() == TimeSpan.Zero) | RunDisk() | RunArchive() | _host.RunAnswers();
         if (Node.Failed.Exception?.GetBaseException() is { } failure)
         {
             IsUp = false;
@@ -307,6 +313,15 @@ internal sealed class TestMember(TestCluster cluster, MemberId id, MemberBootstr
         }
 
         return any;
+    }
+
+    private bool RunLog()
+    {
+        if (cluster.Clock.GetUtcNow() - _lastWrite < DiskLatency)
+            return false;
+
+        _lastWrite = cluster.Clock.GetUtcNow();
+        return _host.RunIfAwake(MemberStep.Log, Node.RunLogOnce);
     }
 
     private bool RunArchive()

@@ -1,7 +1,6 @@
 using System.Text;
 using Etcd.Server.Primitives;
 using Etcd.Server.Storage;
-using Etcd.Server.Storage.Index;
 
 namespace Etcd.Server.Tests.Storage;
 

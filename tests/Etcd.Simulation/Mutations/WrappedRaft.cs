@@ -20,6 +20,8 @@ internal abstract class WrappedRaft(RaftNode inner) : IRaft
 
     public LogIndex LastIndex => inner.LastIndex;
 
+    public LogIndex DurableIndex => inner.DurableIndex;
+
     public LogIndex? LocalReadIndex => inner.LocalReadIndex;
 
     public ConfState Configuration => inner.Configuration;

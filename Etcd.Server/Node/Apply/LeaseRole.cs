@@ -1,0 +1,51 @@
+using Etcd.Server.Primitives;
+
+namespace Etcd.Server.Node.Apply;
+
+/// <summary>
+/// Whether this member keeps the lease times. The owner of raft decides; the applying thread starts and stops the times, because that
+/// visits every lease. So the lease manager may lag, and only <see cref="KeepsIn"/> says whether its times count.
+/// </summary>
+internal sealed class LeaseRole(MemberParts parts)
+{
+    // Compared by reference: a role that is lost and regained in one term restarts the times too.
+    private volatile Tenure? _wanted;
+    private volatile Tenure? _current;
+
+    /// <summary>The term in which this member leads and keeps the lease times; zero if it does not. Any thread.</summary>
+    public Term KeepsIn => _current is { } current && current == _wanted ? current.Term : default;
+
+    /// <summary>Whether <see cref="Run"/> has work. Any thread.</summary>
+    public bool IsDue => _current != _wanted;
+
+    /// <summary>Owner only.</summary>
+    /// <param name="term">The term in which to keep the times; zero to stop, which <see cref="KeepsIn"/> shows at once.</param>
+    public void Set(Term term)
+    {
+        _wanted = term == default ? null : new Tenure(term);
+        parts.Events.OnApplyWork();
+    }
+
+    /// <summary>Applying thread only.</summary>
+    /// <returns>Whether the role has changed.</returns>
+    public bool Run()
+    {
+        Tenure? wanted = _wanted;
+        if (wanted == _current)
+            return false;
+
+        if (_current is not null)
+            parts.Leases.Demote();
+
+        if (wanted is not null)
+            parts.Leases.Promote(parts.Options.ElectionTimeout);
+
+        _current = wanted;
+        return true;
+    }
+
+    private sealed class Tenure(Term term)
+    {
+        public Term Term { get; } = term;
+    }
+}

@@ -1,0 +1,72 @@
+using Etcd.Server.Primitives;
+using Etcd.Server.Raft;
+using Etcd.Server.Raft.Quorum;
+
+namespace Etcd.Server.Node.Owner;
+
+/// <summary>
+/// Transfers leadership away from this member if it is stalled or its disk is much slower than the others'. It does so only if a
+/// majority without this member keeps up with the log: otherwise no other leader would do better. Only for the thread inside
+/// <see cref="RaftOwner"/>.
+/// </summary>
+internal sealed class LeaderHandover(SharedParts shared, DiskPace pace)
+{
+    private const string SlowDisk = "the disk is much slower than those of the other members";
+
+    // In units of NodeOptions.StallTicks. A transfer that fails holds back all writes for an election timeout, so the pause doubles.
+    private const int RetryPause = 3;
+
+    // If leading is what slows a disk down, leadership must not circle: each election resets all lease TTLs.
+    private const int PauseMax = 600;
+
+    private readonly IRaft _raft = shared.Parts.Raft;
+    private readonly int _unit = shared.Parts.Options.StallTicks;
+    private readonly List<MemberProgress> _members = [];
+    private LogIndex _committedAtTick;
+    private MemberId _lastTarget;
+    private Term _lastTerm;
+    private long _now;
+    private long _lastAttempt;
+    private int _pause;
+
+    /// <summary>Call once per heartbeat interval, before raft's own tick resets what it knows of the members' activity.</summary>
+    public void Tick()
+    {
+        _now++;
+        if (_raft.Role == RaftRole.Leader && _raft.TransferTarget.IsNone && Cause() is { } cause && Successor() is { } target)
+        {
+            _pause = _raft.Term == _lastTerm ? Math.Min(2 * _pause, PauseMax) : RetryPause;
+            (_lastAttempt, _lastTerm, _lastTarget) = (_now, _raft.Term, target);
+            shared.Metrics.CountHandover();
+            shared.Parts.Events.OnHandover(target, cause);
+            _raft.Step(new Message { Type = MessageType.TransferLeader, From = target });
+        }
+
+        _committedAtTick = _raft.Committed;
+    }
+
+    private string? Cause()
+    {
+        bool isRetry = _raft.Term == _lastTerm;
+        if (isRetry && !HasPaused(_pause))
+            return null;
+
+        Outage? outage = shared.Status.Outage;
+        if (outage == Outage.Apply || (outage == Outage.Disk && pace.IsOutpaced))
+            return outage.Cause;
+
+        return pace.IsSlow && (isRetry || HasPaused(PauseMax)) ? SlowDisk : null;
+    }
+
+    private bool HasPaused(int units) => _lastAttempt == 0 || _now - _lastAttempt >= (long)units * _unit;
+
+    private MemberId? Successor()
+    {
+        _raft.CopyProgress(_members);
+        _members.RemoveAll(m =>
+            m.Member == _raft.Id || m.IsLearner || !m.RecentActive || m.State != ProgressState.Replicate || m.Match < _committedAtTick);
+        return _members.Count >= Majority.Of(_raft.Configuration.Voters.Count)
+            ? _members.MaxBy(m => (_raft.Term != _lastTerm || m.Member != _lastTarget, m.Match.Value)).Member
+            : null;
+    }
+}

@@ -1,0 +1,94 @@
+using Etcd.Server.Primitives;
+using Etcd.Server.Raft;
+
+namespace Etcd.Server.Node.Owner;
+
+/// <summary>
+/// Decides whether this member can serve, and publishes <see cref="NodeStatus.Outage"/>. Only the absence of any progress counts, so a
+/// slow member keeps serving. Time is counted in ticks: a process that was paused does not blame its disk. Only for the thread inside
+/// <see cref="RaftOwner"/>.
+/// </summary>
+internal sealed class OutageDetector(SharedParts shared, DiskPace pace, ReadRounds reads)
+{
+    // In units of NodeOptions.StallTicks. Longer than an election with a split vote, or an expensive transaction.
+    private const int Patience = 3;
+
+    // The clients of a sole voter have nowhere else to go, so they wait for as long as a request may take.
+    private const int PatienceOfSoleVoter = 7;
+
+    private readonly MemberParts _parts = shared.Parts;
+    private readonly IRaft _raft = shared.Parts.Raft;
+    private LogIndex _applied;
+    private long _ticksWithoutWrite;
+    private long _ticksWithoutApply;
+    private long _ticksBehind;
+    private long _ticksWithoutLeader;
+    private long _began;
+
+    /// <summary>A write to the WAL has completed.</summary>
+    public void OnWritten() => _ticksWithoutWrite = 0;
+
+    /// <summary>Call once per heartbeat interval.</summary>
+    public void Tick()
+    {
+        NoteProgress();
+        bool canApply = _applied < _raft.Committed && _applied < _raft.DurableIndex;
+        bool isBehind = _raft.Committed < reads.HighestIndex || _parts.Peers.IsReceivingSnapshot;
+        // A damaged member has a refusal of its own, and must be able to raise its alarm.
+        bool isWhole = !shared.Progress.IsDamaged;
+        _ticksWithoutWrite = shared.Log.IsWriting ? _ticksWithoutWrite + 1 : 0;
+        _ticksWithoutApply = isWhole && canApply ? _ticksWithoutApply + 1 : 0;
+        _ticksBehind = isWhole && isBehind ? _ticksBehind + 1 : 0;
+        // A member may have to replay its log before it can campaign.
+        _ticksWithoutLeader = _raft.Leader.IsNone && _applied >= shared.RecoveredThrough ? _ticksWithoutLeader + 1 : 0;
+        Publish(Diagnose());
+    }
+
+    /// <summary>Ends an outage without waiting for the next tick. Call after each step of raft.</summary>
+    public void Observe()
+    {
+        if (shared.Status.Outage is null)
+            return;
+
+        NoteProgress();
+        Publish(Diagnose());
+    }
+
+    private void NoteProgress()
+    {
+        if (shared.Progress.DoneThrough is var applied && applied != _applied)
+            (_applied, _ticksWithoutApply, _ticksBehind) = (applied, 0, 0);
+
+        if (!_raft.Leader.IsNone)
+            _ticksWithoutLeader = 0;
+    }
+
+    private Outage? Diagnose()
+    {
+        int unit = _parts.Options.StallTicks;
+        int limit = unit * (shared.Status.ReadsAreLocal ? PatienceOfSoleVoter : Patience);
+        // If the others are known to be faster, clients are better off there at once.
+        bool isDiskSuspect = pace.IsOutpaced || shared.Status.Outage == Outage.Disk;
+        return _ticksWithoutApply > limit ? Outage.Apply
+            : _ticksWithoutWrite > (isDiskSuspect ? unit : limit) ? Outage.Disk
+            : _ticksWithoutLeader > limit ? Outage.NoLeader
+            : _ticksBehind > limit ? Outage.Behind
+            : null;
+    }
+
+    private void Publish(Outage? outage)
+    {
+        Outage? before = shared.Status.Outage;
+        if (outage == before)
+            return;
+
+        shared.Status.Outage = outage;
+        if (before is null)
+            _began = _parts.Clock.GetTimestamp();
+
+        if (outage is null)
+            _parts.Events.OnOutageEnded(_parts.Clock.GetElapsedTime(_began));
+        else
+            _parts.Events.OnOutage(outage);
+    }
+}
