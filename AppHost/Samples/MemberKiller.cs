@@ -76,7 +76,9 @@ internal static class MemberKillerExtensions
     }
 
     private static ResourceCommandState IfRunning(UpdateCommandStateContext context) =>
-        context.ResourceSnapshot.State?.Text == KnownResourceStates.Running ? ResourceCommandState.Enabled : ResourceCommandState.Disabled;
+        context.ResourceSnapshot.State?.Text is "Running" or "Unhealthy" or "Not responding"
+            ? ResourceCommandState.Enabled
+            : ResourceCommandState.Disabled;
 
     private static ExecuteCommandResult Kill(ExecuteCommandContext context)
     {

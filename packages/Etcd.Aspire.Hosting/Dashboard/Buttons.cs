@@ -50,13 +50,13 @@ internal static class Buttons
             },
             new CommandOptions { IconName = icon, ConfirmationMessage = question, UpdateState = context => state(context.ResourceSnapshot.State?.Text) });
 
-    /// <summary>Whether the resource runs. An unhealthy cluster does: some commands are its cure.</summary>
+    /// <summary>Whether the resource runs. An unhealthy cluster or member does: some commands are its cure.</summary>
     public static ResourceCommandState IsRunning(string? state) =>
-        state == KnownResourceStates.Running || state == ClusterWatcher.Unhealthy ? ResourceCommandState.Enabled : ResourceCommandState.Disabled;
+        MemberState.IsRunning(state) ? ResourceCommandState.Enabled : ResourceCommandState.Disabled;
 
     /// <summary>Whether the resource is neither starting nor stopping.</summary>
     public static ResourceCommandState IsSettled(string? state) =>
-        state == KnownResourceStates.Running || state == MemberProcess.Paused || KnownResourceStates.TerminalStates.Contains(state)
+        MemberState.IsAlive(state) || KnownResourceStates.TerminalStates.Contains(state)
             ? ResourceCommandState.Enabled
             : ResourceCommandState.Disabled;
 }

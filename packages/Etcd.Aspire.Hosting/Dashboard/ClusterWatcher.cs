@@ -10,7 +10,7 @@ namespace Aspire.Hosting.Dashboard;
 internal sealed class ClusterWatcher(DistributedApplicationModel model, ResourceNotificationService notifications, ClusterClients clients) : BackgroundService
 {
     /// <summary>The state of a cluster that has served and does not now.</summary>
-    public const string Unhealthy = "Unhealthy";
+    private const string Unhealthy = MemberState.Unhealthy;
 
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
 
@@ -28,6 +28,7 @@ internal sealed class ClusterWatcher(DistributedApplicationModel model, Resource
 
     private async Task WatchAsync(EtcdClusterResource cluster, CancellationToken stoppingToken)
     {
+        var states = new Dictionary<EtcdMemberResource, MemberState>();
         using var timer = new PeriodicTimer(Interval);
         while (await timer.WaitForNextTickAsync(stoppingToken))
         {
@@ -40,8 +41,11 @@ internal sealed class ClusterWatcher(DistributedApplicationModel model, Resource
                     member.Member.IsPaused = false;
 
                 await MemberProcess.ShowAsync(member.Member, notifications);
+                if (!states.TryGetValue(member.Member, out MemberState? state))
+                    states[member.Member] = state = new MemberState();
+
                 // Aspire itself drops an update that changes nothing.
-                await notifications.PublishUpdateAsync(member.Member, s => With(s, Describe(member, report.Leader?.Status)));
+                await notifications.PublishUpdateAsync(member.Member, s => With(state.Update(s, member), Describe(member, report.Leader?.Status)));
             }
 
             // Aspire looks at the health of what was healthy only every 30 seconds, and at once if the state changes.
@@ -78,7 +82,7 @@ internal sealed class ClusterWatcher(DistributedApplicationModel model, Resource
 
     private static string? Role(MemberReport member) =>
         member.Status is null ? null
-        : !member.Serves ? "without a leader"
+        : member.Status.Leader == 0 ? "without a leader"
         : member.IsLearner ? "learner"
         : member.Leads ? "leader"
         : "follower";

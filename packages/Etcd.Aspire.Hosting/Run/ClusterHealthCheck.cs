@@ -3,7 +3,7 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace Aspire.Hosting.Run;
 
-/// <summary>Reports a cluster as healthy while more than half of its members lead or follow a leader, and no alarm stops its writes.</summary>
+/// <summary>Reports a cluster as healthy while more than half of its members can serve, and no alarm stops its writes.</summary>
 internal sealed class ClusterHealthCheck(EtcdClusterResource cluster, ClusterClients clients) : IHealthCheck
 {
     public async Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default)

@@ -80,7 +80,7 @@ internal sealed partial class MemberKeeper(
         if (now == before)
             return;
 
-        if (now == KnownResourceStates.Running && before != MemberProcess.Paused)
+        if (now == KnownResourceStates.Running && !MemberState.IsAlive(before))
         {
             member.IsRemoved = false;
             member.IsLeaving = false;
@@ -93,7 +93,7 @@ internal sealed partial class MemberKeeper(
         else if (IsDead(now))
         {
             member.IsPaused = false;
-            if (!member.IsLeaving && (before == KnownResourceStates.Running || before == KnownResourceStates.Starting || before == MemberProcess.Paused))
+            if (!member.IsLeaving && (MemberState.IsAlive(before) || before == KnownResourceStates.Starting))
                 _ = RestartAsync(member, e, policy.Died(_clock.GetUtcNow()), stoppingToken);
         }
     }

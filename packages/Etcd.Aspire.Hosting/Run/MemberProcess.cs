@@ -41,7 +41,7 @@ internal static class MemberProcess
     public static Task ShowAsync(EtcdMemberResource member, ResourceNotificationService notifications) => notifications.PublishUpdateAsync(member, s =>
     {
         string? shown = s.State?.Text;
-        return member.IsPaused && shown == KnownResourceStates.Running ? s with { State = new ResourceStateSnapshot(Paused, KnownResourceStateStyles.Warn) }
+        return member.IsPaused && MemberState.IsRunning(shown) ? s with { State = new ResourceStateSnapshot(Paused, KnownResourceStateStyles.Warn) }
             : !member.IsPaused && shown == Paused ? s with { State = KnownResourceStates.Running }
             : s;
     });

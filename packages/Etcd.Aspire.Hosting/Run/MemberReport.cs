@@ -1,5 +1,6 @@
 using System.Globalization;
 using Etcd.Client;
+using Etcd.Protocol.Errors;
 
 namespace Aspire.Hosting.Run;
 
@@ -14,7 +15,7 @@ internal sealed record MemberReport(EtcdMemberResource Member, EtcdMemberStatus?
     public bool Leads => Status is { Leader: > 0 } status && status.Leader == status.Header.MemberId;
 
     /// <summary>Whether it can serve requests.</summary>
-    public bool Serves => Status is { Leader: > 0 };
+    public bool Serves => Status is { Leader: > 0 } && Stall is null;
 
     public bool IsLearner => Status is { IsLearner: true };
 
@@ -27,9 +28,13 @@ internal sealed record MemberReport(EtcdMemberResource Member, EtcdMemberStatus?
         Member.IsPaused ? "is paused: its process is suspended"
         : Member.IsRemoved ? "was removed from the cluster"
         : Status is null ? "does not answer"
+        : Stall is { } stall ? $"is stalled{stall[EtcdErrors.MemberStalled.Text.Length..]}"
         : Status.Leader == 0 ? "has no leader"
         : Alarms is [_, ..] alarms ? $"raised the alarm {string.Join(", ", alarms)}"
         : Status.Errors.FirstOrDefault(static e => !e.Contains(AlarmMark, StringComparison.Ordinal));
+
+    // "etcdserver: member is stalled: <cause>"
+    private string? Stall => Status?.Errors.FirstOrDefault(static e => e.StartsWith(EtcdErrors.MemberStalled.Text, StringComparison.Ordinal));
 
     private static string NameOfAlarm(string error) => error[(error.IndexOf(AlarmMark, StringComparison.Ordinal) + AlarmMark.Length)..].Trim();
 }

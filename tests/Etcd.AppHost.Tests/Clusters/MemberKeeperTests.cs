@@ -79,6 +79,17 @@ public sealed class MemberKeeperTests : IAsyncLifetime
         await RequireStartsAsync("etcd-1");
     }
 
+    [Theory]
+    [InlineData(MemberState.Unhealthy)]
+    [InlineData(MemberState.NotResponding)]
+    public async Task A_member_that_dies_while_it_cannot_serve_is_restarted(string state)
+    {
+        await ReportAsync(_cluster.Members[0], state);
+        await DieAsync(_cluster.Members[0]);
+
+        await RequireStartsAsync("etcd-0");
+    }
+
     private Task ReportAsync(EtcdMemberResource member, string state) => _application.ResourceNotifications.PublishUpdateAsync(
         member, s => s with { State = state, ExitCode = state == KnownResourceStates.Exited ? 1 : null });
 

@@ -42,9 +42,11 @@ internal sealed class DashboardCheck(DistributedApplication application, EtcdMem
                 }
 
                 Compare($"{member.Name}, role", Role(status), Shown(member.Name, "Role"));
-                // One that does not answer may be about to start.
-                if (status is not null)
+                // One that does not answer may be about to start, and one without a leader becomes unhealthy.
+                if (status is { Leader: > 0 })
                     Compare($"{member.Name}, state", KnownResourceStates.Running, State(member.Name)?.State?.Text);
+                else
+                    _wrong.Remove($"{member.Name}, state");
             }
 
             if (all.Any(m => !m.IsKnown))
