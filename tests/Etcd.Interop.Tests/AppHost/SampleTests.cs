@@ -23,8 +23,7 @@ public sealed class SampleTests
     {
         int port = FreePorts.TakeRow(6);
         await using var run = AppHostRun.StartWithSamples(AppHostRun.NewCluster(), port);
-        string line = await run.LineAsync(l => l.StartsWith(Up, StringComparison.Ordinal));
-        using var shop = new HttpClient { BaseAddress = new Uri(line[Up.Length..]) };
+        using HttpClient shop = await ShopAsync(run);
         Assert.Contains("page.js", await shop.GetStringAsync("/", Cancel), StringComparison.Ordinal);
 
         // A setting changes from outside, and from the page.
@@ -42,8 +41,7 @@ public sealed class SampleTests
         await TermAsync(client, above: term);
         JsonElement elected = await StateAsync(shop, s => Leader(s) is not null);
         await StateAsync(shop, s => Placed(s) > Placed(elected) + 10);
-        JsonElement after = await StateAsync(shop, s => s.GetProperty("members").EnumerateArray().All(m => m.GetProperty("role").GetString() is "leads" or "follows"));
-        Assert.Equal((0, 0), (after.GetProperty("orders").GetProperty("lost").GetInt32(), after.GetProperty("orders").GetProperty("doubled").GetInt32()));
+        AssertNoneLostOrDoubled(await StateAsync(shop, AllServe));
 
         // Two members are a cluster. With one of three a start waits, and what is typed next ends that.
         static bool IsUp(string l) => l.StartsWith("shop ", StringComparison.Ordinal) && l.EndsWith("  running", StringComparison.Ordinal);
@@ -54,6 +52,42 @@ public sealed class SampleTests
         await run.TypeAsync("restart shop");
         await run.TypeAsync("start etcd-1");
         await run.LineAsync(IsUp, times: 2);
+    }
+
+    [Fact]
+    [Trait("Category", "Slow")]
+    public async Task The_shop_loses_no_order_while_any_one_member_is_paused()
+    {
+        int port = FreePorts.TakeRow(6);
+        await using var run = AppHostRun.StartWithSamples(AppHostRun.NewCluster(), port);
+        using HttpClient shop = await ShopAsync(run);
+        (await shop.PutAsync("/load", null, Cancel)).EnsureSuccessStatusCode();
+        await StateAsync(shop, s => Placed(s) > 100);
+
+        foreach (string role in (string[])["follows", "leads"])
+        {
+            string name = MemberThat(role, await StateAsync(shop, s => AllServe(s) && Leader(s) is not null))!;
+            (string, int) member = (name, port + (2 * (name[^1] - '0')));
+            int process = run.ProcessId("Etcd.Server", $"--name\0{name}\0");
+            await AppHostRun.SignalAsync("STOP", process);
+            try
+            {
+                await run.MemberAsync(member, "not responding");
+                long placed = Placed(await StateAsync(shop, s => MemberThat("gone", s) == name));
+                await StateAsync(shop, s => s.GetProperty("shipped").GetInt64() > placed + 500);
+            }
+            finally
+            {
+                await AppHostRun.SignalAsync("CONT", process);
+            }
+
+            await run.MemberAsync(member, "healthy|leader");
+        }
+
+        // By now the members have run the requests that they held while paused.
+        await using var client = new EtcdClient($"http://localhost:{port}");
+        long shipped = await ShippedAsync(client, moreThan: Placed(await StateAsync(shop, AllServe)));
+        AssertNoneLostOrDoubled(await StateAsync(shop, s => Placed(s) > shipped));
     }
 
     /// <param name="dies">Whether the leader is killed, so that it cannot give the leadership up; else it is stopped.</param>
@@ -121,8 +155,22 @@ public sealed class SampleTests
         }
     }
 
-    private static string? Leader(JsonElement state) =>
-        state.GetProperty("members").EnumerateArray().Where(m => m.GetProperty("role").GetString() == "leads").Select(m => m.GetProperty("name").GetString()).FirstOrDefault();
+    private static async Task<HttpClient> ShopAsync(AppHostRun run) =>
+        new() { BaseAddress = new Uri((await run.LineAsync(l => l.StartsWith(Up, StringComparison.Ordinal)))[Up.Length..]) };
+
+    private static void AssertNoneLostOrDoubled(JsonElement state)
+    {
+        JsonElement orders = state.GetProperty("orders");
+        Assert.Equal((0, 0), (orders.GetProperty("lost").GetInt32(), orders.GetProperty("doubled").GetInt32()));
+    }
+
+    private static bool AllServe(JsonElement state) =>
+        state.GetProperty("members").EnumerateArray().All(m => m.GetProperty("role").GetString() is "leads" or "follows");
+
+    private static string? Leader(JsonElement state) => MemberThat("leads", state);
+
+    private static string? MemberThat(string role, JsonElement state) => state.GetProperty("members").EnumerateArray()
+        .Where(m => m.GetProperty("role").GetString() == role).Select(m => m.GetProperty("name").GetString()).FirstOrDefault();
 
     private static long Placed(JsonElement state) => state.GetProperty("orders").GetProperty("placed").GetInt64();
 
