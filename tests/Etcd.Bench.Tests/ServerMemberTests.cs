@@ -1,9 +1,11 @@
 using System.Diagnostics;
 using Etcd.Bench.Compare;
+using Etcd.TestKit.Processes;
 
 namespace Etcd.Bench.Tests;
 
 /// <summary>Goal: a paused server does not run, and is not left behind. Method: a script in place of the server, and its state in /proc.</summary>
+[Needs("/bin/sh")]
 public sealed class ServerMemberTests : IDisposable
 {
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
@@ -17,7 +19,8 @@ public sealed class ServerMemberTests : IDisposable
     {
         string script = Path.Combine(_folder.FullName, "server");
         // A shell writes it. If this process did, a child of another test could inherit the open file, and Linux would refuse to run it.
-        using var writer = Process.Start("/bin/sh", ["-c", "echo \"$1\" >\"$0\" && chmod +x \"$0\"", script, "#!/bin/sh\nexec sleep 600"]);
+        using Process writer = ExternalPrograms.Start(
+            new ProcessStartInfo("/bin/sh", ["-c", "echo \"$1\" >\"$0\" && chmod +x \"$0\"", script, "#!/bin/sh\nexec sleep 600"]));
         writer.WaitForExit();
         using var member = new ServerMember(script, Path.Combine(_folder.FullName, "data"), "m", port: 0, peerPort: 0, advertisedPeerPort: 0, "", []);
 

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Etcd.TestKit.Processes;
 
 namespace Etcd.Testing.Tests;
 
@@ -40,7 +41,8 @@ internal sealed class Consumer : IDisposable
     /// <summary>Runs the .NET SDK, and gives what it printed.</summary>
     public static async Task<string> RunAsync(string folder, params string[] arguments)
     {
-        using Process process = Process.Start(new ProcessStartInfo("dotnet", arguments) { RedirectStandardOutput = true, WorkingDirectory = folder })!;
+        using Process process = ExternalPrograms.Start(
+            new ProcessStartInfo("dotnet", arguments) { RedirectStandardOutput = true, WorkingDirectory = folder });
         using var patience = CancellationTokenSource.CreateLinkedTokenSource(TestContext.Current.CancellationToken);
         patience.CancelAfter(Patience);
         try

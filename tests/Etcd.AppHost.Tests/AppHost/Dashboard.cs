@@ -1,3 +1,4 @@
+using Etcd.TestKit.Processes;
 using Microsoft.Playwright;
 
 namespace Etcd.AppHost.Tests.AppHost;
@@ -20,11 +21,10 @@ internal sealed class Dashboard : IAsyncDisposable
 
     public IPage Page { get; }
 
-    /// <summary>Opens an address. Skips the test if there is no browser.</summary>
+    /// <summary>Opens an address, for a test with <c>[Needs("chromium")]</c>.</summary>
     public static async Task<Dashboard> OpenAsync(string url)
     {
-        string? chromium = (Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator).Select(d => Path.Combine(d, "chromium")).FirstOrDefault(File.Exists);
-        Assert.SkipWhen(chromium is null, "There is no chromium on the PATH.");
+        string chromium = ExternalPrograms.Resolve("chromium");
         IPlaywright playwright = await Playwright.CreateAsync();
         IBrowser browser = await playwright.Chromium.LaunchAsync(new()
         {

@@ -25,6 +25,7 @@ public sealed partial class ReadmeStepsTests : IDisposable
 
     [Fact]
     [Trait("Category", "Slow")]
+    [Needs("chromium")]
     public async Task The_steps_of_the_readme_lead_to_a_healthy_cluster_in_the_dashboard()
     {
         await PackAsync();

@@ -3,6 +3,7 @@ using System.Net.Http.Json;
 using System.Text;
 using System.Text.Json;
 using Aspire.Hosting.Testing;
+using Etcd.TestKit.Processes;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Playwright;
@@ -17,6 +18,7 @@ public sealed class RunningAppHostTests(RunningAppHost app) : IClassFixture<Runn
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     [Fact]
+    [Needs("chromium")]
     public async Task The_dashboard_shows_three_healthy_members_below_their_cluster()
     {
         await using Dashboard dashboard = await Dashboard.OpenAsync((await app.Application.GetDashboardUrlAsync(Cancel)).ToString());

@@ -43,7 +43,7 @@ public sealed class RunningClusters : IAsyncLifetime, ICollectionFixture<Running
         IResourceBuilder<EtcdClusterResource> secure = builder
             .AddEtcd(Secure, password: builder.AddParameter("password", Password, secret: true)).WithTls().WithMembers(2).WithBrowser();
         SecureCluster = secure.Resource;
-        User = builder.AddExecutable("user", "env", _directory).WithReference(secure).WaitFor(secure).Resource;
+        User = builder.AddExecutable("user", "dotnet", _directory, "--list-runtimes").WithReference(secure).WaitFor(secure).Resource;
         Application = await builder.BuildAsync(limit.Token);
         await Application.StartAsync(limit.Token);
         foreach (string name in new[] { Plain, "store-0", "store-1", "store-2", Single, Secure, "vault-browser" })

@@ -49,9 +49,9 @@ public sealed class SecureClusterTests(RunningClusters clusters)
     }
 
     [Fact]
+    [Needs("etcd")]
     public async Task A_program_of_any_language_finds_and_trusts_it_by_its_environment()
     {
-        RealEtcd.Require();
         ResourceEvent user = await clusters.Application.ResourceNotifications.WaitForResourceAsync(
             clusters.User.Name, static e => KnownResourceStates.TerminalStates.Contains(e.Snapshot.State?.Text), Cancel);
         var environment = user.Snapshot.EnvironmentVariables.Where(static v => v.IsFromSpec).ToDictionary(static v => v.Name, static v => v.Value ?? "");
@@ -68,6 +68,7 @@ public sealed class SecureClusterTests(RunningClusters clusters)
     }
 
     [Fact]
+    [Needs("chromium")]
     public async Task Its_page_has_the_password_and_trusts_the_authority()
     {
         await using EtcdClient client = await clusters.ConnectAsync(clusters.SecureCluster);

@@ -23,9 +23,6 @@ public abstract class BehaviourTests(Runner runner)
     [MemberData(nameof(Names))]
     public async Task Answers_are_as_written_down(string name)
     {
-        if (runner is RealMember)
-            RealEtcd.Require();
-
         Case it = AllCases.List.Single(c => c.Name == name);
         Asked server = await runner.ServerFor(it);
         for (int run = 1; ; run++)
@@ -85,6 +82,7 @@ public sealed class OneMemberTests(OneMember runner) : BehaviourTests(runner), I
 public sealed class ThreeMemberTests(ThreeMembers runner) : BehaviourTests(runner), IClassFixture<ThreeMembers>;
 
 [Trait("Category", "Slow")]
+[Needs("etcd")]
 public sealed class RealMemberTests(RealMember runner) : BehaviourTests(runner), IClassFixture<RealMember>;
 
 /// <summary>What is written down.</summary>

@@ -8,6 +8,7 @@ namespace Etcd.Behaviour.Tests;
 /// sample; the long runs are made by the command line: dotnet run --project tests/Etcd.Behaviour -- --from 1 --count 5000.
 /// ETCD_FUZZ_FROM=n begins the sample elsewhere.
 /// </summary>
+[Needs("etcd")]
 public sealed class FuzzTests
 {
     private const int Sequences = 25;
@@ -19,7 +20,6 @@ public sealed class FuzzTests
     [Fact]
     public async Task Sequences_are_answered_as_etcd_answers_them()
     {
-        RealEtcd.Require();
         await using Pair pair = await Pair.StartAsync(Kind, TestContext.Current.CancellationToken);
         for (ulong seed = First; seed < First + Sequences; seed++)
             await CheckAsync(pair, seed);

@@ -46,8 +46,9 @@ public sealed class ShownStore : IAsyncLifetime
 
     public async ValueTask InitializeAsync()
     {
-        string? chromium = (Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator).Select(static d => Path.Combine(d, "chromium")).FirstOrDefault(File.Exists);
-        Assert.SkipWhen(chromium is null, "There is no chromium on the PATH.");
+        if (!ExternalPrograms.IsInstalled("chromium"))
+            return;
+
         _etcd = await EtcdTestServer.StartAsync(new() { RootPassword = _rootPassword }, Cancel);
         Client = _etcd.CreateClient();
         Address = $"http://127.0.0.1:{FreePorts.Take()}";
@@ -56,7 +57,7 @@ public sealed class ShownStore : IAsyncLifetime
         _playwright = await Playwright.CreateAsync();
         _browser = await _playwright.Chromium.LaunchAsync(new()
         {
-            ExecutablePath = chromium,
+            ExecutablePath = ExternalPrograms.Resolve("chromium"),
             Args =
             [
                 "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking", "--disable-component-update", "--disable-sync",

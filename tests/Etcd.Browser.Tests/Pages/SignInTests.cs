@@ -1,4 +1,5 @@
 using Etcd.Client;
+using Etcd.TestKit.Processes;
 using Microsoft.Playwright;
 using static Etcd.Browser.Tests.Pages.ShownStore;
 
@@ -6,6 +7,7 @@ namespace Etcd.Browser.Tests.Pages;
 
 /// <summary>With authentication on, people sign in as themselves.</summary>
 [Trait("Category", "CI")]
+[Needs("chromium")]
 public sealed class SignInTests
 {
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;

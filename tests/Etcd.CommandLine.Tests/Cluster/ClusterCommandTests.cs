@@ -78,6 +78,7 @@ public sealed class ClusterCommandTests : IAsyncLifetime
     }
 
     [Fact]
+    [Needs("mkfifo")]
     public async Task A_snapshot_replaces_no_pipe()
     {
         Assert.SkipWhen(OperatingSystem.IsWindows(), "there are no such files");

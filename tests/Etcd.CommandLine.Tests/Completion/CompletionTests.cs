@@ -33,9 +33,9 @@ public sealed class CompletionTests
     [InlineData("lease ", "grant|keep-alive|list|revoke|timetolive")]
     [InlineData("get --write-out=js", "json")]
     [InlineData("get --prin", "--print-value-only")]
+    [Needs(Bash)]
     public async Task Bash_completes_with_the_script(string line, string expected)
     {
-        Assert.SkipUnless(File.Exists(Bash), "this machine has no bash");
         string script = (await Ctl.RunAsync("completion", "bash")).Stdout;
         string typed = $"{Ctl.Program} {line}";
         CommandResult result = await CapturedProcess.RunAsync(

@@ -36,9 +36,10 @@ public sealed class EndpointTests
     }
 
     [Fact]
+    [Needs(Bash)]
     public async Task A_certificate_may_come_from_a_pipe()
     {
-        Assert.SkipUnless(OperatingSystem.IsLinux() && File.Exists(Bash), "this machine has no bash");
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "needs Linux's /dev/fd");
         using var authority = new TestAuthority();
         TestCertificate certificate = authority.Issue("member", ["127.0.0.1"]);
         await using InProcessMember member = await InProcessMember.StartAsync(

@@ -3,6 +3,7 @@ using Etcd.TestKit.Processes;
 namespace Etcd.CommandLine.Tests.Output;
 
 /// <summary>Goal: a command ends in order when its output goes nowhere. Method: the program itself, started by a shell.</summary>
+[Needs(Bash)]
 public sealed class LostOutputTests : IAsyncLifetime
 {
     private const string Bash = "/bin/bash";
@@ -11,11 +12,7 @@ public sealed class LostOutputTests : IAsyncLifetime
 
     private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
 
-    public async ValueTask InitializeAsync()
-    {
-        Assert.SkipUnless(File.Exists(Bash), "this machine has no bash");
-        _member = await AskedMember.StartAsync();
-    }
+    public async ValueTask InitializeAsync() => _member = await AskedMember.StartAsync();
 
     public ValueTask DisposeAsync() => _member?.DisposeAsync() ?? default;
 

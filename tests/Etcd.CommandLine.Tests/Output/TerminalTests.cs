@@ -3,6 +3,7 @@ using Etcd.TestKit.Processes;
 namespace Etcd.CommandLine.Tests.Output;
 
 /// <summary>Goal: a terminal gets the answer and nothing else, since scripts read it behind "docker exec -t". Method: the program itself, in a terminal of the program script.</summary>
+[Needs(Script)]
 public sealed class TerminalTests
 {
     private const string Script = "/usr/bin/script";
@@ -13,7 +14,7 @@ public sealed class TerminalTests
     [InlineData("get", 128, "Error: get command needs one argument as key and an optional argument as range_end\n")]
     public async Task A_terminal_gets_no_codes(string command, int exitCode, string output)
     {
-        Assert.SkipUnless(OperatingSystem.IsLinux() && File.Exists(Script), "this machine has no program script");
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "script has other options elsewhere");
         string record = Path.GetTempFileName();
         CommandResult result = await CapturedProcess.RunAsync(
             Script,
@@ -26,9 +27,10 @@ public sealed class TerminalTests
 
     /// <summary>Programs that share a terminal share this setting, and some leave it behind.</summary>
     [Fact]
+    [Needs(Perl)]
     public async Task A_terminal_that_does_not_block_gets_a_long_answer_whole()
     {
-        Assert.SkipUnless(OperatingSystem.IsLinux() && File.Exists(Script) && File.Exists(Perl), "this machine has no program script or perl");
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "script has other options elsewhere");
         await using AskedMember member = await AskedMember.StartAsync();
         string value = new('v', 100_000);
         await member.RunAsync(["put", "k", value]);

@@ -26,6 +26,7 @@ public sealed class AppHostProcessTests
     [Theory]
     [InlineData(OurServer)]
     [InlineData(Reference, Traits = ["Category", "Slow"])]
+    [Needs("etcd")]
     public async Task Members_are_one_cluster_come_back_when_they_die_and_can_be_stopped_and_started(string server)
     {
         int port = FreePorts.TakeRow(6);
@@ -37,7 +38,7 @@ public sealed class AppHostProcessTests
         Assert.Single(run.Output, line => line.EndsWith("  leader", StringComparison.Ordinal));
         Assert.Equal(2, run.Output.Count(line => line.EndsWith("  healthy", StringComparison.Ordinal)));
 
-        await AppHostRun.SignalAsync("KILL", MemberId(run, server, "etcd-1"));
+        Signals.Send(MemberId(run, server, "etcd-1"), Signal.Kill);
         await run.LineAsync(line => line.Contains("etcd-1 exited with code", StringComparison.Ordinal) && line.Contains("restarting it in 0.1 s", StringComparison.Ordinal));
         await run.MemberAsync(members[1], Serves);
 
@@ -50,7 +51,7 @@ public sealed class AppHostProcessTests
         await run.TypeAsync("stop etcd-7");
         await run.LineAsync(line => line == "Unknown name 'etcd-7'. Known names: etcd-0, etcd-1, etcd-2.");
 
-        await run.SignalAsync("INT");
+        run.Send(Signal.Interrupt);
         Assert.Equal(0, await run.ExitCodeAsync());
         await run.NobodyIsLeftAsync();
         Assert.Single(run.Output, line => line.Contains("restarting it", StringComparison.Ordinal));
@@ -60,6 +61,7 @@ public sealed class AppHostProcessTests
     [Trait("Category", "Slow")]
     [InlineData(OurServer)]
     [InlineData(Reference)]
+    [Needs("etcd")]
     public async Task A_member_that_was_removed_stays_away(string server)
     {
         int port = FreePorts.TakeRow(6);
@@ -118,7 +120,7 @@ public sealed class AppHostProcessTests
             var run = AppHostRun.Start(cluster, port, ["--members", "1", .. arguments]);
             await run.LineAsync(line => line.StartsWith("'help' lists", StringComparison.Ordinal));
             await use();
-            await run.SignalAsync("TERM");
+            run.Send(Signal.Terminate);
             Assert.Equal(0, await run.ExitCodeAsync());
         }
     }
@@ -155,21 +157,14 @@ public sealed class AppHostProcessTests
             Assert.NotEqual(0, run.ProcessId("Aspire.Dashboard"));
         }
 
-        await first.SignalAsync("KILL");
+        first.Send(Signal.Kill);
         await first.NobodyIsLeftAsync();
-        await second.SignalAsync("TERM");
+        second.Send(Signal.Terminate);
         Assert.Equal(0, await second.ExitCodeAsync());
         await second.NobodyIsLeftAsync();
     }
 
-    private static string[] Executable(string server)
-    {
-        if (server == OurServer)
-            return [];
-
-        RealEtcd.Require();
-        return [$"Etcd:Executable={RealEtcd.Server}"];
-    }
+    private static string[] Executable(string server) => server == OurServer ? [] : [$"Etcd:Executable={RealEtcd.Server}"];
 
     private static int MemberId(AppHostRun run, string server, string name) =>
         run.ProcessId(server == OurServer ? "Etcd.Server" : Path.GetFileName(RealEtcd.Server), $"--name\0{name}\0");

@@ -41,8 +41,7 @@ internal sealed class AppHostRun : IAsyncDisposable
     /// <summary>Starts the AppHost as a user does; <paramref name="cluster"/> is deleted in the end.</summary>
     public static AppHostRun StartWithSamples(string cluster, int portBase, params string[] arguments)
     {
-        string[] command = Signals.Hearing("dotnet");
-        var start = new ProcessStartInfo(command[0])
+        var start = new ProcessStartInfo("dotnet")
         {
             RedirectStandardInput = true,
             RedirectStandardOutput = true,
@@ -50,15 +49,13 @@ internal sealed class AppHostRun : IAsyncDisposable
             UseShellExecute = false,
             Environment = { [Marker] = cluster },
         };
-        string[] all =
-            [.. command[1..], typeof(Projects.AppHost).Assembly.Location, "--cluster", cluster, "--port-base", $"{portBase}", .. arguments];
+        string[] all = [typeof(Projects.AppHost).Assembly.Location, "--cluster", cluster, "--port-base", $"{portBase}", .. arguments];
         foreach (string argument in all)
             start.ArgumentList.Add(argument);
 
-        var run = new AppHostRun(new Process { StartInfo = start }, cluster);
+        var run = new AppHostRun(ExternalPrograms.Start(start), cluster);
         run._process.OutputDataReceived += (_, e) => run.Add(e.Data);
         run._process.ErrorDataReceived += (_, e) => run.Add(e.Data);
-        run._process.Start();
         run._process.BeginOutputReadLine();
         run._process.BeginErrorReadLine();
         return run;
@@ -124,14 +121,7 @@ internal sealed class AppHostRun : IAsyncDisposable
     }
 
     /// <summary>Sends a signal to the AppHost alone.</summary>
-    public Task SignalAsync(string signal) => SignalAsync(signal, Id);
-
-    public static async Task SignalAsync(string signal, int pid)
-    {
-        using var kill = Process.Start("/bin/kill", ["-s", signal, $"{pid}"]);
-        await kill.WaitForExitAsync(TestContext.Current.CancellationToken);
-        Assert.Equal(0, kill.ExitCode);
-    }
+    public void Send(Signal signal) => Signals.Send(Id, signal);
 
     public async Task<int> ExitCodeAsync()
     {
@@ -145,7 +135,7 @@ internal sealed class AppHostRun : IAsyncDisposable
     {
         if (!_process.HasExited)
         {
-            await SignalAsync("TERM");
+            Send(Signal.Terminate);
             if (!_process.WaitForExit(s_patience))
                 _process.Kill();
         }

@@ -105,7 +105,7 @@ public sealed class SampleTests
         string first = (await EtcdElection.GetLeaderAsync(client, "elections/scheduler", Cancel))!.Value.ToString();
 
         if (dies)
-            await AppHostRun.SignalAsync("KILL", run.ProcessId("Scheduler", $"\0Scheduler__Name={first}\0"));
+            Signals.Send(run.ProcessId("Scheduler", $"\0Scheduler__Name={first}\0"), Signal.Kill);
         else
             await run.TypeAsync($"stop {first}");
 

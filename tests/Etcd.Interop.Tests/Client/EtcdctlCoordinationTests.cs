@@ -9,6 +9,7 @@ namespace Etcd.Interop.Tests.Client;
 /// Goal: locks and elections of this client and those of Go's concurrency package are the same. Method: the real etcdctl holds, and ours
 /// waits, and the other way round, on this project's server and on the real one.
 /// </summary>
+[Needs("etcd")]
 public sealed class EtcdctlCoordinationTests : CoordinationSuite
 {
     private ServerProcess? _server;
@@ -49,6 +50,7 @@ public sealed class EtcdctlCoordinationTests : CoordinationSuite
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Needs("env")]
     public async Task A_command_under_etcdctls_lock_runs_when_ours_lets_go(bool ours)
     {
         await StartAsync(ours);
@@ -100,7 +102,6 @@ public sealed class EtcdctlCoordinationTests : CoordinationSuite
 
     private async Task StartAsync(bool ours)
     {
-        RealEtcd.Require();
         _server = Keep(await ServerProcess.StartAsync(ours ? ServerProgram.Ours : ServerProgram.Real, [], Token));
     }
 }

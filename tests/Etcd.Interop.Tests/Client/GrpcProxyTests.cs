@@ -8,16 +8,10 @@ namespace Etcd.Interop.Tests.Client;
 /// Goal: watches work through etcd's grpc-proxy. It chooses the ids of watches, answers them in any order and says nothing about its cluster.
 /// </summary>
 [Trait("Category", "CI")]
+[Needs("etcd")]
 public sealed class GrpcProxyTests(RealProxy proxy) : ClientSuite, IClassFixture<RealProxy>
 {
-    protected override string Url
-    {
-        get
-        {
-            RealEtcd.Require();
-            return proxy.Address;
-        }
-    }
+    protected override string Url => proxy.Address;
 
     [Fact]
     public async Task Many_watches_start_read_and_end_on_their_own()

@@ -25,6 +25,7 @@ public sealed class LaggingMemberTests : ClientSuite
 
     /// <summary>Behind because it is cut off from the others: it can say nothing of the present until it is back.</summary>
     [Fact]
+    [Needs("ip")]
     public async Task A_member_that_is_cut_off_tells_nothing_old_and_the_watch_goes_on_there_when_it_is_back()
     {
         await MemberNetwork.RequireAsync(Token);

@@ -6,6 +6,7 @@ using Etcd.TestKit.Processes;
 namespace Etcd.Interop.Tests.Client;
 
 /// <summary>Goal: users, roles and permissions are managed by the client; alarms and defragmentation too. With the real etcd, and users and roles with this server too.</summary>
+[Needs("etcd")]
 public sealed class RealEtcdAuthTests : ClientSuite
 {
     private ServerProcess? _etcd;
@@ -98,9 +99,6 @@ public sealed class RealEtcdAuthTests : ClientSuite
 
     private async Task StartAsync(bool ours = false)
     {
-        if (!ours)
-            RealEtcd.Require();
-
         _etcd = Keep(await ServerProcess.StartAsync(ours ? ServerProgram.Ours : ServerProgram.Real, ["--bcrypt-cost=4"], Token));
     }
 }

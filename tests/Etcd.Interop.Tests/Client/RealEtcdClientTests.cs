@@ -11,6 +11,7 @@ namespace Etcd.Interop.Tests.Client;
 /// test gets "invalid auth token" without waiting for one to run out.
 /// </summary>
 [Trait("Category", "CI")]
+[Needs("etcd")]
 public sealed class RealEtcdClientTests : ClientSuite
 {
     protected override string Url => throw new NotSupportedException();
@@ -125,9 +126,6 @@ public sealed class RealEtcdClientTests : ClientSuite
     [InlineData(true)]
     public async Task A_watch_misses_nothing_while_the_server_is_killed_again_and_again(bool ours)
     {
-        if (!ours)
-            RealEtcd.Require();
-
         ServerProcess server = Keep(await ServerProcess.StartAsync(ours ? ServerProgram.Ours : ServerProgram.Real, ["--bcrypt-cost=4"], Token));
         EtcdClient client = NewClient(server.ClientUrl);
         await using EtcdWatcher watcher = await client.Watch.StartAsync(EtcdRange.Prefix("k"), cancellationToken: Token);
@@ -158,8 +156,6 @@ public sealed class RealEtcdClientTests : ClientSuite
 
     private async Task<ServerProcess> StartAsync(bool ours)
     {
-        // etcdctl sets the users up in either case.
-        RealEtcd.Require();
         return Keep(await ServerProcess.StartAsync(ours ? ServerProgram.Ours : ServerProgram.Real, ["--bcrypt-cost=4"], Token));
     }
 

@@ -5,64 +5,76 @@ using Etcd.TestKit.Processes;
 namespace Etcd.Interop.Tests.Client;
 
 /// <summary>Goal: the client does with the real etcd what it does with this project's server.</summary>
+[Needs("etcd")]
 public sealed class RealKvTests(RealMember etcd) : KvSuite, IClassFixture<RealMember>
 {
-    protected override string Url => Real.UrlOf(etcd);
+    protected override string Url => etcd.Address;
 }
 
+[Needs("etcd")]
 public sealed class RealWatchTests(RealMember etcd) : WatchSuite, IClassFixture<RealMember>
 {
-    protected override string Url => Real.UrlOf(etcd);
+    protected override string Url => etcd.Address;
 }
 
+[Needs("etcd")]
 public sealed class RealLeaseTests(RealMember etcd) : LeaseSuite, IClassFixture<RealMember>
 {
-    protected override string Url => Real.UrlOf(etcd);
+    protected override string Url => etcd.Address;
 }
 
+[Needs("etcd")]
 public sealed class RealLockTests(RealMember etcd) : LockSuite, IClassFixture<RealMember>
 {
-    protected override string Url => Real.UrlOf(etcd);
+    protected override string Url => etcd.Address;
 }
 
+[Needs("etcd")]
 public sealed class RealNamedLockTests(RealMember etcd) : NamedLockSuite, IClassFixture<RealMember>
 {
-    protected override string Url => Real.UrlOf(etcd);
+    protected override string Url => etcd.Address;
 }
 
+[Needs("etcd")]
 public sealed class RealDistributedLockTests(RealMember etcd) : DistributedLockSuite, IClassFixture<RealMember>
 {
-    protected override string Url => Real.UrlOf(etcd);
+    protected override string Url => etcd.Address;
 }
 
+[Needs("etcd")]
 public sealed class RealElectionTests(RealMember etcd) : ElectionSuite, IClassFixture<RealMember>
 {
-    protected override string Url => Real.UrlOf(etcd);
+    protected override string Url => etcd.Address;
 }
 
+[Needs("etcd")]
 public sealed class RealHostedElectionTests(RealMember etcd) : HostedElectionSuite, IClassFixture<RealMember>
 {
-    protected override string Url => Real.UrlOf(etcd);
+    protected override string Url => etcd.Address;
 }
 
+[Needs("etcd")]
 public sealed class RealRecipeTests(RealMember etcd) : RecipeSuite, IClassFixture<RealMember>
 {
-    protected override string Url => Real.UrlOf(etcd);
+    protected override string Url => etcd.Address;
 }
 
+[Needs("etcd")]
 public sealed class RealStmTests(RealMember etcd) : StmSuite, IClassFixture<RealMember>
 {
-    protected override string Url => Real.UrlOf(etcd);
+    protected override string Url => etcd.Address;
 }
 
+[Needs("etcd")]
 public sealed class RealCopyTests(RealMember etcd) : CopySuite, IClassFixture<RealMember>
 {
-    protected override string Url => Real.UrlOf(etcd);
+    protected override string Url => etcd.Address;
 }
 
+[Needs("etcd")]
 public sealed class RealMaintenanceTests(RealMember etcd) : MaintenanceSuite, IClassFixture<RealMember>
 {
-    protected override string Url => Real.UrlOf(etcd);
+    protected override string Url => etcd.Address;
 
     [Fact]
     public async Task A_restore_into_the_running_cluster_is_refused_with_advice()
@@ -73,9 +85,10 @@ public sealed class RealMaintenanceTests(RealMember etcd) : MaintenanceSuite, IC
     }
 }
 
+[Needs("etcd")]
 public sealed class RealRollbackTests(RealMember etcd) : RollbackSuite, IClassFixture<RealMember>
 {
-    protected override string Url => Real.UrlOf(etcd);
+    protected override string Url => etcd.Address;
 
     [Fact]
     public async Task Times_are_refused_with_advice()
@@ -83,14 +96,5 @@ public sealed class RealRollbackTests(RealMember etcd) : RollbackSuite, IClassFi
         EtcdException e = await Assert.ThrowsAsync<EtcdException>(
             async () => await NewClient().RollbackAsync(EtcdRange.Prefix(Prefix), EtcdPointInTime.Ago(TimeSpan.FromMinutes(1)), cancellationToken: Token));
         Assert.Equal("This server does not know when revisions were written. Give a revision instead of a time.", e.Message);
-    }
-}
-
-internal static class Real
-{
-    public static string UrlOf(RealMember etcd)
-    {
-        RealEtcd.Require();
-        return etcd.Address;
     }
 }

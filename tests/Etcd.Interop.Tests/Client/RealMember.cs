@@ -3,7 +3,7 @@ using Etcd.TestKit.Processes;
 namespace Etcd.Interop.Tests.Client;
 
 /// <summary>
-/// One member of the real etcd for a class of tests, where there is one: tests call <see cref="RealEtcd.Require"/> first.
+/// One member of the real etcd for a class of tests with <c>[Needs("etcd")]</c>.
 /// </summary>
 public sealed class RealMember : IAsyncLifetime
 {

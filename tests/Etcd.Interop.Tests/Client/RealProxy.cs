@@ -3,7 +3,7 @@ using Etcd.TestKit.Processes;
 namespace Etcd.Interop.Tests.Client;
 
 /// <summary>
-/// A member of the real etcd behind its grpc-proxy, for a class of tests, where there is one: tests call <see cref="RealEtcd.Require"/> first.
+/// A member of the real etcd behind its grpc-proxy, for a class of tests with <c>[Needs("etcd")]</c>.
 /// </summary>
 public sealed class RealProxy : IAsyncLifetime
 {

@@ -45,7 +45,8 @@ public sealed class TrimmedTests
 
     private static async Task<(int Code, string Output)> RunAsync(string program, params string[] arguments)
     {
-        using Process process = Process.Start(new ProcessStartInfo(program, arguments) { RedirectStandardOutput = true })!;
+        using Process process = ExternalPrograms.Start(
+            new ProcessStartInfo(program, arguments) { RedirectStandardOutput = true });
         using var patience = CancellationTokenSource.CreateLinkedTokenSource(Token);
         patience.CancelAfter(Patience);
         string output = await process.StandardOutput.ReadToEndAsync(patience.Token);

@@ -20,9 +20,9 @@ public sealed class ForceNewClusterTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
+    [Needs("etcd")]
     public async Task One_of_three_and_a_learner_goes_on_alone_and_finds_new_company()
     {
-        RealEtcd.Require();
         IReadOnlyList<MemberPlace> places = MemberPlace.OnLoopback(5);
         await using var cluster = ServerCluster.Create(ServerProgram.Tested, [.. places.Take(3)], "--unsafe-no-fsync", "--strict-reconfig-check=false");
         await cluster.StartAsync(Token);

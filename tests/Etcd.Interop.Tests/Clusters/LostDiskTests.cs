@@ -9,6 +9,7 @@ namespace Etcd.Interop.Tests.Clusters;
 /// </summary>
 [Collection(ClustersInTurn.Name)]
 [Trait("Category", "CI")]
+[Needs("etcd")]
 public sealed class LostDiskTests : IDisposable
 {
     private const int Keys = 100;
@@ -22,7 +23,6 @@ public sealed class LostDiskTests : IDisposable
     [Fact]
     public async Task One_of_three_that_start_together_without_its_folder_votes_again_as_another_member()
     {
-        RealEtcd.Require();
         TestCertificate own = _authority.Issue("member", ["127.0.0.1"]);
         IReadOnlyList<MemberPlace> places = MemberPlace.OnLoopback(3);
         await using var cluster = ServerCluster.Create(

@@ -12,6 +12,7 @@ namespace Etcd.Interop.Tests.Clusters;
 /// </summary>
 [Collection(ClustersInTurn.Name)]
 [Trait("Category", "CI")]
+[Needs("etcd")]
 public sealed class MixedClusterTests
 {
     private const int Keys = 500;
@@ -26,7 +27,6 @@ public sealed class MixedClusterTests
     [InlineData(false)]
     public async Task A_learner_of_the_other_kind_follows_votes_and_leads(bool oursFound)
     {
-        RealEtcd.Require();
         (ServerProgram founders, ServerProgram joins) = oursFound ? (ServerProgram.Ours, ServerProgram.Real) : (ServerProgram.Real, ServerProgram.Ours);
         IReadOnlyList<MemberPlace> places = MemberPlace.OnLoopback(4);
         await using var cluster = ServerCluster.Create(founders, [.. places.Take(3)], oursFound ? OursFlags : EtcdFlags);

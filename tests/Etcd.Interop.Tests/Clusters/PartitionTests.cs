@@ -14,6 +14,7 @@ namespace Etcd.Interop.Tests.Clusters;
 /// </summary>
 [Collection(ClustersInTurn.Name)]
 [Trait("Category", "CI")]
+[Needs("ip")]
 public sealed class PartitionTests
 {
     private const int SecondsByDefault = 3;

@@ -10,6 +10,7 @@ namespace Etcd.Interop.Tests.Comparison;
 /// </summary>
 [Trait("Category", "Slow")]
 [Collection(Alone.Name)]
+[Needs("etcd")]
 public sealed partial class EtcdctlCheckTests
 {
     // The check of the performance writes for a minute.
@@ -22,7 +23,6 @@ public sealed partial class EtcdctlCheckTests
     [InlineData("check perf --auto-compact --auto-defrag")]
     public async Task A_check_runs_to_its_end(string line)
     {
-        RealEtcd.Require();
         IReadOnlyList<string> expected = await RunAsync(ServerProgram.Real, CtlProgram.Original, line);
         Assert.NotEmpty(expected);
         Assert.Equal(expected, await RunAsync(ServerProgram.Tested, CtlProgram.Original, line));

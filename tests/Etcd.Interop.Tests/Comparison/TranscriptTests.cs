@@ -19,9 +19,6 @@ public abstract class TranscriptTests
 
     private protected static async Task CheckAsync(ServerProgram program, CtlProgram ctl, string name)
     {
-        if (program == ServerProgram.Real || ctl == CtlProgram.Original)
-            RealEtcd.Require();
-
         var transcript = Transcript.Read(name);
         IReadOnlyList<IReadOnlyList<string>> answers = await RunAsync(program, ctl, transcript);
         bool isOriginal = program == ServerProgram.Real;
@@ -87,6 +84,7 @@ public sealed class OwnTranscriptTests : TranscriptTests
 
     [Theory]
     [MemberData(nameof(Others))]
+    [Needs("etcd", "sh")]
     public Task Answers_are_as_written_down(string name) => CheckAsync(ServerProgram.Ours, CtlProgram.Original, name);
 
     [Fact]
@@ -105,6 +103,7 @@ public sealed class OwnDocumentedTranscriptTests : TranscriptTests
 
     [Theory]
     [MemberData(nameof(Documented))]
+    [Needs("etcd", "sh")]
     public Task Answers_are_as_written_down(string name) => CheckAsync(ServerProgram.Ours, CtlProgram.Original, name);
 }
 
@@ -117,6 +116,7 @@ public sealed class OwnClusterTranscriptTests : TranscriptTests
 
     [Theory]
     [MemberData(nameof(OfClusters))]
+    [Needs("etcd", "sh")]
     public Task Answers_are_as_written_down(string name) => CheckAsync(ServerProgram.Ours, CtlProgram.Original, name);
 }
 
@@ -126,6 +126,7 @@ public sealed class OwnEtcdctlTranscriptTests : TranscriptTests
 {
     [Theory]
     [MemberData(nameof(OwnTranscriptTests.OfMembers), MemberType = typeof(OwnTranscriptTests))]
+    [Needs("sh")]
     public Task Answers_are_shown_as_written_down(string name) => CheckAsync(ServerProgram.Ours, CtlProgram.Own, name);
 }
 
@@ -136,6 +137,7 @@ public sealed class OwnEtcdctlClusterTranscriptTests : TranscriptTests
 {
     [Theory]
     [MemberData(nameof(OwnClusterTranscriptTests.OfClusters), MemberType = typeof(OwnClusterTranscriptTests))]
+    [Needs("sh")]
     public Task Answers_are_shown_as_written_down(string name) => CheckAsync(ServerProgram.Ours, CtlProgram.Own, name);
 }
 
@@ -147,6 +149,7 @@ public sealed class OwnEtcdctlOfOriginalTranscriptTests : TranscriptTests
 
     [Theory]
     [MemberData(nameof(OfMembers))]
+    [Needs("etcd", "sh")]
     public Task Answers_are_shown_as_written_down(string name) => CheckAsync(ServerProgram.Real, CtlProgram.Own, name);
 
     /// <summary>Where the original answers as this project's server does, etcdctl shows the same. So those transcripts are slow tests.</summary>
@@ -174,6 +177,7 @@ public sealed class OwnEtcdctlOfOriginalClusterTranscriptTests : TranscriptTests
 
     [Theory]
     [MemberData(nameof(OfClusters))]
+    [Needs("etcd", "sh")]
     public Task Answers_are_shown_as_written_down(string name) => CheckAsync(ServerProgram.Real, CtlProgram.Own, name);
 }
 
@@ -184,5 +188,6 @@ public sealed class OriginalTranscriptTests : TranscriptTests
     [Theory]
     [MemberData(nameof(OwnTranscriptTests.OfMembers), MemberType = typeof(OwnTranscriptTests))]
     [MemberData(nameof(OwnClusterTranscriptTests.OfClusters), MemberType = typeof(OwnClusterTranscriptTests))]
+    [Needs("etcd", "sh")]
     public Task Answers_are_as_written_down(string name) => CheckAsync(ServerProgram.Real, CtlProgram.Original, name);
 }

@@ -1,15 +1,18 @@
 using Etcd.Configuration.Tests.Suites;
 using Etcd.Interop.Tests.Client;
+using Etcd.TestKit.Processes;
 
 namespace Etcd.Interop.Tests.Configuration;
 
 /// <summary>Goal: the configuration provider does with the real etcd what it does with this project's server.</summary>
+[Needs("etcd")]
 public sealed class RealReloadTests(RealMember etcd) : ReloadSuite, IClassFixture<RealMember>
 {
-    protected override string Url => Real.UrlOf(etcd);
+    protected override string Url => etcd.Address;
 }
 
+[Needs("etcd")]
 public sealed class RealFaultTests(RealMember etcd) : FaultSuite, IClassFixture<RealMember>
 {
-    protected override string Url => Real.UrlOf(etcd);
+    protected override string Url => etcd.Address;
 }

@@ -9,6 +9,7 @@ namespace Etcd.Interop.Tests.Exhaustion;
 /// files for. Without a limit the process ends with "Out of memory".
 /// </summary>
 [Trait("Category", "CI")]
+[Needs("sh", "prlimit")]
 public sealed class FileLimitTests
 {
     // 400 files are the member's own.

@@ -11,6 +11,7 @@ namespace Etcd.Interop.Tests.Http;
 /// that say the same of themselves; statuses and JSON values are compared. Debian's 3.5.16 has the second version of grpc-gateway, as 3.6 and
 /// 3.7 have; what ours adds to errors, for clients made for the first, is passed over.
 /// </summary>
+[Needs("etcd")]
 public sealed class GatewayComparisonTests
 {
     private static readonly (string Path, string Body)[] Calls =
@@ -85,7 +86,6 @@ public sealed class GatewayComparisonTests
     [Fact]
     public async Task Answers_are_etcds()
     {
-        RealEtcd.Require();
         await using ServerProcess etcd = await ServerProcess.StartAsync(ServerProgram.Real, [], Token);
         await using ServerProcess ours = await ServerProcess.StartAsync(ServerProgram.Ours, ["--claimed-version", "3.5"], Token);
         using var http = new HttpClient();
@@ -103,7 +103,6 @@ public sealed class GatewayComparisonTests
     [Fact]
     public async Task What_is_no_request_is_refused_as_etcd_refuses_it()
     {
-        RealEtcd.Require();
         await using ServerProcess etcd = await ServerProcess.StartAsync(ServerProgram.Real, [], Token);
         await using ServerProcess ours = await ServerProcess.StartAsync(ServerProgram.Ours, [], Token);
         using var http = new HttpClient();
@@ -123,7 +122,6 @@ public sealed class GatewayComparisonTests
     [Fact]
     public async Task A_watch_over_http_and_over_a_web_socket_tells_the_same()
     {
-        RealEtcd.Require();
         await using ServerProcess etcd = await ServerProcess.StartAsync(ServerProgram.Real, [], Token);
         await using ServerProcess ours = await ServerProcess.StartAsync(ServerProgram.Ours, ["--claimed-version", "3.5"], Token);
 
@@ -134,7 +132,6 @@ public sealed class GatewayComparisonTests
     [Fact]
     public async Task Pages_of_other_hosts_and_origins_are_treated_as_etcd_treats_them()
     {
-        RealEtcd.Require();
         string[] flags = ["--cors", "http://page.example:80", "--host-whitelist", "etcd.example,127.0.0.1"];
         await using ServerProcess etcd = await ServerProcess.StartAsync(ServerProgram.Real, flags, Token);
         await using ServerProcess ours = await ServerProcess.StartAsync(ServerProgram.Ours, flags, Token);

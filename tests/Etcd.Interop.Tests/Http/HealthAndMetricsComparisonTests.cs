@@ -39,9 +39,9 @@ public sealed partial class HealthAndMetricsComparisonTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
+    [Needs("etcd")]
     public async Task Health_checks_answer_as_etcds()
     {
-        RealEtcd.Require();
         await using ServerProcess etcd = await ServerProcess.StartAsync(ServerProgram.Real, [], Token);
         await using ServerProcess ours = await ServerProcess.StartAsync(ServerProgram.Ours, [], Token);
         using var http = new HttpClient();
@@ -63,9 +63,9 @@ public sealed partial class HealthAndMetricsComparisonTests
     }
 
     [Fact]
+    [Needs("etcd")]
     public async Task Metrics_have_etcds_names_types_helps_and_labels()
     {
-        RealEtcd.Require();
         await using ServerProcess etcd = await ServerProcess.StartAsync(ServerProgram.Real, ["--metrics", "extensive"], Token);
         await using ServerProcess ours = await ServerProcess.StartAsync(ServerProgram.Ours, ["--metrics", "extensive"], Token);
         SortedDictionary<string, string> expected = await FamiliesAsync(etcd);

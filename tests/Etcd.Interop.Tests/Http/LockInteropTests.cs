@@ -13,6 +13,7 @@ namespace Etcd.Interop.Tests.Http;
 /// Goal: etcdctl's locks and elections, which its client library makes, and the server's exclude each other. Method: etcdctl as a process
 /// beside calls of the services, on our server.
 /// </summary>
+[Needs("etcd")]
 public sealed class LockInteropTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
@@ -20,7 +21,6 @@ public sealed class LockInteropTests
     [Fact]
     public async Task A_lock_of_etcdctl_keeps_the_servers_waiting_and_the_other_way_round()
     {
-        RealEtcd.Require();
         await using ServerProcess ours = await ServerProcess.StartAsync(ServerProgram.Ours, [], Token);
         using var channel = GrpcChannel.ForAddress(ours.ClientUrl);
         var locks = new Protocol.V3Lockpb.Lock.LockClient(channel);
@@ -44,7 +44,6 @@ public sealed class LockInteropTests
     [Fact]
     public async Task An_election_of_etcdctl_is_observed_and_followed()
     {
-        RealEtcd.Require();
         await using ServerProcess ours = await ServerProcess.StartAsync(ServerProgram.Ours, [], Token);
         using var channel = GrpcChannel.ForAddress(ours.ClientUrl);
         var elections = new Election.ElectionClient(channel);
@@ -69,7 +68,6 @@ public sealed class LockInteropTests
     [Fact]
     public async Task Health_is_what_etcds_is()
     {
-        RealEtcd.Require();
         await using ServerProcess etcd = await ServerProcess.StartAsync(ServerProgram.Real, [], Token);
         await using ServerProcess ours = await ServerProcess.StartAsync(ServerProgram.Ours, [], Token);
         foreach (ServerProcess server in new[] { etcd, ours })

@@ -8,10 +8,9 @@ namespace Etcd.Interop.Tests.Http;
 /// Goal: Prometheus takes the files in docs/monitoring, each alert fires when it should and only then, and every query of the dashboard can be read.
 /// Method: Prometheus' own checker.
 /// </summary>
+[Needs("promtool")]
 public sealed class MonitoringTests
 {
-    private const string Missing = "promtool is missing: install Debian's package prometheus";
-
     private static readonly string Folder = Path.Combine(Repository.Root, "docs/monitoring");
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
@@ -49,16 +48,6 @@ public sealed class MonitoringTests
         Assert.Contains($"{queries.Length} rules found", result.Output, StringComparison.Ordinal);
     }
 
-    private static Task<CommandResult> RunAsync(params string[] command)
-    {
-        string? promtool = Environment.GetEnvironmentVariable("PATH")!.Split(Path.PathSeparator)
-            .Select(folder => Path.Combine(folder, "promtool")).FirstOrDefault(File.Exists);
-        if (promtool is null)
-        {
-            Assert.SkipUnless(Environment.GetEnvironmentVariable("ETCD_INTEROP") == "required", Missing);
-            Assert.Fail(Missing);
-        }
-
-        return CapturedProcess.RunAsync(promtool, command, folder: Folder, cancellation: Token);
-    }
+    private static Task<CommandResult> RunAsync(params string[] command) =>
+        CapturedProcess.RunAsync("promtool", command, folder: Folder, cancellation: Token);
 }

@@ -5,6 +5,7 @@ using Etcd.TestKit.Processes;
 namespace Etcd.Interop.Tests.LiveRestore;
 
 /// <summary>Goal: a running member of this project takes over keys and leases from a member of etcd that runs, too.</summary>
+[Needs("etcd")]
 public sealed class EtcdSnapshotTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
@@ -12,7 +13,6 @@ public sealed class EtcdSnapshotTests
     [Fact]
     public async Task A_snapshot_goes_straight_from_etcd_into_a_running_member()
     {
-        RealEtcd.Require();
         await using ServerProcess etcd = await ServerProcess.StartAsync(ServerProgram.Real, [], Token);
         await using ServerProcess ours = await ServerProcess.StartAsync(ServerProgram.Ours, [], Token);
         await RichHistory.WriteAsync(etcd.ClientUrl, Token);

@@ -12,6 +12,7 @@ namespace Etcd.Interop.Tests.LiveRestore;
 /// </summary>
 [Collection(ClustersInTurn.Name)]
 [Trait("Category", "CI")]
+[Needs("etcd")]
 public sealed class RestoreMixedTests
 {
     private const int Keys = 200;
@@ -21,7 +22,6 @@ public sealed class RestoreMixedTests
     [Fact]
     public async Task A_member_of_etcd_joins_after_a_restore()
     {
-        RealEtcd.Require();
         IReadOnlyList<MemberPlace> places = MemberPlace.OnLoopback(4);
         await using var cluster = ServerCluster.Create(
             ServerProgram.Ours, [.. places.Take(3)], "--unsafe-no-fsync", "--strict-reconfig-check=false", "--claimed-version=3.5");

@@ -13,6 +13,7 @@ namespace Etcd.Interop.Tests.Migration;
 /// </summary>
 [Collection(ClustersInTurn.Name)]
 [Trait("Category", "CI")]
+[Needs("etcd")]
 public sealed class MoveToEtcdTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
@@ -22,7 +23,6 @@ public sealed class MoveToEtcdTests
     [InlineData(true)]
     public async Task Etcd_goes_on_where_a_member_ended(bool isKilled)
     {
-        RealEtcd.Require();
         await using ServerProcess ours = await ServerProcess.StartAsync(ServerProgram.Ours, [], Token);
         await RichHistory.WriteAsync(ours.ClientUrl, Token);
         await AddUserAsync(ours.ClientUrl);
@@ -48,7 +48,6 @@ public sealed class MoveToEtcdTests
     [Fact]
     public async Task Etcd_goes_on_where_a_downgrade_was_under_way()
     {
-        RealEtcd.Require();
         await using ServerCluster cluster = await ServerCluster.StartAsync(ServerProgram.Ours, 1, Token);
         await cluster.WaitForVersionAsync(Token);
         ClusterMember member = cluster.Members[0];
@@ -65,7 +64,6 @@ public sealed class MoveToEtcdTests
     [Fact]
     public async Task A_cluster_is_stopped_and_goes_on_as_etcds()
     {
-        RealEtcd.Require();
         await using ServerCluster cluster = await ServerCluster.StartAsync(ServerProgram.Ours, 3, Token);
         await RichHistory.WriteAsync(cluster.Members[0].Place.ClientUrl, Token);
         StateDescription expected = await StateDescription.OfAsync(cluster.Members[0].Place.ClientUrl, Token);
@@ -88,7 +86,6 @@ public sealed class MoveToEtcdTests
     [Fact]
     public async Task A_cluster_at_the_version_moves_member_by_member_while_it_serves()
     {
-        RealEtcd.Require();
         await using var cluster = ServerCluster.Create(
             ServerProgram.Ours, MemberPlace.OnLoopback(3), "--unsafe-no-fsync", "--strict-reconfig-check=false", "--claimed-version=3.5");
         await cluster.StartAsync(Token);

@@ -20,6 +20,7 @@ namespace Etcd.Interop.Tests.Peers;
 /// </summary>
 [Collection(ClustersInTurn.Name)]
 [Trait("Category", "CI")]
+[Needs("etcd")]
 public sealed class RealPeersTests
 {
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
@@ -27,7 +28,6 @@ public sealed class RealPeersTests
     [Fact]
     public async Task Recorded_streams_are_read_and_written_again_with_equal_meaning()
     {
-        RealEtcd.Require();
         await using var cluster = new RealCluster();
         // The third comes when the log no longer reaches back to its beginning: it gets a snapshot.
         string[] flags = ["--snapshot-count=20", "--experimental-snapshot-catchup-entries=5"];
@@ -59,7 +59,6 @@ public sealed class RealPeersTests
     [Fact]
     public async Task This_servers_transport_takes_a_real_members_place()
     {
-        RealEtcd.Require();
         await using RealCluster cluster = await StartAsync();
         PeerMembers known = await MembersAsync(cluster);
         Assert.Equal(3, known.Members.Count);
@@ -95,7 +94,6 @@ public sealed class RealPeersTests
     [Fact]
     public async Task Our_calls_understand_real_members()
     {
-        RealEtcd.Require();
         await using RealCluster cluster = await StartAsync();
         PeerMembers known = await MembersAsync(cluster);
         await using PeerTransport transport = NewTransport(new MemberId(1), known.ClusterId, []);

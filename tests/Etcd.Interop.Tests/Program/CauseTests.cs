@@ -9,6 +9,7 @@ namespace Etcd.Interop.Tests.Program;
 /// Goal: why a connection fails is in the log in the original's words. Method: the original and ours turn the same clients away, and miss the same members. What
 /// each says is tested one by one in Etcd.Server.Tests.
 /// </summary>
+[Needs("etcd")]
 public sealed partial class CauseTests : IDisposable
 {
     private readonly TestAuthority _authority = new();
@@ -96,7 +97,6 @@ public sealed partial class CauseTests : IDisposable
 
     private ServerProcess Create(string program, params string[] flags)
     {
-        RealEtcd.Require();
         var server = ServerProcess.Create(program == "ours" ? ServerProgram.Ours : ServerProgram.Real);
         TestCertificate own = _authority.Issue("server", [TlsKnocks.Host]);
         server.Flags =

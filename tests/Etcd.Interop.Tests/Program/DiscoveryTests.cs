@@ -13,9 +13,9 @@ public sealed class DiscoveryTests
     [Theory]
     [InlineData(true)]
     [InlineData(false, Traits = ["Category", "Slow"])]
+    [Needs("etcd")]
     public async Task Members_register_wait_for_each_other_and_become_a_cluster(bool byTheOriginal)
     {
-        RealEtcd.Require();
         await using ServerProcess service = await ServerProcess.StartAsync(byTheOriginal ? ServerProgram.Real : ServerProgram.Ours, [], Token);
         await EtcdCtl.RunAsync(service.Endpoint, ["put", Root + "_config/size", "2"], Token);
         await using ServerProcess first = Create("a", service);
@@ -60,9 +60,9 @@ public sealed class DiscoveryTests
     [Theory]
     [InlineData("0")]
     [InlineData("876000h")]
+    [Needs("etcd")]
     public async Task A_member_serves_with_times_that_no_timer_takes(string time)
     {
-        RealEtcd.Require();
         await using ServerProcess service = await ServerProcess.StartAsync(ServerProgram.Ours, ["--unsafe-no-fsync"], Token);
         await EtcdCtl.RunAsync(service.Endpoint, ["put", Root + "_config/size", "1"], Token);
         await using ServerProcess member = Create("m1", service);

@@ -35,9 +35,9 @@ public sealed class FlagTests
 
     [Theory]
     [MemberData(nameof(WrongCommandLines))]
+    [Needs("etcd")]
     public async Task Etcd_refuses_the_same_with_the_same_exit_code(string[] arguments, string reason, int exitCode)
     {
-        RealEtcd.Require();
         using var folder = new TempFolder();
         CommandResult result = await CapturedProcess.RunAsync(ServerProgram.Real.Executable, arguments, folder: folder.Path, cancellation: Token);
 
@@ -55,9 +55,9 @@ public sealed class FlagTests
     }
 
     [Fact]
+    [Needs("etcd")]
     public async Task The_environment_counts_and_a_flag_counts_more()
     {
-        RealEtcd.Require();
         await using var server = ServerProcess.Create(ServerProgram.Ours, "--unsafe-no-fsync", "--max-txn-ops=2");
         server.Environment = new Dictionary<string, string>
         {

@@ -27,9 +27,9 @@ public sealed class HttpTests
     [InlineData("POST", "/health", HttpStatusCode.MethodNotAllowed)]
     [InlineData("POST", "/version", HttpStatusCode.MethodNotAllowed)]
     [InlineData("GET", "/no-such-path", HttpStatusCode.NotFound)]
+    [Needs("etcd")]
     public async Task Status_content_type_and_methods_are_etcds(string method, string path, HttpStatusCode status)
     {
-        RealEtcd.Require();
         await using ServerProcess etcd = await ServerProcess.StartAsync(ServerProgram.Real, [], Token);
         await using ServerProcess ours = await ServerProcess.StartAsync(ServerProgram.Ours, [], Token);
         using var http = new HttpClient();

@@ -8,9 +8,9 @@ public sealed class TlsTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
+    [Needs("etcd")]
     public async Task An_https_URL_serves_etcdctl_and_HTTP_1_1()
     {
-        RealEtcd.Require();
         using var certificates = new Certificates();
         await using ServerProcess server = Create(certificates);
         await server.StartAsync("serving client traffic securely", Token);
@@ -25,9 +25,9 @@ public sealed class TlsTests
     }
 
     [Fact]
+    [Needs("etcd")]
     public async Task A_client_that_does_not_trust_the_server_fails_and_is_logged()
     {
-        RealEtcd.Require();
         using var certificates = new Certificates();
         await using ServerProcess server = Create(certificates);
         await server.StartAsync("serving client traffic securely", Token);
@@ -36,9 +36,9 @@ public sealed class TlsTests
     }
 
     [Fact]
+    [Needs("etcd")]
     public async Task With_client_cert_auth_only_a_client_of_the_authority_is_served()
     {
-        RealEtcd.Require();
         using var certificates = new Certificates();
         await using ServerProcess server = Create(certificates, "--client-cert-auth", "--trusted-ca-file", certificates.Authority);
         await server.StartAsync("serving client traffic securely", Token);

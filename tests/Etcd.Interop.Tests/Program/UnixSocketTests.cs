@@ -3,6 +3,7 @@ using Etcd.TestKit.Processes;
 namespace Etcd.Interop.Tests.Program;
 
 /// <summary>Goal: a client URL may be a unix socket.</summary>
+[Needs("etcd")]
 public sealed class UnixSocketTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
@@ -10,7 +11,6 @@ public sealed class UnixSocketTests
     [Fact]
     public async Task Etcdctl_puts_and_gets_through_a_unix_socket_and_the_next_start_takes_it_again()
     {
-        RealEtcd.Require();
         using var folder = new TempFolder();
         string socket = folder.File("etcd.sock");
         await using var server = ServerProcess.Create(

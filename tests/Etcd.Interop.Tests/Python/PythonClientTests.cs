@@ -8,6 +8,7 @@ namespace Etcd.Interop.Tests.Python;
 /// serve yet are not run: alarms, defragment.
 /// </summary>
 [Trait("Category", "CI")]
+[Needs("etcd", Interpreter)]
 public sealed class PythonClientTests
 {
     private const string Interpreter = "/usr/bin/python3";
@@ -39,25 +40,17 @@ public sealed class PythonClientTests
 
     private static async Task CompareAsync(string script, string section)
     {
-        RealEtcd.Require();
-        await RequireLibrariesAsync();
+        if (!await HasLibraries.Value)
+            ExternalPrograms.SkipAsMissing(Missing);
+
         Task<string> expecting = TalkAsync(ServerProgram.Real, script, section);
         string actual = await TalkAsync(ServerProgram.Tested, script, section);
         Assert.Equal(await expecting, actual);
         Assert.EndsWith("done\n", actual);
     }
 
-    private static async Task RequireLibrariesAsync()
-    {
-        if (!await HasLibraries.Value)
-        {
-            Assert.SkipUnless(Environment.GetEnvironmentVariable("ETCD_INTEROP") == "required", Missing);
-            Assert.Fail(Missing);
-        }
-    }
-
-    private static async Task<bool> ImportAsync() => File.Exists(Interpreter)
-        && (await CapturedProcess.RunAsync(Interpreter, ["-W", "ignore", "-c", "import etcd3, etcd3gw"], Environment_, cancellation: Token)).ExitCode == 0;
+    private static async Task<bool> ImportAsync() =>
+        (await CapturedProcess.RunAsync(Interpreter, ["-W", "ignore", "-c", "import etcd3, etcd3gw"], Environment_, cancellation: Token)).ExitCode == 0;
 
     private static async Task<string> TalkAsync(ServerProgram program, string script, string section)
     {

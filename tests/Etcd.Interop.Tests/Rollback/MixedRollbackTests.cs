@@ -10,6 +10,7 @@ namespace Etcd.Interop.Tests.Rollback;
 /// </summary>
 [Collection(ClustersInTurn.Name)]
 [Trait("Category", "CI")]
+[Needs("etcd")]
 public sealed class MixedRollbackTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
@@ -17,7 +18,6 @@ public sealed class MixedRollbackTests
     [Fact]
     public async Task Members_of_etcd_take_part_in_rollbacks_and_their_own_requests_have_no_time()
     {
-        RealEtcd.Require();
         IReadOnlyList<MemberPlace> places = MemberPlace.OnLoopback(4);
         await using var cluster = ServerCluster.Create(
             ServerProgram.Ours, [.. places.Take(3)], "--unsafe-no-fsync", "--strict-reconfig-check=false", "--claimed-version=3.5");

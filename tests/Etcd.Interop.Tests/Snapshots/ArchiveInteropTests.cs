@@ -8,6 +8,7 @@ namespace Etcd.Interop.Tests.Snapshots;
 /// Goal: what the server archives in S3 comes back whole, here and in etcd. Method: SeaweedFS as the store, the server's program, which is killed, and a member of each program on the restored folder.
 /// </summary>
 [Trait("Category", "CI")]
+[Needs("weed")]
 public sealed class ArchiveInteropTests
 {
     private static readonly string Place = $"s3://{S3Store.Bucket}/etcd";
@@ -15,9 +16,9 @@ public sealed class ArchiveInteropTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
+    [Needs("etcd")]
     public async Task An_archive_in_S3_is_restored_here_and_in_etcd()
     {
-        RealEtcd.Require();
         await using S3Store store = await S3Store.StartAsync(Token);
         string endpoint = store.Endpoint;
         StateDescription lived;

@@ -10,9 +10,6 @@ namespace Etcd.Interop.Tests.Snapshots;
 /// </summary>
 internal sealed class S3Store : IAsyncDisposable
 {
-    private const string Missing =
-        "SeaweedFS is missing: put its program weed on the PATH, or run micromamba create -y -p ~/.cache/seaweedfs -c conda-forge seaweedfs";
-
     private const string Key = "archive";
     private const string Secret = "only for tests";
 
@@ -20,7 +17,7 @@ internal sealed class S3Store : IAsyncDisposable
     private readonly CapturedProcess _process;
     private readonly IEnumerable<int> _ports;
 
-    private S3Store(string program)
+    private S3Store()
     {
         string[] ports =
         [
@@ -30,7 +27,7 @@ internal sealed class S3Store : IAsyncDisposable
         _ports = Enumerable.Range(first, ports.Length);
         Endpoint = string.Create(CultureInfo.InvariantCulture, $"http://127.0.0.1:{first + ports.Length - 1}");
         _process = CapturedProcess.Start(
-            program,
+            "weed",
             [
                 "-logtostderr=true", "server", "-s3", "-filer", $"-dir={_folder.Path}", "-ip=127.0.0.1", "-ip.bind=127.0.0.1",
                 .. ports.Select((name, i) => $"-{name}={first + i}"), "-s3.port.iceberg=0",
@@ -50,10 +47,10 @@ internal sealed class S3Store : IAsyncDisposable
     /// <summary>The store's URL.</summary>
     public string Endpoint { get; }
 
-    /// <summary>Starts the store. If it is not installed, ends the calling test: skipped, or failed if ETCD_INTEROP is "required".</summary>
+    /// <summary>Starts the store, for a test with <c>[Needs("weed")]</c>.</summary>
     public static async Task<S3Store> StartAsync(CancellationToken cancellation)
     {
-        var store = new S3Store(Find());
+        var store = new S3Store();
         try
         {
             await store._process.WaitUntilAsync("its bucket", () => store.TryCreateBucketAsync(cancellation), cancellation);
@@ -99,19 +96,5 @@ internal sealed class S3Store : IAsyncDisposable
             // It does not listen yet, or its parts have not found each other.
             return false;
         }
-    }
-
-    private static string Find()
-    {
-        string installed = Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), ".cache", "seaweedfs", "bin");
-        string? found = Environment.GetEnvironmentVariable("PATH")!.Split(Path.PathSeparator).Append(installed)
-            .Select(folder => Path.Combine(folder, "weed")).FirstOrDefault(File.Exists);
-        if (found is null)
-        {
-            Assert.SkipUnless(Environment.GetEnvironmentVariable("ETCD_INTEROP") == "required", Missing);
-            Assert.Fail(Missing);
-        }
-
-        return found;
     }
 }

@@ -26,9 +26,9 @@ public sealed class SnapshotInteropTests : IDisposable
     public void Dispose() => _folder.Delete(recursive: true);
 
     [Fact]
+    [Needs("etcd")]
     public async Task Ours_is_restored_by_etcdutl_and_served_by_etcd()
     {
-        RealEtcd.Require();
         StateDescription expected;
         await using (ServerProcess ours = await ServerProcess.StartAsync(ServerProgram.Ours, ["--claimed-version", "3.5"], Token))
         {
@@ -49,9 +49,9 @@ public sealed class SnapshotInteropTests : IDisposable
     }
 
     [Fact]
+    [Needs("etcd")]
     public async Task Etcds_is_restored_and_served_by_ours()
     {
-        RealEtcd.Require();
         StateDescription expected;
         await using (ServerProcess real = await ServerProcess.StartAsync(ServerProgram.Real, [], Token))
         {
@@ -74,9 +74,9 @@ public sealed class SnapshotInteropTests : IDisposable
     }
 
     [Fact]
+    [Needs("etcd")]
     public async Task A_bumped_revision_is_the_same_by_either_tool()
     {
-        RealEtcd.Require();
         await using (ServerProcess real = await ServerProcess.StartAsync(ServerProgram.Real, [], Token))
         {
             await RichHistory.WriteAsync(real.ClientUrl, Token);
@@ -119,9 +119,9 @@ public sealed class SnapshotInteropTests : IDisposable
     }
 
     [Fact]
+    [Needs("etcd")]
     public async Task The_hash_of_the_whole_state_is_etcds()
     {
-        RealEtcd.Require();
         await using ServerProcess real = await ServerProcess.StartAsync(ServerProgram.Real, [], Token);
         await RichHistory.WriteAsync(real.ClientUrl, Token);
         await SaveAsync(real);

@@ -10,6 +10,7 @@ namespace Etcd.Interop.Tests.Snapshots;
 /// on its files, must say the same, and leave what etcd goes on with. Where 3.7.1 says something else than 3.5.16, the test names it.
 /// </summary>
 [Trait("Category", "CI")]
+[Needs("etcd")]
 public sealed class UtlInteropTests : IDisposable
 {
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("etcd-utl-");
@@ -23,7 +24,6 @@ public sealed class UtlInteropTests : IDisposable
     [Fact]
     public async Task The_status_of_a_snapshot_is_the_originals()
     {
-        RealEtcd.Require();
         await using ServerProcess etcd = await ServerProcess.StartAsync(ServerProgram.Real, [], Token);
         await RichHistory.WriteAsync(etcd.ClientUrl, Token);
         StateDescription state = await StateDescription.OfAsync(etcd.ClientUrl, Token);
@@ -54,7 +54,6 @@ public sealed class UtlInteropTests : IDisposable
     [InlineData("--bump-revision", "1000000", "--mark-compacted", "--initial-cluster-token", "other")]
     public async Task A_restored_folder_is_the_originals(params string[] flags)
     {
-        RealEtcd.Require();
         await using (ServerProcess etcd = await ServerProcess.StartAsync(ServerProgram.Real, [], Token))
         {
             await RichHistory.WriteAsync(etcd.ClientUrl, Token);
@@ -81,7 +80,6 @@ public sealed class UtlInteropTests : IDisposable
     [Fact]
     public async Task Etcd_goes_on_with_a_folder_that_was_defragmented_and_migrated_there_and_back()
     {
-        RealEtcd.Require();
         await using ServerProcess etcd = await ServerProcess.StartAsync(ServerProgram.Real, ["--snapshot-count", "100"], Token);
         await RichHistory.WriteAsync(etcd.ClientUrl, Token);
         StateDescription expected = await StateDescription.OfAsync(etcd.ClientUrl, Token);
@@ -108,9 +106,6 @@ public sealed class UtlInteropTests : IDisposable
     [InlineData(true)]
     public async Task A_folder_in_use_is_refused_and_waited_for(bool isEtcds)
     {
-        if (isEtcds)
-            RealEtcd.Require();
-
         await using ServerProcess member = await ServerProcess.StartAsync(isEtcds ? ServerProgram.Real : ServerProgram.Ours, [], Token);
         string database = Path.Combine(member.DataFolder, "member", "snap", "db");
         string target = Path.Combine(_folder.FullName, "target");

@@ -14,12 +14,16 @@ public sealed class ClosedConnectionTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
-    [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public async Task A_client_that_closes_its_side_hears_the_end(bool isReal)
+    [Fact]
+    public Task A_client_that_closes_its_side_hears_the_end() => CloseAsync(ServerProgram.Ours);
+
+    [Fact]
+    [Needs("etcd")]
+    public Task Etcd_does_the_same() => CloseAsync(ServerProgram.Real);
+
+    private static async Task CloseAsync(ServerProgram program)
     {
-        await using ServerProcess server = await ServerProcess.StartAsync(isReal ? ServerProgram.Real : ServerProgram.Ours, [], Token);
+        await using ServerProcess server = await ServerProcess.StartAsync(program, [], Token);
         using var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         await socket.ConnectAsync(IPEndPoint.Parse(server.Endpoint), Token);
         byte[] create = new WatchRequest { CreateRequest = new WatchCreateRequest { Key = ByteString.CopyFromUtf8("k") } }.ToByteArray();

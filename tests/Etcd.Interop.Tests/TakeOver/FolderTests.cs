@@ -13,6 +13,7 @@ namespace Etcd.Interop.Tests.TakeOver;
 /// copy, what is in it; this server is started on the folder and must say the same.
 /// </summary>
 [Trait("Category", "CI")]
+[Needs("etcd")]
 public sealed class FolderTests : IDisposable
 {
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("etcd-takeover-");
@@ -24,7 +25,6 @@ public sealed class FolderTests : IDisposable
     [Fact]
     public async Task A_database_that_is_larger_than_the_memory_is_taken_over()
     {
-        RealEtcd.Require();
         await using ServerProcess etcd = await ServerProcess.StartAsync(ServerProgram.Real, [], Token);
         using (var channel = GrpcChannel.ForAddress(etcd.ClientUrl))
         {
@@ -48,7 +48,6 @@ public sealed class FolderTests : IDisposable
     [InlineData(true)]
     public async Task A_member_that_was_killed_under_load_is_taken_over(bool hasOtherWalFolder)
     {
-        RealEtcd.Require();
         await using var etcd = ServerProcess.Create(ServerProgram.Real, "--snapshot-count", "500", "--unsafe-no-fsync");
         await using var ours = ServerProcess.Create(ServerProgram.Ours, "--unsafe-no-fsync");
         if (hasOtherWalFolder)
@@ -91,7 +90,6 @@ public sealed class FolderTests : IDisposable
     [Fact]
     public async Task Three_members_that_were_restored_as_documented_are_one_cluster_with_all_data()
     {
-        RealEtcd.Require();
         string file = Path.Combine(_folder.FullName, "backup.db");
         StateDescription expected;
         await using (ServerProcess etcd = await ServerProcess.StartAsync(ServerProgram.Real, [], Token))
@@ -121,7 +119,6 @@ public sealed class FolderTests : IDisposable
     [Fact]
     public async Task Etcd_and_etcdutl_refuse_a_folder_that_this_server_has_used()
     {
-        RealEtcd.Require();
         await using ServerProcess member = await ServerProcess.StartAsync(ServerProgram.Ours, [], Token);
         await PutAsync(member.ClientUrl, "a");
         await member.TerminateAsync(Token);

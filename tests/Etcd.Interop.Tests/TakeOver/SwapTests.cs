@@ -13,6 +13,7 @@ namespace Etcd.Interop.Tests.TakeOver;
 /// </summary>
 [Collection(ClustersInTurn.Name)]
 [Trait("Category", "CI")]
+[Needs("etcd")]
 public sealed class SwapTests
 {
     private const int Writers = 20;
@@ -23,7 +24,6 @@ public sealed class SwapTests
     [Fact]
     public async Task A_cluster_of_etcd_becomes_one_of_ours_member_by_member_under_load()
     {
-        RealEtcd.Require();
         await using var cluster = ServerCluster.Create(ServerProgram.Real, MemberPlace.OnLoopback(3), "--unsafe-no-fsync", "--snapshot-count", "500");
         await cluster.StartAsync(Token);
         var acknowledged = new ConcurrentDictionary<string, string>();

@@ -20,9 +20,9 @@ public sealed class QuotaTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
+    [Needs("etcd")]
     public async Task A_member_that_is_full_is_got_going_again_by_etcdctl()
     {
-        RealEtcd.Require();
         await using ServerProcess server = await ServerProcess.StartAsync(ServerProgram.Ours, ["--quota-backend-bytes", $"{QuotaBytes}"], Token);
         await server.Process.WaitForLineAsync("enabled backend quota", Token);
         await FillAsync(server);
@@ -59,9 +59,9 @@ public sealed class QuotaTests
     /// The loop that operators have in a script: as often as the member fills up, it is got going again, and it takes as much each time.
     /// </summary>
     [Fact]
+    [Needs("etcd")]
     public async Task Compact_defragment_and_disarm_work_again_and_again()
     {
-        RealEtcd.Require();
         await using ServerProcess server = await ServerProcess.StartAsync(ServerProgram.Ours, ["--quota-backend-bytes", $"{QuotaBytes}"], Token);
         for (int round = 0; round < 3; round++)
         {

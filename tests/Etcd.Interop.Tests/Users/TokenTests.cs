@@ -20,9 +20,9 @@ public sealed class TokenTests
     [InlineData("PS384", Traits = ["Category", "Slow"])]
     [InlineData("ES256", Traits = ["Category", "Slow"])]
     [InlineData("HS512", Traits = ["Category", "Slow"])]
+    [Needs("etcd")]
     public async Task A_web_token_of_either_server_is_known_to_the_other(string algorithm)
     {
-        RealEtcd.Require();
         using var folder = new TempFolder();
         string secret = Path.Combine(folder.Path, "key.pem");
         await File.WriteAllTextAsync(secret, NewKey(algorithm), Token);
@@ -76,9 +76,9 @@ public sealed class TokenTests
 
     /// <summary>etcd 3.6.7: tokens stood in the log. Whatever the level, neither they nor passwords nor hashes do.</summary>
     [Fact]
+    [Needs("etcd")]
     public async Task Neither_tokens_nor_passwords_get_into_the_log()
     {
-        RealEtcd.Require();
         await using ServerProcess ours = await ServerProcess.StartAsync(ServerProgram.Ours, ["--log-level=debug", "--bcrypt-cost=4"], Token);
         await Setup.WriteAsync(ours.Endpoint);
         using var channel = GrpcChannel.ForAddress(ours.ClientUrl);
@@ -107,9 +107,9 @@ public sealed class TokenTests
 
     /// <summary>With --client-cert-auth the common name is the user, but not to the gateway, which refuses whoever shows one.</summary>
     [Fact]
+    [Needs("etcd")]
     public async Task A_certificates_common_name_is_a_user()
     {
-        RealEtcd.Require();
         using var authority = new TestAuthority();
         TestCertificate server = authority.Issue("server", ["127.0.0.1"]);
         TestCertificate alice = authority.Issue("alice");

@@ -13,6 +13,7 @@ namespace Etcd.Interop.Tests.Users;
 /// </summary>
 [Collection(ClustersInTurn.Name)]
 [Trait("Category", "CI")]
+[Needs("etcd")]
 public sealed class UserClusterTests
 {
     private static readonly string[] OursFlags = ["--unsafe-no-fsync", "--bcrypt-cost=4", "--strict-reconfig-check=false"];
@@ -23,7 +24,6 @@ public sealed class UserClusterTests
     [Fact]
     public async Task Members_agree_on_users_while_they_change_and_members_come_and_go()
     {
-        RealEtcd.Require();
         await using var cluster = ServerCluster.Create(ServerProgram.Ours, MemberPlace.OnLoopback(3), OursFlags);
         ClusterMember leader = await cluster.StartAsync(Token);
         await Setup.WriteAsync(cluster.Members[0].Place.Client);
@@ -61,7 +61,6 @@ public sealed class UserClusterTests
     [Fact]
     public async Task Members_of_both_kinds_let_in_and_refuse_the_same()
     {
-        RealEtcd.Require();
         IReadOnlyList<MemberPlace> places = MemberPlace.OnLoopback(4);
         await using var cluster = ServerCluster.Create(ServerProgram.Real, [.. places.Take(3)], ["--unsafe-no-fsync", "--strict-reconfig-check=false", "--bcrypt-cost=4"]);
         ClusterMember leader = await cluster.StartAsync(Token);

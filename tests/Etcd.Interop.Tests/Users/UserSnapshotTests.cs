@@ -7,6 +7,7 @@ namespace Etcd.Interop.Tests.Users;
 /// them up and saves a snapshot as root; the other kind's tool restores it; a member of that kind must let the same in and refuse the same.
 /// </summary>
 [Trait("Category", "CI")]
+[Needs("etcd")]
 public sealed class UserSnapshotTests : IDisposable
 {
     /// <summary>The least work that bcrypt has: each command of a user costs it.</summary>
@@ -23,7 +24,6 @@ public sealed class UserSnapshotTests : IDisposable
     [Fact]
     public async Task Ours_is_restored_by_etcdutl_and_etcd_enforces_it()
     {
-        RealEtcd.Require();
         await using (ServerProcess ours = await ServerProcess.StartAsync(ServerProgram.Ours, [CheapPasswords, "--claimed-version", "3.5"], Token))
         {
             await Setup.WriteAsync(ours.Endpoint);
@@ -42,7 +42,6 @@ public sealed class UserSnapshotTests : IDisposable
     [Fact]
     public async Task Etcds_is_restored_and_enforced_by_ours_also_after_a_kill()
     {
-        RealEtcd.Require();
         await using (ServerProcess real = await ServerProcess.StartAsync(ServerProgram.Real, [CheapPasswords], Token))
         {
             await Setup.WriteAsync(real.Endpoint);
@@ -65,7 +64,6 @@ public sealed class UserSnapshotTests : IDisposable
     public async Task It_is_there_after_a_kill_from_the_log_and_from_a_checkpoint()
     {
         await using var ours = ServerProcess.Create(ServerProgram.Ours, "--unsafe-no-fsync", CheapPasswords, "--snapshot-count", "5");
-        RealEtcd.Require();
         await ours.StartAsync(Token);
         await Setup.WriteAsync(ours.Endpoint);
         for (int i = 0; i < 2; i++)

@@ -6,8 +6,8 @@ using Etcd.TestKit.Processes;
 namespace Etcd.Interop.Tests.Wal;
 
 /// <summary>
-/// A single member of the real etcd on a given data folder, spoken to over its JSON gateway. Ends with the test. Where the
-/// real etcd is not installed the test is skipped, or fails where ETCD_INTEROP is "required".
+/// A single member of the real etcd on a given data folder, spoken to over its JSON gateway. Ends with the test.
+/// For tests with <c>[Needs("etcd")]</c>.
 /// </summary>
 internal sealed class ReferenceMember : IAsyncDisposable
 {
@@ -23,7 +23,6 @@ internal sealed class ReferenceMember : IAsyncDisposable
     /// <summary>Starts it and waits until it serves.</summary>
     public static async Task<ReferenceMember> StartAsync(string dataFolder, CancellationToken cancellation)
     {
-        RealEtcd.Require();
         var member = new ReferenceMember(dataFolder);
         try
         {

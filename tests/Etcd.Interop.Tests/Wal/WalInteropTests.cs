@@ -3,11 +3,13 @@ using Etcd.Server.Io.Os;
 using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
 using Etcd.Server.Wal;
+using Etcd.TestKit.Processes;
 
 namespace Etcd.Interop.Tests.Wal;
 
 /// <summary>One log, two programs: each reads what the other wrote, and goes on with it.</summary>
 [Trait("Category", "CI")]
+[Needs("etcd")]
 public sealed class WalInteropTests : IDisposable
 {
     private static readonly IFileSystem Files = OsFileSystem.Instance;

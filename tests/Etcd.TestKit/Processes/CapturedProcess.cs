@@ -55,7 +55,7 @@ internal sealed class CapturedProcess : IAsyncDisposable
     }
 
     /// <summary>Starts the program. It inherits this process's environment except for the ETCD variables.</summary>
-    /// <param name="executable">The file.</param>
+    /// <param name="executable">The file, or a name that the test declares with <see cref="NeedsAttribute"/>.</param>
     /// <param name="arguments">Its arguments.</param>
     /// <param name="environment">Variables to set in addition.</param>
     /// <param name="input">Written to its stdin, which is then closed.</param>
@@ -69,24 +69,20 @@ internal sealed class CapturedProcess : IAsyncDisposable
         string? folder = null,
         bool keepsInput = false)
     {
-        string[] command = Signals.Hearing(executable);
-        var start = new ProcessStartInfo(command[0])
+        var start = new ProcessStartInfo(executable, arguments)
         {
             RedirectStandardInput = true,
             RedirectStandardOutput = true,
             RedirectStandardError = true,
             WorkingDirectory = folder ?? "",
         };
-        foreach (string argument in command[1..].Concat(arguments))
-            start.ArgumentList.Add(argument);
-
         foreach (string name in start.Environment.Keys.Where(n => n.StartsWith("ETCD", StringComparison.Ordinal)).ToList())
             start.Environment.Remove(name);
 
         foreach ((string name, string value) in environment ?? new Dictionary<string, string>())
             start.Environment[name] = value;
 
-        var captured = new CapturedProcess(Process.Start(start)!);
+        var captured = new CapturedProcess(ExternalPrograms.Start(start));
         captured.Feed(input, keepsInput);
         return captured;
     }
@@ -112,7 +108,7 @@ internal sealed class CapturedProcess : IAsyncDisposable
     public void EndInput() => Feed("", keepsOpen: false);
 
     /// <summary>Sends it a signal.</summary>
-    public void Send(Signal signal) => Signals.Send(_process, signal);
+    public void Send(Signal signal) => Signals.Send(Id, signal);
 
     /// <summary>Waits until it has ended and all its output was read.</summary>
     /// <exception cref="TimeoutException">It did not end in <see cref="Patience"/>.</exception>

@@ -1,5 +1,4 @@
 using System.ComponentModel;
-using System.Diagnostics;
 using System.Runtime.InteropServices;
 
 namespace Etcd.TestKit.Processes;
@@ -22,18 +21,26 @@ internal static class Signals
         .Where(static line => line.StartsWith("SigIgn:", StringComparison.Ordinal))
         .Any(static line => (Convert.ToUInt64(line[7..].Trim(), 16) & (1UL << ((int)Signal.Interrupt - 1))) != 0));
 
-    /// <summary>The command that starts a program so that <see cref="Signal.Interrupt"/> reaches it, even if this process ignores it.</summary>
-    public static string[] Hearing(string executable) =>
-        IgnoresInterrupt.Value ? ["env", "--default-signal=INT", executable] : [executable];
+    /// <summary>Makes <see cref="Signal.Interrupt"/> reach the processes that are started from now on.</summary>
+    public static void StopIgnoringInterrupt()
+    {
+        const nint DefaultAction = 0;
+        if (IgnoresInterrupt.Value)
+            _ = SetHandler((int)Signal.Interrupt, DefaultAction);
+    }
 
     /// <summary>Sends the signal to the process only, not to its group.</summary>
-    public static void Send(Process process, Signal signal)
+    public static void Send(int processId, Signal signal)
     {
-        if (Kill(process.Id, (int)signal) != 0)
+        if (Kill(processId, (int)signal) != 0)
             throw new Win32Exception(Marshal.GetLastPInvokeError());
     }
 
     [DllImport("libc", EntryPoint = "kill", SetLastError = true)]
     [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
     private static extern int Kill(int process, int signal);
+
+    [DllImport("libc", EntryPoint = "signal")]
+    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
+    private static extern nint SetHandler(int signal, nint handler);
 }

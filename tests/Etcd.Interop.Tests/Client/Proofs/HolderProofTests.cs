@@ -7,6 +7,7 @@ namespace Etcd.Interop.Tests.Client.Proofs;
 /// Method: see <see cref="Contest"/>; on one member, ours and the original. ETCD_PROOF=full makes it longer.
 /// </summary>
 [Trait("Category", "CI")]
+[Needs("etcd")]
 public sealed class HolderProofTests : HolderProof
 {
     private static readonly int Terms = ProofSize.Of(6, 150);
@@ -22,9 +23,6 @@ public sealed class HolderProofTests : HolderProof
     [InlineData(false, false)]
     public async Task No_two_hold_at_a_time(bool lockNotElection, bool ours)
     {
-        if (!ours)
-            RealEtcd.Require();
-
         ServerProcess server = Keep(await ServerProcess.StartAsync(ours ? ServerProgram.Ours : ServerProgram.Real, [], Token));
         _url = server.ClientUrl;
         var contest = new Contest("contended", lockNotElection, Terms, NewClient());

@@ -12,6 +12,7 @@ namespace Etcd.Interop.Tests.Client.Proofs;
 /// order of the troubles.
 /// </summary>
 [Trait("Category", "CI")]
+[Needs("etcd")]
 public sealed class WorkerProofTests : ClientSuite
 {
     private const int Workers = 3;
@@ -45,8 +46,6 @@ public sealed class WorkerProofTests : ClientSuite
     private async Task ProveAsync(bool ours, int rounds)
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "processes are suspended by signals");
-        if (!ours)
-            RealEtcd.Require();
         // With short elections, leases may be short too.
         ServerProcess server = Keep(await ServerProcess.StartAsync(
             ours ? ServerProgram.Ours : ServerProgram.Real, ["--heartbeat-interval=20", "--election-timeout=200"], Token));

@@ -13,12 +13,13 @@ namespace Etcd.Interop.Tests.Program.Installations;
 /// </summary>
 [Collection(Alone.Name)]
 [Trait("Category", "Slow")]
+[Needs("bash", "gcc", "tar", "install")]
 public sealed partial class ArchiveTests(ServerArchive archive) : IClassFixture<ServerArchive>
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task It_has_the_programs_and_a_unit_that_systemd_takes()
+    public async Task It_has_the_programs_and_a_unit()
     {
         await using InstalledMachine machine = await InstallAsync();
 
@@ -27,8 +28,15 @@ public sealed partial class ArchiveTests(ServerArchive archive) : IClassFixture<
         Assert.StartsWith("Usage:\n\n  etcd [flags]\n", await machine.RunAsync("etcd", "--help"), StringComparison.Ordinal);
         Assert.StartsWith("etcdctl version: 3.7", await machine.RunAsync("etcdctl", "version"), StringComparison.Ordinal);
         Assert.StartsWith("etcdutl version: 3.7", await machine.RunAsync("etcdutl", "version"), StringComparison.Ordinal);
-        if (File.Exists("/usr/bin/systemd-analyze"))
-            Assert.Equal("", await machine.VerifyUnitAsync());
+    }
+
+    [Fact]
+    [Needs("systemd-analyze")]
+    public async Task Systemd_accepts_its_unit()
+    {
+        await using InstalledMachine machine = await InstallAsync();
+
+        Assert.Equal("", await machine.VerifyUnitAsync());
     }
 
     [Fact]

@@ -20,7 +20,8 @@ public sealed class ServerArchive : IAsyncLifetime
         if (File.Length > 0 || !OperatingSystem.IsLinux())
             return;
 
-        using Process script = Process.Start(new ProcessStartInfo(Path.Combine(Repository.Root, "tools", "archive"), [_folder.Path]) { RedirectStandardOutput = true })!;
+        using Process script = ExternalPrograms.Start(
+            new ProcessStartInfo(Path.Combine(Repository.Root, "tools", "archive"), [_folder.Path]) { RedirectStandardOutput = true });
         using var patience = CancellationTokenSource.CreateLinkedTokenSource(TestContext.Current.CancellationToken);
         patience.CancelAfter(Patience);
         try

@@ -39,11 +39,8 @@ internal sealed class MemberNetwork : IAsyncDisposable
     /// <summary>If namespaces cannot be created, ends the calling test: skipped, or failed if ETCD_INTEROP is "required".</summary>
     public static async Task RequireAsync(CancellationToken cancellation)
     {
-        if (await WhatIsMissingAsync(cancellation) is not { } missing)
-            return;
-
-        Assert.SkipUnless(Environment.GetEnvironmentVariable("ETCD_INTEROP") == "required", missing);
-        Assert.Fail(missing);
+        if (await WhatIsMissingAsync(cancellation) is { } missing)
+            ExternalPrograms.SkipAsMissing(missing);
     }
 
     /// <summary>Creates the network. One at a time per process.</summary>
@@ -82,16 +79,9 @@ internal sealed class MemberNetwork : IAsyncDisposable
             return "network namespaces need root: run the tests with sudo";
 
         string probe = $"{Prefix}{Number(Environment.ProcessId)}t";
-        try
-        {
-            CommandResult made = await RunAsync(["netns", "add", probe], "", cancellation);
-            await RunAsync(["netns", "del", probe], "", cancellation);
-            return made.ExitCode == 0 ? null : $"network namespaces are not allowed here: {made.Output.Trim()}";
-        }
-        catch (System.ComponentModel.Win32Exception)
-        {
-            return "iproute2 is missing: run apt-get install -y iproute2";
-        }
+        CommandResult made = await RunAsync(["netns", "add", probe], "", cancellation);
+        await RunAsync(["netns", "del", probe], "", cancellation);
+        return made.ExitCode == 0 ? null : $"network namespaces are not allowed here: {made.Output.Trim()}";
     }
 
     private static string Number(int number) => number.ToString(CultureInfo.InvariantCulture);
