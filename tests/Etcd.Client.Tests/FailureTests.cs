@@ -19,6 +19,9 @@ public abstract class FailureTests : ClientSuite
 {
     private const int PreparationsMax = 15;
 
+    // Valid JSON: some calls get through between two resets, so a JSON read may find what a plain put has written.
+    private const string Value = "\"v\"";
+
     private static readonly TimeSpan Longest = TimeSpan.FromSeconds(3);
 
     // What ends or closes must not fail at all; a transaction's reads are called inside of it.
@@ -252,7 +255,7 @@ public abstract class FailureTests : ClientSuite
 
         object?[] known =
         [
-            (EtcdKey)(Prefix + "k"), (EtcdValue)"v", EtcdRange.Prefix(Prefix), new EtcdLeaseId(7), new EtcdTxn().Then(EtcdOp.Put(Prefix + "k", "v")),
+            (EtcdKey)(Prefix + "k"), (EtcdValue)Value, EtcdRange.Prefix(Prefix), new EtcdLeaseId(7), new EtcdTxn().Then(EtcdOp.Put(Prefix + "k", Value)),
             new EtcdAlarm(7, EtcdAlarmType.NoSpace), new EtcdServiceEndpoint("a:1"), TimeSpan.FromSeconds(5), 1L, 7UL, (ushort)3, 5, true,
             EtcdPointInTime.Ago(TimeSpan.FromSeconds(5)),
             parameter.Name == "endpoint" ? endpoint : "name", new Memory<byte>(new byte[100]), new byte[100], new MemoryStream(new byte[100]),
