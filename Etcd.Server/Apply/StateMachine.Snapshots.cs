@@ -51,7 +51,10 @@ internal sealed partial class StateMachine : IStateSnapshots
             .Where(b => b.Name is not (StateBuckets.Key or StateBuckets.Lease))
             .Append(new BoltBucket(StateBuckets.Key, () => new HistoryCursor(history)))
             .Append(new BoltBucket(StateBuckets.Lease, () => new LeaseCursor(leases)));
-        return new StateExport(buckets, EtcdVersion.StorageOf(cluster.Version), history) { Index = applied, Term = term };
+        var state = new StateExport(buckets, EtcdVersion.StorageOf(cluster.Version), history) { Index = applied, Term = term };
+        // etcd 3.5 loads a remaining TTL from its database but resets it only in memory (lessor.go, shouldPersistCheckpoints), so it would
+        // shorten renewals after every restart. The receiver's attributes prove nothing: etcd may just have replaced that member.
+        return cluster.AdmitsEtcd35 && !_leaseRoom.ForcesCheckpoints ? state.WithWholeLeases() : state;
     }
 
     /// <inheritdoc/>

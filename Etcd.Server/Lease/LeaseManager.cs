@@ -33,6 +33,9 @@ internal sealed partial class LeaseManager : ILeaseAttachments
 
     public LeaseMetrics Metrics { get; } = new();
 
+    /// <summary>Whether the feature gate LeaseCheckpoint was turned on explicitly.</summary>
+    public bool ForcesCheckpoints => _options.Checkpoints == true;
+
     /// <summary>The number of leases. Thread-safe.</summary>
     public int Count => _leases.Count;
 

@@ -25,7 +25,8 @@ internal sealed record LeaseOptions
     public TimeSpan CheckpointInterval { get; init; } = TimeSpan.FromSeconds(Limits.LeaseCheckpointSeconds);
 
     /// <summary>
-    /// Whether to write checkpoints (feature gate LeaseCheckpoint); null: only if all members reset them on renewal.
+    /// Whether to write checkpoints (feature gate LeaseCheckpoint); null: only if all members reset them on renewal, and etcd 3.5
+    /// cannot join.
     /// </summary>
     public bool? Checkpoints { get; init; }
 

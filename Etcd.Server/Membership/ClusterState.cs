@@ -78,6 +78,9 @@ internal sealed class ClusterState(ulong clusterId)
     public sealed record Snapshot(
         IReadOnlyList<Member> Members, string? Version, IReadOnlyList<MemberId> Removed, Downgrade? Downgrade = null)
     {
+        /// <summary>Whether the cluster version is below 3.6, so that etcd 3.5 can join or replace a member at any time.</summary>
+        public bool AdmitsEtcd35 => Version is not null && EtcdVersion.StorageOf(Version) is null;
+
         /// <summary>The member with an id; null if there is none.</summary>
         public Member? Find(MemberId id)
         {

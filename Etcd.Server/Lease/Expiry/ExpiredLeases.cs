@@ -28,7 +28,9 @@ internal sealed class ExpiredLeases(
     // Incomplete while remainders are computed but not yet in the node's queue.
     private volatile Task _noted = Task.CompletedTask;
 
-    private bool AllResetCheckpoints => cluster.Current.Members.All(static member => member.ResetsLeaseCheckpoints);
+    // Snapshots for etcd 3.5 omit checkpoints. A member that installed one would not know to reset the others' on a renewal.
+    private bool AllResetCheckpoints =>
+        cluster.Current is { AdmitsEtcd35: false } current && current.Members.All(static member => member.ResetsLeaseCheckpoints);
 
     /// <summary>Call once per heartbeat interval. Thread-safe.</summary>
     public void Tick()

@@ -262,6 +262,25 @@ public sealed class ClusterLeaseTests
     }
 
     [Fact]
+    public void A_cluster_that_etcd_3_5_can_join_resets_its_checkpoints_and_writes_no_more()
+    {
+        var cluster = new TestCluster(3);
+        TestMember leader = Granted(cluster, 3000);
+        cluster.Clock.Advance(TimeSpan.FromSeconds(Limits.LeaseCheckpointSeconds));
+        cluster.Tick(10);
+        Assert.NotEqual(0, Noted(leader));
+
+        byte[] version = new ClusterVersionSetRequest { Ver = "3.5.0" }.ToByteArray();
+        _ = leader.Node.ProposeAsync(RaftCommand.Create(RaftCommandKind.ClusterVersionSet, version));
+        cluster.Tick(15);
+        Assert.All(cluster.Members.Values, m => Assert.Equal(0, Noted(m)));
+
+        cluster.Clock.Advance(TimeSpan.FromSeconds(Limits.LeaseCheckpointSeconds));
+        cluster.Tick(10);
+        Assert.Equal(0, Noted(leader));
+    }
+
+    [Fact]
     public void A_short_lease_is_not_worth_a_checkpoint()
     {
         var cluster = new TestCluster(1);

@@ -19,10 +19,11 @@ internal sealed class StateBench
 
     private ulong _index;
 
-    public StateBench(Func<MvccStore, SpaceQuota>? quota = null, WorkPace? pace = null, MvccStore? store = null)
+    public StateBench(
+        Func<MvccStore, SpaceQuota>? quota = null, WorkPace? pace = null, MvccStore? store = null, LeaseOptions? leases = null)
     {
         Store = store ?? new MvccStore();
-        Leases = new LeaseManager(TimeProvider.System);
+        Leases = new LeaseManager(TimeProvider.System, leases);
         Machine = new StateMachine(Store, Leases, Cluster, quota: quota?.Invoke(Store)) { Pace = pace };
     }
 

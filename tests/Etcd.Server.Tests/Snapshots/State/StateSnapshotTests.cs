@@ -121,14 +121,28 @@ public sealed class StateSnapshotTests
     public void In_a_users_snapshot_leases_have_all_of_their_time()
     {
         var bench = new StateBench();
-        bench.Apply(new InternalRaftRequest { LeaseGrant = new LeaseGrantRequest { ID = 7, TTL = 1000 } });
-        bench.Apply(new InternalRaftRequest
-        {
-            LeaseCheckpoint = new LeaseCheckpointRequest { Checkpoints = { new LeaseCheckpoint { ID = 7, RemainingTTL = 30 } } },
-        });
-        bench.Finish();
+        GrantAndCheckpoint(bench);
         using StateExport export = ((StateExport)bench.Pin()).WithWholeLeases();
         Assert.Contains("lease 0000000000000007=080710E807", Describe(new BoltReader(new MemoryStream(StateBench.Write(export)))));
+    }
+
+    [Theory]
+    [InlineData("3.5.0", null, 0)]
+    [InlineData("3.5.0", false, 0)]
+    [InlineData("3.5.0", true, 30)]
+    [InlineData("3.6.0", null, 30)]
+    public void A_snapshot_that_may_reach_etcd_3_5_has_remaining_TTLs_only_on_request(string version, bool? featureGate, long remaining)
+    {
+        StateBench sender = new(leases: new() { Checkpoints = featureGate }), receiver = new(leases: new() { Checkpoints = featureGate });
+        sender.Apply(new InternalRaftRequest { ClusterVersionSet = new ClusterVersionSetRequest { Ver = version } });
+        GrantAndCheckpoint(sender);
+        using var sent = (StateExport)sender.Pin();
+
+        receiver.Machine.Install(new MemoryStream(StateBench.Write(sent)), sent.Index, sent.Term);
+
+        Assert.Equal(remaining, Assert.Single(receiver.Leases.Records()).RemainingSeconds);
+        using var received = (StateExport)receiver.Pin();
+        Assert.Equal(sent.Hash(TestContext.Current.CancellationToken), received.Hash(TestContext.Current.CancellationToken));
     }
 
     [Fact]
@@ -442,5 +456,15 @@ public sealed class StateSnapshotTests
         }
 
         return Encoding.ASCII.GetString(bytes);
+    }
+
+    private static void GrantAndCheckpoint(StateBench bench)
+    {
+        bench.Apply(new InternalRaftRequest { LeaseGrant = new LeaseGrantRequest { ID = 7, TTL = 1000 } });
+        bench.Apply(new InternalRaftRequest
+        {
+            LeaseCheckpoint = new LeaseCheckpointRequest { Checkpoints = { new LeaseCheckpoint { ID = 7, RemainingTTL = 30 } } },
+        });
+        bench.Finish();
     }
 }
