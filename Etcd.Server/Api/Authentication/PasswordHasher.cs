@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Security.Cryptography;
 using System.Text;
 using Etcd.Protocol.Errors;
@@ -10,7 +11,8 @@ namespace Etcd.Server.Api.Authentication;
 /// Hashes and compares passwords, which takes tens of milliseconds of CPU time each. Of either, at most one less than there are cores run
 /// at a time, so that other requests get served, and only as many wait as can be answered in time. Thread-safe.
 /// <para>A correct password is remembered for its hash, as an HMAC under a key that never leaves the process: repeated sign-ins pay the
-/// cost once. A changed password has a new hash and is compared again.</para>
+/// cost once. A changed password has a new hash and is compared again. Concurrent logins with the same hash and password share one
+/// check.</para>
 /// </summary>
 internal sealed class PasswordHasher : IDisposable
 {
@@ -27,6 +29,9 @@ internal sealed class PasswordHasher : IDisposable
     private readonly byte[] _key = RandomNumberGenerator.GetBytes(32);
     private readonly int _cost;
 
+    // The checks in progress, by their HMAC. One that is cancelled or refused yields null.
+    private readonly ConcurrentDictionary<string, Task<bool?>> _checks = new(StringComparer.Ordinal);
+
     public PasswordHasher(int cost) => _cost = cost;
 
     /// <summary>Hashes a new password.</summary>
@@ -42,11 +47,29 @@ internal sealed class PasswordHasher : IDisposable
         if (IsRemembered(name, proof))
             return true;
 
-        bool right = await WorkAsync(_comparing, () => PasswordHash.Matches(hash, password), cancellation);
-        if (right)
-            Remember(name, proof);
+        string id = Convert.ToHexString(proof);
+        var own = new TaskCompletionSource<bool?>(TaskCreationOptions.RunContinuationsAsynchronously);
+        while (_checks.GetOrAdd(id, own.Task) is var check && check != own.Task)
+        {
+            if (await check.WaitAsync(cancellation) is { } shared)
+                return shared;
+        }
 
-        return right;
+        bool? right = null;
+        try
+        {
+            // Another check may have ended since the first lookup.
+            right = IsRemembered(name, proof) || await WorkAsync(_comparing, () => PasswordHash.Matches(hash, password), cancellation);
+            if (right.Value)
+                Remember(name, proof);
+
+            return right.Value;
+        }
+        finally
+        {
+            _checks.TryRemove(id, out _);
+            own.SetResult(right);
+        }
     }
 
     /// <inheritdoc/>

@@ -36,6 +36,18 @@ public sealed class AuthCallTests
     }
 
     [Fact]
+    public async Task Simultaneous_first_logins_of_one_user_are_all_served()
+    {
+        await using AuthHost host = await AuthHost.StartAsync(static options => options with { BcryptCost = 10 });
+
+        Task<string>[] right = [.. Enumerable.Range(0, 300).Select(_ => host.TokenAsync("alice"))];
+        Task<string>[] wrong = [.. Enumerable.Range(0, 3).Select(_ => host.TokenAsync("alice", "wrong"))];
+
+        Assert.Distinct(await Task.WhenAll(right));
+        await Task.WhenAll(wrong.Select(static login => FailsAsync(EtcdErrors.AuthFailed, login)));
+    }
+
+    [Fact]
     public async Task A_token_comes_as_token_or_as_authorization_with_bearer_or_without()
     {
         await using AuthHost host = await AuthHost.StartAsync();
