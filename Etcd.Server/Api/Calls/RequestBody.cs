@@ -15,7 +15,7 @@ namespace Etcd.Server.Api.Calls;
 /// body, for which gRPC waits, so a call keeps its memory until it has ended. Several short requests in one read do not count as long.
 /// </summary>
 /// <param name="budget">The memory limit.</param>
-/// <param name="isCall">Whether the body holds gRPC messages rather than JSON.</param>
+/// <param name="isCall">Whether the body holds gRPC messages rather than JSON, whose parser calls <see cref="TryReserve"/>.</param>
 internal sealed class RequestBody(RequestBudget budget, bool isCall) : PipeReader, IRequestBodyPipeFeature
 {
     private const int HeadBytes = 5;
@@ -49,6 +49,29 @@ internal sealed class RequestBody(RequestBudget budget, bool isCall) : PipeReade
         return this;
     }
 
+    /// <summary>Reserves memory for what has arrived of one request. A call holds as much as its longest request until it ends.</summary>
+    public bool TryReserve(long bytes)
+    {
+        if (bytes <= RequestBudget.ShortBytes || bytes <= _held)
+            return true;
+
+        if (!budget.TryGrow(_held, bytes))
+            return false;
+
+        _held = bytes;
+        if (!_givesBack)
+        {
+            _givesBack = true;
+            _http.Response.OnCompleted(() =>
+            {
+                GiveBack();
+                return Task.CompletedTask;
+            });
+        }
+
+        return true;
+    }
+
     /// <inheritdoc/>
     /// <exception cref="EtcdErrorException">Not enough memory for the data received: too many requests.</exception>
     public override ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default)
@@ -61,13 +84,7 @@ internal sealed class RequestBody(RequestBudget budget, bool isCall) : PipeReade
     public override bool TryRead(out ReadResult result) => _body.TryRead(out result);
 
     /// <inheritdoc/>
-    public override void AdvanceTo(SequencePosition consumed)
-    {
-        if (!isCall)
-            GiveBack();
-
-        _body.AdvanceTo(consumed);
-    }
+    public override void AdvanceTo(SequencePosition consumed) => _body.AdvanceTo(consumed);
 
     /// <inheritdoc/>
     public override void AdvanceTo(SequencePosition consumed, SequencePosition examined) => _body.AdvanceTo(consumed, examined);
@@ -99,7 +116,7 @@ internal sealed class RequestBody(RequestBudget budget, bool isCall) : PipeReade
 
     private ReadResult Counted(in ReadResult read)
     {
-        if (read.Buffer.Length > RequestBudget.ShortBytes)
+        if (isCall && read.Buffer.Length > RequestBudget.ShortBytes)
             Grow(read);
 
         return read;
@@ -107,26 +124,11 @@ internal sealed class RequestBody(RequestBudget budget, bool isCall) : PipeReade
 
     private void Grow(in ReadResult read)
     {
-        long bytes = isCall ? Math.Min(read.Buffer.Length, HeadBytes + LengthOf(read.Buffer)) : read.Buffer.Length;
-        if (bytes <= RequestBudget.ShortBytes || bytes <= _held)
-            return;
-
-        if (!budget.TryGrow(_held, bytes))
+        if (!TryReserve(Math.Min(read.Buffer.Length, HeadBytes + LengthOf(read.Buffer))))
         {
             // Leave the data in place: RefusedMessage reads the prefix again.
             _body.AdvanceTo(read.Buffer.Start, read.Buffer.End);
             throw EtcdErrors.TooManyRequests.ToException();
-        }
-
-        _held = bytes;
-        if (!_givesBack)
-        {
-            _givesBack = true;
-            _http.Response.OnCompleted(() =>
-            {
-                GiveBack();
-                return Task.CompletedTask;
-            });
         }
     }
 

@@ -86,7 +86,8 @@ internal sealed class JsonGateway
             return;
         }
 
-        var requests = new JsonValues(new RequestBody(_api.Requests, isCall: false).Of(http, body), (long)JsonOverhead * _requestBytesMax);
+        RequestBody counted = new RequestBody(_api.Requests, isCall: false).Of(http, body);
+        var requests = new JsonValues(counted, (long)JsonOverhead * _requestBytesMax, counted.TryReserve);
         await using var call = new InnerCall(http, path, served, _api.Answers);
         try
         {

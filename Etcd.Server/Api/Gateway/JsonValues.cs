@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.IO.Pipelines;
 using System.Text.Json;
+using Etcd.Protocol.Errors;
 
 namespace Etcd.Server.Api.Gateway;
 
@@ -10,7 +11,8 @@ namespace Etcd.Server.Api.Gateway;
 /// </summary>
 /// <param name="body">The body.</param>
 /// <param name="bytesMax">The size limit of a value in bytes.</param>
-internal sealed class JsonValues(PipeReader body, long bytesMax)
+/// <param name="tryReserve">Reserves memory for the bytes of the current value so far; null for no limit.</param>
+internal sealed class JsonValues(PipeReader body, long bytesMax, Func<long, bool>? tryReserve = null)
 {
     // Transactions can nest. Each takes three levels here, and two of the hundred that Google.Protobuf accepts in a response:
     // refuse a request whose response would be too deep before it is executed.
@@ -25,6 +27,7 @@ internal sealed class JsonValues(PipeReader body, long bytesMax)
     /// <summary>Reads the next value; null at the end of the body.</summary>
     /// <exception cref="FormatException">The body is not valid JSON.</exception>
     /// <exception cref="ValueTooLargeException">The value exceeds the limit.</exception>
+    /// <exception cref="EtcdErrorException">Not enough memory for the value: too many requests.</exception>
     public async ValueTask<JsonDocument?> NextAsync(CancellationToken cancellation)
     {
         while (true)
@@ -39,7 +42,7 @@ internal sealed class JsonValues(PipeReader body, long bytesMax)
                     return value;
                 }
             }
-            catch (Exception e) when (e is FormatException or ValueTooLargeException)
+            catch (Exception e) when (e is FormatException or ValueTooLargeException or EtcdErrorException)
             {
                 // The reader must be advanced even on failure, or the connection is lost with the body.
                 body.AdvanceTo(consumed);
@@ -60,10 +63,13 @@ internal sealed class JsonValues(PipeReader body, long bytesMax)
     {
         value = null;
         long end = FindEnd(result.Buffer);
+        ReadOnlySequence<byte> bytes = end < 0 ? result.Buffer : result.Buffer.Slice(0, end);
+        if (tryReserve?.Invoke(bytes.Length) == false)
+            throw EtcdErrors.TooManyRequests.ToException();
+
         if (end < 0 && !(result.IsCompleted && _begun && _depth == 0))
             return false;
 
-        ReadOnlySequence<byte> bytes = end < 0 ? result.Buffer : result.Buffer.Slice(0, end);
         if (bytes.Length > bytesMax)
             throw new ValueTooLargeException();
 

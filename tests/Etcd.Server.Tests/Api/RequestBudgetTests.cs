@@ -87,6 +87,26 @@ public sealed class RequestBudgetTests : IAsyncLifetime
         Assert.Equal(0, _host.Api.Requests.Taken);
     }
 
+    [Theory]
+    [InlineData(1, 400_000, true)]
+    [InlineData(1000, 400, false)]
+    public async Task A_JSON_request_counts_until_its_call_ends_if_it_is_long(int watches, int keyCharacters, bool isLong)
+    {
+        string create = $$$"""{"create_request":{"key":"{{{new string('A', keyCharacters)}}}"}}""";
+        using var request = new HttpRequestMessage(HttpMethod.Post, "/v3/watch");
+        request.Content = new StringContent(string.Concat(Enumerable.Repeat(create, watches)));
+        using (HttpResponseMessage call = await _host.Http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, Cancel))
+        {
+            using var responses = new StreamReader(await call.Content.ReadAsStreamAsync(Cancel));
+            for (int i = 0; i < watches; i++)
+                Assert.Contains("\"created\":true", await responses.ReadLineAsync(Cancel), StringComparison.Ordinal);
+
+            Assert.Equal(isLong ? create.Length : 0, _host.Api.Requests.Taken);
+        }
+
+        await UntilFreeAsync();
+    }
+
     private Task<HttpResponseMessage> PutJsonAsync() =>
         _host.Http.PostAsync("/v3/kv/put", new StringContent(JsonFormatter.Default.Format(Long), Encoding.UTF8, "application/json"), Cancel);
 
