@@ -1,4 +1,8 @@
+using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
 using Etcd.Client.Tests.Suites;
+using Etcd.TestKit.Members;
+using Etcd.TestKit.Network;
 
 namespace Etcd.Client.Tests;
 
@@ -40,6 +44,33 @@ public sealed class CutConnectionTests : ClientSuite
 
         foreach (Func<Task> call in calls)
             await Assert.ThrowsAnyAsync<EtcdException>(() => call().WaitAsync(Patience, Token));
+    }
+
+    [Fact]
+    public async Task Only_an_invalid_value_causes_a_JsonException_and_never_a_response_cut_at_any_byte()
+    {
+        var type = (JsonTypeInfo<string>)JsonSerializerOptions.Default.GetTypeInfo(typeof(string));
+        InProcessMember member = Keep(await InProcessMember.StartAsync());
+        FaultProxy proxy = Keep(FaultProxy.Start(member.Url));
+        IEtcdKv direct = NewClient(member.Url).Kv;
+        await direct.PutAsync("k", "v", cancellationToken: Token);
+        await Assert.ThrowsAsync<JsonException>(async () => await direct.GetJsonAsync("k", type, cancellationToken: Token));
+        await direct.PutAsync("k", "\"v\"", cancellationToken: Token);
+
+        // Each connection gets one byte further than the one before.
+        proxy.ResetAfterBytes = static number => number;
+        string? value = null;
+        Exception? failure;
+        int attempts = 0;
+        do
+        {
+            await using EtcdClient client = NewClient(proxy.Url, static options => options.Retry.MaxRetries = 0);
+            failure = await Record.ExceptionAsync(async () => value = await client.Kv.GetJsonAsync("k", type, cancellationToken: Token));
+        }
+        while (failure is EtcdException && ++attempts < 2000);
+
+        Assert.Null(failure);
+        Assert.Equal("v", value);
     }
 
     public static TheoryData<Exception> Raw =>
