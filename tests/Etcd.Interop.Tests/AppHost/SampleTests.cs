@@ -69,7 +69,7 @@ public sealed class SampleTests
             string name = MemberThat(role, await StateAsync(shop, s => AllServe(s) && Leader(s) is not null))!;
             (string, int) member = (name, port + (2 * (name[^1] - '0')));
             int process = run.ProcessId("Etcd.Server", $"--name\0{name}\0");
-            await AppHostRun.SignalAsync("STOP", process);
+            Signals.Send(process, Signal.Stop);
             try
             {
                 await run.MemberAsync(member, "not responding");
@@ -78,7 +78,7 @@ public sealed class SampleTests
             }
             finally
             {
-                await AppHostRun.SignalAsync("CONT", process);
+                Signals.Send(process, Signal.Continue);
             }
 
             await run.MemberAsync(member, "healthy|leader");

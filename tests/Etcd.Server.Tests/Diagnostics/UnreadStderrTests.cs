@@ -11,7 +11,7 @@ namespace Etcd.Server.Tests.Diagnostics;
 public sealed class UnreadStderrTests : IDisposable
 {
     private readonly TempFolder _folder = new();
-    private readonly Process _server = new();
+    private readonly Process _server;
     private readonly HttpClient _http = new();
 
     public UnreadStderrTests()
@@ -24,14 +24,14 @@ public sealed class UnreadStderrTests : IDisposable
             "--listen-client-urls", url, "--advertise-client-urls", url, "--listen-peer-urls", $"http://127.0.0.1:{FreePorts.Take()}",
         ];
         // Not ServerProgram.Ours: that may be the native server, which loads no startup hook.
-        _server.StartInfo = new ProcessStartInfo(Path.Combine(AppContext.BaseDirectory, "Etcd.Server"), flags)
+        var start = new ProcessStartInfo(Path.Combine(AppContext.BaseDirectory, "Etcd.Server"), flags)
         {
             RedirectStandardInput = true,
             RedirectStandardError = true,
             WorkingDirectory = Path.GetDirectoryName(LogFile),
             Environment = { ["DOTNET_STARTUP_HOOKS"] = typeof(StartupHook).Assembly.Location },
         };
-        _server.Start();
+        _server = ExternalPrograms.Start(start);
     }
 
     public static bool HasSignals => !OperatingSystem.IsWindows();
@@ -56,7 +56,7 @@ public sealed class UnreadStderrTests : IDisposable
         using var put = new StringContent("""{"key":"YQ=="}""");
         (await _http.PostAsync("/v3/kv/put", put, Cancel)).EnsureSuccessStatusCode();
 
-        Signals.Send(_server, Signal.Terminate);
+        Signals.Send(_server.Id, Signal.Terminate);
 
         Assert.Equal(0, await ExitCodeAsync());
         Assert.Contains("closed etcd server", ReadLogFile(), StringComparison.Ordinal);

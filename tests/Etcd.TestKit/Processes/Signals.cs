@@ -3,7 +3,7 @@ using System.Runtime.InteropServices;
 
 namespace Etcd.TestKit.Processes;
 
-/// <summary>The signals that tests send.</summary>
+/// <summary>The signals that tests send, with Linux's numbers.</summary>
 internal enum Signal
 {
     Interrupt = 2,
@@ -13,7 +13,7 @@ internal enum Signal
     Stop = 19,
 }
 
-/// <summary>Sends signals to processes; Linux only.</summary>
+/// <summary>Sends signals to processes, on Linux and macOS.</summary>
 internal static class Signals
 {
     // Background processes of a shell ignore Ctrl+C, and so do their children, which may include this test run.
@@ -32,7 +32,13 @@ internal static class Signals
     /// <summary>Sends the signal to the process only, not to its group.</summary>
     public static void Send(int processId, Signal signal)
     {
-        if (Kill(processId, (int)signal) != 0)
+        int number = signal switch
+        {
+            Signal.Stop when OperatingSystem.IsMacOS() => 17,
+            Signal.Continue when OperatingSystem.IsMacOS() => 19,
+            _ => (int)signal,
+        };
+        if (Kill(processId, number) != 0)
             throw new Win32Exception(Marshal.GetLastPInvokeError());
     }
 
