@@ -20,6 +20,9 @@ internal sealed class RefusingMembers(EtcdError refusal, byte[] response) : IAsy
 
     public int Refusals => _calledPorts.Count(Refuses);
 
+    /// <summary>Whether the last call required a leader.</summary>
+    public bool WasLeaderRequired { get; private set; }
+
     public static async Task<RefusingMembers> StartAsync(EtcdErrorId refusal, IMessage response)
     {
         var members = new RefusingMembers(EtcdErrors.All.Single(error => error.Id == refusal), response.ToByteArray());
@@ -42,6 +45,7 @@ internal sealed class RefusingMembers(EtcdError refusal, byte[] response) : IAsy
         if (http.Request.Path != "/etcdserverpb.Lease/LeaseGrant")
             _calledPorts.Enqueue(http.Connection.LocalPort);
 
+        WasLeaderRequired = http.Request.Headers["hasleader"] == "true";
         http.Response.ContentType = "application/grpc";
         if (Refuses(http.Connection.LocalPort))
         {

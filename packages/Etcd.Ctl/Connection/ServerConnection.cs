@@ -3,7 +3,6 @@ using Etcd.CommandLine;
 using Etcd.CommandLine.Commands;
 using Etcd.CommandLine.Output;
 using Etcd.Ctl.Output;
-using Etcd.Protocol.Errors;
 using Etcd.Protocol.Etcdserverpb;
 using Grpc.Core;
 using Grpc.Core.Interceptors;
@@ -62,6 +61,14 @@ internal sealed class ServerConnection : IAsyncDisposable
     /// <exception cref="CommandFailedException">The flags contradict each other, or name what does not exist.</exception>
     public static ServerConnection Open(Invocation call) => new(call, ConnectionSettings.Of(call));
 
+    /// <summary>As <see cref="Open"/>, but if there are other endpoints, a member that cannot serve ends its streams instead of falling silent.</summary>
+    public static ServerConnection OpenForWatches(Invocation call)
+    {
+        var settings = ConnectionSettings.Of(call);
+        settings.Options.RequireLeader = settings.Endpoints.Count > 1;
+        return new(call, settings);
+    }
+
     /// <summary>Calls of one endpoint, as it stands in <see cref="ConnectionSettings.Endpoints"/>, and of no other.</summary>
     public CallInvoker At(string endpoint) => Client.CreateCallInvoker(Settings.AddressOf(endpoint)).Intercept(_log);
 
@@ -79,7 +86,7 @@ internal sealed class ServerConnection : IAsyncDisposable
         }
     }
 
-    /// <summary>Runs a streaming call, and repeats it at the next endpoint if a member refuses it. The client does so for unary calls.</summary>
+    /// <summary>Runs an idempotent streaming call at one endpoint after another, until one is available.</summary>
     public async Task FailOverAsync(Func<Task> stream)
     {
         for (int attempt = 1; ; attempt++)
@@ -89,9 +96,9 @@ internal sealed class ServerConnection : IAsyncDisposable
                 await stream();
                 return;
             }
-            catch (EtcdException e) when (e.ErrorId is EtcdErrorId.MemberStalled or EtcdErrorId.NoLeader && attempt < Settings.Endpoints.Count)
+            catch (EtcdUnavailableException) when (attempt < Settings.Endpoints.Count)
             {
-                // The client now avoids that endpoint.
+                // Not only refusals: to a write that races with one, it looks like a lost connection.
             }
         }
     }

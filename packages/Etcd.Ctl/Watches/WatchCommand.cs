@@ -40,13 +40,13 @@ internal sealed class WatchCommand : ClientCommand
         var keys = VariableKeys.Of(call.Terminal);
         if (call.Get(_interactive))
         {
-            await using var interactive = ServerConnection.Open(call);
+            await using var interactive = ServerConnection.OpenForWatches(call);
             await new InteractiveWatch(interactive, call.Terminal, keys).RunAsync(cancellation);
             return;
         }
 
         WatchOrder order = OrderOf(call, keys);
-        await using var server = ServerConnection.Open(call);
+        await using var server = ServerConnection.OpenForWatches(call);
         await order.ShowAsync(server, order.Start(server), call.Terminal, cancellation);
         throw new CommandFailedException(ExitCodes.Interrupted, "watch is canceled by the server");
     }

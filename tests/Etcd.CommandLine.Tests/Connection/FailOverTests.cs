@@ -33,6 +33,18 @@ public sealed class FailOverTests
     }
 
     [Fact]
+    public async Task A_watch_moves_on_and_asks_to_be_ended_by_a_member_that_cannot_serve()
+    {
+        var change = new WatchResponse { Header = new(), Events = { new Protocol.Mvccpb.Event { Kv = new() } } };
+        await using RefusingMembers members = await RefusingMembers.StartAsync(EtcdErrorId.MemberStalled, change);
+
+        await using var watch = new RunningCommand("--endpoints", members.Urls, "watch", "k");
+
+        Assert.Equal(["PUT"], await watch.ReadAsync(1));
+        Assert.True(members.WasLeaderRequired);
+    }
+
+    [Fact]
     public async Task A_keep_alive_leaves_a_silent_member()
     {
         await using AskedMember member = await AskedMember.StartAsync();
