@@ -30,6 +30,7 @@ internal sealed class HistoryChecker(Scheduler scheduler, bool clocksAreRight, b
     private readonly HashSet<(ulong Member, ulong Index)> _beyondQuota = [];
     private readonly Dictionary<ulong, long> _lackedRoom = [];
     private readonly Dictionary<ulong, ulong> _places = [];
+    private readonly HashSet<ulong> _neverRan = [];
     private readonly HashSet<long> _revokesAsked = [];
     private readonly Dictionary<long, (long At, long Ticks)> _granted = [];
     private ulong _acknowledgedIndex;
@@ -95,6 +96,7 @@ internal sealed class HistoryChecker(Scheduler scheduler, bool clocksAreRight, b
         if (id != 0 && !_places.TryAdd(id, entry.Index.Value))
             throw new SimulationFailure("at most once", $"request {id:x} is in the log at {_places[id]} and at {entry.Index.Value}");
 
+        CheckNeverRan(id);
         ModelOutcome outcome;
         var envelope = CommandReader.Read(entry.Data);
         if (CommandFields.IsOwn(envelope.Field))
@@ -141,6 +143,16 @@ internal sealed class HistoryChecker(Scheduler scheduler, bool clocksAreRight, b
 
     /// <summary>Whether a member carried out a request for which it had no space left, and must tell the client so.</summary>
     public bool IsBeyondQuota(MemberId member, ulong id) => _places.TryGetValue(id, out ulong index) && _beyondQuota.Contains((member.Value, index));
+
+    /// <summary>Whether an error promises that the call had no effect and never will, so that a client may retry it elsewhere.</summary>
+    public static bool ProvesNeverRan(EtcdError? error) => error == EtcdErrors.MemberStalled || error == EtcdErrors.NoLeader;
+
+    /// <summary>Records that a request got such an error.</summary>
+    public void OnNeverRan(ulong id)
+    {
+        _neverRan.Add(id);
+        CheckNeverRan(id);
+    }
 
     /// <summary>Counts a refusal that a client got.</summary>
     public void Count(EtcdError refusal)
@@ -263,6 +275,12 @@ internal sealed class HistoryChecker(Scheduler scheduler, bool clocksAreRight, b
             throw new SimulationFailure(
                 "lease", $"lease {revoke.ID} of {granted.Ticks / Scheduler.Second} s was revoked {(scheduler.Now - granted.At) / Scheduler.Millisecond} ms after its grant or renewal");
         }
+    }
+
+    private void CheckNeverRan(ulong id)
+    {
+        if (_neverRan.Contains(id) && _places.TryGetValue(id, out ulong index))
+            throw new SimulationFailure("never ran", $"request {id:x} was refused as safe to retry, but is in the log at {index}");
     }
 
     private static void CheckOutcome(string client, ulong index, ModelOutcome expected, ApplyOutcome outcome)

@@ -58,8 +58,8 @@ internal sealed class CommandRequest(Requester client, Life life, RaftCommandKin
         }
         else
         {
-            OnError((answer.Exception?.GetBaseException() as EtcdErrorException)?.Error
-                ?? throw new SimulationFailure("answer", $"{client.Name}: an exception that is no answer", answer.Exception));
+            Error = ErrorOf(answer, client);
+            OnError(Error);
         }
 
         return true;
@@ -109,6 +109,9 @@ internal sealed class CommandRequest(Requester client, Life life, RaftCommandKin
 
         _cluster.History.Count(error);
         client.MustSignIn = error == EtcdErrors.InvalidAuthToken || error == EtcdErrors.UserEmpty;
+        if (HistoryChecker.ProvesNeverRan(error))
+            _cluster.History.OnNeverRan(_command.Id);
+
         if (!IsVerdict(error))
         {
             client.End(this);

@@ -37,8 +37,8 @@ internal sealed class RangeRead(Requester client, Life life, RangeRequest reques
         }
         else
         {
-            OnError((answer.Exception?.GetBaseException() as EtcdErrorException)?.Error
-                ?? throw new SimulationFailure("answer", $"{client.Name}: an exception that is no answer", answer.Exception));
+            Error = ErrorOf(answer, client);
+            OnError(Error);
         }
 
         client.End(this);

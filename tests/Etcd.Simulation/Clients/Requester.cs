@@ -31,7 +31,7 @@ internal abstract class Requester(SimCluster cluster, string name, SimRandom ran
     protected SimRandom Random { get; } = random;
 
     /// <summary>Ends the request for the client, whether it was answered or not.</summary>
-    public void End(ClientRequest request)
+    public virtual void End(ClientRequest request)
     {
         if (ReferenceEquals(_current, request))
         {
@@ -43,14 +43,17 @@ internal abstract class Requester(SimCluster cluster, string name, SimRandom ran
     /// <summary>Prepares the next request.</summary>
     protected abstract void Think();
 
+    /// <summary>Hands a request to a member, without a timeout.</summary>
+    protected static void Submit(Life life, ClientRequest request, Action send) => life.Machine.Do(life, () =>
+    {
+        send();
+        life.Pending.Add(request);
+    });
+
     protected void Begin(Life life, ClientRequest request, Action send)
     {
         _current = request;
-        life.Machine.Do(life, () =>
-        {
-            send();
-            life.Pending.Add(request);
-        });
+        Submit(life, request, send);
         Cluster.Scheduler.After(Random.LogUniform(200 * Scheduler.Millisecond, 6 * Scheduler.Second), () => End(request));
     }
 

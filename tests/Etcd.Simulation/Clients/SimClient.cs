@@ -80,9 +80,9 @@ internal sealed class SimClient : Requester
         }
         else if (kind is >= 66 and < 72 && _leases.Count > 0)
         {
-            Life leader = Leading() ?? life;
-            var renew = new RenewRequest(this, leader, Random.Pick(_leases));
-            Begin(leader, renew, renew.Send);
+            Life member = (_more.Chance(0.5) ? Leading() : null) ?? life;
+            var renew = new RenewRequest(this, member, Random.Pick(_leases));
+            Begin(member, renew, renew.Send);
         }
         else
         {

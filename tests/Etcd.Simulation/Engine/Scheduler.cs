@@ -61,6 +61,14 @@ internal sealed class Scheduler
         return true;
     }
 
+    /// <summary>Runs all events that are due before the given time.</summary>
+    public void RunUntil(long time)
+    {
+        while (RunNext(time))
+        {
+        }
+    }
+
     private Event TakeFirst()
     {
         Event first = _heap[0];

@@ -4,6 +4,7 @@ using System.Text;
 using Etcd.Server.Primitives;
 using Etcd.Server.Watch;
 using Etcd.Simulation.Engine;
+using Etcd.Simulation.Liveness;
 using Etcd.Simulation.Network;
 
 namespace Etcd.Simulation.Faults;
@@ -153,6 +154,9 @@ internal sealed record SwarmOptions
 
     /// <summary>How often an operator saves the state, or brings the running cluster back to a saved one.</summary>
     public double RestoreRate { get; init; }
+
+    /// <summary>The fault under which liveness is checked once the random faults have ended; null for none.</summary>
+    public LastingFault? Lasting { get; init; }
 
     /// <summary>The same options without the load and the faults that were added after the first regression seeds were found.</summary>
     public SwarmOptions WithFirstLoad => this with { WideShare = 0, RightsRate = 0, Watchers = 0, QuotaBytes = 0, DiskLossRate = 0, RestoreRate = 0 };

@@ -24,9 +24,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace Etcd.Simulation.Members;
 
 /// <summary>
-/// One run of a member's process: the product's <see cref="EtcdMember"/> on a simulated machine. Each step is a separate event, some time after its
-/// wake-up. The log step is a single event at the end of its write and sync time. Until then nobody can see whether it has begun, so this is
-/// equivalent to blocking for the whole time.
+/// One run of a member's process: the product's <see cref="EtcdMember"/> on a simulated machine. Each step has a <see cref="SimThread"/>.
 /// </summary>
 #pragma warning disable CA1001 // A process that ends disposes of nothing.
 internal sealed class Life : SimProcess, IMemberHost, ICompletions
@@ -39,7 +37,7 @@ internal sealed class Life : SimProcess, IMemberHost, ICompletions
 
     private readonly SimCluster _cluster;
     private readonly EtcdMember _member;
-    private readonly Step[] _steps;
+    private readonly SimThread[] _threads;
     private readonly ProcessClock _clock;
     private readonly SimPeers _peers;
     private ObservedStateMachine _machine = null!;
@@ -52,14 +50,7 @@ internal sealed class Life : SimProcess, IMemberHost, ICompletions
         _cluster = cluster;
         _clock = new ProcessClock(this, machine.Clock);
         _peers = new SimPeers(machine, this, cluster);
-        _steps =
-        [
-            new Step(this, MemberStep.Log, machine.SyncDelay),
-            new Step(this, MemberStep.Apply, machine.StepDelay),
-            new Step(this, MemberStep.Store, machine.SyncDelay),
-            new Step(this, MemberStep.Watch, machine.StepDelay),
-            new Step(this, MemberStep.Archive, machine.StepDelay),
-        ];
+        _threads = Array.ConvertAll(Enum.GetValues<MemberStep>(), step => new SimThread(this, cluster.Scheduler, step, RunStep));
         SynchronizationContext.SetSynchronizationContext(new ProcessContext(this));
         _member = new EtcdMember(Settings(cluster.Options, random), this, bootstrap);
     }
@@ -141,7 +132,8 @@ internal sealed class Life : SimProcess, IMemberHost, ICompletions
         RecoveredLog log = recovered.Log;
         Observe(log);
         IStateMachine state = _cluster.Mutation.Wrap(Machine, parts.Machine, parts.Auth!);
-        _machine = new ObservedStateMachine(Machine.Id, state, _cluster.Consensus, _cluster.History, _cluster.Trace, OnChange, () => Node.IsDamaged);
+        _machine = new ObservedStateMachine(
+            Machine.Id, state, _cluster.Consensus, _cluster.History, _cluster.Trace, OnChange, () => Node.IsDamaged, Block);
         if (log.Snapshot is not null)
             OnInstalled(log.Snapshot.Index, parts.Cluster);
 
@@ -149,7 +141,7 @@ internal sealed class Life : SimProcess, IMemberHost, ICompletions
         return parts with
         {
             Raft = Raft,
-            Log = new ObservedLogStore(Machine.Id, _cluster.Mutation.Wrap(Machine, parts.Log), _cluster.Consensus),
+            Log = new ObservedLogStore(Machine.Id, _cluster.Mutation.Wrap(Machine, parts.Log), _cluster.Consensus, Block),
             Machine = _machine,
             State = new ObservedState(parts.State, index => OnInstalled(index, parts.Cluster)),
         };
@@ -157,7 +149,7 @@ internal sealed class Life : SimProcess, IMemberHost, ICompletions
 
     void IMemberHost.Start(EtcdMember member) => Ticking();
 
-    void IMemberHost.Wake(MemberStep step) => _steps[(int)step].Wake();
+    void IMemberHost.Wake(MemberStep step) => _threads[(int)step].Wake();
 
     ValueTask IMemberHost.StopAsync() => ValueTask.CompletedTask;
 
@@ -223,6 +215,7 @@ internal sealed class Life : SimProcess, IMemberHost, ICompletions
             request.Lost();
 
         Pending.Clear();
+        Array.ForEach(_threads, static thread => thread.Dispose());
         base.End();
         _member.Abandon();
     }
@@ -288,32 +281,7 @@ internal sealed class Life : SimProcess, IMemberHost, ICompletions
         Ticking();
     });
 
-    /// <summary>A step that runs some time after a wake-up; further wake-ups until then are merged.</summary>
-    private sealed class Step(Life life, MemberStep step, Func<long> delay)
-    {
-        private long _due = long.MaxValue;
+    private TimeSpan RunStep(MemberStep step) => _member.Run(step);
 
-        public void Wake() => WakeAfter(delay());
-
-        private void WakeAfter(long after)
-        {
-            long due = life._cluster.Scheduler.Now + after;
-            if (due < _due)
-            {
-                _due = due;
-                life.Machine.DoAfter(life, after, () => Run(due));
-            }
-        }
-
-        private void Run(long due)
-        {
-            if (due != _due)
-                return;
-
-            _due = long.MaxValue;
-            TimeSpan next = life._member.Run(step);
-            if (next != Timeout.InfiniteTimeSpan)
-                WakeAfter(Math.Max(next.Ticks, delay()));
-        }
-    }
+    private void Block(BlockingCall call) => _threads[(int)(call == BlockingCall.Apply ? MemberStep.Apply : MemberStep.Log)].Block(call);
 }

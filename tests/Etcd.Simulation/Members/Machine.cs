@@ -87,6 +87,16 @@ internal sealed class Machine : INetworkMember
 
     public bool IsPaused => _cluster.Scheduler.Now < _pausedUntil;
 
+    /// <summary>The call that does not return until <see cref="Release"/>; null for none.</summary>
+    public BlockingCall? Stalled { get; set; }
+
+    /// <summary>The mean duration of every fsync until <see cref="Release"/>; zero for a healthy disk.</summary>
+    public long SlowSync { get; set; }
+
+    public bool IsDiskSlow => SlowSync > 0 || Scheduler.Now < _slowUntil;
+
+    public bool IsDiskStalled => Stalled is BlockingCall.Write or BlockingCall.Sync;
+
     private Scheduler Scheduler => _cluster.Scheduler;
 
     private SwarmOptions Options => _cluster.Options;
@@ -300,8 +310,9 @@ internal sealed class Machine : INetworkMember
     }
 
     /// <summary>The duration of the next write and sync.</summary>
-    public long SyncDelay() => Scheduler.Now < _slowUntil
-        ? _random.LogUniform(100 * Scheduler.Millisecond, 3 * Scheduler.Second)
+    public long SyncDelay() =>
+        SlowSync > 0 ? _random.NextInt64(SlowSync * 3 / 4, SlowSync * 5 / 4)
+        : IsDiskSlow ? _random.LogUniform(100 * Scheduler.Millisecond, 3 * Scheduler.Second)
         : _random.LogUniform(SwarmOptions.Ticks(Options.SyncMsMin), SwarmOptions.Ticks(Options.SyncMsMax));
 
     /// <summary>The time from a wake-up to the step.</summary>
@@ -351,6 +362,8 @@ internal sealed class Machine : INetworkMember
         IsHeldDown = false;
         _pausedUntil = Math.Min(_pausedUntil, Scheduler.Now);
         _slowUntil = 0;
+        SlowSync = 0;
+        Stalled = null;
         Disk.CapacityBytes = long.MaxValue;
         Disk.CrashAtOperation = 0;
         Disk.FailSyncAtOperation = 0;

@@ -7,6 +7,7 @@ using Etcd.Server.Api.Authentication;
 using Etcd.Server.Api.Kv;
 using Etcd.Server.Api.Watch;
 using Etcd.Server.Commands;
+using Etcd.Server.Primitives;
 using Etcd.Server.Watch;
 using Google.Protobuf;
 using Grpc.Core;
@@ -47,6 +48,8 @@ internal sealed class MemberApi
 
     public Task<RangeExchange> RangeAsync(RangeRequest request, ServerCallContext call) =>
         _keys.Range(RangeExchange.Read(new Payload(request.ToByteArray())), call);
+
+    public Task<long> RenewAsync(LeaseId lease) => _api.LeaseTime.RenewAsync(lease, null, CancellationToken.None);
 
     /// <summary>Why the caller may not create a watch; null if it may.</summary>
     public ValueTask<EtcdError?> RefuseWatchAsync(WatchCreateRequest create, ServerCallContext call) =>

@@ -12,7 +12,8 @@ namespace Etcd.Simulation.Members;
 /// changes only, until another one has sent it the state; these the other members show.
 /// </summary>
 internal sealed class ObservedStateMachine(
-    MemberId member, IStateMachine inner, ConsensusChecker consensus, HistoryChecker history, Trace trace, Action<Entry, ConfChange> changed, Func<bool> isDamaged) : IStateMachine
+    MemberId member, IStateMachine inner, ConsensusChecker consensus, HistoryChecker history, Trace trace,
+    Action<Entry, ConfChange> changed, Func<bool> isDamaged, Action<BlockingCall> block) : IStateMachine
 {
     private ulong _last;
 
@@ -25,6 +26,7 @@ internal sealed class ObservedStateMachine(
 
     public ApplyOutcome? Apply(in Entry entry, out ulong requestId)
     {
+        block(BlockingCall.Apply);
         See(entry);
         ApplyOutcome? outcome = inner.Apply(entry, out requestId);
         history.OnOutcome(member, entry.Index.Value, outcome);
@@ -47,7 +49,11 @@ internal sealed class ObservedStateMachine(
 
     public void Abandon() => inner.Abandon();
 
-    public TimeSpan Maintain() => inner.Maintain();
+    public TimeSpan Maintain()
+    {
+        block(BlockingCall.Apply);
+        return inner.Maintain();
+    }
 
     /// <summary>The state at an index was installed: the next entry is the one after it. A repair may bring the state that was there.</summary>
     public void OnInstalled(LogIndex index)

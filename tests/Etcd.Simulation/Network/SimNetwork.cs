@@ -16,6 +16,10 @@ internal sealed class SimNetwork(Scheduler scheduler, SimRandom random, Trace tr
     /// <summary>How long the sender of a snapshot waits for the answer.</summary>
     private const long SnapshotAnswerTime = 5 * Scheduler.Second;
 
+    /// <summary>How long a connection that only drops packets still counts as active (the peers' read timeout).</summary>
+    private const long SilenceTimeout = 5 * Scheduler.Second;
+
+    private readonly List<Action> _hangingCalls = [];
     private readonly Dictionary<(ulong From, ulong To), Link> _links = [];
     private readonly SortedDictionary<ulong, INetworkMember> _members = [];
 
@@ -36,6 +40,18 @@ internal sealed class SimNetwork(Scheduler scheduler, SimRandom random, Trace tr
     /// <summary>Cuts the link from one member to another.</summary>
     public void Cut(MemberId from, MemberId to) => LinkOf(from, to).Cut = true;
 
+    /// <summary>Cuts a link without telling the sender: messages vanish, and requests hang until <see cref="Heal"/>.</summary>
+    public void Blackhole(MemberId from, MemberId to)
+    {
+        Cut(from, to);
+        LinkOf(from, to).SilentSince = scheduler.Now;
+    }
+
+    /// <summary>Makes appends and snapshots queue for a link. Other messages are small and have their own connection.</summary>
+    public void LimitBandwidth(MemberId from, MemberId to, long bytesPerSecond) => LinkOf(from, to).BytesPerSecond = bytesPerSecond;
+
+    public LinkTraffic Traffic(MemberId from, MemberId to) => LinkOf(from, to).Traffic;
+
     /// <summary>Whether the link from one member to another is cut.</summary>
     public bool IsCut(MemberId from, MemberId to) => LinkOf(from, to).Cut;
 
@@ -43,12 +59,16 @@ internal sealed class SimNetwork(Scheduler scheduler, SimRandom random, Trace tr
     public void Heal()
     {
         foreach (Link link in _links.Values)
-            link.Cut = false;
+            (link.Cut, link.SilentSince, link.BytesPerSecond) = (false, null, 0);
+
+        _hangingCalls.ForEach(broken => scheduler.After(Delay(), broken));
+        _hangingCalls.Clear();
     }
 
     /// <summary>How long messages to a member have arrived without a loss; null if the last one was lost.</summary>
     public long? ActiveFor(MemberId from, MemberId to) =>
-        LinkOf(from, to) is { Cut: false, ActiveSince: { } since } && _members.TryGetValue(to.Value, out INetworkMember? member) && member.IsUp
+        LinkOf(from, to) is { ActiveSince: { } since } link && (!link.Cut || IsUnnoticed(link))
+        && _members.TryGetValue(to.Value, out INetworkMember? member) && member.IsUp
             ? scheduler.Now - since
             : null;
 
@@ -97,7 +117,9 @@ internal sealed class SimNetwork(Scheduler scheduler, SimRandom random, Trace tr
                 return;
             }
 
-            long takes = Delay() + (content.Length * Scheduler.Second / Options.SnapshotBytesPerSecond);
+            link.Traffic.Snapshots++;
+            link.Traffic.SnapshotBytes += content.Length;
+            long takes = Delay() + Transmit(link, content.Length) + (content.Length * Scheduler.Second / Options.SnapshotBytesPerSecond);
             bool breaks = random.Chance(Options.SnapshotBreaks) || !(Filter?.Invoke(message) ?? true);
             scheduler.After(takes, () => Arrive(from, life, link, message, content, breaks));
         });
@@ -112,7 +134,13 @@ internal sealed class SimNetwork(Scheduler scheduler, SimRandom random, Trace tr
     {
         Link link = LinkOf(from, to);
         bool breaks = random.Chance(Options.Loss);
-        scheduler.After(Delay(), () => (breaks || link.Cut ? broken : arrived)());
+        scheduler.After(Delay(), () =>
+        {
+            if (link.SilentSince is not null)
+                _hangingCalls.Add(broken);
+            else
+                (breaks || link.Cut ? broken : arrived)();
+        });
     }
 
     private void Arrive(INetworkMember from, object life, Link link, Message message, byte[] content, bool breaks)
@@ -150,6 +178,14 @@ internal sealed class SimNetwork(Scheduler scheduler, SimRandom random, Trace tr
             link.LastArrival = arrival;
         }
 
+        if (message.Type == MessageType.App)
+        {
+            int bytes = MessageCodec.Size(message);
+            link.Traffic.AppendBytes += bytes;
+            if (Transmit(link, bytes) is > 0 and long wait)
+                arrival = link.LastQueuedArrival = Math.Max(arrival + wait, link.LastQueuedArrival + 1);
+        }
+
         link.UnderWay++;
         scheduler.At(arrival, () =>
         {
@@ -167,9 +203,22 @@ internal sealed class SimNetwork(Scheduler scheduler, SimRandom random, Trace tr
 
     private void Lose(INetworkMember from, object life, Link link, MemberId to)
     {
+        if (IsUnnoticed(link))
+            return;
+
         link.ActiveSince = null;
         if (random.Chance(Options.ReportsLoss))
             from.After(life, Delay(), inbox => inbox.ReportUnreachable(to));
+    }
+
+    private bool IsUnnoticed(Link link) => scheduler.Now - link.SilentSince < SilenceTimeout;
+
+    /// <summary>Queues bytes for a link, and returns the time until they have left.</summary>
+    private long Transmit(Link link, int bytes)
+    {
+        long duration = link.BytesPerSecond == 0 ? 0 : bytes * Scheduler.Second / link.BytesPerSecond;
+        link.BusyUntil = Math.Max(link.BusyUntil, scheduler.Now) + duration;
+        return link.BusyUntil - scheduler.Now;
     }
 
     private long Delay() => random.LogUniform(Options.DelayMin, Options.DelayMax);
@@ -197,7 +246,18 @@ internal sealed class SimNetwork(Scheduler scheduler, SimRandom random, Trace tr
 
     private sealed class Link
     {
+        public LinkTraffic Traffic;
+
         public bool Cut { get; set; }
+
+        public long? SilentSince { get; set; }
+
+        /// <summary>Zero for no limit.</summary>
+        public long BytesPerSecond { get; set; }
+
+        public long BusyUntil { get; set; }
+
+        public long LastQueuedArrival { get; set; }
 
         public int UnderWay { get; set; }
 

@@ -2,6 +2,7 @@ using Etcd.Simulation.Checkers;
 using Etcd.Simulation.Clients;
 using Etcd.Simulation.Engine;
 using Etcd.Simulation.Faults;
+using Etcd.Simulation.Liveness;
 using Etcd.Simulation.Members;
 using Etcd.Simulation.Mutations;
 using Etcd.Simulation.Network;
@@ -10,7 +11,7 @@ namespace Etcd.Simulation.Runs;
 
 /// <summary>
 /// One run from one seed. In the first phase, everything fails that the options allow. In the second, nothing fails any more and the cluster must
-/// make progress: first a majority alone, if the options say so, then all members.
+/// make progress: first a majority alone, if the options say so, then all members. Some runs then have a <see cref="LivenessPhase"/>.
 /// </summary>
 internal sealed class Simulator
 {
@@ -31,7 +32,12 @@ internal sealed class Simulator
         _seed = seed;
         _random = new SimRandom(seed);
         var options = SwarmOptions.Draw(_random.Fork());
-        _cluster = new SimCluster(change?.Invoke(options) ?? options, _random.Fork(), trace, mutation);
+        if (change is not null)
+            options = change(options);
+        else if (HasLastingFault(seed))
+            options = LastingFault.Draw(_random.Fork()).AddTo(options);
+
+        _cluster = new SimCluster(options, _random.Fork(), trace, mutation);
         _faults = new FaultInjector(_cluster, _random.Fork());
         // A separate generator, so that the other draws of older seeds stay.
         _restorer = new SimRestorer(_cluster, new SimRandom(~_seed + 2));
@@ -40,6 +46,9 @@ internal sealed class Simulator
     public SimCluster Cluster => _cluster;
 
     private Scheduler Scheduler => _cluster.Scheduler;
+
+    /// <summary>Whether a seed checks liveness, unless the caller changes its options.</summary>
+    public static bool HasLastingFault(ulong seed) => seed % 4 == 0;
 
     /// <summary>Executes the run. Violations are returned in the result, not thrown.</summary>
     public RunResult Run()
@@ -119,7 +128,7 @@ internal sealed class Simulator
 
         _restorer.Start();
         _faults.Start();
-        RunUntil(_cluster.Options.FaultSeconds * Scheduler.Second);
+        Scheduler.RunUntil(_cluster.Options.FaultSeconds * Scheduler.Second);
         Heal();
     }
 
@@ -148,6 +157,9 @@ internal sealed class Simulator
         }
 
         MakeProgress("with all members", []);
+        if (_cluster.Options.Lasting is { } lasting)
+            new LivenessPhase(_cluster, lasting, _random.Fork()).Run();
+
         _cluster.ClientsRun = false;
         Converge();
         RestoreOnce();
@@ -170,7 +182,7 @@ internal sealed class Simulator
             if (Scheduler.Now - began > HealingTime)
                 throw new SimulationFailure("restore", $"no saved state could be restored within {HealingTime / Scheduler.Second} s: {Describe()}");
 
-            RunUntil(Scheduler.Now + (50 * Scheduler.Millisecond));
+            Scheduler.RunUntil(Scheduler.Now + (50 * Scheduler.Millisecond));
         }
 
         _restorer.Insists = false;
@@ -186,7 +198,7 @@ internal sealed class Simulator
             if (Scheduler.Now - began > HealingTime)
                 throw new SimulationFailure("lease", $"a lease of at most {ShortLease / Scheduler.Second} s is still there after {HealingTime / Scheduler.Second} s");
 
-            RunUntil(Scheduler.Now + (50 * Scheduler.Millisecond));
+            Scheduler.RunUntil(Scheduler.Now + (50 * Scheduler.Millisecond));
         }
 
         Converge();
@@ -230,7 +242,7 @@ internal sealed class Simulator
                     $"{circumstances}: {done() - before} answers in {HealingTime / Scheduler.Second} s; committed {committed} to {_cluster.Consensus.Committed}; {Describe()}");
             }
 
-            RunUntil(Scheduler.Now + (50 * Scheduler.Millisecond));
+            Scheduler.RunUntil(Scheduler.Now + (50 * Scheduler.Millisecond));
         }
     }
 
@@ -242,7 +254,7 @@ internal sealed class Simulator
             if (Scheduler.Now - began > HealingTime)
                 throw new SimulationFailure("convergence", $"not all members agree, or not all watches have everything, after {HealingTime / Scheduler.Second} s: {Describe()}");
 
-            RunUntil(Scheduler.Now + (50 * Scheduler.Millisecond));
+            Scheduler.RunUntil(Scheduler.Now + (50 * Scheduler.Millisecond));
         }
     }
 
@@ -277,11 +289,4 @@ internal sealed class Simulator
         && (_cluster.Options.DamageRate == 0 || life.IsWhole());
 
     private string Describe() => string.Join("; ", _watchers.SelectMany(static watcher => watcher.Late).Concat(_cluster.Machines.Select(m => $"{m.Name} {m.Id} {(m.Life is { } life ? life.Describe() : m.IsHeldDown ? "held down" : "down")}")));
-
-    private void RunUntil(long time)
-    {
-        while (Scheduler.RunNext(time))
-        {
-        }
-    }
 }

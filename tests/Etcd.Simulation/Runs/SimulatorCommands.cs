@@ -15,6 +15,7 @@ internal static class SimulatorCommands
         --seed N [--trace] [--mutation NAME]       one run; --trace tells all that happens
                  [--first-load]                    only the requests that the oldest regression seeds were found with
         --from A --count N [--jobs J]              N runs; each failure is a line with the command that repeats it
+                 [--lasting]                       only those of the N seeds that have a lasting fault
         --mutations [--mutation NAME]              runs the simulator against members that are wrong, until it notices
         --help-simulation                          this
         Anything else goes to xunit.
@@ -47,7 +48,8 @@ internal static class SimulatorCommands
         return RunRange(
             Number(Value(args, "--from") ?? "1"),
             (int)Number(Value(args, "--count") ?? "100"),
-            (int)Number(Value(args, "--jobs") ?? "1"));
+            (int)Number(Value(args, "--jobs") ?? "1"),
+            args.Contains("--lasting"));
     }
 
     /// <summary>Searches for the first seed that finds a mutation.</summary>
@@ -93,8 +95,10 @@ internal static class SimulatorCommands
         return 1;
     }
 
-    private static int RunRange(ulong from, int count, int jobs)
+    private static int RunRange(ulong from, int count, int jobs, bool onlyLasting)
     {
+        ulong[] seeds = [.. Enumerable.Range(0, count).Select(i => from + (ulong)i).Where(s => !onlyLasting || Simulator.HasLastingFault(s))];
+        count = seeds.Length;
         long began = Stopwatch.GetTimestamp();
         int failures = 0;
         TimeSpan simulated = TimeSpan.Zero;
@@ -102,7 +106,7 @@ internal static class SimulatorCommands
         Lock gate = new();
         Parallel.For(0, count, new ParallelOptions { MaxDegreeOfParallelism = jobs }, i =>
         {
-            RunResult result = new Simulator(from + (ulong)i).Run();
+            RunResult result = new Simulator(seeds[i]).Run();
             lock (gate)
             {
                 simulated += result.Simulated;

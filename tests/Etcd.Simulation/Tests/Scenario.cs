@@ -28,13 +28,8 @@ internal sealed class Scenario
     public IEnumerable<Machine> Up => Cluster.Machines.Where(static m => m.Life is not null);
 
     /// <summary>Advances the time.</summary>
-    public void Run(long milliseconds) => ThreadPoolChecker.Check(() =>
-    {
-        long until = Cluster.Scheduler.Now + (milliseconds * Scheduler.Millisecond);
-        while (Cluster.Scheduler.RunNext(until))
-        {
-        }
-    });
+    public void Run(long milliseconds) =>
+        ThreadPoolChecker.Check(() => Cluster.Scheduler.RunUntil(Cluster.Scheduler.Now + (milliseconds * Scheduler.Millisecond)));
 
     /// <summary>Advances the time until a condition holds; fails if it does not hold in time.</summary>
     public void RunUntil(string what, Func<bool> holds, long milliseconds = 60_000)

@@ -1,0 +1,139 @@
+using Etcd.Server.Primitives;
+using Etcd.Simulation.Checkers;
+using Etcd.Simulation.Engine;
+using Etcd.Simulation.Members;
+
+namespace Etcd.Simulation.Liveness;
+
+/// <summary>
+/// Checks what each member's clients get while a fault lasts. The only grace period is a failover: it begins when the leader falls sick or
+/// hands over, and ends as soon as all members that must serve follow one of themselves.
+/// </summary>
+/// <param name="cluster">The cluster.</param>
+/// <param name="slowSync">The mean duration of a slow disk's fsync; zero if no disk is slow.</param>
+internal sealed class LivenessChecker(SimCluster cluster, long slowSync)
+{
+    // Two election timeouts until a leader misses its quorum, two until a follower campaigns, and two more after a split vote.
+    private const long FailoverMax = 7 * Scheduler.Second;
+
+    // The server's request timeout of 7 s, which it checks twice a second.
+    private const long ResponseMax = 8 * Scheduler.Second;
+
+    private const long LatencyMax = 500 * Scheduler.Millisecond;
+    private const long StallDetectionMax = 3 * Scheduler.Second;
+    private const long LeaderLossDetectionMax = 7 * Scheduler.Second;
+
+    // A write can wait for one fsync before it is proposed, and for two each on the leader and on a follower. Each varies by a quarter.
+    private const int SyncsPerRequestMax = 7;
+
+    private readonly Dictionary<Machine, (Health Health, long Since)> _health = [];
+    private readonly List<(Machine Machine, long Id)> _leases = [];
+    private readonly List<Probe> _probes = [];
+    private Term _term;
+    private long _changedAt = cluster.Scheduler.Now;
+
+    /// <summary>The leader that all serving members follow; null during a failover.</summary>
+    public Machine? Leader { get; private set; }
+
+    private long Now => cluster.Scheduler.Now;
+
+    public void SetHealth(Machine machine, Health health)
+    {
+        _health[machine] = (health, Now);
+        if (!MustServe(machine))
+            _leases.RemoveAll(lease => lease.Machine == machine);
+
+        if (cluster.Trace.IsOn)
+            cluster.Trace.Say(machine.Name, $"is now {health}");
+    }
+
+    public void OnSent(Probe probe) => _probes.Add(probe);
+
+    /// <summary>The lease is renewed through this member, and must live for as long as the member must serve.</summary>
+    public void OnLeaseGranted(Machine machine, long lease) => _leases.Add((machine, lease));
+
+    /// <summary>Checks all rules; call it every few milliseconds.</summary>
+    public void Check()
+    {
+        foreach ((Machine machine, long lease) in _leases)
+        {
+            if (!cluster.History.Model.Leases.Contains(lease))
+                throw new SimulationFailure("lease lost", $"lease {lease} expired although it was renewed through {Describe(machine)}");
+        }
+
+        CheckLeader();
+        _probes.RemoveAll(HasPassed);
+    }
+
+    private Health HealthOf(Machine machine) => _health.GetValueOrDefault(machine).Health;
+
+    private bool MustServe(Machine machine) => HealthOf(machine) is Health.Healthy or Health.Slow;
+
+    private void CheckLeader()
+    {
+        if (Leader is { } leader)
+        {
+            if (IsAgreedLeader(leader) && leader.Life!.Raft.Term == _term)
+                return;
+
+            if (HealthOf(leader) == cluster.Machines.Min(HealthOf))
+                throw new SimulationFailure("stable leader", $"{Describe(leader)} lost its leadership, although no member is healthier");
+
+            (Leader, _changedAt) = (null, Now);
+        }
+
+        if (cluster.Machines.Find(IsAgreedLeader) is { } next)
+            (Leader, _term, _changedAt) = (next, next.Life!.Raft.Term, Now);
+        else if (Now - _changedAt > FailoverMax)
+            throw new SimulationFailure("failover", $"no working leader: {string.Join("; ", cluster.Machines.Select(Describe))}");
+    }
+
+    private bool IsAgreedLeader(Machine leader) =>
+        MustServe(leader) && cluster.Machines.TrueForAll(machine => !MustServe(machine) || machine.Life?.Raft.Leader == leader.Id);
+
+    /// <summary>Whether a probe has met its rule; false if it is too early to tell.</summary>
+    private bool HasPassed(Probe probe)
+    {
+        (Health health, long since) = _health.GetValueOrDefault(probe.Machine);
+        return health switch
+        {
+            Health.Down => true,
+            _ when probe.Kind == ProbeKind.SerializableRead => Expect("serves", probe, probe.Succeeded, probe.SentAt),
+            Health.Healthy or Health.Slow => IsServed(probe),
+            Health.Stalled when probe.SentAt - since > StallDetectionMax => IsRefused(probe),
+            Health.Leaderless when probe.SentAt - since > LeaderLossDetectionMax => IsRefused(probe),
+            _ => IsAnswered(probe),
+        };
+    }
+
+    private bool IsServed(Probe probe)
+    {
+        // A failover may lose a forwarded write or fail a read. A keep-alive is idempotent, so the member must retry it.
+        bool metFailover = Leader is null || probe.SentAt <= _changedAt;
+        if (metFailover && (probe.Kind != ProbeKind.KeepAlive || HistoryChecker.ProvesNeverRan(probe.Error)))
+            return IsAnswered(probe);
+
+        if (Leader is null)
+            return probe.Succeeded;
+
+        bool usesSlowDisk = HealthOf(probe.Machine) == Health.Slow || HealthOf(Leader) == Health.Slow;
+        long latencyMax = LatencyMax + (usesSlowDisk ? SyncsPerRequestMax * slowSync : 0);
+        return Expect("serves", probe, probe.Succeeded, Math.Max(probe.SentAt, _changedAt) + latencyMax);
+    }
+
+    private bool IsRefused(Probe probe) => Expect("refuses", probe, HistoryChecker.ProvesNeverRan(probe.Error), probe.SentAt + LatencyMax);
+
+    private bool IsAnswered(Probe probe) => Expect("responds", probe, probe.IsAnswered, probe.SentAt + ResponseMax);
+
+    private bool Expect(string rule, Probe probe, bool holds, long deadline)
+    {
+        if (holds || Now <= deadline)
+            return holds;
+
+        string outcome = probe.IsAnswered ? probe.Error?.Text ?? "success" : "no response";
+        long ageMs = (Now - probe.SentAt) / Scheduler.Millisecond;
+        throw new SimulationFailure(rule, $"a {probe.Kind} sent {ageMs} ms ago got {outcome} from {Describe(probe.Machine)}");
+    }
+
+    private string Describe(Machine machine) => $"{machine.Name} ({HealthOf(machine)}, {machine.Life?.Describe() ?? "down"})";
+}
