@@ -15,6 +15,9 @@ internal class Mutation
     /// <summary>Whether a member without data starts at once, as if it had never had any.</summary>
     public virtual bool ForgetsLosses => false;
 
+    /// <summary>Whether only seeds with a lasting fault can find it.</summary>
+    public virtual bool BreaksOnlyLiveness => false;
+
     /// <summary>Wraps the raft core.</summary>
     public virtual IRaft Wrap(Machine machine, RaftNode raft) => raft;
 

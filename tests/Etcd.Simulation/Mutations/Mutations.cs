@@ -19,6 +19,9 @@ internal static class AllMutations
         ["old-rights"] = static () => new OldRights(),
         ["progress-first"] = static () => new ProgressFirst(),
         ["refuse-committed"] = static () => new RefuseCommitted(),
+        ["propose-when-idle"] = static () => new ProposeWhenIdle(),
+        ["keep-leading"] = static () => new KeepLeading(),
+        ["trim-during-snapshot"] = static () => new TrimDuringSnapshot(),
     };
 }
 

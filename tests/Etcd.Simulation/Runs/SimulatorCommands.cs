@@ -52,12 +52,16 @@ internal static class SimulatorCommands
             args.Contains("--lasting"));
     }
 
-    /// <summary>Searches for the first seed that finds a mutation.</summary>
+    /// <summary>Searches for the first seed that finds a mutation, among the seeds that are made for its kind.</summary>
     public static (RunResult? Found, int Seeds) Find(string mutation, ulong from, int count)
     {
         for (int i = 0; i < count; i++)
         {
-            RunResult result = new Simulator(from + (ulong)i, mutation: AllMutations.ByName[mutation]()).Run();
+            Mutation bug = AllMutations.ByName[mutation]();
+            if (bug.BreaksOnlyLiveness != Simulator.HasLastingFault(from + (ulong)i))
+                continue;
+
+            RunResult result = new Simulator(from + (ulong)i, mutation: bug).Run();
             // That is a fault of the product or of the simulator, not the mutation's.
             if (result.Failure is { Checker: ThreadPoolChecker.Rule })
                 throw new InvalidOperationException(result.FailureLine());

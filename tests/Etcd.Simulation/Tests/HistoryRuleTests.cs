@@ -30,6 +30,15 @@ public sealed class HistoryRuleTests
     }
 
     [Fact]
+    public void A_request_that_was_refused_as_safe_to_retry_is_never_in_the_log()
+    {
+        Put(7, "v");
+        Breaks("never ran", () => _checker.OnNeverRan(7));
+        _checker.OnNeverRan(8);
+        Breaks("never ran", () => Put(8, "v"));
+    }
+
+    [Fact]
     public void All_members_get_the_same_outcome()
     {
         Put(7, "v");

@@ -10,10 +10,13 @@ public sealed class MutationTests
     [InlineData("answer-before-sync")]
     [InlineData("commit-old-term")]
     [InlineData("count-own-append-early")]
+    [InlineData("keep-leading")]
     [InlineData("old-rights")]
     [InlineData("progress-first")]
+    [InlineData("propose-when-idle")]
     [InlineData("read-unconfirmed")]
     [InlineData("refuse-committed")]
+    [InlineData("trim-during-snapshot")]
     [InlineData("vote-after-loss")]
     [InlineData("vote-twice")]
     public void A_mutation_is_found(string name)

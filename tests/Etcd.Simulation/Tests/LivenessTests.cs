@@ -1,0 +1,76 @@
+using Etcd.Simulation.Faults;
+using Etcd.Simulation.Liveness;
+using Etcd.Simulation.Mutations;
+using Etcd.Simulation.Runs;
+
+namespace Etcd.Simulation.Tests;
+
+/// <summary>
+/// Goal: one sick member does not hurt the cluster. Method: three members with one chosen lasting fault and no random ones. Where a
+/// mutation restores the bug that a scenario guards against, the scenario must fail with it.
+/// </summary>
+public sealed class LivenessTests
+{
+    [Fact]
+    public void A_member_with_a_slow_disk_serves_its_clients_while_another_is_under_load()
+    {
+        var fault = new LastingFault(FaultKind.SlowDisk) { SyncMs = 30, PutsPerSecond = 300, Seconds = 3 };
+        AssertPasses(fault);
+        Assert.Equal("serves", Run(fault, new ProposeWhenIdle()).Failure?.Checker);
+    }
+
+    [Fact]
+    public void A_leader_with_a_stalled_disk_hands_over_and_no_lease_is_lost()
+    {
+        var fault = new LastingFault(FaultKind.StalledSync) { HitsLeader = true, Seconds = 14 };
+        AssertPasses(fault);
+        Assert.Equal("failover", Run(fault, new KeepLeading()).Failure?.Checker);
+    }
+
+    [Fact]
+    public void A_laggard_on_a_slow_link_catches_up_with_one_snapshot()
+    {
+        var fault = new LastingFault(FaultKind.Laggard) { PutsPerSecond = 100, LinkPercent = 150, Seconds = 3 };
+        Assert.Equal(1, AssertPasses(fault).Counts.Snapshots);
+        Assert.Equal("catch-up", Run(fault, new TrimDuringSnapshot()).Failure?.Checker);
+    }
+
+    [Fact]
+    public void A_leader_with_a_much_slower_disk_hands_over_once() =>
+        Assert.Equal(2, AssertPasses(new LastingFault(FaultKind.SlowDisk) { HitsLeader = true, SyncMs = 300 }).Counts.Elections);
+
+    [Fact]
+    public void The_leader_stays_when_all_disks_are_slow() =>
+        Assert.Equal(1, AssertPasses(new LastingFault(FaultKind.AllDisksSlow) { SyncMs = 300, Seconds = 30 }).Counts.Elections);
+
+    [Theory]
+    [InlineData(nameof(FaultKind.Pause))]
+    [InlineData(nameof(FaultKind.Blackhole))]
+    [InlineData(nameof(FaultKind.DropInbound))]
+    [InlineData(nameof(FaultKind.DropOutbound))]
+    public void Keep_alives_do_not_wait_for_a_leader_that_was_replaced(string kind) =>
+        AssertPasses(new LastingFault(Enum.Parse<FaultKind>(kind)) { HitsLeader = true });
+
+    [Theory]
+    [InlineData(nameof(FaultKind.StalledWrite))]
+    [InlineData(nameof(FaultKind.StalledApply))]
+    [InlineData(nameof(FaultKind.CutLeaderLink))]
+    public void A_follower_that_cannot_serve_refuses_requests(string kind) => AssertPasses(new LastingFault(Enum.Parse<FaultKind>(kind)));
+
+    [Fact]
+    public void A_run_with_blocked_threads_is_deterministic()
+    {
+        var fault = new LastingFault(FaultKind.AllDisksSlow) { SyncMs = 50, Seconds = 3 };
+        Assert.Equal(Run(fault).TraceHash, Run(fault).TraceHash);
+    }
+
+    private static RunResult AssertPasses(LastingFault fault)
+    {
+        RunResult result = Run(fault);
+        Assert.True(result.Failure is null, result.Failure?.Message);
+        return result;
+    }
+
+    private static RunResult Run(LastingFault fault, Mutation? mutation = null) =>
+        new Simulator(1, mutation: mutation, change: _ => fault.AddTo(new SwarmOptions { FaultSeconds = 0 })).Run();
+}
