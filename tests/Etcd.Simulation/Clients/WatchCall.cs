@@ -162,7 +162,9 @@ internal sealed class WatchCall(SimWatcher client, Life life) : ClientRequest, I
     private void Take(WatchResponse response)
     {
         _cluster.Trace.Mix(17, life.Machine.Id.Value, (ulong)response.Header.Revision, (ulong)response.Events.Count);
-        Say($"hears {response}");
+        if (_cluster.Trace.IsOn)
+            Say($"hears {response}");
+
         client.Events += response.Events.Count;
         if (response.Created)
         {
