@@ -114,7 +114,7 @@ internal sealed class FaultInjector(SimCluster cluster, SimRandom random)
         // A new partition adds to an existing one; when the latest ends, all end.
         cluster.Scheduler.After(Long(50, Options.PartitionMsMax), () =>
         {
-            if (partition == _partitions)
+            if (partition == _partitions && !_stopped)
                 cluster.Network.Heal();
         });
     }

@@ -9,11 +9,14 @@ internal enum Health
     /// <summary>Serves every request, at the pace of its disk.</summary>
     Slow,
 
-    /// <summary>Its disk or apply thread is blocked: it refuses requests.</summary>
+    /// <summary>Its disk or apply thread is blocked: it refuses writes and linearizable reads, but forwards keep-alives.</summary>
     Stalled,
 
-    /// <summary>Hears no leader: it refuses requests.</summary>
-    Leaderless,
+    /// <summary>Reaches all members but the leader: it refuses writes and linearizable reads, and has keep-alives relayed.</summary>
+    CutFromLeader,
+
+    /// <summary>Hears no other member: it refuses requests.</summary>
+    Isolated,
 
     /// <summary>Is catching up, or hears a leader that it cannot reach: requests may time out.</summary>
     Impaired,

@@ -20,8 +20,12 @@ internal sealed class LivenessChecker(SimCluster cluster, long slowSync)
     private const long ResponseMax = 8 * Scheduler.Second;
 
     private const long LatencyMax = 500 * Scheduler.Millisecond;
-    private const long StallDetectionMax = 3 * Scheduler.Second;
-    private const long LeaderLossDetectionMax = 7 * Scheduler.Second;
+    private const long RelayAttemptMax = Scheduler.Second;
+
+    // The server waits one election timeout for its disk, and three for apply or a leader. A leader first takes two to miss its quorum.
+    private const long DiskStallDetectionMax = 2 * Scheduler.Second;
+    private const long ApplyStallDetectionMax = 4 * Scheduler.Second;
+    private const long LeaderLossDetectionMax = 6 * Scheduler.Second;
 
     // A write can wait for one fsync before it is proposed, and for two each on the leader and on a follower. Each varies by a quarter.
     private const int SyncsPerRequestMax = 7;
@@ -30,6 +34,7 @@ internal sealed class LivenessChecker(SimCluster cluster, long slowSync)
     private readonly List<(Machine Machine, long Id)> _leases = [];
     private readonly List<Probe> _probes = [];
     private Term _term;
+    private bool _wasHandover;
     private long _changedAt = cluster.Scheduler.Now;
 
     /// <summary>The leader that all serving members follow; null during a failover.</summary>
@@ -40,7 +45,7 @@ internal sealed class LivenessChecker(SimCluster cluster, long slowSync)
     public void SetHealth(Machine machine, Health health)
     {
         _health[machine] = (health, Now);
-        if (!MustServe(machine))
+        if (health is Health.Isolated or Health.Impaired or Health.Down)
             _leases.RemoveAll(lease => lease.Machine == machine);
 
         if (cluster.Trace.IsOn)
@@ -49,7 +54,7 @@ internal sealed class LivenessChecker(SimCluster cluster, long slowSync)
 
     public void OnSent(Probe probe) => _probes.Add(probe);
 
-    /// <summary>The lease is renewed through this member, and must live for as long as the member must serve.</summary>
+    /// <summary>The lease is renewed through this member, and must live for as long as the member can get renewals through.</summary>
     public void OnLeaseGranted(Machine machine, long lease) => _leases.Add((machine, lease));
 
     /// <summary>Checks all rules; call it every few milliseconds.</summary>
@@ -80,6 +85,7 @@ internal sealed class LivenessChecker(SimCluster cluster, long slowSync)
                 throw new SimulationFailure("stable leader", $"{Describe(leader)} lost its leadership, although no member is healthier");
 
             (Leader, _changedAt) = (null, Now);
+            _wasHandover = HealthOf(leader) is Health.Slow or Health.Stalled;
         }
 
         if (cluster.Machines.Find(IsAgreedLeader) is { } next)
@@ -95,22 +101,26 @@ internal sealed class LivenessChecker(SimCluster cluster, long slowSync)
     private bool HasPassed(Probe probe)
     {
         (Health health, long since) = _health.GetValueOrDefault(probe.Machine);
+        long sickFor = probe.SentAt - since;
         return health switch
         {
             Health.Down => true,
             _ when probe.Kind == ProbeKind.SerializableRead => Expect("serves", probe, probe.Succeeded, probe.SentAt),
             Health.Healthy or Health.Slow => IsServed(probe),
-            Health.Stalled when probe.SentAt - since > StallDetectionMax => IsRefused(probe),
-            Health.Leaderless when probe.SentAt - since > LeaderLossDetectionMax => IsRefused(probe),
+            Health.Stalled when probe.Kind == ProbeKind.KeepAlive => IsServed(probe),
+            Health.Stalled when sickFor > (probe.Machine.IsDiskStalled ? DiskStallDetectionMax : ApplyStallDetectionMax) => IsRefused(probe),
+            Health.CutFromLeader when probe.Kind == ProbeKind.KeepAlive => IsAnswered(probe),
+            Health.CutFromLeader or Health.Isolated when sickFor > LeaderLossDetectionMax => IsRefused(probe),
             _ => IsAnswered(probe),
         };
     }
 
     private bool IsServed(Probe probe)
     {
-        // A failover may lose a forwarded write or fail a read. A keep-alive is idempotent, so the member must retry it.
+        // Any failover may fail a read, but only a leader that is gone may lose a forwarded write. Keep-alives must be retried.
+        bool mustSurvive = probe.Kind == ProbeKind.KeepAlive || (probe.Kind == ProbeKind.Write && _wasHandover);
         bool metFailover = Leader is null || probe.SentAt <= _changedAt;
-        if (metFailover && (probe.Kind != ProbeKind.KeepAlive || HistoryChecker.ProvesNeverRan(probe.Error)))
+        if (metFailover && (!mustSurvive || HistoryChecker.ProvesNeverRan(probe.Error)))
             return IsAnswered(probe);
 
         if (Leader is null)
@@ -121,7 +131,11 @@ internal sealed class LivenessChecker(SimCluster cluster, long slowSync)
         return Expect("serves", probe, probe.Succeeded, Math.Max(probe.SentAt, _changedAt) + latencyMax);
     }
 
-    private bool IsRefused(Probe probe) => Expect("refuses", probe, HistoryChecker.ProvesNeverRan(probe.Error), probe.SentAt + LatencyMax);
+    private bool IsRefused(Probe probe)
+    {
+        long latencyMax = LatencyMax + (probe.Kind == ProbeKind.KeepAlive ? RelayAttemptMax : 0);
+        return Expect("refuses", probe, HistoryChecker.ProvesNeverRan(probe.Error), probe.SentAt + latencyMax);
+    }
 
     private bool IsAnswered(Probe probe) => Expect("responds", probe, probe.IsAnswered, probe.SentAt + ResponseMax);
 

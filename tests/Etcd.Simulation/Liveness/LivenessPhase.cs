@@ -73,8 +73,6 @@ internal sealed class LivenessPhase(SimCluster cluster, LastingFault fault, SimR
                 return Health.Stalled;
             case FaultKind.StalledApply:
                 victim.Stalled = BlockingCall.Apply;
-                // Small puts may never reach the apply thread. Unless an entry blocks it first, maintenance does.
-                victim.DoAfter(victim.Life!, random.NextInt64(Scheduler.Second / 2), victim.Life!.Node.ExpectMaintenance);
                 return Health.Stalled;
             case FaultKind.Pause:
                 victim.Pause(fault.Seconds * Scheduler.Second);
@@ -84,7 +82,12 @@ internal sealed class LivenessPhase(SimCluster cluster, LastingFault fault, SimR
                 return Health.Down;
             default:
                 Partition(victim);
-                return fault.Kind == FaultKind.DropOutbound ? Health.Impaired : Health.Leaderless;
+                return fault.Kind switch
+                {
+                    FaultKind.DropOutbound => Health.Impaired,
+                    FaultKind.CutLeaderLink => Health.CutFromLeader,
+                    _ => Health.Isolated,
+                };
         }
     }
 

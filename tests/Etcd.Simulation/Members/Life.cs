@@ -283,5 +283,14 @@ internal sealed class Life : SimProcess, IMemberHost, ICompletions
 
     private TimeSpan RunStep(MemberStep step) => _member.Run(step);
 
-    private void Block(BlockingCall call) => _threads[(int)(call == BlockingCall.Apply ? MemberStep.Apply : MemberStep.Log)].Block(call);
+    private void Block(BlockingCall call)
+    {
+        SimThread log = _threads[(int)MemberStep.Log];
+        SimThread owner = call == BlockingCall.Apply ? _threads[(int)MemberStep.Apply] : log;
+        // A sole voter's log thread may apply, too.
+        if (!owner.IsCurrent && !log.IsCurrent)
+            throw new Checkers.SimulationFailure("blocking call", $"{Machine.Name} calls {call} on a thread that must not block");
+
+        owner.Block(call);
+    }
 }

@@ -21,6 +21,8 @@ internal sealed class SimPeers(Machine machine, Life life, SimCluster cluster) :
 
     public int ActivePeers => _known.Count(member => ActiveFor(member) is not null);
 
+    public bool IsReceivingSnapshot => _network.IsSendingSnapshotTo(machine.Id);
+
     public void Start(IPeerInbox inbox)
     {
     }

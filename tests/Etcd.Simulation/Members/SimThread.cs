@@ -14,8 +14,12 @@ internal sealed class SimThread(Life life, Scheduler scheduler, MemberStep step,
 
     private long _due = long.MaxValue;
     private Coroutine? _coroutine;
+    private bool _isRunning;
     private bool _isBlocked;
     private bool _missedWakeUp;
+
+    /// <summary>Whether the caller runs on this thread.</summary>
+    public bool IsCurrent => _isRunning && !_isBlocked;
 
     private Machine Machine => life.Machine;
 
@@ -82,7 +86,9 @@ internal sealed class SimThread(Life life, Scheduler scheduler, MemberStep step,
     private void RunStep()
     {
         _missedWakeUp = false;
+        _isRunning = true;
         TimeSpan next = run(step);
+        _isRunning = false;
         if (_missedWakeUp)
             Wake();
         else if (next != Timeout.InfiniteTimeSpan)
