@@ -93,7 +93,9 @@ internal sealed class LeaderCalls(MemberNode node, ClusterState cluster, IPeerTr
                 }
             }
 
-            if (node.Outage is not null && Leader is null)
+            // A relay that has failed may be cut off from the leader too, so the others get their turn. One that hangs ends the search.
+            bool triesNextRelay = attempt is not null && !abandoned.IsCancellationRequested && round + 1 < cluster.Current.Members.Count;
+            if (node.Outage is not null && Leader is null && !triesNextRelay)
                 break;
 
             if (node.Leader == leader)

@@ -6,7 +6,7 @@ using Etcd.Simulation.Runs;
 namespace Etcd.Simulation.Tests;
 
 /// <summary>
-/// Goal: one sick member does not hurt the cluster. Method: three members with one chosen lasting fault and no random ones. Where a
+/// Goal: one sick member does not hurt the cluster. Method: a cluster with one chosen lasting fault and no random ones. Where a
 /// mutation restores the bug that a scenario guards against, the scenario must fail with it.
 /// </summary>
 public sealed class LivenessTests
@@ -39,9 +39,11 @@ public sealed class LivenessTests
     public void A_leader_with_a_much_slower_disk_hands_over_once() =>
         Assert.Equal(2, AssertPasses(new LastingFault(FaultKind.SlowDisk) { HitsLeader = true, SyncMs = 300 }).Counts.Elections);
 
-    [Fact]
-    public void The_leader_stays_when_all_disks_are_slow() =>
-        Assert.Equal(1, AssertPasses(new LastingFault(FaultKind.AllDisksSlow) { SyncMs = 300, Seconds = 30 }).Counts.Elections);
+    [Theory]
+    [InlineData(100)]
+    [InlineData(1000)]
+    public void The_leader_stays_when_all_disks_are_slow(int syncMs) =>
+        Assert.Equal(1, AssertPasses(new LastingFault(FaultKind.AllDisksSlow) { SyncMs = syncMs, Seconds = 30 }).Counts.Elections);
 
     [Theory]
     [InlineData(nameof(FaultKind.Pause))]
@@ -57,6 +59,14 @@ public sealed class LivenessTests
     [InlineData(nameof(FaultKind.CutLeaderLink))]
     public void A_follower_that_cannot_serve_refuses_requests(string kind) => AssertPasses(new LastingFault(Enum.Parse<FaultKind>(kind)));
 
+    /// <summary>Several seeds, because it matters whether a victim's first choice of relay is another victim.</summary>
+    [Fact]
+    public void Members_that_are_cut_from_the_leader_find_a_relay_for_their_keep_alives()
+    {
+        for (ulong seed = 1; seed <= 4; seed++)
+            AssertPasses(new LastingFault(FaultKind.CutLeaderLink) { Victims = 3, Seconds = 14 }, seed);
+    }
+
     [Fact]
     public void A_run_with_blocked_threads_is_deterministic()
     {
@@ -64,13 +74,16 @@ public sealed class LivenessTests
         Assert.Equal(Run(fault).TraceHash, Run(fault).TraceHash);
     }
 
-    private static RunResult AssertPasses(LastingFault fault)
+    private static RunResult AssertPasses(LastingFault fault, ulong seed = 1)
     {
-        RunResult result = Run(fault);
+        RunResult result = Run(fault, seed: seed);
         Assert.True(result.Failure is null, result.Failure?.Message);
         return result;
     }
 
-    private static RunResult Run(LastingFault fault, Mutation? mutation = null) =>
-        new Simulator(1, mutation: mutation, change: _ => fault.AddTo(new SwarmOptions { FaultSeconds = 0 })).Run();
+    private static RunResult Run(LastingFault fault, Mutation? mutation = null, ulong seed = 1)
+    {
+        var options = new SwarmOptions { Members = (2 * fault.Victims) + 1, FaultSeconds = 0 };
+        return new Simulator(seed, mutation: mutation, change: _ => fault.AddTo(options)).Run();
+    }
 }
