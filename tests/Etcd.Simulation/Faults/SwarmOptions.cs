@@ -28,6 +28,8 @@ internal sealed record SwarmOptions
 
     public int CatchUpEntries { get; init; } = 5000;
 
+    public long CatchUpBytesMax { get; init; } = Limits.CatchUpBytesMax;
+
     public long InflightBytesMax { get; init; }
 
     public long UncommittedBytesMax { get; init; } = 1L << 30;
@@ -253,6 +255,7 @@ internal sealed record SwarmOptions
             DiskLossRate = members > 2 ? Sometimes(0.4, 0.1, 1) : 0,
             Rejoins = random.Chance(0.7),
             RestoreRate = Sometimes(0.35, 0.3, 3),
+            CatchUpBytesMax = random.Chance(0.3) ? random.LogUniform(2000, 50_000) : Limits.CatchUpBytesMax,
         };
         // A member can only mend its data while others have them.
         if (drawn.MembershipRate > 0)

@@ -76,6 +76,7 @@ internal sealed record LastingFault(FaultKind Kind)
 
             // The random faults only vary the state from which this one starts.
             FaultSeconds = options.FaultSeconds / 6,
+            DownMsMax = Math.Min(options.DownMsMax, 500),
             Clients = 1,
             ThinkMsMax = 1000,
             Watchers = Math.Min(options.Watchers, 1),
@@ -102,6 +103,7 @@ internal sealed record LastingFault(FaultKind Kind)
             InflightBytesMax = Limits.PeerInflightBytesMax,
             UncommittedBytesMax = defaults.UncommittedBytesMax,
             UnappliedBytesMax = defaults.UnappliedBytesMax,
+            CatchUpBytesMax = defaults.CatchUpBytesMax,
 
             // Scaled down with the store: a snapshot transfer must outlast the entries that are always retained.
             CatchUpEntries = Kind == FaultKind.Laggard ? PutsPerSecond / 2 : defaults.CatchUpEntries,

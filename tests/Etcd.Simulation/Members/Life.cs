@@ -267,6 +267,7 @@ internal sealed class Life : SimProcess, IMemberHost, ICompletions
                 MessageBytesMax = options.MessageBytesMax,
                 InflightMessagesMax = options.InflightMessagesMax,
                 CatchUpEntries = options.CatchUpEntries,
+                CatchUpBytesMax = options.CatchUpBytesMax,
                 InflightBytesMax = options.InflightBytesMax,
                 UncommittedBytesMax = options.UncommittedBytesMax,
                 UnappliedBytesMax = options.UnappliedBytesMax,

@@ -51,7 +51,8 @@ public sealed class RegressionTests
     [MemberData(nameof(Seeds))]
     public void Two_snapshots_in_a_row_are_installed(ulong seed)
     {
-        var run = new Scenario(seed, new SwarmOptions { CatchUpEntries = 5 });
+        // Only the byte limit makes a leader drop the entries that follow a snapshot.
+        var run = new Scenario(seed, new SwarmOptions { CatchUpBytesMax = 1000 });
         Machine leader = run.Leader();
         Machine slow = run.Up.First(m => m != leader);
         for (int round = 0; round < 3; round++)
@@ -225,7 +226,9 @@ public sealed class RegressionTests
             }
         }
 
-        leader.Release();
+        // A stalled member refuses writes, so let the last slow syncs end first.
+        run.Cluster.Machines.ForEach(static machine => machine.Release());
+        run.Run(6000);
         run.PutAndWait(run.Leader());
     }
 

@@ -71,7 +71,8 @@ internal sealed class Scenario
     public void PutAndWait(Machine machine, string key = "k")
     {
         Asked asked = Put(machine, key, "v" + ++_requests);
-        RunUntil("an answer to a put", () => asked.IsAnswered);
+        RunUntil("an answer to a put", () => asked.Answer is { IsCompleted: true });
+        Assert.True(asked.IsAnswered, asked.Answer!.Exception?.Message);
     }
 
     /// <summary>
