@@ -174,7 +174,7 @@ internal sealed partial class LeaseManager : ILeaseAttachments
     /// <param name="keys">The keys attached to them.</param>
     public void Switch(IEnumerable<LeaseRecord> records, IEnumerable<LeasedKey> keys)
     {
-        // The lock is held throughout, because the member may lose the leadership meanwhile. Nobody who waits for the end of a lease is called under it.
+        // The lock is held throughout, so that no renewal finds the primary demoted. Nobody who waits for the end of a lease is called under it.
         List<LeaseEndWaiter> waiters = [];
         lock (_gate)
         {

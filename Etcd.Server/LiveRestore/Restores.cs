@@ -38,7 +38,7 @@ internal sealed class Restores(RestoreParts parts) : IRestores
         foreach (PreparedName name in parts.States.Names)
         {
             parts.States.LoadAsync(name.Id).MayFailLate();
-            _ = EndInTimeAsync(name.Id);
+            _ = EndInTimeAsync(name.Id, Lifetime);
         }
     }
 
@@ -228,6 +228,9 @@ internal sealed class Restores(RestoreParts parts) : IRestores
         {
             // The client may be gone, but all members must delete what they have.
             await ((Task)WithdrawAsync(id)).ConfigureAwait(Quietly);
+            if (parts.Machine.PreparedState == id)
+                _ = EndInTimeAsync(id, RetryPause);
+
             RestoreLog.Failed(parts.Log, id.Value, e.Message);
             throw Refusal(e) ?? e;
         }
@@ -264,7 +267,7 @@ internal sealed class Restores(RestoreParts parts) : IRestores
             throw Superseded();
         }
 
-        _ = EndInTimeAsync(id);
+        _ = EndInTimeAsync(id, Lifetime);
         try
         {
             PreparedState state = await parts.States.LoadAsync(id).WaitAsync(cancellation);
@@ -313,11 +316,11 @@ internal sealed class Restores(RestoreParts parts) : IRestores
     }
 
     /// <summary>Gives up a prepared state that nobody uses. Each member that has it does so, and the first one succeeds.</summary>
-    private async Task EndInTimeAsync(LogIndex id)
+    private async Task EndInTimeAsync(LogIndex id, TimeSpan after)
     {
         try
         {
-            await Task.Delay(Lifetime, parts.Clock, parts.Stopping);
+            await Task.Delay(after, parts.Clock, parts.Stopping);
             while (parts.Machine.PreparedState == id)
             {
                 await ((Task)WithdrawAsync(id)).ConfigureAwait(Quietly);

@@ -193,13 +193,13 @@ internal sealed class MemberNode : IProposals, IPeerInbox
     /// <summary>Completes when a quorum has confirmed the current leader (ReadIndex). Waits for neither the disk nor apply.</summary>
     public Task ConfirmLeaderAsync(CancellationToken cancellation) => _reads.ConfirmLeaderAsync(cancellation);
 
-    /// <summary>Whether an entry that this leader has not applied yet may end a lease, or the permission to renew it.</summary>
+    /// <summary>Whether an entry that this leader has not applied yet may end a lease.</summary>
     public bool MayEndLease(LeaseId lease) => _shared.Revokes.MayEnd(lease);
 
     /// <summary>Completes when an index is applied and visible, however long that takes; fails when the member stops.</summary>
     public Task WhenApplied(LogIndex index) => _reads.WhenApplied(index);
 
-    /// <summary>Confirms by a round of reads that this member leads; calls back via the completions, or at once.</summary>
+    /// <summary>Confirms by a round of reads that this member leads; calls back via the completions.</summary>
     internal void CheckLeadership(Action<EtcdError?> answered) => _reads.CheckLeadership(answered);
 
     /// <summary>The leader's view of all members' logs, for checks before a membership change; empty if this member does not lead.</summary>

@@ -20,4 +20,6 @@ internal sealed record Outage(string Name, string Cause, EtcdError Refusal)
 
     /// <summary>The text for Status and the health endpoints.</summary>
     public string Text => IsStall ? $"{Refusal.Text}: {Cause}" : Refusal.Text;
+
+    public static bool IsRefusal(EtcdError error) => error == EtcdErrors.MemberStalled || error == EtcdErrors.NoLeader;
 }

@@ -11,8 +11,8 @@ namespace Etcd.Server.Peers;
 /// </summary>
 internal interface IPeerTransport
 {
-    /// <summary>Whether a snapshot is arriving, which takes long on a slow link.</summary>
-    bool IsReceivingSnapshot => false;
+    /// <summary>Whether a member's snapshot is arriving, which takes long on a slow link.</summary>
+    bool IsReceivingSnapshotFrom(MemberId member) => false;
 
     /// <summary>Sends messages to their <see cref="Message.To"/>; drops those to unknown members.</summary>
     /// <param name="messages">Valid during the call only; the entries' bytes are immutable and may be kept.</param>

@@ -11,6 +11,9 @@ internal sealed partial class RaftNode
     // A follower that acknowledges nothing for so many election timeouts after its snapshot is not worth the memory.
     private const int CatchUpIdleTimeoutsMax = 60;
 
+    // Dropping visits each entry, and heartbeats wait meanwhile. Ticks drop the rest of a long backlog.
+    private const ulong TrimEntriesMax = 64 * 1024;
+
     private void TrimLog()
     {
         ulong newest = _members.Count > 1 ? (ulong)_options.CatchUpEntries : 0;
@@ -22,7 +25,7 @@ internal sealed partial class RaftNode
                 through = needed;
         }
 
-        _log.Forget(through);
+        _log.Forget(new LogIndex(Math.Min(through.Value, _log.Forgotten.Value + TrimEntriesMax)));
         _log.LimitRetained(_options.CatchUpBytesMax);
     }
 
@@ -36,7 +39,6 @@ internal sealed partial class RaftNode
                 && ++member.IdleTimeouts > CatchUpIdleTimeoutsMax)
             {
                 member.EndCatchUp();
-                TrimLog();
             }
         }
     }

@@ -188,6 +188,7 @@ internal sealed partial class RaftNode : IRaft
     public void Tick()
     {
         _electionElapsed++;
+        TrimLog();
         if (Role == RaftRole.Leader)
         {
             TickLeader();

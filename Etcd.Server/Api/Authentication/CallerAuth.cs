@@ -152,7 +152,7 @@ internal sealed class CallerAuth(AuthStore store, IMemberStatus status, IReads r
         {
             await reads.LinearizeAsync(cancellation);
         }
-        catch (Exception e) when (e is EtcdErrorException or OperationCanceledException && status.Outage is null)
+        catch (Exception e) when (e is OperationCanceledException || (e is EtcdErrorException failed && !Outage.IsRefusal(failed.Error)))
         {
             // During an outage the refusal is passed on instead: the token may well be valid on another member.
             throw Refuse(token);

@@ -1,6 +1,7 @@
 using Etcd.Protocol.Errors;
 using Etcd.Protocol.Etcdserverpb;
 using Etcd.Protocol.Mvccpb;
+using Etcd.Server.Node;
 using Etcd.Server.Primitives;
 using Google.Protobuf;
 using Grpc.Core;
@@ -18,6 +19,8 @@ namespace Etcd.Server.Api.Concurrency;
 /// <param name="call">The client's call.</param>
 internal sealed class Candidacy(LocalKeys keys, Line line, LeaseId lease, ServerCallContext call)
 {
+    private static readonly TimeSpan OutagePause = TimeSpan.FromMilliseconds(250);
+
     public ByteString Key { get; } = ByteString.CopyFrom(line.KeyOf(lease));
 
     /// <summary>The key's create revision; set once it is in the queue.</summary>
@@ -71,6 +74,22 @@ internal sealed class Candidacy(LocalKeys keys, Line line, LeaseId lease, Server
     /// <returns>The key's state then; there is none if its lease has ended meanwhile.</returns>
     public async Task<FoundKey> WhenFirstAsync(CancellationToken cancellation)
     {
+        while (true)
+        {
+            try
+            {
+                return await WaitInLineAsync(cancellation);
+            }
+            catch (EtcdErrorException e) when (Outage.IsRefusal(e.Error))
+            {
+                // The key exists, so the client must not be told that its call never ran.
+                await Task.Delay(OutagePause, TimeProvider.System, cancellation);
+            }
+        }
+    }
+
+    private async Task<FoundKey> WaitInLineAsync(CancellationToken cancellation)
+    {
         // Reads that complete synchronously do not check the token.
         cancellation.ThrowIfCancellationRequested();
         while (CreateRevision > 1)
@@ -101,7 +120,7 @@ internal sealed class Candidacy(LocalKeys keys, Line line, LeaseId lease, Server
         }
         catch (EtcdErrorException)
         {
-            // The client is gone; no one to report to.
+            // The client is gone; no one to report to. No retry: by then it may hold the lock with this key through another member.
         }
     }
 }

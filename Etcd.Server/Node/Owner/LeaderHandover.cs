@@ -16,7 +16,8 @@ internal sealed class LeaderHandover(SharedParts shared, DiskPace pace)
     // In units of NodeOptions.StallTicks. A transfer that fails holds back all writes for an election timeout, so the pause doubles.
     private const int RetryPause = 3;
 
-    // If leading is what slows a disk down, leadership must not circle: each election resets all lease TTLs.
+    // If leading is what slows a member down, leadership must not circle: each election resets all lease TTLs.
+    private const int ApplyPause = 60;
     private const int PauseMax = 600;
 
     private readonly IRaft _raft = shared.Parts.Raft;
@@ -26,6 +27,7 @@ internal sealed class LeaderHandover(SharedParts shared, DiskPace pace)
     private MemberId _lastTarget;
     private Term _lastTerm;
     private long _now;
+    private long _ticksOfApplyOutage;
     private long _lastAttempt;
     private int _pause;
 
@@ -33,6 +35,7 @@ internal sealed class LeaderHandover(SharedParts shared, DiskPace pace)
     public void Tick()
     {
         _now++;
+        _ticksOfApplyOutage = shared.Status.Outage == Outage.Apply ? _ticksOfApplyOutage + 1 : 0;
         if (_raft.Role == RaftRole.Leader && _raft.TransferTarget.IsNone && Cause() is { } cause && Successor() is { } target)
         {
             _pause = _raft.Term == _lastTerm ? Math.Min(2 * _pause, PauseMax) : RetryPause;
@@ -52,8 +55,12 @@ internal sealed class LeaderHandover(SharedParts shared, DiskPace pace)
             return null;
 
         Outage? outage = shared.Status.Outage;
-        if (outage == Outage.Apply || (outage == Outage.Disk && pace.IsOutpaced))
+        if (outage == Outage.Disk && pace.IsOutpaced)
             return outage.Cause;
+
+        // An entry that is expensive everywhere stalls the others too. They decline the transfer, once they have had time to notice.
+        if (_ticksOfApplyOutage > _unit / 2 && (isRetry || HasPaused(ApplyPause)))
+            return Outage.Apply.Cause;
 
         return pace.IsSlow && (isRetry || HasPaused(PauseMax)) ? SlowDisk : null;
     }

@@ -20,23 +20,28 @@ internal sealed class OutageDetector(SharedParts shared, DiskPace pace, ReadRoun
     private readonly IRaft _raft = shared.Parts.Raft;
     private LogIndex _applied;
     private long _ticksWithoutWrite;
+    private long _ticksOfLastWrite;
     private long _ticksWithoutApply;
     private long _ticksBehind;
     private long _ticksWithoutLeader;
     private long _began;
 
     /// <summary>A write to the WAL has completed.</summary>
-    public void OnWritten() => _ticksWithoutWrite = 0;
+    public void OnWritten() => (_ticksOfLastWrite, _ticksWithoutWrite) = (_ticksWithoutWrite, 0);
 
     /// <summary>Call once per heartbeat interval.</summary>
     public void Tick()
     {
         NoteProgress();
         bool canApply = _applied < _raft.Committed && _applied < _raft.DurableIndex;
-        bool isBehind = _raft.Committed < reads.HighestIndex || _parts.Peers.IsReceivingSnapshot;
+        bool isBehind = _raft.Committed < reads.HighestIndex || _parts.Peers.IsReceivingSnapshotFrom(_raft.Leader);
         // A damaged member has a refusal of its own, and must be able to raise its alarm.
         bool isWhole = !shared.Progress.IsDamaged;
         _ticksWithoutWrite = shared.Log.IsWriting ? _ticksWithoutWrite + 1 : 0;
+        // An idle log gets the benefit of the doubt: a member that refuses calls may see no further write.
+        if (!shared.Log.IsWriting && shared.Status.Outage == Outage.Disk)
+            _ticksOfLastWrite = 0;
+
         _ticksWithoutApply = isWhole && canApply ? _ticksWithoutApply + 1 : 0;
         _ticksBehind = isWhole && isBehind ? _ticksBehind + 1 : 0;
         // A member may have to replay its log before it can campaign.
@@ -67,13 +72,21 @@ internal sealed class OutageDetector(SharedParts shared, DiskPace pace, ReadRoun
     {
         int unit = _parts.Options.StallTicks;
         int limit = unit * (shared.Status.ReadsAreLocal ? PatienceOfSoleVoter : Patience);
-        // If the others are known to be faster, clients are better off there at once.
-        bool isDiskSuspect = pace.IsOutpaced || shared.Status.Outage == Outage.Disk;
         return _ticksWithoutApply > limit ? Outage.Apply
-            : _ticksWithoutWrite > (isDiskSuspect ? unit : limit) ? Outage.Disk
+            : IsDiskStalled(unit, limit) ? Outage.Disk
             : _ticksWithoutLeader > limit ? Outage.NoLeader
             : _ticksBehind > limit ? Outage.Behind
             : null;
+    }
+
+    /// <summary>The previous write counts too, so that a steadily slow disk does not begin and end an outage with each write.</summary>
+    private bool IsDiskStalled(int unit, int limit)
+    {
+        if (shared.Status.Outage == Outage.Disk)
+            return _ticksWithoutWrite > unit || _ticksOfLastWrite > limit;
+
+        // If the disk stops suddenly and the others are known to be faster, clients are better off there at once.
+        return _ticksWithoutWrite > (pace.IsOutpaced && _ticksOfLastWrite <= unit / 2 ? unit : limit);
     }
 
     private void Publish(Outage? outage)

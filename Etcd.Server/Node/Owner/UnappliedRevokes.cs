@@ -7,7 +7,7 @@ using Etcd.Server.Raft;
 namespace Etcd.Server.Node.Owner;
 
 /// <summary>
-/// The entries in a leader's log that are not applied yet and may end a lease, or the permission to renew it. Another member may have
+/// The entries in a leader's log that are not applied yet and may end a lease. Another member may have
 /// acknowledged them already, so a renewal of that lease must wait for them. No other renewal needs to wait for apply.
 /// </summary>
 internal sealed class UnappliedRevokes(ApplyProgress progress)
@@ -30,7 +30,7 @@ internal sealed class UnappliedRevokes(ApplyProgress progress)
         foreach (ref readonly Entry entry in entries)
         {
             int field = entry.Type == EntryType.Normal ? CommandReader.PeekField(entry.Data.Span) : 0;
-            if (field is CommandFields.LeaseRevoke or CommandFields.SwitchState || CommandFields.ChangesUsers(field))
+            if (field is CommandFields.LeaseRevoke or CommandFields.SwitchState)
             {
                 LeaseId lease = field == CommandFields.LeaseRevoke ? LeaseCommands.RevokedBy(entry.Data) : AnyLease;
                 _last[lease] = entry.Index;

@@ -65,7 +65,7 @@ internal sealed class LinearizableReads(SharedParts shared, RaftOwner owner)
     {
         if (_status.ReadsAreLocal)
         {
-            answered(null);
+            shared.Parts.Completions.Post(new WorkItem(() => answered(null)));
         }
         else
         {

@@ -68,7 +68,8 @@ internal sealed class PeerTransport : IPeerConnections, IPeerDirectory
     public int ActivePeers => Volatile.Read(ref _peers).Values.Count(p => p.ActiveFor is not null);
 
     /// <inheritdoc/>
-    public bool IsReceivingSnapshot => Metrics.Peers.Any(static peer => peer.Value.SnapshotsBeingReceived > 0);
+    public bool IsReceivingSnapshotFrom(MemberId member) =>
+        Volatile.Read(ref _peers).GetValueOrDefault(member)?.Traffic.SnapshotsBeingReceived > 0;
 
     /// <summary>Starts to accept messages. Call it once, before any other method of <see cref="IPeerTransport"/>.</summary>
     /// <param name="inbox">Receives the messages.</param>

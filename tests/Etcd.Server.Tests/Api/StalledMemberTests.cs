@@ -1,6 +1,8 @@
 using System.Net;
 using Etcd.Protocol.Errors;
 using Etcd.Protocol.Etcdserverpb;
+using Etcd.Protocol.V3Lockpb;
+using Etcd.Server.Primitives;
 using Etcd.Server.Tests.Clusters;
 using Google.Protobuf;
 using Grpc.Core;
@@ -27,7 +29,9 @@ public sealed class StalledMemberTests
         await open.RequestStream.WriteAsync(new WatchRequest { CreateRequest = new WatchCreateRequest { Key = Key } }, Token);
         Assert.True(await open.ResponseStream.MoveNext(Token));
 
-        Task proposed = await StallAsync(host, kv);
+        Assert.True(host.Member.Node.HoldApply(default));
+        Task proposed = Put(kv);
+        await StallAsync(host);
         using AsyncDuplexStreamingCall<WatchRequest, WatchResponse> late = new WatchClient(host.Channel).Watch(cancellationToken: Token);
         Task[] refused = [Put(kv), Get(kv, serializable: false), open.ResponseStream.MoveNext(Token), late.ResponseStream.MoveNext(Token)];
         foreach (Task call in refused)
@@ -50,11 +54,31 @@ public sealed class StalledMemberTests
         Assert.Equal(1, Assert.Single((await Get(kv, serializable: false)).Kvs).Version);
     }
 
-    /// <returns>The put that is committed and not applied.</returns>
-    private static async Task<Task> StallAsync(ApiHost host, KV.KVClient kv)
+    [Fact]
+    public async Task A_lock_call_that_has_its_key_is_not_refused()
     {
-        Assert.True(host.Member.Node.HoldApply(default));
-        Task put = Put(kv);
+        await using ApiHost host = await ApiHost.StartAsync(options => options with { ElectionMilliseconds = 30_000 });
+        var locks = new Protocol.V3Lockpb.Lock.LockClient(host.Channel);
+        LockResponse first = await locks.LockAsync(new LockRequest { Name = Key }, cancellationToken: Token);
+
+        // The waiter's lease and key are applied. The unlock is only committed, so the waiter's next read is refused.
+        LogIndex grant = host.Member.Applied.Next;
+        host.Member.Node.HoldApply(grant);
+        Task<LockResponse> second = locks.LockAsync(new LockRequest { Name = Key }, cancellationToken: Token).ResponseAsync;
+        await InProcessCluster.UntilAsync("the waiter's key", () => host.Member.Committed == grant + 1);
+        Task unlock = locks.UnlockAsync(new UnlockRequest { Key = first.Key }, cancellationToken: Token).ResponseAsync;
+        await InProcessCluster.UntilAsync("the unlock", () => host.Member.Committed == grant + 2);
+        host.Member.Node.HoldApply(grant + 1);
+        await host.Member.Node.WhenApplied(grant + 1);
+        await StallAsync(host);
+
+        host.Member.Node.ReleaseApply();
+        await unlock;
+        Assert.NotEqual(first.Key, (await second).Key);
+    }
+
+    private static async Task StallAsync(ApiHost host)
+    {
         await InProcessCluster.UntilAsync("a commit", () => host.Member.Committed > host.Member.Applied);
         await InProcessCluster.UntilAsync("an outage", () =>
         {
@@ -63,7 +87,6 @@ public sealed class StalledMemberTests
 
             return host.Member.Outage is not null;
         });
-        return put;
     }
 
     private static Task<PutResponse> Put(KV.KVClient kv) => kv.PutAsync(new PutRequest { Key = Key }, cancellationToken: Token).ResponseAsync;

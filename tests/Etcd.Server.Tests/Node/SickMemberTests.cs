@@ -20,7 +20,7 @@ public sealed class SickMemberTests
 
     [Theory]
     [InlineData(true, 13)]
-    [InlineData(false, 33)]
+    [InlineData(false, 38)]
     public void A_stalled_leader_hands_over_and_no_write_of_the_others_fails(bool isDisk, int ticks)
     {
         _leader.DiskLatency = isDisk ? TimeSpan.MaxValue : TimeSpan.Zero;
@@ -44,7 +44,7 @@ public sealed class SickMemberTests
         Assert.All([waiting, read, sick.Put("new"), Read(sick)], call => Assert.Equal(EtcdErrors.MemberStalled, ErrorOf(call)));
 
         sick.DiskLatency = TimeSpan.Zero;
-        _cluster.Run();
+        _cluster.Tick(2);
         Assert.All([forwarded, .. Load(5, sick)], put => Assert.True(put.IsCompletedSuccessfully));
         Assert.Null(_leader.Get("waiting") ?? _leader.Get("new"));
         Assert.Equal((1, 1), (sick.Told("member cannot serve"), sick.Told("member is serving again")));
@@ -73,6 +73,31 @@ public sealed class SickMemberTests
 
         Load(150, [.. _cluster.Running]);
         Assert.All(_cluster.Running, m => Assert.Equal((term, 0), (m.Node.Term, m.Told("member cannot serve"))));
+    }
+
+    [Theory]
+    [InlineData(1500, true)]
+    [InlineData(4000, false)]
+    public void A_steadily_slow_disk_does_not_flap(int milliseconds, bool serves)
+    {
+        TestMember sick = _followers[0];
+        sick.DiskLatency = TimeSpan.FromMilliseconds(milliseconds);
+        Load(150, _leader);
+        Assert.Equal((1, serves), (sick.Told("member cannot serve"), sick.Node.Outage is null));
+    }
+
+    [Fact]
+    public void An_entry_that_stalls_all_members_causes_no_election()
+    {
+        Term term = _leader.Node.Term;
+        foreach (TestMember member in _followers.Prepend(_leader))
+        {
+            member.IsApplyStalled = true;
+            Load(1, _leader);
+        }
+
+        _cluster.Tick(150);
+        Assert.All(_cluster.Running, m => Assert.Equal((term, Outage.Apply), (m.Node.Term, m.Node.Outage)));
     }
 
     [Fact]
