@@ -69,7 +69,7 @@ internal sealed class LeaderCalls(MemberNode node, ClusterState cluster, IPeerTr
             bool leads = node.LeadsIn != default;
             using var abandoned = new CancellationTokenSource();
             Task<(bool Answered, T Answer)>? attempt = leads ? here(abandoned.Token)
-                : (Leader ?? Relay(kind, round)) is { PeerUrls.Count: > 0 } other ? AskThereAsync(other, abandoned.Token)
+                : (Leader ?? Relay(kind, round)) is { PeerUrls.Count: > 0 } other ? AskThereAsync(other, round, abandoned.Token)
                 : null;
             if (attempt is not null)
             {
@@ -95,7 +95,7 @@ internal sealed class LeaderCalls(MemberNode node, ClusterState cluster, IPeerTr
 
             // A relay that has failed may be cut off from the leader too, so the others get their turn. One that hangs ends the search.
             bool triesNextRelay = attempt is not null && !abandoned.IsCancellationRequested && round + 1 < cluster.Current.Members.Count;
-            if (node.Outage is not null && Leader is null && !triesNextRelay)
+            if (node.Outage == Outage.NoLeader && !triesNextRelay)
                 break;
 
             if (node.Leader == leader)
@@ -106,7 +106,12 @@ internal sealed class LeaderCalls(MemberNode node, ClusterState cluster, IPeerTr
         throw (cancellation.IsCancellationRequested ? EtcdErrors.Canceled
             : Leader is null && !mayHaveChanged ? EtcdErrors.NoLeader : EtcdErrors.Timeout).ToException();
 
-        async Task<(bool, T)> AskThereAsync(Member member, CancellationToken stop) => (true, await there(member.PeerUrls, stop));
+        async Task<(bool, T)> AskThereAsync(Member member, int round, CancellationToken stop)
+        {
+            // An attempt may be abandoned while it still dials its first URL.
+            int first = round % member.PeerUrls.Count;
+            return (true, await there([.. member.PeerUrls.Skip(first), .. member.PeerUrls.Take(first)], stop));
+        }
     }
 
     // Not CancelAsync, which goes through the thread pool.

@@ -3,6 +3,7 @@ using Etcd.Protocol.Etcdserverpb;
 using Etcd.Server.Api.Authentication;
 using Etcd.Server.Auth;
 using Etcd.Server.Auth.Permissions;
+using Etcd.Server.Node;
 using Etcd.Server.Primitives;
 using Grpc.Core;
 
@@ -32,8 +33,9 @@ internal static class WatchPermission
             WatchCreateRequest create = request.CreateRequest;
             return auth.Current.CheckKeys(who, KeyAccess.Read, create.Key.IsEmpty ? SmallestKey : create.Key.Span, create.RangeEnd.Span);
         }
-        catch (EtcdErrorException e)
+        catch (EtcdErrorException e) when (!Outage.IsRefusal(e.Error))
         {
+            // An outage ends the stream instead, so that the client resumes on another member.
             return e.Error;
         }
     }

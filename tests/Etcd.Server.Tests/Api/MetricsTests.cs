@@ -118,8 +118,8 @@ public sealed partial class MetricsTests
 
         Assert.True(asked.Length > 25);
         Assert.Empty(asked.Except(served));
-        // etcd has no archive, so that alert never fires for it.
-        string[] only = ["etcd_server_archive_lag_seconds"];
+        // etcd lacks these, so their alerts never fire for it.
+        string[] only = ["etcd_server_archive_lag_seconds", "etcd_server_unavailable"];
         Assert.Empty(asked.Where(name => name.StartsWith("etcd_", StringComparison.Ordinal)).Except(EtcdMetricNames.Served).Except(only));
     }
 

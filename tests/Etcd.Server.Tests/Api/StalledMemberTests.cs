@@ -25,7 +25,7 @@ public sealed class StalledMemberTests
         await using ApiHost host = await ApiHost.StartAsync(options => options with { ElectionMilliseconds = 30_000 });
         var kv = new KV.KVClient(host.Channel);
         using AsyncDuplexStreamingCall<WatchRequest, WatchResponse> open =
-            new WatchClient(host.Channel).Watch(new Metadata { { "hasleader", "true" } }, cancellationToken: Token);
+            new WatchClient(host.Channel).Watch(new Grpc.Core.Metadata { { "hasleader", "true" } }, cancellationToken: Token);
         await open.RequestStream.WriteAsync(new WatchRequest { CreateRequest = new WatchCreateRequest { Key = Key } }, Token);
         Assert.True(await open.ResponseStream.MoveNext(Token));
 

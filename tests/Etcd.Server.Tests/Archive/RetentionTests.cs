@@ -113,6 +113,7 @@ public sealed class RetentionTests
         var archive = new SharedDisk();
         var cluster = new TestCluster(1, archive.Open);
         TestMember member = cluster.Elect();
+        cluster.Tick(5);
         member.Put("k");
         cluster.Tick(20);
         long last = Assert.Single(archive.Reader().List()).LastRevision;

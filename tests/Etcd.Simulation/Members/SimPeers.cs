@@ -21,7 +21,7 @@ internal sealed class SimPeers(Machine machine, Life life, SimCluster cluster) :
 
     public int ActivePeers => _known.Count(member => ActiveFor(member) is not null);
 
-    public bool IsReceivingSnapshot => _network.IsSendingSnapshotTo(machine.Id);
+    public bool IsReceivingSnapshotFrom(MemberId member) => _network.IsSendingSnapshot(member, machine.Id);
 
     public void Start(IPeerInbox inbox)
     {

@@ -19,7 +19,7 @@ internal sealed class SimNetwork(Scheduler scheduler, SimRandom random, Trace tr
     /// <summary>How long a connection that only drops packets still counts as active (the peers' read timeout).</summary>
     private const long SilenceTimeout = 5 * Scheduler.Second;
 
-    private readonly List<MemberId> _snapshotReceivers = [];
+    private readonly List<(MemberId From, MemberId To)> _snapshotsInFlight = [];
     private readonly List<Action> _hangingCalls = [];
     private readonly Dictionary<(ulong From, ulong To), Link> _links = [];
     private readonly SortedDictionary<ulong, INetworkMember> _members = [];
@@ -51,7 +51,7 @@ internal sealed class SimNetwork(Scheduler scheduler, SimRandom random, Trace tr
     /// <summary>Makes appends and snapshots queue for a link. Other messages are small and have their own connection.</summary>
     public void LimitBandwidth(MemberId from, MemberId to, long bytesPerSecond) => LinkOf(from, to).BytesPerSecond = bytesPerSecond;
 
-    public bool IsSendingSnapshotTo(MemberId member) => _snapshotReceivers.Contains(member);
+    public bool IsSendingSnapshot(MemberId from, MemberId to) => _snapshotsInFlight.Contains((from, to));
 
     public LinkTraffic Traffic(MemberId from, MemberId to) => LinkOf(from, to).Traffic;
 
@@ -120,7 +120,7 @@ internal sealed class SimNetwork(Scheduler scheduler, SimRandom random, Trace tr
                 return;
             }
 
-            _snapshotReceivers.Add(message.To);
+            _snapshotsInFlight.Add((message.From, message.To));
             link.Traffic.Snapshots++;
             link.Traffic.SnapshotBytes += content.Length;
             long takes = Delay() + Transmit(link, content.Length) + (content.Length * Scheduler.Second / Options.SnapshotBytesPerSecond);
@@ -149,7 +149,7 @@ internal sealed class SimNetwork(Scheduler scheduler, SimRandom random, Trace tr
 
     private void Arrive(INetworkMember from, object life, Link link, Message message, byte[] content, bool breaks)
     {
-        _snapshotReceivers.Remove(message.To);
+        _snapshotsInFlight.Remove((message.From, message.To));
         if (breaks || link.Cut || !_members.TryGetValue(message.To.Value, out INetworkMember? to) || !to.IsUp || !from.IsAlive(life))
         {
             from.After(life, Delay(), inbox => inbox.ReportSnapshot(message.To, false));
