@@ -9,8 +9,8 @@ namespace Etcd.Client;
 /// is merely slow. Guarded by the hub's lock.
 /// </summary>
 /// <param name="connection">The endpoints.</param>
-/// <param name="take">Gets each response and the time of its request, on the thread pool.</param>
-internal sealed class HedgedRenewals(EtcdConnection connection, Action<LeaseKeepAliveResponse, Moment> take)
+/// <param name="take">Gets each lease, its response and the time of its request, on the thread pool.</param>
+internal sealed class HedgedRenewals(EtcdConnection connection, Action<KeptLease, LeaseKeepAliveResponse, Moment> take)
 {
     private static readonly TimeSpan TimeoutMax = TimeSpan.FromMinutes(1);
 
@@ -20,7 +20,7 @@ internal sealed class HedgedRenewals(EtcdConnection connection, Action<LeaseKeep
     public Task Completion => Task.WhenAll(_running.Select(running => running.Call));
 
     /// <summary>Starts the calls. Does nothing if there is only one endpoint.</summary>
-    public void Send(EtcdLeaseId[] leases, Moment now, TimeSpan timeout)
+    public void Send(KeptLease[] leases, Moment now, TimeSpan timeout)
     {
         if (connection.Pool.Count == 1)
             return;
@@ -32,18 +32,18 @@ internal sealed class HedgedRenewals(EtcdConnection connection, Action<LeaseKeep
         }
     }
 
-    private static async Task WriteAsync(IClientStreamWriter<LeaseKeepAliveRequest> stream, EtcdLeaseId[] leases, CancellationToken ending)
+    private static async Task WriteAsync(IClientStreamWriter<LeaseKeepAliveRequest> stream, KeptLease[] leases, CancellationToken ending)
     {
-        foreach (EtcdLeaseId lease in leases)
+        foreach (KeptLease lease in leases)
         {
-            if (!await stream.TryWriteAsync(new LeaseKeepAliveRequest { ID = lease.Value }, ending).ConfigureAwait(false))
+            if (!await stream.TryWriteAsync(new LeaseKeepAliveRequest { ID = lease.Id.Value }, ending).ConfigureAwait(false))
                 return;
         }
 
         await stream.TryCompleteAsync().ConfigureAwait(false);
     }
 
-    private async Task RenewAsync(Endpoint endpoint, EtcdLeaseId[] leases, Moment sentAt, TimeSpan timeout)
+    private async Task RenewAsync(Endpoint endpoint, KeptLease[] leases, Moment sentAt, TimeSpan timeout)
     {
         using var limit = new CancellationTokenSource(timeout, connection.Time);
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, connection.Ending);
@@ -55,16 +55,19 @@ internal sealed class HedgedRenewals(EtcdConnection connection, Action<LeaseKeep
             using AsyncDuplexStreamingCall<LeaseKeepAliveRequest, LeaseKeepAliveResponse> call =
                 endpoint.Streams.AsyncDuplexStreamingCall(Methods.LeaseKeepAlive, null, options);
             writing = WriteAsync(call.RequestStream, leases, ending.Token);
-            while (await call.ResponseStream.MoveNext(ending.Token).ConfigureAwait(false))
+            // Responses arrive in the order of the requests.
+            for (int i = 0; await call.ResponseStream.MoveNext(ending.Token).ConfigureAwait(false) && i < leases.Length; i++)
             {
                 connection.Caller.NoteSuccess(endpoint, hasLeader: true);
-                take(call.ResponseStream.Current, sentAt);
+                take(leases[i], call.ResponseStream.Current, sentAt);
             }
         }
         catch (Exception e)
         {
             // The hub tries again for as long as a lease is late. A failed sign-in says nothing about this endpoint.
-            if (headers is not null && Caller.Translate(e, endpoint, changes: false, ending.Token) is EtcdException failure)
+            if (headers is not null && limit.IsCancellationRequested)
+                endpoint.Failed(isStalled: true);
+            else if (headers is not null && Caller.Translate(e, endpoint, changes: false, ending.Token) is EtcdException failure)
                 connection.Caller.NoteFailure(failure, endpoint, headers);
         }
         finally

@@ -244,7 +244,7 @@ internal sealed class KeepAliveHub : IAsyncDisposable
             _due.Enqueue(lease, lease.DueAt);
         }
 
-        _hedges.Send([.. late.Select(lease => lease.Id)], now, timeout: late.Min(lease => lease.TimeToLive) / 2);
+        _hedges.Send(late, now, timeout: late.Min(lease => lease.TimeToLive) / 2);
     }
 
     private void TrySend(KeptLease lease, Moment now)
@@ -413,11 +413,12 @@ internal sealed class KeepAliveHub : IAsyncDisposable
     }
 
     // The renewal on the main call stays pending, so that a silent endpoint is still left.
-    private void TakeHedged(LeaseKeepAliveResponse response, Moment sentAt)
+    private void TakeHedged(KeptLease lease, LeaseKeepAliveResponse response, Moment sentAt)
     {
         lock (_gate)
         {
-            if (response.TTL > 0 && _leases.TryGetValue(response.ID, out KeptLease? lease))
+            // By reference: the id may have been revoked and granted again, with a shorter TTL.
+            if (response.TTL > 0 && _leases.GetValueOrDefault(response.ID) == lease)
                 Extend(lease, sentAt, response);
         }
     }

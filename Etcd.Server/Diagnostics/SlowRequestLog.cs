@@ -10,8 +10,9 @@ using Microsoft.Extensions.Logging;
 namespace Etcd.Server.Diagnostics;
 
 /// <summary>
-/// Logs slow operations, with the texts and field names that operators and their tools know from etcd's log. Any thread.
-/// A few lines per text are logged each second; the next line says how many were left out.
+/// Logs slow operations, with the texts and field names that operators and their tools know from etcd's log. Any thread; callers never wait: lines
+/// are formatted on another thread, because that parses the whole request again. A few lines per text are logged each second; the next
+/// line says how many were left out.
 /// </summary>
 /// <param name="log">The log.</param>
 /// <param name="clock">The time.</param>
@@ -96,7 +97,7 @@ internal sealed class SlowRequestLog(ILogger log, TimeProvider clock, TimeSpan e
         public void Warn(Func<List<KeyValuePair<string, object?>>> values)
         {
             if (log.IsEnabled(LogLevel.Warning) && TryBegin(out int leftOut))
-                Write(values, leftOut);
+                ThreadPool.UnsafeQueueUserWorkItem(_ => Write(values, leftOut), null);
         }
 
         private bool TryBegin(out int leftOut)
@@ -127,7 +128,7 @@ internal sealed class SlowRequestLog(ILogger log, TimeProvider clock, TimeSpan e
             }
             catch (Exception)
             {
-                // The logger may belong to the host application. A lost line must not fail the member.
+                // The log may be closed before the last line, or belong to the host application. A lost line must not fail the member.
             }
         }
     }

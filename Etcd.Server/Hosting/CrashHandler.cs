@@ -6,7 +6,9 @@ namespace Etcd.Server.Hosting;
 /// <summary>On an unhandled exception: logs it, flushes the queued lines, and makes sure that the process ends.</summary>
 internal static class CrashHandler
 {
-    private static readonly TimeSpan ExitTimeout = TimeSpan.FromSeconds(3);
+    // A dump of a large heap takes minutes.
+    private static readonly TimeSpan ExitTimeout =
+        Environment.GetEnvironmentVariable("DOTNET_DbgEnableMiniDump") == "1" ? TimeSpan.FromMinutes(10) : TimeSpan.FromSeconds(3);
 
     /// <summary>Installs the handler for the rest of the process's life.</summary>
     /// <param name="provider">Flushes its lines when disposed of.</param>

@@ -73,8 +73,10 @@ internal static class EtcdProgram
         }
 
         CrashHandler.Install(provider);
-        using (provider)
-            return await RunAsync(parsed, provider);
+        // After an exception the crash handler still needs the provider, and disposes of it.
+        int exitCode = await RunAsync(parsed, provider);
+        provider.Dispose();
+        return exitCode;
     }
 
     private static int Restore(string[] arguments)

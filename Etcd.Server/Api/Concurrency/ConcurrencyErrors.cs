@@ -1,4 +1,5 @@
 using Etcd.Protocol.Errors;
+using Etcd.Server.Node;
 using Grpc.Core;
 
 namespace Etcd.Server.Api.Concurrency;
@@ -20,14 +21,14 @@ internal static class ConcurrencyErrors
     /// <summary>The request lacks the leader key.</summary>
     public static RpcException MissingLeader() => Unknown("\"leader\" field must be provided");
 
-    /// <summary>Runs a call and converts its errors to etcd's status code.</summary>
+    /// <summary>Runs a call and converts its errors to etcd's status code, except those after which clients should try another member.</summary>
     public static async Task<T> Run<T>(Func<Task<T>> call)
     {
         try
         {
             return await call();
         }
-        catch (EtcdErrorException e) when (e.Error != EtcdErrors.Stopped && e.Error != EtcdErrors.Canceled)
+        catch (EtcdErrorException e) when (e.Error != EtcdErrors.Stopped && e.Error != EtcdErrors.Canceled && !Outage.IsRefusal(e.Error))
         {
             throw Unknown(e.Error.Text);
         }

@@ -26,8 +26,12 @@ internal sealed class OutageDetector(SharedParts shared, DiskPace pace, ReadRoun
     private long _ticksWithoutLeader;
     private long _began;
 
-    /// <summary>A write to the WAL has completed.</summary>
-    public void OnWritten() => (_ticksOfLastWrite, _ticksWithoutWrite) = (_ticksWithoutWrite, 0);
+    /// <summary>The log thread has completed a job.</summary>
+    public void OnWritten(bool hasSynced)
+    {
+        _ticksOfLastWrite = hasSynced ? _ticksWithoutWrite : _ticksOfLastWrite;
+        _ticksWithoutWrite = 0;
+    }
 
     /// <summary>Call once per heartbeat interval.</summary>
     public void Tick()
@@ -40,7 +44,7 @@ internal sealed class OutageDetector(SharedParts shared, DiskPace pace, ReadRoun
         _ticksWithoutWrite = shared.Log.IsWriting ? _ticksWithoutWrite + 1 : 0;
         // An idle log gets the benefit of the doubt: a member that refuses calls may see no further write.
         if (!shared.Log.IsWriting && shared.Status.Outage == Outage.Disk)
-            _ticksOfLastWrite = 0;
+            _ticksOfLastWrite = Math.Min(_ticksOfLastWrite, _parts.Options.StallTicks);
 
         _ticksWithoutApply = isWhole && canApply ? _ticksWithoutApply + 1 : 0;
         _ticksBehind = isWhole && isBehind ? _ticksBehind + 1 : 0;

@@ -56,9 +56,9 @@ internal sealed class OwnerStep
     /// <returns>Whether there was anything to do.</returns>
     public bool Run()
     {
-        bool written = _ready.TakeWritten();
+        bool written = _ready.TakeWritten(out bool hasSynced);
         if (written)
-            _outages.OnWritten();
+            _outages.OnWritten(hasSynced);
 
         bool any = written | TakeArrivals() | TakeTicks() | TakeApplied() | TakeQuestions();
         _outages.Observe();

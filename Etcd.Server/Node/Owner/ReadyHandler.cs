@@ -56,12 +56,14 @@ internal sealed class ReadyHandler
     }
 
     /// <summary>Processes the log thread's completed writes: only now may they be acknowledged.</summary>
-    public bool TakeWritten()
+    /// <param name="hasSynced">Whether any of them needed the disk; some only carry responses.</param>
+    public bool TakeWritten(out bool hasSynced)
     {
-        bool any = false;
+        bool any = hasSynced = false;
         while (_log.TryTakeWritten(out AppendJob? job))
         {
             any = true;
+            hasSynced |= job.MustSync;
             if (job.Snapshot is { } snapshot)
             {
                 // Before raft is told, so that what it commits next comes after the snapshot.

@@ -24,7 +24,7 @@ public sealed class UnreadStderrTests : IDisposable
             "--listen-client-urls", url, "--advertise-client-urls", url, "--listen-peer-urls", $"http://127.0.0.1:{FreePorts.Take()}",
         ];
         // Not ServerProgram.Ours: that may be the native server, which loads no startup hook.
-        var start = new ProcessStartInfo(Path.Combine(AppContext.BaseDirectory, "Etcd.Server"), flags)
+        var start = new ProcessStartInfo(Path.Combine(AppContext.BaseDirectory, "Etcd.Server" + (OperatingSystem.IsWindows() ? ".exe" : "")), flags)
         {
             RedirectStandardInput = true,
             RedirectStandardError = true,

@@ -32,14 +32,14 @@ internal class BareMember : IDisposable
         foreach (BarePut put in group)
             Store.Put(put.Request);
 
-        Answer(group, isSoleVoter: true);
+        Answer(group);
     }
 
     /// <summary>On this thread if they are few, as the server does.</summary>
-    protected void Answer(List<BarePut> puts, bool isSoleVoter = false)
+    protected void Answer(List<BarePut> puts)
     {
-        if (AnswerBatch.IfShort(puts, isSoleVoter) is { } few)
-            _completions.RunShort(few);
+        if (InlinePolicy.MayAnswer(puts))
+            _completions.RunShort(new AnswerBatch([.. puts]));
         else
             AnswerBatch.Post(_completions, puts);
     }
