@@ -85,7 +85,7 @@ public sealed class FaultsTests
     }
 
     [Fact]
-    public void The_faulty_member_is_marked_in_the_details_and_left_out_of_the_summary()
+    public void The_faulty_member_is_marked_in_the_details_and_kept_apart_in_the_summary()
     {
         var puts = new RequestFigures(100, 25, TimeSpan.FromSeconds(7), TimeSpan.FromSeconds(11));
         FaultFigures[] runs = [Run("pause", Side.Ours, Unharmed with { Puts = puts, LostTtls = [3, 3, 10] })];
@@ -93,7 +93,7 @@ public sealed class FaultsTests
         Assert.Contains(
             "| m0, first leader, **faulty** | 7.00 / 0.01 / 0.01 | 11.00 | 25 of 100 | 0 of 100 | 0 of 100 | 2 / 0 / 1 |",
             FaultReport.Details(runs), StringComparison.Ordinal);
-        Assert.Contains("| pause | 3 | ours | 0 | 0.01 | 0.05 | 0 | 0 / 0 / 0 |", FaultReport.Summary(runs), StringComparison.Ordinal);
+        Assert.Contains("| pause | 3 | ours | 0 | 0.01 | 0.05 | 0 | 0 / 0 / 0 | 11.00 |", FaultReport.Summary(runs), StringComparison.Ordinal);
     }
 
     [Fact]

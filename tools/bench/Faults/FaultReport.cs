@@ -29,10 +29,10 @@ internal static class FaultReport
         """;
 
     public static string Summary(IEnumerable<FaultFigures> runs) => $"""
-        Times are those of the worst healthy member; counts are totals over the healthy members.
+        Unless a column says otherwise, times are those of the worst healthy member, and counts are totals over the healthy members.
 
-        | fault | members | server | elections | slowest request, s | longest without a write, s | failed requests | {LostLeasesTitle} | client lag, s | observed |
-        | --- | ---: | --- | ---: | ---: | ---: | ---: | ---: | ---: | --- |
+        | fault | members | server | elections | slowest request, s | longest without a write, s | failed requests | {LostLeasesTitle} | faulty member without a write, s | client lag, s | observed |
+        | --- | ---: | --- | ---: | ---: | ---: | ---: | ---: | ---: | ---: | --- |
         {string.Join('\n', runs.Select(SummaryRow))}
         """;
 
@@ -53,7 +53,7 @@ internal static class FaultReport
     {
         (Fault fault, int size, Side side) = run.Case;
         if (run.Error is not null)
-            return Row(fault.Name, size, side.Name, "", "", "", "", "", "", $"**not measured:** {run.Error.Split('\n')[0]}");
+            return Row(fault.Name, size, side.Name, "", "", "", "", "", "", "", $"**not measured:** {run.Error.Split('\n')[0]}");
 
         RequestFigures[] requests = [.. run.HealthyMembers.SelectMany(member => member.Requests)];
         return Row(
@@ -62,6 +62,7 @@ internal static class FaultReport
             Seconds(run.HealthyMembers.Max(member => member.Puts.LongestGap)),
             requests.Sum(kind => kind.Failed),
             LostLeases([.. run.HealthyMembers.SelectMany(member => member.LostTtls)]),
+            fault.Victim is int victim ? Seconds(run.Members[victim].Puts.LongestGap) : "",
             Seconds(run.ClientLag),
             run.Evidence + (run.Recovered ? "" : "; **a member did not recover**"));
     }
