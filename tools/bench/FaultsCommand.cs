@@ -13,7 +13,8 @@ internal static class FaultsCommand
     private static readonly Option<string[]> Names =
         Values.Names("--faults", "the faults to inject", [.. FaultCatalog.All.Select(fault => fault.Name)]);
     private static readonly Option<string[]> Sizes = Values.Names("--members", "the cluster sizes", "3", "5");
-    private static readonly Option<int> Jobs = Values.Whole("--jobs", "clusters that run concurrently; CPU-heavy faults always run alone", 4);
+    private static readonly Option<int> Jobs =
+        Values.Whole("--jobs", "clusters that run concurrently; CPU-heavy faults always run alone", Environment.ProcessorCount);
     private static readonly Option<bool> KeepLogs = new("--keep-logs") { Description = "keep the members' logs even if all runs pass" };
     private static readonly Option<string> Markdown = CommandOptions.Markdown("by default tools/bench/RESULTS-faults.md if nothing is narrowed");
 
