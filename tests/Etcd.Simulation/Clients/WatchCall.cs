@@ -51,7 +51,7 @@ internal sealed class WatchCall(SimWatcher client, Life life) : ClientRequest, I
         ValueTask<EtcdError?> checking = life.Api.RefuseWatchAsync(request, client.Call);
         if (!checking.IsCompletedSuccessfully)
         {
-            // The member waits for the entry that made the token. The client tries again on its next stream.
+            // The member waits for the entry that made the token, or cannot serve. The client tries again on its next stream.
             Close();
             return;
         }

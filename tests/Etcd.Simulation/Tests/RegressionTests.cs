@@ -1,8 +1,11 @@
+using Etcd.Protocol.Errors;
+using Etcd.Protocol.Etcdserverpb;
 using Etcd.Server.Commands;
 using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
 using Etcd.Server.Recovery;
 using Etcd.Server.Wal;
+using Etcd.Simulation.Clients;
 using Etcd.Simulation.Engine;
 using Etcd.Simulation.Faults;
 using Etcd.Simulation.Members;
@@ -230,6 +233,27 @@ public sealed class RegressionTests
         run.Cluster.Machines.ForEach(static machine => machine.Release());
         run.Run(6000);
         run.PutAndWait(run.Leader());
+    }
+
+    /// <summary>The token may be valid on another member, and clients do not retry a watch that was refused.</summary>
+    [Fact]
+    public void A_member_without_a_leader_ends_the_watch_stream_whose_token_it_cannot_check()
+    {
+        var run = new Scenario(1, new SwarmOptions { RightsRate = 0.001 });
+        run.Cluster.ClientsRun = true;
+        new SimAdministrator(run.Cluster, new SimRandom(1)).Start();
+        run.RunUntil("authentication", () => run.Cluster.History.Cluster.Rights.IsEnabled);
+        run.Cluster.ClientsRun = false;
+        run.Converge();
+        Life life = run.Leader().Life!;
+        run.Isolate(life.Machine);
+        run.RunUntil("an outage", () => life.Node.Outage is not null);
+
+        Task? check = null;
+        var call = new CallContext($"abcdefghijklmnop.{life.Applied + 10}");
+        life.Machine.Do(life, () => check = life.Api.RefuseWatchAsync(new WatchCreateRequest(), call).AsTask());
+
+        Assert.Equal(EtcdErrors.NoLeader, Assert.IsType<EtcdErrorException>(check!.Exception?.InnerException).Error);
     }
 
     /// <summary>One of two members is removed, and the other one loses power at once: after its restart it knows that it is alone.</summary>
