@@ -277,17 +277,27 @@ internal static class RangeExecutor
     }
 
     // A separate method, because a closure is allocated on every path of the method that contains it.
-    private static void SortBy(List<RangeItem> items, RangeSortTarget target, bool descending) =>
-        items.Sort((a, b) => Compare(a, b, target, descending));
+    private static void SortBy(List<RangeItem> items, RangeSortTarget target, bool descending)
+    {
+        // Parse each record once, not in each comparison: in a transaction, all later writes wait for this sort.
+        ReadOnlyMemory<byte>[] values = target == RangeSortTarget.Value ? [.. items.Select(static item => ValueOf(item.Record))] : [];
+        items.Sort((a, b) => Compare(a, b, target, descending, values));
+    }
 
-    private static int Compare(in RangeItem a, in RangeItem b, RangeSortTarget target, bool descending)
+    private static ReadOnlyMemory<byte> ValueOf(ReadOnlyMemory<byte> record)
+    {
+        ReadOnlySpan<byte> value = KeyValueCodec.Read(record.Span).Value;
+        return record.Span.Overlaps(value, out int start) ? record.Slice(start, value.Length) : default;
+    }
+
+    private static int Compare(in RangeItem a, in RangeItem b, RangeSortTarget target, bool descending, ReadOnlyMemory<byte>[] values)
     {
         int order = target switch
         {
             RangeSortTarget.Version => a.Version.Version.CompareTo(b.Version.Version),
             RangeSortTarget.Create => a.Version.Created.CompareTo(b.Version.Created),
             RangeSortTarget.Mod => a.Version.Modified.Main.CompareTo(b.Version.Modified.Main),
-            RangeSortTarget.Value => KeyValueCodec.Read(a.Record.Span).Value.SequenceCompareTo(KeyValueCodec.Read(b.Record.Span).Value),
+            RangeSortTarget.Value => values[a.Ordinal].Span.SequenceCompareTo(values[b.Ordinal].Span),
             _ => throw new InvariantException($"sort target {(int)target} is refused before it gets here"),
         };
         if (order == 0)
