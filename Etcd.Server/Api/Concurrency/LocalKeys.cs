@@ -121,26 +121,9 @@ internal sealed class LocalKeys(ApiContext api)
         }
     }
 
-    /// <summary>A waiter survives a change of leader: it asks again, and that waits for the new leader.</summary>
-    private async ValueTask LinearizeAsync(CancellationToken cancellation)
-    {
-        while (true)
-        {
-            try
-            {
-                await api.Reads.LinearizeAsync(cancellation);
-                return;
-            }
-            catch (EtcdErrorException e) when (e.Error == EtcdErrors.LeaderChanged)
-            {
-                cancellation.ThrowIfCancellationRequested();
-            }
-        }
-    }
-
     private async ValueTask<AuthInfo> BeginReadAsync(ServerCallContext call, CancellationToken cancellation)
     {
-        await LinearizeAsync(cancellation);
+        await api.Reads.LinearizeAsync(cancellation);
         return await api.Auth.IdentifyOrAnonymousAsync(call);
     }
 

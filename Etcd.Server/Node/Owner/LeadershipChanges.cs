@@ -6,7 +6,7 @@ using Etcd.Server.Raft;
 namespace Etcd.Server.Node.Owner;
 
 /// <summary>
-/// Reacts when this member sees another leader, or gains or loses the leadership: fails reads that wait for the previous leader, ends
+/// Reacts when this member sees another leader, or gains or loses the leadership: retries reads that wait for the previous leader, ends
 /// transfers, and starts or stops the leases' time. Only for the thread inside <see cref="RaftOwner"/>.
 /// </summary>
 internal sealed class LeadershipChanges(SharedParts shared, ReadRounds reads, LeaderTransfers transfers, StateRepair repair)

@@ -10,8 +10,8 @@ namespace Etcd.Server.Node.Owner;
 /// <summary>
 /// Asks the leader for the read index of linearizable reads (raft thesis 6.4), batched: all waiting reads share one request. A read that
 /// arrives while a request is in progress waits for the next one, sent as soon as this one is answered: the answer may be
-/// older than the read. Reads wait if there is no leader; if the leader changes, reads whose request is in progress fail, as in
-/// etcd. Only for the thread inside <see cref="RaftOwner"/>.
+/// older than the read. Reads wait if there is no leader; if the leader changes, they are sent again, where etcd fails
+/// them. Only for the thread inside <see cref="RaftOwner"/>.
 /// </summary>
 internal sealed class ReadRounds(SharedParts shared)
 {
@@ -84,13 +84,13 @@ internal sealed class ReadRounds(SharedParts shared)
     /// <summary>Takes the confirmed reads that need not wake the pool, for the caller to answer. Any thread.</summary>
     public AnswerBatch? TakeShort() => Volatile.Read(ref _short) is null ? null : Interlocked.Exchange(ref _short, null);
 
-    /// <summary>The leader changed: the request in progress may have gone to the previous one.</summary>
+    /// <summary>The leader changed: the request in progress may have gone to the previous one, so its reads join the next round.</summary>
     public void LeaderChanged()
     {
         if (_contexts.Count > 0)
         {
             _metrics.CountFailedReadIndex();
-            Fail(EtcdErrors.LeaderChanged);
+            EndRound();
         }
     }
 

@@ -1,4 +1,3 @@
-using Etcd.Protocol.Errors;
 using Etcd.Server.Leadership;
 using Etcd.Server.Tests.Node;
 using Microsoft.Extensions.Logging;
@@ -58,7 +57,7 @@ public sealed class LeadershipWatchTests
 
     /// <summary>etcd_server_read_indexes_failed_total: a read whose question went to a leader that is none any more.</summary>
     [Fact]
-    public async Task A_read_that_loses_its_leader_is_counted_as_failed()
+    public async Task A_read_index_request_that_loses_its_leader_is_counted_as_failed()
     {
         var cluster = new TestCluster(3);
         TestMember leader = cluster.Elect();
@@ -70,8 +69,7 @@ public sealed class LeadershipWatchTests
         for (int i = 0; i < 100 && !read.IsCompleted; i++)
             cluster.Tick();
 
-        EtcdErrorException error = await Assert.ThrowsAsync<EtcdErrorException>(() => read);
-        Assert.Equal(EtcdErrors.LeaderChanged, error.Error);
+        await read;
         Assert.Equal(1, reader.Node.Metrics.ReadIndexesFailed);
     }
 

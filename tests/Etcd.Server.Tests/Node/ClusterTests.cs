@@ -133,7 +133,7 @@ public sealed class ClusterTests
     }
 
     [Fact]
-    public async Task A_read_whose_leader_is_gone_is_told_so()
+    public void A_read_whose_leader_is_gone_is_confirmed_by_the_next_one()
     {
         var cluster = new TestCluster(3);
         TestMember leader = cluster.Elect();
@@ -144,7 +144,7 @@ public sealed class ClusterTests
         Assert.False(read.IsCompleted);
         TestMember next = ElectAmong(cluster, leader);
         Assert.NotEqual(leader, next);
-        Assert.Equal(EtcdErrors.LeaderChanged, (await Assert.ThrowsAsync<EtcdErrorException>(() => read)).Error);
+        Assert.True(read.IsCompletedSuccessfully);
     }
 
     [Fact]
