@@ -248,7 +248,7 @@ internal sealed class OwnerStep
     {
         // Skip requests that were answered meanwhile.
         _refused.RemoveAll(proposal => !_shared.Pending.TryTake(proposal.Id, out _));
-        _shared.Metrics.CountFailedProposals(_refused.Count);
+        _timeouts.CountFailed(_refused);
         Proposal.Refuse(_refused, error, _shared.Parts.Completions);
         _refused.Clear();
     }

@@ -19,12 +19,9 @@ internal sealed class RequestTimeouts(SharedParts shared, ReadRounds reads, Lead
         long now = _clock.GetTimestamp();
         var expired = new List<Proposal>();
         shared.Pending.TakeExpired(now, expired);
-        shared.Metrics.CountFailedProposals(expired.Count);
+        CountFailed(expired);
         foreach (Proposal proposal in expired)
-        {
-            CountTimedOut(proposal, now);
             proposal.Settle(new ApplyOutcome(TimeoutOf(proposal.Began), 0));
-        }
 
         AnswerBatch.Post(_parts.Completions, expired);
         shared.Proposals.DropSettled();
@@ -33,10 +30,15 @@ internal sealed class RequestTimeouts(SharedParts shared, ReadRounds reads, Lead
         transfers.EndReached();
     }
 
-    private void CountTimedOut(Proposal proposal, long now)
+    /// <summary>Counts requests that have timed out, or were refused after waiting.</summary>
+    public void CountFailed(List<Proposal> proposals)
     {
-        if (proposal.Type == EntryType.Normal)
-            shared.Metrics.Requests.Observe(proposal.Field, succeeded: false, _clock.GetElapsedTime(proposal.Began, now));
+        shared.Metrics.CountFailedProposals(proposals.Count);
+        foreach (Proposal proposal in proposals)
+        {
+            if (proposal.Type == EntryType.Normal)
+                shared.Metrics.Requests.Observe(proposal.Field, succeeded: false, _clock.GetElapsedTime(proposal.Began));
+        }
     }
 
     /// <summary>The likely reason for a timeout, by etcd's heuristics.</summary>

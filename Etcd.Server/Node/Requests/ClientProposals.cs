@@ -26,7 +26,7 @@ internal sealed class ClientProposals(SharedParts shared, RaftOwner owner)
             return Task.FromException<ApplyOutcome>(EtcdErrors.Corrupt.ToException());
 
         if (shared.Status.Outage is { } outage)
-            return Task.FromException<ApplyOutcome>(outage.Refusal.ToException());
+            return Refuse(outage);
 
         if ((!isDamaged && shared.Status.Committed > shared.Progress.Applied + Limits.CommittedApplyGapMax) || shared.Proposals.IsFull)
             return Task.FromException<ApplyOutcome>(EtcdErrors.TooManyRequests.ToException());
@@ -52,7 +52,7 @@ internal sealed class ClientProposals(SharedParts shared, RaftOwner owner)
             return Task.FromException<ApplyOutcome>(stopped.ToException());
 
         if (shared.Status.Outage is { } outage)
-            return Task.FromException<ApplyOutcome>(outage.Refusal.ToException());
+            return Refuse(outage);
 
         if (shared.Proposals.HasManyChanges)
             return Task.FromException<ApplyOutcome>(EtcdErrors.TooManyRequests.ToException());
@@ -60,6 +60,12 @@ internal sealed class ClientProposals(SharedParts shared, RaftOwner owner)
         ulong id = _parts.Ids.Next();
         long now = _clock.GetTimestamp();
         return Propose(new Proposal(id, EntryType.ConfChange, (change with { RequestId = id }).Encode(), now, now + _timeout));
+    }
+
+    private Task<ApplyOutcome> Refuse(Outage outage)
+    {
+        shared.Metrics.CountFailedProposals(1);
+        return Task.FromException<ApplyOutcome>(outage.Refusal.ToException());
     }
 
     private Task<ApplyOutcome> Propose(RaftCommand command, Term onlyIn, LogIndex? seen)

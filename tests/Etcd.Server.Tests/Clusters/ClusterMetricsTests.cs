@@ -58,12 +58,12 @@ public sealed class ClusterMetricsTests
 
         await cluster.KillAsync(other.Name);
         await InProcessCluster.UntilAsync("no leader", () => Page(watched)["etcd_server_has_leader"] == 0);
-        // Who asks for votes tells every member, the dead one too.
-        await InProcessCluster.UntilAsync("a message that reaches nobody", () => Page(watched)["etcd_network_peer_sent_failures_total", led] > 0);
         Task<Server.Commands.ApplyOutcome> put = watched.Member.Api.Proposals.ProposeAsync(
             RaftCommand.Create(RaftCommandKind.Put, new PutRequest { Key = ByteString.CopyFromUtf8("k") }.ToByteArray()));
         Task read = watched.Member.LinearizeAsync(Cancel).AsTask();
         await InProcessCluster.UntilAsync("a request that waits", () => Page(watched)["etcd_server_proposals_pending"] == 1);
+        // Who asks for votes tells every member, the dead one too.
+        await InProcessCluster.UntilAsync("a message that reaches nobody", () => Page(watched)["etcd_network_peer_sent_failures_total", led] > 0);
 
         await Assert.ThrowsAsync<EtcdErrorException>(() => put);
         await Assert.ThrowsAsync<EtcdErrorException>(() => read);
