@@ -103,6 +103,18 @@ internal sealed partial class LeaseManager
     public bool ChangesCheckpoints(bool resetByAll) => _options.Checkpoints is null && Volatile.Read(ref _writesCheckpoints) != resetByAll;
 
     /// <summary>
+    /// Restarts the TTL of a lease that has not expired. It promises the client nothing, so it needs no confirmed leadership. Thread-safe.
+    /// </summary>
+    public void Extend(LeaseId id)
+    {
+        lock (_gate)
+        {
+            if (_isPrimary && _leases.TryGetValue(id, out LeaseEntry? lease) && lease.Expiry > _time.GetTimestamp())
+                StartTime(lease, lease.TtlSeconds);
+        }
+    }
+
+    /// <summary>
     /// Restarts a lease's TTL. Thread-safe. The caller must first confirm by a read index that this member still leads: a leader
     /// that was deposed without knowing must not report a renewal (etcd issue 15247).
     /// </summary>

@@ -141,7 +141,7 @@ internal interface ILeaseTime
     /// <returns>The TTL in seconds; zero if the lease does not exist (any more). Fails with NoLeader or a timeout.</returns>
     Task<long> RenewAsync(LeaseId lease, CancellationToken cancellation) => RenewAsync(lease, null, cancellation);
 
-    /// <summary>As <see cref="RenewAsync(LeaseId, CancellationToken)"/>, after a check that runs once this member has caught up.</summary>
+    /// <summary>As <see cref="RenewAsync(LeaseId, CancellationToken)"/>, after a check of the caller.</summary>
     /// <param name="lease">The lease.</param>
     /// <param name="check">Throws if the lease must not be renewed; null for no check.</param>
     /// <param name="cancellation">Stops the wait.</param>

@@ -134,13 +134,22 @@ internal sealed class LeaseRouter(MemberNode node, LeaseManager leases, IPeerCal
     private async ValueTask<(LeaseRenewal Renewal, Term Term)> ResetTtlAsync(
         LeaseId lease, Func<ValueTask>? check, CancellationToken cancellation)
     {
-        await node.ConfirmLeaderAsync(cancellation);
-        // In this order: what is no longer unapplied shows in the leases.
-        if (node.KeepsLeasesIn == default || node.MayEndLease(lease) || !leases.Exists(lease))
-            await node.LinearizeAsync(cancellation);
-
         if (check is not null)
             await check();
+
+        Task confirmed = node.ConfirmLeaderAsync(cancellation);
+        // On a lossy link the quorum may take seconds, and a renewal that has arrived in time must not expire meanwhile.
+        if (!confirmed.IsCompleted && node.KeepsLeasesIn != default)
+            leases.Extend(lease);
+
+        await confirmed;
+        // In this order: what is no longer unapplied shows in the leases.
+        if (node.KeepsLeasesIn == default || node.MayEndLease(lease) || !leases.Exists(lease))
+        {
+            await node.LinearizeAsync(cancellation);
+            if (check is not null)
+                await check();
+        }
 
         Term term = node.KeepsLeasesIn;
         return (term == default ? new LeaseRenewal(LeaseStatus.NotPrimary, 0) : leases.Renew(lease), term);

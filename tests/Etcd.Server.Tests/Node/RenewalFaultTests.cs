@@ -46,6 +46,19 @@ public sealed class RenewalFaultTests
         Assert.Equal([0, Ttl], renewals.Select(ResultOf));
     }
 
+    [Fact]
+    public void A_renewal_that_arrives_in_time_counts_though_the_quorum_confirms_late()
+    {
+        _cluster.Tick(48);
+        _cluster.Drops = static (_, _) => true;
+        Task<long> renewal = Renew(Lease);
+        _cluster.Tick(5);
+        Assert.False(renewal.IsCompleted);
+        _cluster.Drops = static (_, _) => false;
+        _cluster.Tick(2);
+        Assert.Equal(Ttl, ResultOf(renewal));
+    }
+
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
