@@ -62,7 +62,7 @@ public sealed class ClusterMetricsTests
             RaftCommand.Create(RaftCommandKind.Put, new PutRequest { Key = ByteString.CopyFromUtf8("k") }.ToByteArray()));
         Task read = watched.Member.LinearizeAsync(Cancel).AsTask();
         await InProcessCluster.UntilAsync("a request that waits", () => Page(watched)["etcd_server_proposals_pending"] == 1);
-        // Who asks for votes tells every member, the dead one too.
+        // A candidate sends its vote requests to dead members too.
         await InProcessCluster.UntilAsync("a message that reaches nobody", () => Page(watched)["etcd_network_peer_sent_failures_total", led] > 0);
 
         await Assert.ThrowsAsync<EtcdErrorException>(() => put);
