@@ -102,6 +102,9 @@ internal static class Methods
     public static readonly Rpc<SwitchRequest, SwitchResponse> SwitchRestore =
         Rpc.Unary("restorepb.Restore", "Switch", SwitchRequest.Parser, SwitchResponse.Parser) with { Operation = "switch_restore" };
 
+    public static readonly Rpc<SwitchRequest, SwitchResponse> SwitchRestoreKeepingLeases =
+        Rpc.Unary("restorepb.Restore", "SwitchKeepingLeases", SwitchRequest.Parser, SwitchResponse.Parser) with { Operation = "switch_restore" };
+
     public static readonly Rpc<DiscardRequest, DiscardResponse> DiscardRestore =
         Rpc.Unary("restorepb.Restore", "Discard", DiscardRequest.Parser, DiscardResponse.Parser) with { Operation = "discard_restore", Repeatable = true };
 

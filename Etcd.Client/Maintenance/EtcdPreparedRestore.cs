@@ -10,8 +10,8 @@ namespace Etcd.Client;
 /// <code>
 /// await using FileStream backup = File.OpenRead("backup.db");
 /// await using EtcdPreparedRestore prepared = await client.Maintenance.PrepareRestoreAsync(backup, cancellationToken: stopping);
-/// EtcdRestoreResult restored = await prepared.SwitchAsync(cancellationToken: stopping);
-/// Console.WriteLine($"{prepared.KeyCount} keys are back; revision {restored.ReplacedRevision} was the last one before");
+/// EtcdRestoreResult restored = await prepared.SwitchKeepingLeasesAsync(cancellationToken: stopping);
+/// Console.WriteLine($"{restored.Kept.KeyCount} leased keys were kept; revision {restored.ReplacedRevision} was the last one before");
 /// </code>
 /// </example>
 public sealed class EtcdPreparedRestore : IAsyncDisposable
@@ -41,6 +41,7 @@ public sealed class EtcdPreparedRestore : IAsyncDisposable
     /// <summary>
     /// Replaces the keys and leases of all members by those of the snapshot, in one step. Members, users, roles and alarms stay. The revision goes on
     /// upwards and the history before it is gone, so watches end with <see cref="EtcdCompactedException"/> or list again.
+    /// <para>This evicts the holders of locks and revives released ones. <see cref="SwitchKeepingLeasesAsync"/> does neither.</para>
     /// </summary>
     /// <param name="options">Options for the call; null for the defaults. There is a timeout only if they set one.</param>
     /// <param name="cancellationToken">Cancels the call. The cluster may have switched all the same.</param>
@@ -48,16 +49,21 @@ public sealed class EtcdPreparedRestore : IAsyncDisposable
     /// The cluster has not switched; or, if <see cref="EtcdException.OutcomeUnknown"/> is true, it may have. Then dispose of this object before you look
     /// at the keys, and they will not change any more.
     /// </exception>
-    public async ValueTask<EtcdRestoreResult> SwitchAsync(EtcdCallOptions? options = null, CancellationToken cancellationToken = default)
-    {
-        if (_isOver)
-            throw new InvalidOperationException("The cluster has switched to this snapshot already, or it was discarded.");
+    public ValueTask<EtcdRestoreResult> SwitchAsync(EtcdCallOptions? options = null, CancellationToken cancellationToken = default) =>
+        CallSwitchAsync(Methods.SwitchRestore, options, cancellationToken);
 
-        SwitchResponse switched = await _caller.CallAsync(
-            Methods.SwitchRestore, new SwitchRequest { Id = _id }, WithoutTimeout(options), cancellationToken).ConfigureAwait(false);
-        _isOver = true;
-        return new EtcdRestoreResult(EtcdHeader.From(switched.Header), switched.ReplacedRevision);
-    }
+    /// <summary>
+    /// Restores the snapshot's keys that have no lease, in one step. The cluster's leases and their keys stay exactly as they are, and the
+    /// snapshot's are omitted: no lock changes hands, and no old fencing token becomes valid. Watches end as after a compaction.
+    /// </summary>
+    /// <param name="options">Options for the call; null for the defaults. There is a timeout only if they set one.</param>
+    /// <param name="cancellationToken">Cancels the call. The cluster may have switched all the same.</param>
+    /// <exception cref="EtcdException">
+    /// The cluster has not switched, unless <see cref="EtcdException.OutcomeUnknown"/> is true. The code is FailedPrecondition or Unimplemented
+    /// while a member runs a version without this mode.
+    /// </exception>
+    public ValueTask<EtcdRestoreResult> SwitchKeepingLeasesAsync(EtcdCallOptions? options = null, CancellationToken cancellationToken = default) =>
+        CallSwitchAsync(Methods.SwitchRestoreKeepingLeases, options, cancellationToken);
 
     /// <summary>Discards the snapshot on all members, unless the cluster has switched to it. Never throws.</summary>
     public async ValueTask DisposeAsync()
@@ -79,6 +85,19 @@ public sealed class EtcdPreparedRestore : IAsyncDisposable
     /// <summary>The time of these calls depends on the size of the store, so there is a limit only if the caller sets one.</summary>
     internal static EtcdCallOptions WithoutTimeout(EtcdCallOptions? options) =>
         options is null ? new EtcdCallOptions { Timeout = Timeout.InfiniteTimeSpan } : options with { Timeout = options.Timeout ?? Timeout.InfiniteTimeSpan };
+
+    private async ValueTask<EtcdRestoreResult> CallSwitchAsync(
+        Rpc<SwitchRequest, SwitchResponse> method, EtcdCallOptions? options, CancellationToken cancellation)
+    {
+        if (_isOver)
+            throw new InvalidOperationException("The cluster has switched to this snapshot already, or it was discarded.");
+
+        SwitchResponse switched = await _caller.CallAsync(method, new SwitchRequest { Id = _id }, WithoutTimeout(options), cancellation)
+            .ConfigureAwait(false);
+        _isOver = true;
+        var result = new EtcdRestoreResult(EtcdHeader.From(switched.Header), switched.ReplacedRevision);
+        return switched.Leases is { } leases ? result with { Kept = new(leases.Kept), Omitted = new(leases.Omitted) } : result;
+    }
 }
 
 /// <summary>What a restore into the running cluster has done.</summary>
@@ -88,4 +107,10 @@ public sealed record EtcdRestoreResult(EtcdHeader Header, long ReplacedRevision)
 {
     /// <summary>The first revision of the restored state.</summary>
     public long Revision => Header.Revision;
+
+    /// <summary>The cluster's leases and leased keys that <see cref="EtcdPreparedRestore.SwitchKeepingLeasesAsync"/> left unchanged.</summary>
+    public EtcdLeasedKeys Kept { get; internal init; } = EtcdLeasedKeys.None;
+
+    /// <summary>The snapshot's leases and leased keys that <see cref="EtcdPreparedRestore.SwitchKeepingLeasesAsync"/> did not revive.</summary>
+    public EtcdLeasedKeys Omitted { get; internal init; } = EtcdLeasedKeys.None;
 }

@@ -1,16 +1,18 @@
 using System.Buffers.Binary;
+using Etcd.Protocol.Restorepb;
 using Etcd.Server.Commands;
 using Etcd.Server.Io;
 using Etcd.Server.Primitives;
 using Etcd.Server.Snapshots.State;
 using Etcd.Server.Storage.Disk;
 using Etcd.Server.Storage.Times;
+using Google.Protobuf;
 
 namespace Etcd.Server.Apply;
 
 /// <content>
 /// A restore into the running cluster: a prepared state takes the place of all keys and leases, at one entry of the log. Everything else stays: the
-/// members, the users, the alarms, the cluster's version.
+/// members, the users, the alarms, the cluster's version. In one mode, so do the leases and their keys (<see cref="KeptLeases"/>).
 /// <para>The replicated state has one number for this, the id of the state that the cluster can switch to (<see cref="PreparedState"/>). A state can be
 /// used once, a later one takes its place, and it ends when a member joins, because that one does not have it, or turns out to be of etcd or an older
 /// version, because no command of a restore gets into the log any more.</para>
@@ -40,7 +42,7 @@ internal sealed partial class StateMachine
     /// <summary>Applies a command of a restore.</summary>
     /// <returns>
     /// The outcome. Its body is the id of the begun preparation, or the revision of the replaced state, in 8 bytes; it is empty if the command was too
-    /// late, and had no effect.
+    /// late, and had no effect. A switch that keeps leases appends its <see cref="LeaseReport"/>.
     /// </returns>
     private ApplyOutcome Restore(in CommandReader command)
     {
@@ -57,16 +59,16 @@ internal sealed partial class StateMachine
         if (name.Id != PreparedState || name.Id == LogIndex.Zero)
             return new ApplyOutcome(_store.WorkingRevision);
 
-        if (command.Field == CommandFields.SwitchState)
-            return Answer(SwitchTo(name));
+        if (CommandFields.IsSwitch(command.Field))
+            return SwitchTo(name, keepsLeases: command.Field == CommandFields.SwitchKeepingLeases);
 
         Withdraw();
         return Answer(_store.WorkingRevision);
     }
 
-    private ApplyOutcome Answer(long number)
+    private ApplyOutcome Answer(long number, LeaseReport? report = null)
     {
-        byte[] body = new byte[sizeof(long)];
+        byte[] body = [.. new byte[sizeof(long)], .. report?.ToByteArray() ?? []];
         BinaryPrimitives.WriteInt64LittleEndian(body, number);
         return new ApplyOutcome(_store.WorkingRevision, body);
     }
@@ -83,11 +85,9 @@ internal sealed partial class StateMachine
         Prepared.Withdraw(prepared);
     }
 
-    /// <summary>Replaces the keys and leases.</summary>
-    /// <returns>The last revision of the replaced ones.</returns>
-    private long SwitchTo(PreparedName name)
+    private ApplyOutcome SwitchTo(PreparedName name, bool keepsLeases)
     {
-        PreparedState state = TakePrepared(name);
+        (PreparedState state, LeaseReport? report) = TakePrepared(name, keepsLeases);
         // What was applied before in this batch belongs to the old state.
         _store.Publish();
         long replaced = _store.WorkingRevision;
@@ -98,7 +98,9 @@ internal sealed partial class StateMachine
         Volatile.Write(ref _prepared, 0);
         Volatile.Write(ref _lastSwitch, new Switched(_last.Index, replaced));
         // Leases before keys: a reader that sees a key must find its lease.
-        _leaseRoom.Switch(import.Leases, state.Leased);
+        if (!keepsLeases)
+            _leaseRoom.Switch(import.Leases, state.Leased);
+
         _store.Replace(import.Store, import.FinishedCompact, revision);
         _store.Times.Replace(new TimeRecords(), revision);
         // The disk may have been full for the old state.
@@ -106,17 +108,20 @@ internal sealed partial class StateMachine
         CompactionProgress.Advance(_store.FinishedCompactRevision);
         _quota.Measure();
         Events.OnStateSwitched(name, replaced, revision);
-        return replaced;
+        return Answer(replaced, report);
     }
 
-    private PreparedState TakePrepared(PreparedName name)
+    private (PreparedState State, LeaseReport? Report) TakePrepared(PreparedName name, bool keepsLeases)
     {
+        PreparedState? state = null;
         try
         {
-            return Prepared.Take(name);
+            state = Prepared.Take(name);
+            return (state, keepsLeases ? KeptLeases.MergeInto(state, _store, _leaseRoom) : null);
         }
         catch (Exception e) when (e is IOException or InvalidDataException)
         {
+            state?.Import.Store.GiveUp();
             // The other members have the state. As with any lost records, one of them sends its own.
             var lost = new StoreException(
                 StoreError.Corrupt, $"the state for the restore cannot be read: {e.Message}", (e as FileSystemException)?.Path ?? name.ToString());

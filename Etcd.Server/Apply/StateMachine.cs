@@ -202,7 +202,7 @@ internal sealed partial class StateMachine : IStateMachine
                 DowngradeInfoSetRequest downgrade = DowngradeInfoSetRequest.Parser.ParseFrom(command.Payload.Span);
                 _cluster.SetDowngrade(downgrade.Enabled ? new Downgrade(downgrade.Ver) : Downgrade.None);
                 return new ApplyOutcome(_store.WorkingRevision);
-            case CommandFields.SwitchState or CommandFields.WithdrawState or CommandFields.PrepareState:
+            case CommandFields.SwitchState or CommandFields.SwitchKeepingLeases or CommandFields.WithdrawState or CommandFields.PrepareState:
                 return Restore(command);
             case LegacyRequest.MethodField:
                 // Only etcd writes these.

@@ -8,13 +8,15 @@ namespace Etcd.Server.Commands;
 
 /// <summary>
 /// The attributes that a member announces after each start: a ClusterMemberAttrSetRequest. Members of this server add their own fields, which
-/// etcd and older versions of this server ignore: 1000, <see cref="Server.Membership.Member.ResetsLeaseCheckpoints"/>, and 1001,
-/// <see cref="Server.Membership.Member.SwitchesState"/>, both bools. They are therefore announced again when such a member is upgraded or leaves.
+/// etcd and older versions of this server ignore: 1000, <see cref="Server.Membership.Member.ResetsLeaseCheckpoints"/>, 1001,
+/// <see cref="Server.Membership.Member.SwitchesState"/>, and 1002, <see cref="Server.Membership.Member.SwitchesKeepingLeases"/>, all bools.
+/// They are therefore announced again when such a member is upgraded or leaves.
 /// </summary>
 internal static class AttributesCommand
 {
     private const int ResetsLeaseCheckpoints = 1000;
     private const int SwitchesState = 1001;
+    private const int SwitchesKeepingLeases = 1002;
 
     /// <summary>Encodes the request that this server's members propose.</summary>
     /// <param name="id">The member.</param>
@@ -24,10 +26,7 @@ internal static class AttributesCommand
     {
         var request = new ClusterMemberAttrSetRequest { MemberID = id.Value, MemberAttributes = new Attributes { Name = name } };
         request.MemberAttributes.ClientUrls.AddRange(clientUrls);
-        byte[] own = new byte[ProtoWriter.VarintFieldSize(ResetsLeaseCheckpoints, 1) + ProtoWriter.VarintFieldSize(SwitchesState, 1)];
-        int length = ProtoWriter.WriteBoolField(own, ResetsLeaseCheckpoints, true);
-        ProtoWriter.WriteBoolField(own.AsSpan(length), SwitchesState, true);
-        return [.. request.ToByteArray(), .. own];
+        return [.. request.ToByteArray(), .. True(ResetsLeaseCheckpoints), .. True(SwitchesState), .. True(SwitchesKeepingLeases)];
     }
 
     /// <summary>Applies a request from any member.</summary>
@@ -39,6 +38,7 @@ internal static class AttributesCommand
         ClusterMemberAttrSetRequest request = ClusterMemberAttrSetRequest.Parser.ParseFrom(payload);
         bool resets = false;
         bool switches = false;
+        bool keeps = false;
         var reader = new ProtoReader(payload);
         while (!reader.IsAtEnd)
         {
@@ -51,6 +51,10 @@ internal static class AttributesCommand
             {
                 switches = reader.ReadVarint() != 0;
             }
+            else if (tag == ProtoWriter.Tag(SwitchesKeepingLeases, ProtoWireType.Varint))
+            {
+                keeps = reader.ReadVarint() != 0;
+            }
             else
             {
                 reader.Skip(tag);
@@ -58,7 +62,14 @@ internal static class AttributesCommand
         }
 
         cluster.SetAttributes(
-            new MemberId(request.MemberID), request.MemberAttributes.Name, [.. request.MemberAttributes.ClientUrls], resets, switches);
+            new MemberId(request.MemberID), request.MemberAttributes.Name, [.. request.MemberAttributes.ClientUrls], resets, switches, keeps);
         return switches;
+    }
+
+    private static byte[] True(int field)
+    {
+        byte[] encoded = new byte[ProtoWriter.VarintFieldSize(field, 1)];
+        ProtoWriter.WriteBoolField(encoded, field, true);
+        return encoded;
     }
 }

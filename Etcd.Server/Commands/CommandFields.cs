@@ -36,6 +36,7 @@ internal static class CommandFields
     public const int SwitchState = 10000;
     public const int WithdrawState = 10001;
     public const int PrepareState = 10002;
+    public const int SwitchKeepingLeases = 10003;
 
     /// <summary>Whether this version knows the command.</summary>
     public static bool IsKnown(int field) => field is (>= Put and <= LeaseCheckpoint) or AuthEnable or (>= AuthDisable and <= AuthStatus)
@@ -43,7 +44,10 @@ internal static class CommandFields
         or (>= ClusterVersionSet and <= DowngradeInfoSet) || IsOwn(field);
 
     /// <summary>Whether the original etcd, and versions of this server without restores into the running cluster, lack the command.</summary>
-    public static bool IsOwn(int field) => field is >= SwitchState and <= PrepareState;
+    public static bool IsOwn(int field) => field is >= SwitchState and <= SwitchKeepingLeases;
+
+    /// <summary>Whether the command switches to a prepared state, in either mode.</summary>
+    public static bool IsSwitch(int field) => field is SwitchState or SwitchKeepingLeases;
 
     /// <summary>Whether the command changes users or roles, or turns auth on or off.</summary>
     public static bool ChangesUsers(int field) => field is AuthEnable or AuthDisable or AuthUserAdd or AuthUserDelete or AuthUserChangePassword

@@ -101,6 +101,9 @@ internal enum RaftCommandKind
 
     /// <summary>Begins the preparation of a state.</summary>
     PrepareState = CommandFields.PrepareState,
+
+    /// <summary>Replaces the keys that have no lease.</summary>
+    SwitchKeepingLeases = CommandFields.SwitchKeepingLeases,
 }
 
 /// <summary>

@@ -8,6 +8,7 @@ namespace Etcd.Server.Commands;
 /// <code>
 /// 10002 PrepareState  {}                        the entry's index becomes the id of the state that is being prepared, and the one before it is given up
 /// 10000 SwitchState   {1: id, 2: SHA-256}       the state replaces all keys and leases, if it is still the prepared one
+/// 10003 SwitchKeepingLeases, the same fields    likewise, but the leases and their keys stay, and those of the state are omitted
 /// 10001 WithdrawState {1: id}                   the state is given up, if it is still the prepared one
 /// </code>
 /// </summary>
@@ -32,7 +33,7 @@ internal static class RestoreCommands
         return payload;
     }
 
-    /// <summary>Reads a SwitchState or a WithdrawState, which has no hash.</summary>
+    /// <summary>Reads a switch, or a WithdrawState, which has no hash.</summary>
     /// <exception cref="ProtoFormatException">The payload is malformed, so the log is damaged.</exception>
     public static PreparedName Read(ReadOnlySpan<byte> payload)
     {

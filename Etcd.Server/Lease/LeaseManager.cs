@@ -190,6 +190,9 @@ internal sealed partial class LeaseManager : ILeaseAttachments
         waiters.ForEach(static w => w.End(LeaseEnd.Demoted));
     }
 
+    /// <summary>The keys of all leases, unordered. Apply thread.</summary>
+    public IEnumerable<ReadOnlyMemory<byte>> AttachedKeys() => _leases.SelectMany(static lease => lease.Value.SortedKeys());
+
     /// <summary>The persistent state of all leases, unordered; used for every checkpoint. Apply thread.</summary>
     public IReadOnlyList<LeaseRecord> Records()
     {

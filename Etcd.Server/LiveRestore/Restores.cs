@@ -50,9 +50,9 @@ internal sealed class Restores(RestoreParts parts) : IRestores
 
         try
         {
-            await RequireMembersSoonAsync(cancellation);
+            await RequireSoonAsync(RequireMembers, cancellation);
             using IncomingState incoming = await ReceiveAsync(snapshot, bytes, cancellation);
-            await RequireMembersSoonAsync(cancellation);
+            await RequireSoonAsync(RequireMembers, cancellation);
             LogIndex id = await BeginAsync(cancellation);
             return await DistributeAsync(id, incoming, cancellation);
         }
@@ -63,16 +63,11 @@ internal sealed class Restores(RestoreParts parts) : IRestores
     }
 
     /// <inheritdoc/>
-    public async Task<SwitchedState> SwitchAsync(ulong id, CancellationToken cancellation)
-    {
-        await parts.Node.LinearizeAsync(cancellation);
-        if (id == 0 || parts.Machine.PreparedState.Value != id || parts.States.Find(new LogIndex(id)) is not { } name)
-            throw NotFound(id);
+    public Task<SwitchedState> SwitchAsync(ulong id, CancellationToken cancellation) => SwitchAsync(RaftCommandKind.SwitchState, id, cancellation);
 
-        RequireKnown();
-        ApplyOutcome outcome = await ProposeAsync(RaftCommandKind.SwitchState, RestoreCommands.Switch(name)).WaitAsync(cancellation);
-        return outcome.Body.IsEmpty ? throw NotFound(id) : new SwitchedState(outcome.Revision, NumberIn(outcome));
-    }
+    /// <inheritdoc/>
+    public Task<SwitchedState> SwitchKeepingLeasesAsync(ulong id, CancellationToken cancellation) =>
+        SwitchAsync(RaftCommandKind.SwitchKeepingLeases, id, cancellation);
 
     /// <inheritdoc/>
     public async Task DiscardAsync(ulong id, CancellationToken cancellation)
@@ -121,6 +116,29 @@ internal sealed class Restores(RestoreParts parts) : IRestores
 
     private static string NameOf(Member member) => member.IsStarted ? member.Name : member.Id.ToString();
 
+    private async Task<SwitchedState> SwitchAsync(RaftCommandKind kind, ulong id, CancellationToken cancellation)
+    {
+        await parts.Node.LinearizeAsync(cancellation);
+        if (id == 0 || parts.Machine.PreparedState.Value != id || parts.States.Find(new LogIndex(id)) is not { } name)
+            throw NotFound(id);
+
+        RequireKnown();
+        if (kind == RaftCommandKind.SwitchKeepingLeases)
+            await RequireSoonAsync(RequireKeepingLeases, cancellation);
+
+        ApplyOutcome outcome = await ProposeAsync(kind, RestoreCommands.Switch(name)).WaitAsync(cancellation);
+        return outcome.Body.IsEmpty ? throw NotFound(id) : new SwitchedState(outcome.Revision, NumberIn(outcome), outcome.Body[sizeof(long)..]);
+    }
+
+    private void RequireKeepingLeases()
+    {
+        if (parts.Cluster.Current.Members.FirstOrDefault(static m => !m.SwitchesKeepingLeases) is { } member)
+        {
+            throw new RestoreException(
+                RestoreRefusal.NotSupported, $"member {NameOf(member)} runs an older version, which cannot keep leases during a restore");
+        }
+    }
+
     /// <summary>A member that does not know the commands would stop at them.</summary>
     private void RequireKnown()
     {
@@ -134,14 +152,14 @@ internal sealed class Restores(RestoreParts parts) : IRestores
     }
 
     /// <summary>Waits a little before it refuses: this member learns only a moment later that another has started, was upgraded or has left.</summary>
-    private async Task RequireMembersSoonAsync(CancellationToken cancellation)
+    private async Task RequireSoonAsync(Action require, CancellationToken cancellation)
     {
         long began = parts.Clock.GetTimestamp();
         while (true)
         {
             try
             {
-                RequireMembers();
+                require();
                 return;
             }
             catch (RestoreException) when (parts.Clock.GetElapsedTime(began) < MembersPatience)

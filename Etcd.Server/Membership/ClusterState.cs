@@ -46,8 +46,10 @@ internal sealed class ClusterState(ulong clusterId)
     /// <param name="clientUrls">Its client URLs.</param>
     /// <param name="resetsLeaseCheckpoints">See <see cref="Member.ResetsLeaseCheckpoints"/>.</param>
     /// <param name="switchesState">See <see cref="Member.SwitchesState"/>.</param>
+    /// <param name="switchesKeepingLeases">See <see cref="Member.SwitchesKeepingLeases"/>.</param>
     public void SetAttributes(
-        MemberId id, string name, IReadOnlyList<string> clientUrls, bool resetsLeaseCheckpoints = false, bool switchesState = false)
+        MemberId id, string name, IReadOnlyList<string> clientUrls, bool resetsLeaseCheckpoints = false, bool switchesState = false,
+        bool switchesKeepingLeases = false)
     {
         if (_current.Members.FirstOrDefault(m => m.Id == id) is { } member)
         {
@@ -57,6 +59,7 @@ internal sealed class ClusterState(ulong clusterId)
                 ClientUrls = clientUrls,
                 ResetsLeaseCheckpoints = resetsLeaseCheckpoints,
                 SwitchesState = switchesState,
+                SwitchesKeepingLeases = switchesKeepingLeases,
             });
         }
     }

@@ -26,6 +26,9 @@ internal sealed record Member(
     /// </summary>
     public bool SwitchesState { get; init; }
 
+    /// <summary>Whether the member also knows the restore that keeps leases and their keys.</summary>
+    public bool SwitchesKeepingLeases { get; init; }
+
     /// <summary>Whether it has published its name, which it does at its first start.</summary>
     public bool IsStarted => Name.Length > 0;
 }

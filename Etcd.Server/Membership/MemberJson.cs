@@ -40,6 +40,9 @@ internal static class MemberJson
             if (member.SwitchesState)
                 json.WriteBoolean("switchesState", true);
 
+            if (member.SwitchesKeepingLeases)
+                json.WriteBoolean("switchesKeepingLeases", true);
+
             if (isPromotion)
                 json.WriteBoolean("isPromote", true);
 
@@ -79,6 +82,7 @@ internal static class MemberJson
         {
             ResetsLeaseCheckpoints = IsTrue(root, "resetsLeaseCheckpoints"),
             SwitchesState = IsTrue(root, "switchesState"),
+            SwitchesKeepingLeases = IsTrue(root, "switchesKeepingLeases"),
         };
     }
 

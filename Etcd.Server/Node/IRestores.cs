@@ -17,6 +17,9 @@ internal interface IRestores
     /// <param name="cancellation">Stops the wait, not the switch.</param>
     Task<SwitchedState> SwitchAsync(ulong id, CancellationToken cancellation);
 
+    /// <summary>As <see cref="SwitchAsync"/>, but the leases and their keys stay as they are, and those of the snapshot are omitted.</summary>
+    Task<SwitchedState> SwitchKeepingLeasesAsync(ulong id, CancellationToken cancellation);
+
     /// <summary>Deletes a prepared snapshot.</summary>
     /// <param name="id">The snapshot.</param>
     /// <param name="cancellation">Stops the wait.</param>
@@ -32,4 +35,5 @@ internal readonly record struct PreparedSnapshot(ulong Id, long Revision, long K
 /// <summary>The outcome of a restore.</summary>
 /// <param name="Revision">The first revision of the restored state.</param>
 /// <param name="ReplacedRevision">The last revision of the replaced one.</param>
-internal readonly record struct SwitchedState(long Revision, long ReplacedRevision);
+/// <param name="LeaseReport">An encoded restorepb.LeaseReport; empty if the leases were replaced.</param>
+internal readonly record struct SwitchedState(long Revision, long ReplacedRevision, ReadOnlyMemory<byte> LeaseReport = default);

@@ -44,6 +44,12 @@ internal static partial class Limits
     /// </summary>
     public const long PreparedRevisionMax = long.MaxValue / 2;
 
+    /// <summary>How many kept keys, and how many omitted ones, the response to a restore names. The rest is only counted.</summary>
+    public const int RestoreReportKeysMax = 100;
+
+    /// <summary>The most bytes in each of those two lists, so that the response fits into any client's receive limit.</summary>
+    public const int RestoreReportBytesMax = 64 * 1024;
+
     /// <summary>Largest lease TTL, seconds. Beyond: "too large lease TTL".</summary>
     public const long LeaseTtlSecondsMax = 9_000_000_000;
 

@@ -11,14 +11,14 @@ namespace Etcd.Server.Storage;
 /// </summary>
 internal sealed class StoreImport
 {
-    // The most unwritten bytes to keep in memory while building a state.
-    private const long UnwrittenBytesMax = 8L << 20;
+    /// <summary>The most unwritten bytes to keep in memory while building a state.</summary>
+    internal const long UnwrittenBytesMax = 8L << 20;
 
     private readonly bool _isCheck;
     private Revision _last;
 
     /// <summary>Whether nothing is written before the state is in use, however large it is.</summary>
-    public bool StaysInMemory { get; init; }
+    public bool StaysInMemory { get; set; }
 
     /// <summary>Creates an empty state in memory.</summary>
     public StoreImport()
@@ -97,21 +97,25 @@ internal sealed class StoreImport
         if (Log.UnwrittenBytes < UnwrittenBytesMax)
             return;
 
-        if (Writer is not null && !StaysInMemory)
-            WriteOut(Writer);
-        else if (_isCheck)
+        if (_isCheck)
             Log = new RevisionLog();
+        else
+            WriteOut(Log);
     }
 
     /// <summary>Discards the state and everything written for it.</summary>
     public void GiveUp() => Writer?.Undo();
 
-    private void WriteOut(SegmentWriter writer)
+    /// <summary>Moves the end of a log from memory into this state's files, unless the state stays in memory.</summary>
+    internal void WriteOut(RevisionLog log)
     {
-        Log.SealLast();
-        int first = Log.FirstUnwritten();
-        SegmentSource[] sources = Array.ConvertAll(Log.Segments[first..], static s => new SegmentSource(s, null));
-        Log.Replace(first, sources, writer.Copy(sources, keepBlocks: false));
+        if (Writer is null || StaysInMemory)
+            return;
+
+        log.SealLast();
+        int first = log.FirstUnwritten();
+        SegmentSource[] sources = Array.ConvertAll(log.Segments[first..], static s => new SegmentSource(s, null));
+        log.Replace(first, sources, Writer.Copy(sources, keepBlocks: false));
     }
 
     private void AddPut(Revision revision, in KeyValueFields fields, ReadOnlySpan<byte> stored)
@@ -121,8 +125,7 @@ internal sealed class StoreImport
 
         var version = new KeyVersion(revision, fields.CreateRevision, fields.Version, IsTombstone: false, !fields.Lease.IsNone);
         Index.Restore(fields.Key, version, out uint handle);
-        stored.CopyTo(Log.Reserve(revision, stored.Length));
-        Log.Commit(revision, stored.Length, tombstone: false, handle);
+        Log.Append(revision, stored, tombstone: false, handle);
     }
 
     // In the log, a tombstone includes its revision, for watchers.

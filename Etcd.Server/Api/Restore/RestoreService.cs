@@ -47,23 +47,12 @@ internal sealed class RestoreService(ApiContext api) : Protocol.Restorepb.Restor
     }
 
     /// <inheritdoc/>
-    public override async Task<SwitchResponse> Switch(SwitchRequest request, ServerCallContext context)
-    {
-        await api.Auth.RequireAdminAsync(context);
-        try
-        {
-            SwitchedState switched = await api.Restores.SwitchAsync(request.Id, context.CancellationToken);
-            return new SwitchResponse
-            {
-                Header = ResponseHeader.Message(api.Status, switched.Revision),
-                ReplacedRevision = switched.ReplacedRevision,
-            };
-        }
-        catch (RestoreException e)
-        {
-            throw Refusal(e);
-        }
-    }
+    public override Task<SwitchResponse> Switch(SwitchRequest request, ServerCallContext context) =>
+        SwitchAsync(api.Restores.SwitchAsync, request, context);
+
+    /// <inheritdoc/>
+    public override Task<SwitchResponse> SwitchKeepingLeases(SwitchRequest request, ServerCallContext context) =>
+        SwitchAsync(api.Restores.SwitchKeepingLeasesAsync, request, context);
 
     /// <inheritdoc/>
     public override async Task<DiscardResponse> Discard(DiscardRequest request, ServerCallContext context)
@@ -73,6 +62,26 @@ internal sealed class RestoreService(ApiContext api) : Protocol.Restorepb.Restor
         {
             await api.Restores.DiscardAsync(request.Id, context.CancellationToken);
             return new DiscardResponse { Header = ResponseHeader.Message(api.Status, api.Status.Revision) };
+        }
+        catch (RestoreException e)
+        {
+            throw Refusal(e);
+        }
+    }
+
+    private async Task<SwitchResponse> SwitchAsync(
+        Func<ulong, CancellationToken, Task<SwitchedState>> switchTo, SwitchRequest request, ServerCallContext context)
+    {
+        await api.Auth.RequireAdminAsync(context);
+        try
+        {
+            SwitchedState switched = await switchTo(request.Id, context.CancellationToken);
+            return new SwitchResponse
+            {
+                Header = ResponseHeader.Message(api.Status, switched.Revision),
+                ReplacedRevision = switched.ReplacedRevision,
+                Leases = switched.LeaseReport.IsEmpty ? null : LeaseReport.Parser.ParseFrom(switched.LeaseReport.Span),
+            };
         }
         catch (RestoreException e)
         {

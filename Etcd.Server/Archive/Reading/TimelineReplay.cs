@@ -117,7 +117,7 @@ internal sealed class TimelineReplay : IDisposable
             return null;
 
         Entry entry = _entries.Current;
-        if (entry.Type != EntryType.Normal || CommandReader.PeekField(entry.Data.Span) != CommandFields.SwitchState)
+        if (entry.Type != EntryType.Normal || !CommandFields.IsSwitch(CommandReader.PeekField(entry.Data.Span)))
             return entry;
 
         RestoredAt = CommandReader.Read(entry.Data).Second;

@@ -215,7 +215,7 @@ internal sealed class LogCopy : IDisposable
     }
 
     private static bool IsSwitch(in Entry entry) =>
-        entry.Type == EntryType.Normal && CommandReader.PeekField(entry.Data.Span) == CommandFields.SwitchState;
+        entry.Type == EntryType.Normal && CommandFields.IsSwitch(CommandReader.PeekField(entry.Data.Span));
 
     /// <inheritdoc/>
     public void Dispose() => _tail.Dispose();

@@ -8,7 +8,7 @@ namespace Etcd.Server.Membership.Changes;
 
 /// <summary>
 /// Publishes this member's attributes through the log (<see cref="AttributesCommand"/>): at startup, and again when a member without all attributes
-/// of this version (<see cref="Member.ResetsLeaseCheckpoints"/>, <see cref="Member.SwitchesState"/>) gains them or leaves.
+/// of this version gains one or leaves.
 /// <para>Older versions of this server drop an attribute that they do not know when they apply it, and send their state without it. Once the last of them is upgraded
 /// or removed, every other member publishes again, later in the log, so that all members learn it. This terminates, because a member reacts to each
 /// change of another one at most once.</para>
@@ -28,7 +28,7 @@ internal sealed class OwnAttributes(
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(Limits.HeartbeatMilliseconds);
 
     private IReadOnlyList<Member> _seen = [];
-    private MemberId[] _silent = [];
+    private (MemberId, string)[] _silent = [];
     private volatile Task? _publication;
 
     /// <summary>Proposes the attributes until they are applied. Fails only if the member stops.</summary>
@@ -47,7 +47,7 @@ internal sealed class OwnAttributes(
             return;
 
         _seen = now;
-        MemberId[] silent = Silent(now);
+        (MemberId, string)[] silent = Silent(now);
         if (_silent.Except(silent).Any())
         {
             _ = PublishAgainAsync();
@@ -59,8 +59,16 @@ internal sealed class OwnAttributes(
     }
 
     // A member without client URLs has not published anything yet; initial members have names from the start.
-    private MemberId[] Silent(IReadOnlyList<Member> members) =>
-        [.. members.Where(m => m.Id != self && m.ClientUrls.Count > 0 && !(m.ResetsLeaseCheckpoints && m.SwitchesState)).Select(m => m.Id)];
+    private (MemberId Member, string Attribute)[] Silent(IReadOnlyList<Member> members) =>
+        [.. members.Where(m => m.Id != self && m.ClientUrls.Count > 0).SelectMany(Missing)];
+
+    private static IEnumerable<(MemberId, string)> Missing(Member member)
+    {
+        if (!member.ResetsLeaseCheckpoints || !member.SwitchesState)
+            yield return (member.Id, nameof(Member.SwitchesState));
+        if (!member.SwitchesKeepingLeases)
+            yield return (member.Id, nameof(Member.SwitchesKeepingLeases));
+    }
 
     private async Task PublishAgainAsync()
     {

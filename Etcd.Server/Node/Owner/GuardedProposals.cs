@@ -30,10 +30,10 @@ internal sealed class GuardedProposals(ClusterState cluster)
         if (raft.Role != RaftRole.Leader || !HasOwn(message.Entries.Span))
             return raft.Step(message);
 
-        if (_held.Count == 0 && raft.TakesChanges && AllKnow)
+        Entry[] all = message.Entries.ToArray();
+        if (_held.Count == 0 && raft.TakesChanges && all.Where(IsOwn).All(AllKnow))
             return StepOwn(raft, message);
 
-        Entry[] all = message.Entries.ToArray();
         Entry[] others = [.. all.Where(static entry => !IsOwn(entry))];
         StepResult result = others.Length == 0 ? StepResult.Accepted : raft.Step(message with { Entries = others });
         _committedAtHold = raft.Committed;
@@ -50,7 +50,8 @@ internal sealed class GuardedProposals(ClusterState cluster)
         if (_held.Count == 0 || (raft.Role == RaftRole.Leader && !KnowsMembers(raft)))
             return;
 
-        if (raft.Role == RaftRole.Leader && AllKnow
+        _held.RemoveAll(entry => !AllKnow(entry));
+        if (raft.Role == RaftRole.Leader && _held.Count > 0
             && StepOwn(raft, new Message { Type = MessageType.Prop, From = raft.Id, Entries = _held.ToArray() }) != StepResult.Accepted)
         {
             return;
@@ -75,20 +76,9 @@ internal sealed class GuardedProposals(ClusterState cluster)
         return result;
     }
 
-    private bool AllKnow
-    {
-        get
-        {
-            IReadOnlyList<Member> members = cluster.Current.Members;
-            for (int i = 0; i < members.Count; i++)
-            {
-                if (!members[i].SwitchesState)
-                    return false;
-            }
-
-            return true;
-        }
-    }
+    private bool AllKnow(Entry entry) => CommandReader.PeekField(entry.Data.Span) == CommandFields.SwitchKeepingLeases
+        ? cluster.Current.Members.All(static member => member.SwitchesKeepingLeases)
+        : cluster.Current.Members.All(static member => member.SwitchesState);
 
     private static bool HasOwn(ReadOnlySpan<Entry> entries)
     {

@@ -131,7 +131,7 @@ internal static class StateSalvage
                 state.Apply(entry, out _);
             }
         }
-        catch (StoreException e) when (CommandReader.PeekField(entry.Data.Span) == CommandFields.SwitchState)
+        catch (StoreException e) when (CommandFields.IsSwitch(CommandReader.PeekField(entry.Data.Span)))
         {
             tell($"the log from entry {entry.Index} on, which restored a snapshot: {e.Message}");
             return false;

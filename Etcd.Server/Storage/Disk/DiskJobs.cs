@@ -40,11 +40,10 @@ internal sealed class DiskJobs(WorkingState state, StoreWorker worker, FileSpace
         Invariant.Check(_job is null, "one job at a time");
         state.Log.SealLast();
         SegmentSource[] all = Array.ConvertAll(state.Log.Segments, SegmentSource.Of);
-        int first = FirstToWrite();
         HandOver(new StoreJob(state.Log)
         {
             WasWanted = WantsCheckpoint,
-            Runs = first < all.Length ? [new JobRun(first, all[first..])] : [],
+            Runs = RunsToWrite(all),
             All = all,
             Meta = meta,
             Checkpoint = new Manifest
@@ -138,7 +137,7 @@ internal sealed class DiskJobs(WorkingState state, StoreWorker worker, FileSpace
         import.Writer?.Join();
         // If no job has run since another state was installed, that state's files are in this list too, and go with the next checkpoint.
         _importedBy = import.Writer;
-        _loadedFiles.AddRange(import.Files.Union(FilesOf(state.Log)));
+        _loadedFiles.AddRange(import.Files.Union(import.Writer?.Created ?? []));
         CountFiles();
         // A loaded state is already in a checkpoint. An installed one is not, and the old state's files still exist.
         _startsNewFile |= import.Writer is not null;
@@ -208,6 +207,17 @@ internal sealed class DiskJobs(WorkingState state, StoreWorker worker, FileSpace
         }
 
         state.Publish();
+    }
+
+    private List<JobRun> RunsToWrite(SegmentSource[] all)
+    {
+        int first = FirstToWrite();
+        // An ImportMerge may leave segments in memory between those in files.
+        List<JobRun> runs = [.. Enumerable.Range(0, first).Where(at => all[at].Segment.Extent is null).Select(at => new JobRun(at, [all[at]]))];
+        if (first < all.Length)
+            runs.Add(new JobRun(first, all[first..]));
+
+        return runs;
     }
 
     // Also rewrites earlier runs that are no larger than what follows them, so that small checkpoints do not leave small runs.

@@ -3,7 +3,7 @@ using Etcd.Server.Primitives;
 namespace Etcd.Server.Storage.Log;
 
 /// <summary>
-/// The revision log: segments in history order. The last one receives the appends. Segments at the end that no checkpoint has written yet are
+/// The revision log: segments in history order. The last one receives the appends. Segments that no checkpoint has written yet are
 /// only in memory; the others may be replaced by copies without dead records (<see cref="Replace"/>). <see cref="Segments"/> is a snapshot: a
 /// reader that holds it sees every record of its time, whatever is rewritten later. Writer thread only, apart from static members.
 /// </summary>
@@ -21,10 +21,7 @@ internal sealed class RevisionLog
     {
         _segments = segments;
         foreach (LogSegment segment in segments)
-        {
-            UsedBytes += segment.UsedBytes;
-            LiveBytes += segment.LiveBytes;
-        }
+            Count(segment, 1);
     }
 
     /// <summary>The current segments. The array never changes.</summary>
@@ -73,6 +70,25 @@ internal sealed class RevisionLog
         return _segments[^1].Commit(revision, bytes, tombstone, key);
     }
 
+    /// <summary>Adds a copy of a record.</summary>
+    public void Append(Revision revision, ReadOnlySpan<byte> record, bool tombstone, uint key)
+    {
+        record.CopyTo(Reserve(revision, record.Length));
+        Commit(revision, record.Length, tombstone, key);
+    }
+
+    /// <summary>Replaces a run of segments, which may be empty, with those of another log. Only for a log that is not in use yet.</summary>
+    public void Splice(int first, int count, RevisionLog other)
+    {
+        Invariant.Check(_lastSealed && other._lastSealed, "only sealed segments are spliced");
+        foreach (LogSegment segment in _segments.AsSpan(first, count))
+            Count(segment, -1);
+        foreach (LogSegment segment in other._segments)
+            Count(segment, 1);
+
+        _segments = [.. _segments.AsSpan(0, first), .. other._segments, .. _segments.AsSpan(first + count)];
+    }
+
     /// <summary>Marks a record as dropped by compaction.</summary>
     public void MarkDead(Revision revision)
     {
@@ -94,7 +110,7 @@ internal sealed class RevisionLog
         _lastSealed = true;
     }
 
-    /// <summary>Index of the first segment that is only in memory, or the number of segments.</summary>
+    /// <summary>Index of the first segment after the last one that is in a file.</summary>
     public int FirstUnwritten()
     {
         int at = _segments.Length;
@@ -167,6 +183,17 @@ internal sealed class RevisionLog
             Invariant.Fail($"revision {revision} is in the index and not in the log");
 
         return (segment, at);
+    }
+
+    private void Count(LogSegment segment, int sign)
+    {
+        UsedBytes += sign * segment.UsedBytes;
+        LiveBytes += sign * segment.LiveBytes;
+        if (segment.Extent is not null)
+            return;
+
+        UnwrittenBytes += sign * segment.UsedBytes;
+        UnwrittenLiveBytes += sign * segment.LiveBytes;
     }
 }
 

@@ -70,6 +70,7 @@ public sealed class AuthMatrixTests
         new("historypb.History/RevisionAt", new RevisionAtRequest(), Empty, null),
         new("restorepb.Restore/Prepare", new PrepareRequest(), Empty, Denied),
         new("restorepb.Restore/Switch", new SwitchRequest { Id = 5 }, Empty, Denied),
+        new("restorepb.Restore/SwitchKeepingLeases", new SwitchRequest { Id = 5 }, Empty, Denied),
         new("restorepb.Restore/Discard", new DiscardRequest { Id = 5 }, Empty, Denied),
         new("v3lockpb.Lock/Lock", new LockRequest { Name = Secret }, Empty, Denied, IsUnknown: true),
         new("v3lockpb.Lock/Lock", new LockRequest { Name = ByteString.CopyFromUtf8("second"), Lease = LeaseOfSecret }, Empty, Denied, IsUnknown: true),

@@ -144,6 +144,29 @@ public sealed class RestoreRefusalTests
     }
 
     [Fact]
+    public async Task Keeping_leases_is_refused_until_every_member_supports_it()
+    {
+        await using InProcessCluster cluster = await InProcessCluster.StartAsync(2);
+        RunningMember asked = cluster["m1"], older = cluster["m2"];
+        IRestores restores = asked.Member.Api.Restores;
+        byte[] snapshot = await SavedSnapshot.OfAsync(asked.Member);
+        await asked.PutAsync("k", "new");
+        // Fields 1000 and 1001, as versions that only know the exact restore announce them.
+        await AnnounceAsync(asked, [.. AttributesOfOlderVersion(older), 0xC0, 0x3E, 1, 0xC8, 0x3E, 1]);
+        PreparedSnapshot prepared = await restores.PrepareAsync(SavedSnapshot.Pieces(snapshot), 0, Cancel);
+
+        RestoreException refused = await Assert.ThrowsAsync<RestoreException>(() => restores.SwitchKeepingLeasesAsync(prepared.Id, Cancel));
+        Assert.Equal(
+            (RestoreRefusal.NotSupported, "member m2 runs an older version, which cannot keep leases during a restore"),
+            (refused.Why, refused.Message));
+        Assert.Equal("new", await asked.GetAsync("k"));
+
+        await AnnounceAsync(asked, AttributesCommand.Encode(older.Member.MemberId, older.Name, ["http://upgraded:2379"]));
+        await restores.SwitchKeepingLeasesAsync(prepared.Id, Cancel);
+        Assert.Null(await older.GetAsync("k"));
+    }
+
+    [Fact]
     public async Task A_member_whose_upgrade_becomes_known_a_moment_later_is_no_cause()
     {
         await using InProcessCluster cluster = await InProcessCluster.StartAsync(3);

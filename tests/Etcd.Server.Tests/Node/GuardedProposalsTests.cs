@@ -69,6 +69,14 @@ public sealed class GuardedProposalsTests
         Assert.Equal(RaftCommandKind.PrepareState, Kind(Assert.Single(Write())));
     }
 
+    [Fact]
+    public void Only_the_switch_that_a_member_does_not_know_is_dropped()
+    {
+        _cluster.Replace([Me, TestCluster.NewMember(2) with { SwitchesKeepingLeases = false }], [], null, null);
+        Propose(Command(RaftCommandKind.SwitchKeepingLeases, []), Command(RaftCommandKind.SwitchState, []));
+        Assert.Equal(RaftCommandKind.SwitchState, Kind(Assert.Single(Write())));
+    }
+
     /// <summary>The member that proposes the command may have applied more than the leader.</summary>
     [Theory]
     [InlineData(true)]

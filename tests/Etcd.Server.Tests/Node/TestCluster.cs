@@ -76,7 +76,12 @@ internal sealed class TestCluster
         Running.Where(m => !m.Node.LeadsIn.Equals(default(Term))).MaxBy(m => m.Node.LeadsIn.Value);
 
     public static Member NewMember(ulong id, bool isLearner = false) =>
-        new(new MemberId(id), [$"http://m{id}:2380"], isLearner, "", []) { ResetsLeaseCheckpoints = true, SwitchesState = true };
+        new(new MemberId(id), [$"http://m{id}:2380"], isLearner, "", [])
+        {
+            ResetsLeaseCheckpoints = true,
+            SwitchesState = true,
+            SwitchesKeepingLeases = true,
+        };
 
     /// <summary>A member that is to join: added to the membership by the test.</summary>
     public TestMember Join(Member member)

@@ -118,10 +118,9 @@ internal sealed class KvModel
         return outcome;
     }
 
-    /// <summary>The keys and leases become those of an earlier state. Their revisions stay as they were, and the history before is gone.</summary>
-    public void Restore(long saved, ImmutableSortedSet<long> leases)
+    /// <summary>The keys and leases become the given ones. Their revisions stay as they were, and the history before is gone.</summary>
+    public void Restore(ModelVersion[] back, ImmutableSortedSet<long> leases)
     {
-        ModelVersion[] back = [.. Range("", "\0", saved)];
         ModelVersion[] gone = [.. Live.ExceptBy(back.Select(static version => version.Key), static version => version.Key)];
         // The revision after the last one must be compacted, because that is where clients go on watching.
         long revision = Revision + 2;

@@ -94,10 +94,13 @@ internal sealed class SimRestorer(SimCluster cluster, SimRandom random)
         int choice = Insists ? 0 : random.Next(10);
         if (choice < 7)
         {
+            bool keepsLeases = random.Chance(0.5);
             Ask(
                 life,
-                $"switches to {id}",
-                () => life.Api.Member.Api.Restores.SwitchAsync(id, CancellationToken.None),
+                $"switches to {id}{(keepsLeases ? ", keeping leases" : "")}",
+                () => keepsLeases
+                    ? life.Api.Member.Api.Restores.SwitchKeepingLeasesAsync(id, CancellationToken.None)
+                    : life.Api.Member.Api.Restores.SwitchAsync(id, CancellationToken.None),
                 switched => cluster.History.Restores.OnSwitched(id, switched),
                 () => cluster.History.Restores.OnRefused(id));
         }

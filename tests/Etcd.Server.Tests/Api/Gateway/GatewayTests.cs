@@ -83,6 +83,7 @@ public sealed class GatewayTests : IAsyncLifetime
         /v3/restore/discard
         /v3/restore/prepare
         /v3/restore/switch
+        /v3/restore/switchkeepingleases
         /v3/watch
         """.ReplaceLineEndings("\n"),
         string.Join('\n', GatewayRoutes.Paths.Order(StringComparer.Ordinal)));
