@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text.RegularExpressions;
 using Etcd.CommandLine.Output;
 
 namespace Etcd.CommandLine.Parsing;
@@ -7,40 +8,69 @@ namespace Etcd.CommandLine.Parsing;
 /// <param name="Revision">The revision; 0 if it is none.</param>
 /// <param name="Time">The time; null if it is none.</param>
 /// <param name="Ago">How long ago; zero if it is neither.</param>
-public readonly record struct HistoryPoint(long Revision, DateTimeOffset? Time, TimeSpan Ago)
+public readonly partial record struct HistoryPoint(long Revision, DateTimeOffset? Time, TimeSpan Ago)
 {
-    // K is a zone such as Z or +02:00. Without one it is the time of this machine, and without a date it is today's.
-    private static readonly string[] TimeFormats =
-    [
-        "yyyy-MM-dd'T'HH:mm:ss.FFFFFFFK", "yyyy-MM-dd HH:mm:ss.FFFFFFFK", "yyyy-MM-dd'T'HH:mmK", "yyyy-MM-dd HH:mmK", "HH:mm:ss", "HH:mm",
-    ];
+    [GeneratedRegex(@"(?<![0-9.])([0-9]{1,9}(?:\.[0-9]{1,9})?)([dw])")]
+    private static partial Regex DaysOrWeeks { get; }
 
-    /// <summary>Reads a point.</summary>
+    [GeneratedRegex("(?<=[a-z]) (ago$)?")]
+    private static partial Regex Filler { get; }
+
+    /// <summary>Reads a point. A time without a zone is local, and one without a date is today's.</summary>
     /// <param name="flag">The flag that has it, such as --to.</param>
     /// <param name="text">Its value.</param>
-    /// <exception cref="CommandFailedException">It is none of these.</exception>
-    public static HistoryPoint Parse(string flag, string text)
+    /// <param name="clock">The current time and the local zone; null for the system's.</param>
+    /// <exception cref="CommandFailedException">It is none of these, or a time that is not exactly one instant in the past.</exception>
+    public static HistoryPoint Parse(string flag, string text, TimeProvider? clock = null)
     {
+        string given = $"{flag} {GoText.Quote(text)}";
+        text = text.Trim();
         if (long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out long revision) && revision > 0)
             return new HistoryPoint(revision, null, default);
 
-        if (DateTimeOffset.TryParseExact(text, TimeFormats, CultureInfo.InvariantCulture, DateTimeStyles.AssumeLocal, out DateTimeOffset time)
-            && time > DateTimeOffset.UnixEpoch)
-        {
-            return new HistoryPoint(0, time, default);
-        }
+        if (TypedTime.Parse(text) is { } time)
+            return new HistoryPoint(0, PastInstant(time, given, clock ?? TimeProvider.System), default);
 
+        return DurationOf(text) is { Ticks: > 0 } ago
+            ? new HistoryPoint(0, null, ago)
+            : throw Refuse($"{given} is no revision (1042), duration (10m) or time (2026-05-01T14:00:00Z, 14:00)");
+    }
+
+    private static DateTimeOffset PastInstant(TypedTime time, string given, TimeProvider clock) => time.Instants(clock) switch
+    {
+        [] => throw Refuse($"{given} does not exist in the local time zone: the clocks were set forward then. Add a UTC offset, or Z for UTC"),
+        [var first, ..] when first > clock.GetUtcNow() =>
+            throw Refuse($"{given} is in the future: this machine's clock shows {Format(clock.GetLocalNow())}. {RemedyForFuture(time, clock)}"),
+        [var only] => only,
+        var both => throw Refuse($"{given} is ambiguous: the clocks were set back then. Use {Format(both)}"),
+    };
+
+    private static string RemedyForFuture(TypedTime time, TimeProvider clock) =>
+        time.Date is null && (time with { Date = time.Today(clock).AddDays(-1) }).Instants(clock) is [_, ..] yesterday
+            ? $"For yesterday, use {Format(yesterday)}"
+            : "Use an earlier time, a duration (10m) or a revision";
+
+    /// <summary>A duration of Go, which may also have days (of 24 hours) and weeks: <c>1d12h</c>, <c>1h 30m ago</c>.</summary>
+    private static TimeSpan? DurationOf(string text)
+    {
         try
         {
-            if (GoValue.ParseDuration(text) is var ago && ago > TimeSpan.Zero)
-                return new HistoryPoint(0, null, ago);
+            return GoValue.ParseDuration(DaysOrWeeks.Replace(Filler.Replace(text, ""), InHours));
         }
         catch (FormatException)
         {
-            // Refused below, with all that it may be.
+            return null;
         }
-
-        throw new CommandFailedException(
-            ExitCodes.BadArguments, $"{flag} {GoText.Quote(text)} is no revision (1042), duration (10m) or time (2026-05-01T14:00:00Z, 14:00)");
     }
+
+    private static string InHours(Match part)
+    {
+        decimal days = decimal.Parse(part.Groups[1].Value, CultureInfo.InvariantCulture) * (part.Groups[2].Value == "w" ? 7 : 1);
+        return string.Create(CultureInfo.InvariantCulture, $"{days * 24}h");
+    }
+
+    private static string Format(params DateTimeOffset[] times) =>
+        string.Join(" or ", times.Select(static time => time.ToString("yyyy-MM-dd'T'HH:mm:sszzz", CultureInfo.InvariantCulture)));
+
+    private static CommandFailedException Refuse(string cause) => new(ExitCodes.BadArguments, cause);
 }
