@@ -22,6 +22,9 @@ public enum EtcdRollbackAction
     /// <summary>Keep it, because somebody has written it since the rollback began.</summary>
     Keep,
 
-    /// <summary>Leave it as it is, because its lease has ended.</summary>
+    /// <summary>Leave it as it is, because its lease has ended, or it had one and <see cref="EtcdRollbackOptions.KeepLeases"/> is set.</summary>
     LeaveOut,
+
+    /// <summary>Leave it as it is, because it has a lease now and <see cref="EtcdRollbackOptions.KeepLeases"/> is set.</summary>
+    KeepLeased,
 }

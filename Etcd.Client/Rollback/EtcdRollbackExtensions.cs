@@ -9,13 +9,14 @@ public static class EtcdRollbackExtensions
     /// <para>Several transactions are not one: with more than about a hundred changed keys, others see some keys rolled back before the rest. A key that
     /// somebody else writes after the rollback has begun is kept and reported. Keys that are as they were are not written.</para>
     /// <para>Before the first write, the rollback reads all it needs, and checks that the user may write the keys and that there is space. Keys get back
-    /// their lease if it still lives; <see cref="EtcdRollbackOptions.EndedLeases"/> says what happens to the others.</para>
+    /// their lease if it still lives; <see cref="EtcdRollbackOptions.EndedLeases"/> says what happens to the others. If the range may contain
+    /// locks or elections, set <see cref="EtcdRollbackOptions.KeepLeases"/>.</para>
     /// </summary>
     /// <param name="client">The client. Its namespace applies.</param>
     /// <param name="range">The keys.</param>
     /// <param name="to">The revision or time whose state comes back.</param>
     /// <param name="options">Options; null for the defaults.</param>
-    /// <param name="cancellationToken">Stops between two transactions. What was written stays.</param>
+    /// <param name="cancellationToken">Stops the rollback. What was written stays; see <see cref="EtcdRollbackOptions.BeforeFirstWrite"/>.</param>
     /// <returns>What was restored, deleted and kept.</returns>
     /// <exception cref="EtcdCompactedException">The history does not reach back that far. Nothing was written.</exception>
     /// <exception cref="EtcdRollbackStoppedException">It failed after the first write.</exception>
@@ -71,6 +72,7 @@ public static class EtcdRollbackExtensions
     {
         options ??= new EtcdRollbackOptions();
         ArgumentOutOfRangeException.ThrowIfLessThan(options.PageSize, 1, nameof(options));
+        ArgumentNullException.ThrowIfNull(options.Exclude, nameof(options));
         return options;
     }
 }

@@ -6,6 +6,22 @@ public sealed record EtcdRollbackOptions : EtcdCallOptions
     /// <summary>What to do with keys whose lease has ended since. By default they are left as they are.</summary>
     public EtcdEndedLeasePolicy EndedLeases { get; init; }
 
+    /// <summary>
+    /// Whether to leave alone every key that has a lease now or had one then, so that no lock changes hands and no released one is revived.
+    /// <see cref="EtcdRollbackResult.Leased"/> and <see cref="EtcdRollbackResult.LeftOut"/> report those that differ. The one exception is
+    /// <see cref="EtcdEndedLeasePolicy.RestoreWithoutLease"/>, which still applies to keys that have no lease now. False by default.
+    /// </summary>
+    public bool KeepLeases { get; init; }
+
+    /// <summary>Keys to neither change nor report, such as those that are rewritten all the time. The client's namespace applies.</summary>
+    public IReadOnlyList<EtcdRange> Exclude { get; init; } = [];
+
+    /// <summary>
+    /// Called once, before the first write, with the result that the rollback then fills in. Its revisions tell how to finish or undo a rollback
+    /// that is cancelled or killed. Not called if there is nothing to write.
+    /// </summary>
+    public Action<EtcdRollbackResult>? BeforeFirstWrite { get; init; }
+
     /// <summary>Is told of each key right after it was written or kept, in the order of the keys. Called one at a time.</summary>
     public IProgress<EtcdRollbackChange>? Progress { get; init; }
 

@@ -7,6 +7,7 @@ public sealed class EtcdRollbackResult
     private readonly List<EtcdKey> _deleted = [];
     private readonly List<EtcdKey> _kept = [];
     private readonly List<EtcdKey> _leftOut = [];
+    private readonly List<EtcdKey> _leased = [];
 
     internal EtcdRollbackResult(long revision, long revisionBefore)
     {
@@ -35,8 +36,11 @@ public sealed class EtcdRollbackResult
     /// <summary>The keys that were kept, because somebody had written them since the rollback began.</summary>
     public IReadOnlyList<EtcdKey> Kept => _kept;
 
-    /// <summary>The keys that were left as they were, because their lease had ended.</summary>
+    /// <summary>The keys that had a lease then and were not revived; see <see cref="EtcdRollbackAction.LeaveOut"/>.</summary>
     public IReadOnlyList<EtcdKey> LeftOut => _leftOut;
+
+    /// <summary>The keys that differ but were kept, because they have a live lease; see <see cref="EtcdRollbackOptions.KeepLeases"/>.</summary>
+    public IReadOnlyList<EtcdKey> Leased => _leased;
 
     internal void Add(EtcdRollbackChange change, bool countOnly)
     {
@@ -54,6 +58,7 @@ public sealed class EtcdRollbackResult
         {
             EtcdRollbackAction.Keep => _kept,
             EtcdRollbackAction.LeaveOut => _leftOut,
+            EtcdRollbackAction.KeepLeased => _leased,
             _ when countOnly => null,
             EtcdRollbackAction.Restore => _restored,
             _ => _deleted,

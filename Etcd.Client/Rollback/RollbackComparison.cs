@@ -50,6 +50,12 @@ internal sealed class RollbackComparison(IEtcdClient client, EtcdRange range, Et
     public EtcdLeaseId LeaseOf(EtcdKeyValue then) =>
         options.EndedLeases == EtcdEndedLeasePolicy.RestoreWithoutLease && !_leases.GetValueOrDefault(then.Lease) ? EtcdLeaseId.None : then.Lease;
 
+    /// <summary>
+    /// Whether a key must stay because of its lease. This cannot race with locks: each write is conditional on the mod revision that was
+    /// compared, and attaching a lease changes that.
+    /// </summary>
+    public bool KeepsForLease(EtcdKeyValue? now) => options.KeepLeases && now is { Lease.IsNone: false };
+
     /// <summary>Whether a key is as a change would make it.</summary>
     public bool IsDone(EtcdRollbackChange change, EtcdKeyValue? now) => change.Action == EtcdRollbackAction.Delete
         ? now is null
@@ -60,14 +66,27 @@ internal sealed class RollbackComparison(IEtcdClient client, EtcdRange range, Et
 
     private async ValueTask<EtcdRollbackChange?> DecideAsync(EtcdKeyValue? then, EtcdKeyValue? now, CancellationToken cancellation)
     {
+        EtcdKey key = (then ?? now)!.Key;
+        if (options.Exclude.Any(excluded => excluded.Contains(key)))
+            return null;
+
+        if (KeepsForLease(now))
+            return then?.Lease == now!.Lease && then.Value == now.Value ? null : new EtcdRollbackChange(EtcdRollbackAction.KeepLeased, then, now);
+
         if (then is null)
             return new EtcdRollbackChange(EtcdRollbackAction.Delete, null, now);
 
-        bool isAlive = then.Lease.IsNone || await IsAliveAsync(then.Lease, cancellation).ConfigureAwait(false);
         var restore = new EtcdRollbackChange(EtcdRollbackAction.Restore, then, now);
-        return isAlive || options.EndedLeases == EtcdEndedLeasePolicy.RestoreWithoutLease
+        return then.Lease.IsNone || await RevivesAsync(then.Lease, cancellation).ConfigureAwait(false)
             ? IsDone(restore, now) ? null : restore
             : restore with { Action = EtcdRollbackAction.LeaveOut };
+    }
+
+    private async ValueTask<bool> RevivesAsync(EtcdLeaseId lease, CancellationToken cancellation)
+    {
+        bool ifAlive = !options.KeepLeases;
+        bool ifEnded = options.EndedLeases == EtcdEndedLeasePolicy.RestoreWithoutLease;
+        return (ifAlive || ifEnded) && (await IsAliveAsync(lease, cancellation).ConfigureAwait(false) ? ifAlive : ifEnded);
     }
 
     private async ValueTask<bool> IsAliveAsync(EtcdLeaseId lease, CancellationToken cancellation)

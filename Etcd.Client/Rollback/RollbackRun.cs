@@ -32,6 +32,7 @@ internal sealed class RollbackRun(IEtcdClient client, EtcdRange range, EtcdRollb
 
     // Whether an answer was lost, so that no failure may claim that nothing was written.
     private bool _mayHaveWritten;
+    private Action<EtcdRollbackResult>? _beforeFirstWrite = options.BeforeFirstWrite;
 
     public async ValueTask<EtcdRollbackResult> RunAsync(long revision)
     {
@@ -252,6 +253,9 @@ internal sealed class RollbackRun(IEtcdClient client, EtcdRange range, EtcdRollb
 
     private async ValueTask CommitAsync(EtcdRollbackChange[] writes, EtcdRollbackResult result)
     {
+        _beforeFirstWrite?.Invoke(result);
+        _beforeFirstWrite = null;
+
         // Each key has its own condition, so one that somebody has written keeps no other from being rolled back.
         EtcdOp<EtcdRangeResult>[] reads = [.. writes.Select(change => EtcdOp.Get(change.Key))];
         EtcdTxn[] each = [.. writes.Select((change, i) => new EtcdTxn()
@@ -302,8 +306,11 @@ internal sealed class RollbackRun(IEtcdClient client, EtcdRange range, EtcdRollb
         ? EtcdOp.Delete(change.Key)
         : EtcdOp.Put(change.Key, isQuestion ? default : change.Then!.Value, new EtcdPutOptions { Lease = _comparison.LeaseOf(change.Then!) });
 
-    private void Report(EtcdRollbackChange change, bool isWritten, EtcdKeyValue? found, EtcdRollbackResult result) =>
-        Report(isWritten || _comparison.IsDone(change, found) ? change : change with { Action = EtcdRollbackAction.Keep, Now = found }, result);
+    private void Report(EtcdRollbackChange change, bool isWritten, EtcdKeyValue? found, EtcdRollbackResult result)
+    {
+        EtcdRollbackAction keep = _comparison.KeepsForLease(found) ? EtcdRollbackAction.KeepLeased : EtcdRollbackAction.Keep;
+        Report(isWritten || _comparison.IsDone(change, found) ? change : change with { Action = keep, Now = found }, result);
+    }
 
     private void Report(EtcdRollbackChange change, EtcdRollbackResult result)
     {

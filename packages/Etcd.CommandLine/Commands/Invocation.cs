@@ -50,6 +50,9 @@ public sealed class Invocation
     /// <summary>The value of a flag as it was given, or its default.</summary>
     public string TextOf(IFlag flag) => Given.LastOrDefault(g => g.Flag == flag)?.Value ?? flag.DefaultText;
 
+    /// <summary>Each value of a repeatable flag as it was given.</summary>
+    public IEnumerable<string> TextsOf(IFlag flag) => Given.Where(g => g.Flag == flag).Select(g => g.Value);
+
     /// <summary>Whether the command line or an environment variable has the flag.</summary>
     public bool Has(IFlag flag) => Given.Any(g => g.Flag == flag);
 

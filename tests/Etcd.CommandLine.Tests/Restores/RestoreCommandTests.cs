@@ -61,7 +61,7 @@ public sealed class RestoreCommandTests : IAsyncLifetime
                 "all members have revision 2 with 1 key",
                 $"saved the present state, revision 4, in {saved}",
                 "restored: revision 6 has the keys of revision 2",
-                $"to go back: etcdctl restore '{saved.Replace("'", @"'\''", StringComparison.Ordinal)}'",
+                $"to go back: etcdctl --endpoints={_member.Url} restore '{saved.Replace("'", @"'\''", StringComparison.Ordinal)}'",
                 "",
             ],
             steps);
@@ -71,6 +71,30 @@ public sealed class RestoreCommandTests : IAsyncLifetime
         Assert.Equal("""{"revision":4,"keys":2,"revision_before":6,"revision_after":8}""", back.ToJsonString());
         Assert.Equal(New, await KeysAsync());
         Assert.Equal(["archive", "it's.db", "old.db"], Directory.EnumerateFileSystemEntries(_temp.Path).Select(Path.GetFileName).Order(StringComparer.Ordinal));
+    }
+
+    [Fact]
+    public async Task Locks_change_hands_only_in_the_exact_mode()
+    {
+        string revoked = (await SucceedAsync("lease", "grant", "600")).Split(' ')[1];
+        await SucceedAsync("put", "lock/released", "a", $"--lease={revoked}");
+        await SucceedAsync("snapshot", "save", _temp.File("locked.db"));
+        await SucceedAsync("lease", "revoke", revoked);
+        string live = (await SucceedAsync("lease", "grant", "600")).Split(' ')[1];
+        await SucceedAsync("put", "lock/held", "b", $"--lease={live}");
+        await SucceedAsync("del", "size");
+
+        Assert.EndsWith(
+            "kept, on live leases: 1 key, 1 lease\n  lock/held\nnot revived, leased in the snapshot: 1 key, 1 lease\n  lock/released\n",
+            await SucceedAsync("restore", _temp.File("locked.db"), "--no-backup"),
+            StringComparison.Ordinal);
+        Assert.Equal("color\nred\nlock/held\nb\nsize\n4\n", await KeysAsync());
+        Assert.Equal($"found 1 leases\n{live}\n", await SucceedAsync("lease", "list"));
+
+        CommandResult exact = await RunAsync(["restore", _temp.File("locked.db"), "--exact", "--backup", _temp.File("before.db")]);
+        Assert.StartsWith("Warning: --exact ", exact.Stderr, StringComparison.Ordinal);
+        Assert.EndsWith(" --exact\n", exact.Stdout, StringComparison.Ordinal);
+        Assert.Equal("color\nred\nlock/released\na\nsize\n4\n", await KeysAsync());
     }
 
     /// <summary>A file is saved before the switch, so a busy cluster loses what is written in between.</summary>
@@ -109,7 +133,7 @@ public sealed class RestoreCommandTests : IAsyncLifetime
                 "all members have revision 2 with 1 key",
                 "the archive has the present state, revision 4",
                 "restored: revision 6 has the keys of revision 2",
-                $"to go back: etcdctl restore --archive {Archive} --to 4",
+                $"to go back: etcdctl --endpoints={_member.Url} restore --archive {Archive} --to 4",
                 "",
             ],
             steps);

@@ -1,4 +1,5 @@
 using Etcd.Client;
+using Etcd.Ctl;
 using Etcd.TestKit.Members;
 using Etcd.TestKit.Processes;
 
@@ -7,7 +8,7 @@ namespace Etcd.CommandLine.Tests.Rollback;
 /// <summary>Goal: <c>etcdctl rollback</c> does what it says, and nothing unless it was told which keys and when.</summary>
 public sealed class RollbackCommandTests : IAsyncLifetime
 {
-    private readonly FakeTimeProvider _clock = new(new DateTimeOffset(2030, 1, 1, 0, 0, 0, TimeSpan.Zero));
+    private readonly FakeTimeProvider _clock = new(new DateTimeOffset(2020, 1, 1, 0, 0, 0, TimeSpan.Zero));
     private InProcessMember _member = null!;
 
     public async ValueTask InitializeAsync()
@@ -29,15 +30,16 @@ public sealed class RollbackCommandTests : IAsyncLifetime
     [Theory]
     [InlineData("10m")]
     [InlineData("4")]
-    [InlineData("2030-01-01T00:10:00Z")]
-    [InlineData("2030-01-01T02:10:00.5+02:00")]
+    [InlineData("2020-01-01T00:10:00Z")]
+    [InlineData("2020-01-01T02:10:00.5+02:00")]
     public async Task Keys_are_brought_back(string to)
     {
         Assert.Equal(
             "config/color: \"red\" -> \"blue\"\nconfig/new: \"x\" -> (none)\nconfig/size: (none) -> \"4\"\n3 keys would change, to the state at revision 4\n",
             await SucceedAsync("rollback", "--prefix", "config/", "--to", to, "--dry-run"));
         Assert.Equal(
-            "2 restored, 1 deleted, as at revision 4\nto undo it, roll back to revision 8\n", await SucceedAsync("rollback", "--prefix", "config/", "--to", to));
+            $"2 restored, 1 deleted, as at revision 4\nto undo it: etcdctl --endpoints={_member.Url} rollback --to 8 --prefix config/\n",
+            await SucceedAsync("rollback", "--prefix", "config/", "--to", to));
         Assert.Equal("config/color\nblue\nconfig/size\n4\nother\n2\n", await SucceedAsync("get", "--prefix", ""));
 
         await SucceedAsync("rollback", "--all", "--to", "8");
@@ -60,10 +62,14 @@ public sealed class RollbackCommandTests : IAsyncLifetime
     [InlineData("Error: rollback needs --to with a revision, a duration or a time", "--prefix", "config/")]
     [InlineData("Error: --to \"yesterday\" is no revision (1042), duration (10m) or time (2026-05-01T14:00:00Z, 14:00)", "--all", "--to", "yesterday")]
     [InlineData("Error: --to \"0\" is no revision (1042), duration (10m) or time (2026-05-01T14:00:00Z, 14:00)", "--all", "--to", "0")]
+    [InlineData("Error: --exclude needs a prefix", "--all", "--to", "4", "--exclude", "")]
+    [InlineData(
+        "Error: --exclude \"new\" is outside the keys to roll back; give the prefix from the start of the key",
+        "--prefix", "config/", "--to", "4", "--exclude", "new")]
     [InlineData("Error: --all takes no key", "--all", "config/", "--to", "4")]
     [InlineData("Error: range_end must come after the key", "other", "config/", "--to", "4")]
     [InlineData("Error: fields not supported as output format", "--all", "--to", "4", "-w", "fields")]
-    [InlineData("Error: Times are known back to 2030-01-01 00:00:01Z, not to 2029-12-31 00:25:00Z.", "--all", "--to", "24h")]
+    [InlineData("Error: Times are known back to 2020-01-01 00:00:01Z, not to 2019-12-31 00:25:00Z.", "--all", "--to", "24h")]
     public async Task A_mistake_is_named_and_changes_nothing(string cause, params string[] arguments)
     {
         CommandResult result = await RunAsync(["rollback", .. arguments]);
@@ -96,9 +102,50 @@ public sealed class RollbackCommandTests : IAsyncLifetime
         await SucceedAsync("lease", "revoke", lease.ToString());
 
         Assert.Equal(
-            "worker: left as it is, its lease has ended\n0 restored, 0 deleted, as at revision 9\n", await SucceedAsync("rollback", "worker", "--to", "9"));
+            "worker: not revived, it had a lease\n0 restored, 0 deleted, as at revision 9\n", await SucceedAsync("rollback", "worker", "--to", "9"));
         await SucceedAsync("rollback", "worker", "--to", "9", "--restore-without-lease");
         Assert.Equal("worker\nhere\n", await SucceedAsync("get", "worker"));
+    }
+
+    [Fact]
+    public async Task Locks_change_hands_only_in_the_exact_mode()
+    {
+        string lease = (await SucceedAsync("lease", "grant", "600")).Split(' ')[1];
+        await SucceedAsync("put", "lock/released", "a", $"--lease={lease}");
+        await SucceedAsync("del", "lock/released");
+        await SucceedAsync("put", "lock/held", "b", $"--lease={lease}");
+
+        Assert.EndsWith("\n0 keys would change, to the state at revision 9\n", await SucceedAsync("rollback", "--all", "--to", "9", "--dry-run"), StringComparison.Ordinal);
+        Assert.Equal(
+            "lock/released: not revived, it had a lease\nlock/held: left as it is, it has a live lease\n0 restored, 0 deleted, as at revision 9\n",
+            await SucceedAsync("rollback", "--all", "--to", "9"));
+        Assert.Equal("lock/held\nb\n", await SucceedAsync("get", "--prefix", "lock/"));
+
+        CommandResult exact = await RunAsync(["rollback", "--all", "--to", "9", "--exact"]);
+        Assert.StartsWith("Warning: --exact ", exact.Stderr, StringComparison.Ordinal);
+        Assert.EndsWith("rollback --to 11 --exact --all\n", exact.Stdout, StringComparison.Ordinal);
+        Assert.Equal("lock/released\na\n", await SucceedAsync("get", "--prefix", "lock/"));
+    }
+
+    [Fact]
+    public async Task Excluded_keys_stay()
+    {
+        await SucceedAsync("rollback", "--all", "--to", "4", "--exclude", "config/n", "--exclude", "other");
+        Assert.Equal("config/color\nblue\nconfig/new\nx\nconfig/size\n4\nother\n2\n", await SucceedAsync("get", "--prefix", ""));
+    }
+
+    [Theory]
+    [InlineData("--user=root:secret")]
+    [InlineData("--user=root", "--password=secret")]
+    public async Task Printed_commands_name_the_cluster_and_the_user_but_no_password(params string[] login)
+    {
+        await SucceedAsync("user", "add", "root:secret");
+        await SucceedAsync("auth", "enable");
+        var variables = new Dictionary<string, string> { ["ETCDCTL_ENDPOINTS"] = _member.Url };
+        CommandResult result = await Ctl.RunAsync(new EtcdctlCommand(), ["rollback", "other", "--to", "10m", .. login], variables: variables);
+        string program = OperatingSystem.IsWindows() ? "etcdctl" : $"ETCDCTL_ENDPOINTS={_member.Url} etcdctl";
+        Assert.Contains($"to finish it: {program} --user=root rollback --to 4 other\n", result.Stderr, StringComparison.Ordinal);
+        Assert.DoesNotContain("secret", result.Stdout + result.Stderr, StringComparison.Ordinal);
     }
 
     private async Task<string> SucceedAsync(params string[] arguments)

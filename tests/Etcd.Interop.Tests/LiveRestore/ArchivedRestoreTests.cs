@@ -52,7 +52,7 @@ public sealed class ArchivedRestoreTests : IDisposable
         await cluster.MakeLeaderAsync(cluster.Members.First(member => member != leader), Token);
         await client.Kv.PutAsync("later", "", cancellationToken: Token);
         string back = Assert.Single(told.Split('\n'), line => line.StartsWith(BackWith, StringComparison.Ordinal));
-        Assert.Equal($"{BackWith}restore --archive {archive} --to {last}", back);
+        Assert.Equal($"{BackWith}--endpoints={cluster.Endpoints} restore --archive {archive} --to {last}", back);
         await RunAsync(cluster, back[BackWith.Length..].Split(' '));
         Assert.Equal(88, await CountAsync(cluster, "then"));
         Assert.Equal("now", (await client.Kv.GetAsync("k0", cancellationToken: Token))!.Value.ToString());

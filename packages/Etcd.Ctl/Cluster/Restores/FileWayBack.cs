@@ -24,7 +24,7 @@ internal sealed class FileWayBack : IWayBack
     public FileWayBack(ServerConnection server, string path)
     {
         _server = server;
-        _path = path.Length > 0 ? path : "before-restore-" + DateTime.UtcNow.ToString("yyyyMMdd'T'HHmmss'Z'", CultureInfo.InvariantCulture) + ".db";
+        _path = path.Length > 0 ? path : UnusedName();
     }
 
     /// <inheritdoc/>
@@ -83,16 +83,30 @@ internal sealed class FileWayBack : IWayBack
         if (replacedRevision <= _revision)
             return null;
 
-        // It may have some of them, and only the file itself tells.
-        using var database = EtcdDatabase.Open(_path, LockWait.Default);
-        long last = DatabaseStatus.Of(database).Revision;
-        return last < replacedRevision
-            ? $"revisions {GoText.Number(last + 1)} to {GoText.Number(replacedRevision)} were written after the present state was saved, and are lost"
-            : null;
+        try
+        {
+            // It may have some of them, and only the file itself tells.
+            using var database = EtcdDatabase.Open(_path, LockWait.Default);
+            long last = DatabaseStatus.Of(database).Revision;
+            return last < replacedRevision
+                ? $"revisions {GoText.Number(last + 1)} to {GoText.Number(replacedRevision)} were written after the present state was saved, and are lost"
+                : null;
+        }
+        catch (Exception e) when (e is IOException or InvalidDataException or UnauthorizedAccessException)
+        {
+            throw new IOException($"the snapshot was restored, but the previous state in {_path} cannot be read: {e.Message}", e);
+        }
     }
 
     /// <inheritdoc/>
-    public string ArgumentsAfter(long replacedRevision) => ShellWord.Of(_path);
+    public string ArgumentsAfter(long replacedRevision) => ShellWord.Of(Path.GetFullPath(_path));
+
+    // A script may go back within the same second.
+    private static string UnusedName()
+    {
+        string stem = "before-restore-" + DateTime.UtcNow.ToString("yyyyMMdd'T'HHmmss'Z'", CultureInfo.InvariantCulture);
+        return Enumerable.Range(1, int.MaxValue).Select(n => n == 1 ? $"{stem}.db" : $"{stem}-{n}.db").First(static name => !Path.Exists(name));
+    }
 
     private FileStream Create()
     {

@@ -3,6 +3,7 @@ using Etcd.CommandLine;
 using Etcd.CommandLine.Commands;
 using Etcd.CommandLine.Parsing;
 using Etcd.Ctl.Connection;
+using Etcd.Ctl.Keys;
 using Etcd.Protocol.Etcdserverpb;
 using Etcd.Utl;
 using Etcd.Utl.Archives;
@@ -26,6 +27,7 @@ internal sealed class RestoreCommand : ClientCommand
     private readonly Flag<string> _backup = Flag.Text("backup", "file to create with the present state; if not given, the archive has it, or a file in this folder gets it");
     private readonly Flag<bool> _noBackup = Flag.Switch("no-backup", "do not keep the present state");
     private readonly Flag<bool> _dryRun = Flag.Switch("dry-run", "only show what would be restored");
+    private readonly Flag<bool> _exact = ExactMode.NewFlag();
 
     public RestoreCommand()
         : base("restore [options] {<filename> | --archive <place> --to <time>}", "Gives the running cluster the keys of a snapshot or of an earlier time", CommandGroups.Maintenance)
@@ -36,13 +38,15 @@ internal sealed class RestoreCommand : ClientCommand
         Add(_backup);
         Add(_noBackup);
         Add(_dryRun);
+        Add(_exact);
     }
 
     public override string Details => """
         Gives the running cluster the keys of a snapshot or of an earlier time.
 
-        All members get and check the keys first. Then they switch to them in one step, or stay as they are. Keys and leases are replaced; members, users,
-        roles and alarms stay. Watches end as after a compaction, and clients read anew. The present state is kept, and the last line says how to go back.
+        All members get and check the keys first. Then they switch to them in one step, or stay as they are. Members, users, roles and alarms stay.
+        So do leases and their keys, such as locks, and the snapshot's are not revived; --exact replaces them too.
+        Watches end as after a compaction, and clients read again. The present state is kept, and the last line says how to go back.
         All members must run and be of this server; the user must be root. To undo changes of some keys only, use "etcdctl rollback".
 
           etcdctl restore backup.db
@@ -53,11 +57,20 @@ internal sealed class RestoreCommand : ClientCommand
     public override async Task RunAsync(Invocation call, CancellationToken cancellation)
     {
         Check(call);
+        if (call.Get(_exact))
+            ExactMode.Warn(call);
+
         await using var server = ServerConnection.Open(call);
         var steps = new Steps(call, server.Style.Format == "simple");
+        // So that the prepared snapshot is discarded, and no scratch files are left.
+        using var interruption = new Interruption(cancellation);
         try
         {
-            await RunAsync(server, call, steps, cancellation);
+            await RunAsync(server, call, steps, interruption.Token);
+        }
+        catch (OperationCanceledException e) when (interruption.Token.IsCancellationRequested)
+        {
+            throw new CommandFailedException(ExitCodes.Interrupted, "interrupted; nothing was changed", e);
         }
         catch (Exception e) when (Explain(e) is { } failure)
         {
@@ -117,11 +130,11 @@ internal sealed class RestoreCommand : ClientCommand
         if (back is not null)
             steps.Tell(await back.KeepAsync(prepared.Header.Revision, cancellation));
 
-        EtcdRestoreResult result = await SwitchAsync(prepared, options, back, cancellation);
+        EtcdRestoreResult result = await SwitchAsync(call, prepared, options, back, cancellation);
         if (back?.LostAfter(result.ReplacedRevision) is { } lost)
             steps.Tell(lost);
 
-        server.Answer(RestoreOutput.Done(prepared, result, back));
+        server.Answer(RestoreOutput.Done(prepared, result, back, GoBack(call, back, result.ReplacedRevision)));
     }
 
     private async Task<RestoreTarget> ReadAsync(
@@ -134,22 +147,40 @@ internal sealed class RestoreCommand : ClientCommand
         return await RestoreTarget.OfArchiveAsync(archive, call.Get(_scratch), cancellation);
     }
 
-    private static async Task<EtcdRestoreResult> SwitchAsync(
-        EtcdPreparedRestore prepared, EtcdCallOptions? options, IWayBack? back, CancellationToken cancellation)
+    private async Task<EtcdRestoreResult> SwitchAsync(
+        Invocation call, EtcdPreparedRestore prepared, EtcdCallOptions? options, IWayBack? back, CancellationToken cancellation)
     {
+        cancellation.ThrowIfCancellationRequested();
+        bool isExact = call.Get(_exact);
         try
         {
-            return await prepared.SwitchAsync(options, cancellation);
+            return await (isExact ? prepared.SwitchAsync(options, cancellation) : prepared.SwitchKeepingLeasesAsync(options, cancellation));
         }
-        catch (EtcdException e) when (e.OutcomeUnknown)
+        catch (EtcdException e) when (!isExact && e is { ErrorId: null, Code: StatusCode.Unimplemented or StatusCode.FailedPrecondition })
+        {
+            string cause = e.Code == StatusCode.FailedPrecondition && Explain(e) is { } refusal
+                ? refusal.Message
+                : "a member runs an older version, which cannot keep leases during a restore";
+            throw new CommandFailedException(
+                ExitCodes.Error, $"{cause}. Nothing was changed. Upgrade all members, or stop all users of locks and add --exact", e);
+        }
+        catch (Exception e) when (e is OperationCanceledException or EtcdException { OutcomeUnknown: true })
         {
             // From here on it is certain to stay as it is.
             await prepared.DisposeAsync();
-            string kept = back?.Kept is { } place ? $"; what was there before is in {place}" : "";
+            string kept = back?.Kept is { } place
+                ? $"; the old ones are in {place}\nto go back: {GoBack(call, back, prepared.Header.Revision)}"
+                : "";
             throw new CommandFailedException(
-                ExitCodes.Error, $"the answer was lost, so the cluster has either its old keys or the restored ones: look at them before you try again{kept} ({e.Message})", e);
+                ExitCodes.Error,
+                $"no response to the switch ({e.Message}), so the cluster has either its old keys or the restored ones: check before you try again{kept}",
+                e);
         }
     }
+
+    /// <summary>The command that brings back the replaced state; null if that was not kept.</summary>
+    private string? GoBack(Invocation call, IWayBack? back, long replacedRevision) =>
+        back is null ? null : $"{ProgramLine.Of(call)} restore {back.ArgumentsAfter(replacedRevision)}{(call.Get(_exact) ? " --exact" : "")}";
 
     private static async Task<ResponseHeader> PresentAsync(KV.KVClient keys, CancellationToken cancellation) =>
         (await keys.RangeAsync(new RangeRequest { Key = ByteString.CopyFrom(0), CountOnly = true }, cancellationToken: cancellation)).Header;

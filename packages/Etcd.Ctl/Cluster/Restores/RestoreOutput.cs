@@ -1,6 +1,7 @@
 using System.Globalization;
 using Etcd.Client;
 using Etcd.CommandLine.Output;
+using Etcd.Ctl.Keys;
 using Etcd.Utl.Databases;
 
 namespace Etcd.Ctl.Cluster.Restores;
@@ -36,13 +37,16 @@ internal static class RestoreOutput
     /// <param name="target">The state that was restored.</param>
     /// <param name="result">The result.</param>
     /// <param name="back">Where the state before is kept; null for nowhere.</param>
-    public static Answer Done(EtcdPreparedRestore target, EtcdRestoreResult result, IWayBack? back) => new()
+    /// <param name="goBack">The command that brings it back; null if there is none.</param>
+    public static Answer Done(EtcdPreparedRestore target, EtcdRestoreResult result, IWayBack? back, string? goBack) => new()
     {
         Simple = output =>
         {
             output.WriteLine($"restored: revision {GoText.Number(result.Revision)} has the keys of revision {GoText.Number(target.Revision)}");
-            if (CommandOf(result, back) is { } command)
-                output.WriteLine($"to go back: {command}");
+            WriteLeased(output, "kept, on live leases", result.Kept);
+            WriteLeased(output, "not revived, leased in the snapshot", result.Omitted);
+            if (goBack is not null)
+                output.WriteLine($"to go back: {goBack}");
         },
         Json = json => json.Object(null, () =>
         {
@@ -51,14 +55,16 @@ internal static class RestoreOutput
             json.Number("revision_before", result.ReplacedRevision);
             json.Number("revision_after", result.Revision);
             json.Text("backup", back?.File ?? "");
-            json.Text("go_back", CommandOf(result, back) ?? "");
+            json.Text("go_back", goBack ?? "");
+            WriteLeased(json, "kept", result.Kept);
+            WriteLeased(json, "omitted", result.Omitted);
         }),
         Table = () => new TextTable(
-            ["revision", "keys", "revision before", "revision after", "go back"],
+            ["revision", "keys", "revision before", "revision after", "go back", "kept keys", "omitted keys"],
             [
                 [
                     GoText.Number(target.Revision), GoText.Number(target.KeyCount), GoText.Number(result.ReplacedRevision), GoText.Number(result.Revision),
-                    CommandOf(result, back) ?? "",
+                    goBack ?? "", GoText.Number(result.Kept.KeyCount), GoText.Number(result.Omitted.KeyCount),
                 ],
             ]),
     };
@@ -66,8 +72,24 @@ internal static class RestoreOutput
     /// <summary>A number of keys, for people.</summary>
     public static string CountText(long keys) => keys == 1 ? "1 key" : $"{GoText.Number(keys)} keys";
 
-    private static string? CommandOf(EtcdRestoreResult result, IWayBack? back) =>
-        back is null ? null : $"etcdctl restore {back.ArgumentsAfter(result.ReplacedRevision)}";
+    private static void WriteLeased(ByteOutput output, string title, EtcdLeasedKeys leased)
+    {
+        if (leased is { KeyCount: 0, LeaseCount: 0 })
+            return;
+
+        output.WriteLine($"{title}: {CountText(leased.KeyCount)}, {GoText.Number(leased.LeaseCount)} {(leased.LeaseCount == 1 ? "lease" : "leases")}");
+        foreach (EtcdKey key in leased.FirstKeys)
+            output.WriteLine($"  {KeyText.Of(key)}");
+        if (leased.KeyCount > leased.FirstKeys.Count)
+            output.WriteLine($"  and {GoText.Number(leased.KeyCount - leased.FirstKeys.Count)} more");
+    }
+
+    private static void WriteLeased(GoJson json, string name, EtcdLeasedKeys leased)
+    {
+        json.Number($"{name}_leases", leased.LeaseCount);
+        json.Number($"{name}_keys", leased.KeyCount);
+        json.ByteStrings($"{name}_first_keys", leased.FirstKeys.Select(static key => key.Memory));
+    }
 
     private static string TimeText(DateTimeOffset time) => time.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss'Z'", CultureInfo.InvariantCulture);
 }

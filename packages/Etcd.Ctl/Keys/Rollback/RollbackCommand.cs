@@ -1,7 +1,9 @@
 using Etcd.Client;
 using Etcd.CommandLine;
 using Etcd.CommandLine.Commands;
+using Etcd.CommandLine.Output;
 using Etcd.CommandLine.Parsing;
+using Etcd.Ctl.Cluster.Restores;
 using Etcd.Ctl.Connection;
 using Etcd.Protocol.Errors;
 using Grpc.Core;
@@ -13,14 +15,14 @@ namespace Etcd.Ctl.Keys.Rollback;
 /// </summary>
 internal sealed class RollbackCommand : ClientCommand
 {
-    private static readonly TimeSpan ProgressInterval = TimeSpan.FromSeconds(5);
-
     private readonly Flag<string> _to = Flag.Text("to", "the state to go back to: a revision (1042), a duration ago (10m) or a time (2026-05-01T14:00:00Z, 14:00)");
     private readonly Flag<bool> _prefix = Flag.Switch("prefix", "roll back all keys that begin with <key>");
     private readonly Flag<bool> _fromKey = Flag.Switch("from-key", "roll back <key> and all keys behind it");
     private readonly Flag<bool> _all = Flag.Switch("all", "roll back all keys");
     private readonly Flag<bool> _dryRun = Flag.Switch("dry-run", "only show what would change");
     private readonly Flag<bool> _withoutLease = Flag.Switch("restore-without-lease", "also restore keys whose lease has ended, without a lease");
+    private readonly Flag<bool> _exact = ExactMode.NewFlag();
+    private readonly Flag<IReadOnlyList<string>> _exclude = Flag.Texts("exclude", "skip the keys that begin with this prefix (repeatable)");
 
     public RollbackCommand()
         : base("rollback [options] [key] [range_end] --to <time>", "Brings keys back to an earlier state", CommandGroups.Keys)
@@ -31,13 +33,16 @@ internal sealed class RollbackCommand : ClientCommand
         Add(_all);
         Add(_dryRun);
         Add(_withoutLease);
+        Add(_exact);
+        Add(_exclude);
     }
 
     public override string Details => """
         Brings keys back to an earlier state.
 
         The keys are written with ordinary transactions, a hundred or so at a time, so watchers see the change in steps. A key that somebody else writes
-        meanwhile is kept; the command then exits with 1. A rollback can be undone by another one, to the revision that it shows.
+        meanwhile is kept; the command then exits with 1. Before it writes, it prints the commands that finish and undo it.
+        Keys that have a lease now or had one then, such as locks, are reported and left alone, unless --exact is given.
         Times work with servers that remember them, and revisions with all. Both reach back to the last compaction.
 
           etcdctl rollback --prefix config/ --to 10m --dry-run
@@ -47,6 +52,7 @@ internal sealed class RollbackCommand : ClientCommand
     public override async Task RunAsync(Invocation call, CancellationToken cancellation)
     {
         EtcdRange range = RangeOf(call);
+        CheckExclusions(call, range);
         if (!call.Has(_to))
             throw Refuse("rollback needs --to with a revision, a duration or a time");
 
@@ -55,6 +61,11 @@ internal sealed class RollbackCommand : ClientCommand
             throw new CommandFailedException(ExitCodes.BadFeature, $"{format} not supported as output format");
 
         EtcdPointInTime to = PointOf(HistoryPoint.Parse(_to.Name, call.Get(_to)));
+        if (call.Get(_exact))
+            ExactMode.Warn(call);
+        if (call.Get(_withoutLease))
+            call.Terminal.Error.WriteLine("Warning: a lock that --restore-without-lease revives stays held until its key is deleted.");
+
         await using var server = ServerConnection.Open(call);
         try
         {
@@ -95,9 +106,27 @@ internal sealed class RollbackCommand : ClientCommand
             : EtcdRange.Single(key);
     }
 
+    /// <summary>A mistyped prefix, or an unset shell variable, would roll back the very keys that the user wants to protect.</summary>
+    private void CheckExclusions(Invocation call, EtcdRange range)
+    {
+        if (call.TextsOf(_exclude).Concat(call.Get(_exclude)).Contains(""))
+            throw Refuse("--exclude needs a prefix");
+
+        foreach (string prefix in call.Get(_exclude))
+        {
+            EtcdRange excluded = PrefixOf(prefix);
+            if (!range.Contains(excluded.Start) && !excluded.Contains(range.Start))
+                throw Refuse($"--exclude {GoText.Quote(prefix)} is outside the keys to roll back; give the prefix from the start of the key");
+        }
+    }
+
+    private static EtcdRange PrefixOf(string text) => EtcdRange.Prefix(RawText.Encode(text));
+
     private EtcdRollbackOptions OptionsOf(Invocation call) => new()
     {
         EndedLeases = call.Get(_withoutLease) ? EtcdEndedLeasePolicy.RestoreWithoutLease : EtcdEndedLeasePolicy.LeaveOut,
+        KeepLeases = !call.Get(_exact),
+        Exclude = [.. call.Get(_exclude).Select(PrefixOf)],
         CountOnly = true,
     };
 
@@ -117,7 +146,7 @@ internal sealed class RollbackCommand : ClientCommand
         await foreach (EtcdRollbackChange change in plan)
         {
             isSame = false;
-            count += change.Action == EtcdRollbackAction.LeaveOut ? 0 : 1;
+            count += change.Action is EtcdRollbackAction.Restore or EtcdRollbackAction.Delete ? 1 : 0;
             call.Terminal.Output.WriteLine(RollbackOutput.LineOf(change));
         }
 
@@ -135,40 +164,82 @@ internal sealed class RollbackCommand : ClientCommand
 
     private async Task RunAsync(ServerConnection server, Invocation call, EtcdRange range, EtcdPointInTime to, CancellationToken cancellation)
     {
-        var counter = new Counter();
-        using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        Task progress = TellAsync(call, counter, ending.Token);
-        EtcdRollbackResult result;
-        try
-        {
-            result = await server.Client.RollbackAsync(range, to, OptionsOf(call) with { Progress = counter }, cancellation);
-        }
-        finally
-        {
-            await ending.CancelAsync();
-            await progress.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
-
-        server.Answer(RollbackOutput.Answer(result));
+        EtcdRollbackResult result = await RollBackAsync(server.Client, call, range, to, cancellation);
+        server.Answer(RollbackOutput.Answer(result, Undo(call, result)));
         if (result is { RestoredCount: 0, DeletedCount: 0, Kept: [], LeftOut: [] })
             await WarnOfMissingKeyAsync(server, call, range, cancellation);
         if (result.Kept.Count > 0)
-            throw new CommandFailedException(ExitCodes.Error, $"{result.Kept.Count} keys were kept, because somebody else has written them");
+        {
+            throw new CommandFailedException(
+                ExitCodes.Error,
+                $"{result.Kept.Count} keys were kept, because somebody else has written them. Stop the writers, or skip their keys with --exclude\n"
+                    + FinishOrUndo(call, result));
+        }
     }
 
-    private static async Task TellAsync(Invocation call, Counter counter, CancellationToken cancellation)
+    private async Task<EtcdRollbackResult> RollBackAsync(
+        IEtcdClient client, Invocation call, EtcdRange range, EtcdPointInTime to, CancellationToken cancellation)
     {
-        while (true)
+        using var interruption = new Interruption(cancellation);
+        var progress = new RollbackProgress(call.Terminal.Error);
+        EtcdRollbackResult? begun = null;
+        EtcdRollbackOptions options = OptionsOf(call) with
         {
-            await Task.Delay(ProgressInterval, cancellation);
-            call.Terminal.Error.WriteLine(counter.Value == 0 ? "comparing ..." : $"{counter.Value} keys done ...");
-            call.Terminal.Error.Flush();
+            Progress = progress,
+            BeforeFirstWrite = result =>
+            {
+                begun = result;
+                // A process that is killed cannot say it later.
+                progress.Tell($"rolling back; in case this is interrupted:\n{FinishOrUndo(call, result)}");
+            },
+        };
+        try
+        {
+            return await progress.FollowAsync(client.RollbackAsync(range, to, options, interruption.Token).AsTask());
         }
+        catch (OperationCanceledException e)
+        {
+            throw new CommandFailedException(
+                ExitCodes.Interrupted,
+                begun is null ? "interrupted; nothing was changed" : $"{Incomplete(begun)}: interrupted\n{FinishOrUndo(call, begun)}",
+                e);
+        }
+        catch (EtcdRollbackStoppedException e) when (e.InnerException is EtcdException cause)
+        {
+            string remedy = cause is EtcdCompactedException
+                ? $"  only \"etcdctl restore\" can finish it now\n  to undo it, unless that revision was compacted too: {Undo(call, e.Result)}"
+                : FinishOrUndo(call, e.Result);
+            throw new CommandFailedException(ExitCodes.Error, $"{Incomplete(e.Result)}: {Failures.TextOf(cause)}\n{remedy}", e);
+        }
+    }
+
+    // The last transaction may have been committed without a response.
+    private static string Incomplete(EtcdRollbackResult result) =>
+        $"the rollback stopped after changing at least {result.RestoredCount + result.DeletedCount} keys";
+
+    private string FinishOrUndo(Invocation call, EtcdRollbackResult result) =>
+        $"  to finish it: {CommandTo(call, result.Revision, _withoutLease)}\n  to undo it: {Undo(call, result)}";
+
+    // Without --restore-without-lease, which would also revive the keys whose leases have expired since the rollback began.
+    private string Undo(Invocation call, EtcdRollbackResult result) => CommandTo(call, result.RevisionBefore);
+
+    /// <summary>The command that rolls the same keys back to a revision.</summary>
+    private string CommandTo(Invocation call, long revision, params Flag<bool>[] more)
+    {
+        Flag<bool>[] switches = [_exact, .. more, _all, _prefix, _fromKey];
+        string[] words =
+        [
+            Name, _to.Name, GoText.Number(revision),
+            .. call.TextsOf(_exclude).Select(prefix => $"{_exclude.Name}={prefix}"),
+            .. switches.Where(call.Get).Select(flag => flag.Name),
+            .. call.HasSeparator ? call.Arguments.Prepend("--") : call.Arguments,
+        ];
+        return $"{ProgramLine.Of(call)} {string.Join(' ', words.Select(ShellWord.Of))}";
     }
 
     // The client's own words, which say what to do. A member's are told as by every command.
     private static bool IsOwn(EtcdException failure) =>
-        failure.InnerException is not RpcException && failure is EtcdRollbackStoppedException or EtcdCompactedException or { ErrorId: EtcdErrorId.NoSpace }
+        failure.InnerException is not RpcException && failure is EtcdCompactedException or { ErrorId: EtcdErrorId.NoSpace }
             or { Code: StatusCode.Unimplemented or StatusCode.FailedPrecondition };
 
     private static CommandFailedException Refuse(string cause) => new(ExitCodes.BadArguments, cause);
@@ -177,14 +248,4 @@ internal sealed class RollbackCommand : ClientCommand
         point.Revision > 0 ? EtcdPointInTime.AtRevision(point.Revision)
         : point.Time is { } time ? EtcdPointInTime.At(time)
         : EtcdPointInTime.Ago(point.Ago);
-
-    /// <summary>Counts keys. Unlike <see cref="Progress{T}"/>, at once.</summary>
-    private sealed class Counter : IProgress<EtcdRollbackChange>
-    {
-        private long _value;
-
-        public long Value => Volatile.Read(ref _value);
-
-        public void Report(EtcdRollbackChange value) => Interlocked.Increment(ref _value);
-    }
 }

@@ -7,20 +7,23 @@ namespace Etcd.Ctl.Keys.Rollback;
 internal static class RollbackOutput
 {
     private const int ShownBytesMax = 64;
+    private const string LeftOut = "not revived, it had a lease";
+    private const string Leased = "left as it is, it has a live lease";
 
     /// <summary>The formats that both answers have.</summary>
     public static IReadOnlyList<string> Formats { get; } = ["simple", "json", "table"];
 
-    /// <summary>What a rollback has done.</summary>
-    public static Answer Answer(EtcdRollbackResult result) => new()
+    /// <summary>What a rollback has done, and the command that undoes it.</summary>
+    public static Answer Answer(EtcdRollbackResult result, string undo) => new()
     {
         Simple = output =>
         {
-            WriteKeys(output, result.LeftOut, "its lease has ended");
-            WriteKeys(output, result.Kept, "somebody else has written it");
+            WriteKeys(output, result.LeftOut, LeftOut);
+            WriteKeys(output, result.Leased, Leased);
+            WriteKeys(output, result.Kept, "left as it is, somebody else has written it");
             output.WriteLine($"{GoText.Number(result.RestoredCount)} restored, {GoText.Number(result.DeletedCount)} deleted, as at revision {GoText.Number(result.Revision)}");
             if (result.RestoredCount + result.DeletedCount > 0)
-                output.WriteLine($"to undo it, roll back to revision {GoText.Number(result.RevisionBefore)}");
+                output.WriteLine($"to undo it: {undo}");
         },
         Json = json => json.Object(null, () =>
         {
@@ -30,13 +33,15 @@ internal static class RollbackOutput
             json.Number("deleted", result.DeletedCount, always: true);
             json.ByteStrings("kept", result.Kept.Select(key => key.Memory));
             json.ByteStrings("left_out", result.LeftOut.Select(key => key.Memory));
+            json.ByteStrings("leased", result.Leased.Select(key => key.Memory));
         }),
         Table = () => new TextTable(
-            ["revision", "restored", "deleted", "kept", "left out", "undo with revision"],
+            ["revision", "restored", "deleted", "kept", "left out", "undo with revision", "leased"],
             [
                 [
                     GoText.Number(result.Revision), GoText.Number(result.RestoredCount), GoText.Number(result.DeletedCount),
                     GoText.Number(result.Kept.Count), GoText.Number(result.LeftOut.Count), GoText.Number(result.RevisionBefore),
+                    GoText.Number(result.Leased.Count),
                 ],
             ]),
     };
@@ -51,20 +56,21 @@ internal static class RollbackOutput
         }),
         Table = () => new TextTable(
             ["action", "key", "now", "then"],
-            changes.Select(change => (string[])[NameOf(change.Action), KeyText(change.Key), ValueText(change.Now), ValueText(change.Then)])),
+            changes.Select(change => (string[])[NameOf(change.Action), KeyText.Of(change.Key), ValueText(change.Now), ValueText(change.Then)])),
     };
 
     /// <summary>One key that would change, as a line.</summary>
     public static string LineOf(EtcdRollbackChange change) => change.Action switch
     {
-        EtcdRollbackAction.LeaveOut => $"{KeyText(change.Key)}: left as it is, its lease has ended",
-        _ => $"{KeyText(change.Key)}: {ValueText(change.Now)} -> {ValueText(change.Then)}",
+        EtcdRollbackAction.LeaveOut => $"{KeyText.Of(change.Key)}: {LeftOut}",
+        EtcdRollbackAction.KeepLeased => $"{KeyText.Of(change.Key)}: {Leased}",
+        _ => $"{KeyText.Of(change.Key)}: {ValueText(change.Now)} -> {ValueText(change.Then)}",
     };
 
     private static void WriteKeys(ByteOutput output, IEnumerable<EtcdKey> keys, string cause)
     {
         foreach (EtcdKey key in keys)
-            output.WriteLine($"{KeyText(key)}: left as it is, {cause}");
+            output.WriteLine($"{KeyText.Of(key)}: {cause}");
     }
 
     private static void WriteChange(GoJson json, EtcdRollbackChange change)
@@ -87,15 +93,9 @@ internal static class RollbackOutput
         EtcdRollbackAction.Restore => "restore",
         EtcdRollbackAction.Delete => "delete",
         EtcdRollbackAction.LeaveOut => "leave out",
+        EtcdRollbackAction.KeepLeased => "keep leased",
         _ => "keep",
     };
-
-    // Quoted only where that says more: a key may hold any bytes.
-    private static string KeyText(EtcdKey key)
-    {
-        string quoted = GoText.Quote(key.Span);
-        return quoted.Length == key.ToString().Length + 2 ? quoted[1..^1] : quoted;
-    }
 
     private static string ValueText(EtcdKeyValue? pair) => pair is null ? "(none)"
         : pair.Value.Length <= ShownBytesMax ? GoText.Quote(pair.Value.Span)
