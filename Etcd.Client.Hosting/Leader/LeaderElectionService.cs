@@ -8,7 +8,7 @@ namespace Etcd.Client.Hosting;
 /// <summary>
 /// Campaigns while the application runs, and runs the election's services while this instance leads. The services are told to stop before the
 /// leadership can be lost, and the leadership is released only after they have stopped. So the services of two instances never run at the same time,
-/// unless one exceeds its stop timeout.
+/// unless one exceeds its stop timeout or the leader's key is deleted, which gives no notice.
 /// </summary>
 internal sealed class LeaderElectionService(
     LeaderElectionState state, IServiceScopeFactory scopes, IEnumerable<LeaderServiceFactory> factories, TimeProvider time, ILogger log)

@@ -49,4 +49,7 @@ internal static partial class ClientLog
 
     [LoggerMessage(60, LogLevel.Warning, "Failed to release what lease {Lease} holds; retrying until that succeeds or the lease ends.")]
     public static partial void ReleaseFailed(ILogger log, EtcdLeaseId lease);
+
+    [LoggerMessage(61, LogLevel.Warning, "Lease {Lease} lost the lock or candidacy that it created at revision {Revision}: {Reason}")]
+    public static partial void KeyLost(ILogger log, EtcdLeaseId lease, long revision, string reason);
 }

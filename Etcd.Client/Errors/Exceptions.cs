@@ -87,13 +87,13 @@ public sealed class EtcdAuthException : EtcdException
     }
 }
 
-/// <summary>The session has ended, or may have ended.</summary>
+/// <summary>The session has ended or may have ended, or its key in a lock, election or barrier was deleted or replaced.</summary>
 public sealed class EtcdSessionLostException : EtcdException
 {
-    internal EtcdSessionLostException(EtcdLeaseId lease)
+    internal EtcdSessionLostException(EtcdLeaseId lease, bool isKeyOnly = false)
         : base(new Failure
         {
-            Message = $"The session with lease {lease} is lost.",
+            Message = isKeyOnly ? $"The session with lease {lease} has lost its key." : $"The session with lease {lease} is lost.",
             Code = Grpc.Core.StatusCode.FailedPrecondition,
         }) => LeaseId = lease;
 

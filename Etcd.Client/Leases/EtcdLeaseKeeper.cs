@@ -6,7 +6,7 @@ namespace Etcd.Client;
 /// </summary>
 /// <remarks>
 /// A renewal counts from when it was sent, and a tenth of the time to live (at most one second) is held back for clock drift. So
-/// <see cref="LostToken"/> fires before any server can have expired the lease, unless a client revoked it. The token's callbacks run on the thread
+/// <see cref="LostToken"/> fires before any server can have expired the lease, unless a client revoked it. That holds even with a starved thread
 /// pool. After a process was suspended, <see cref="IsLost"/> is right at once and the token fires a moment later; after the machine slept, the token
 /// may take up to a third of the time to live, unless <see cref="IsLost"/> is read before.
 /// </remarks>
@@ -20,13 +20,11 @@ namespace Etcd.Client;
 public sealed class EtcdLeaseKeeper : IAsyncDisposable
 {
     private readonly KeepAliveHub _hub;
-    private readonly CancellationTokenSource _lost = new();
 
     internal EtcdLeaseKeeper(KeepAliveHub hub, KeptLease lease)
     {
         _hub = hub;
         Lease = lease;
-        LostToken = _lost.Token;
     }
 
     /// <summary>The lease.</summary>
@@ -36,13 +34,15 @@ public sealed class EtcdLeaseKeeper : IAsyncDisposable
     public TimeSpan TimeToLive => _hub.TimeToLiveOf(Lease);
 
     /// <summary>How long the lease is guaranteed to last by the local clock; zero once it is lost.</summary>
-    public TimeSpan Remaining => LostToken.IsCancellationRequested ? TimeSpan.Zero : _hub.RemainingOf(Lease);
+    public TimeSpan Remaining => _hub.RemainingOf(Lease) is var left && !Loss.IsSet ? left : TimeSpan.Zero;
 
     /// <summary>Whether the lease may have ended.</summary>
     public bool IsLost => Remaining == TimeSpan.Zero;
 
     /// <summary>Fires once, when the lease may have ended. Disposal does not trigger it.</summary>
-    public CancellationToken LostToken { get; }
+    public CancellationToken LostToken => Loss.Token;
+
+    internal LossSignal Loss { get; } = new();
 
     internal KeptLease Lease { get; }
 
@@ -55,7 +55,4 @@ public sealed class EtcdLeaseKeeper : IAsyncDisposable
         _hub.Remove(this);
         return ValueTask.CompletedTask;
     }
-
-    /// <summary>Fires the token on the thread pool, since its callbacks are user code.</summary>
-    internal void Lose() => _ = _lost.CancelAsync();
 }

@@ -55,6 +55,8 @@ public sealed class EtcdSession : IAsyncDisposable
     /// <summary>Whether <see cref="EtcdLocks"/> opened it, for many locks.</summary>
     internal bool IsShared { get; set; }
 
+    internal LossSignal Loss => _keeper.Loss;
+
     internal TimeProvider Time => _connection.Time;
 
     internal EtcdRetryOptions Retry => _connection.Options.Retry;
@@ -81,7 +83,7 @@ public sealed class EtcdSession : IAsyncDisposable
             return;
         TimeSpan left = _keeper.Remaining;
         await _keeper.DisposeAsync().ConfigureAwait(false);
-        _keeper.Lose();
+        Loss.Set();
         // An expired lease needs no revoke, and one about to expire is not worth a long call.
         if (left <= TimeSpan.Zero || _connection.IsDisposed)
             return;

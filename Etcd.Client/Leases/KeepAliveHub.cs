@@ -8,7 +8,7 @@ namespace Etcd.Client;
 /// <summary>
 /// Renews all kept leases over one LeaseKeepAlive call, to one endpoint at a time. If a renewal is not answered within a third of the time to live,
 /// the call moves to another endpoint. From half of the TTL on, renewals are also hedged (<see cref="HedgedRenewals"/>). Detecting a lost
-/// lease needs only the timer, no running call or loop. Safe for concurrent use.
+/// lease needs only the timer, no running call or loop, and no pool thread. Safe for concurrent use.
 /// </summary>
 internal sealed class KeepAliveHub : IAsyncDisposable
 {
@@ -42,7 +42,9 @@ internal sealed class KeepAliveHub : IAsyncDisposable
         _connection = connection;
         _time = connection.Time;
         _hedges = new HedgedRenewals(connection, TakeHedged);
-        _timer = _time.CreateTimer(static hub => ((KeepAliveHub)hub!).Work(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        _timer = _time == TimeProvider.System
+            ? new LeaseTimer(Work)
+            : _time.CreateTimer(static hub => ((KeepAliveHub)hub!).Work(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
     public Moment Now => Moment.Now(_time);
@@ -160,7 +162,7 @@ internal sealed class KeepAliveHub : IAsyncDisposable
         foreach (EtcdLeaseKeeper keeper in lease.Keepers)
         {
             keeper.Renews = false;
-            keeper.Lose();
+            keeper.Loss.Set(avoidsPool: _timer is LeaseTimer && !_connection.IsDisposed);
         }
 
         lease.Renewers = 0;

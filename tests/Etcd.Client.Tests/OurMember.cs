@@ -35,6 +35,11 @@ public sealed class LockTests(OurMember member) : LockSuite, IClassFixture<OurMe
     protected override string Url => member.Url;
 }
 
+public sealed class KeyLossTests(OurMember member) : KeyLossSuite, IClassFixture<OurMember>
+{
+    protected override string Url => member.Url;
+}
+
 public sealed class NamedLockTests(OurMember member) : NamedLockSuite, IClassFixture<OurMember>
 {
     protected override string Url => member.Url;

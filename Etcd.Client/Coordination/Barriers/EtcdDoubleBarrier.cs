@@ -45,9 +45,17 @@ public sealed class EtcdDoubleBarrier
         _participants = participants;
     }
 
+    /// <summary>
+    /// Fires when this participant's key or session is lost, so that the others no longer wait for it. Each entry has its own token.
+    /// </summary>
+    /// <exception cref="InvalidOperationException">This participant has not entered.</exception>
+    public CancellationToken LostToken => Own.LostToken;
+
+    private LineKey Own => _own ?? throw new InvalidOperationException("This participant has not entered.");
+
     /// <summary>Waits until all participants have arrived.</summary>
     /// <exception cref="InvalidOperationException">This participant has already entered, or the barrier is full.</exception>
-    /// <exception cref="EtcdSessionLostException">The session was lost.</exception>
+    /// <exception cref="EtcdSessionLostException">The session or this participant's key was lost.</exception>
     public async ValueTask EnterAsync(CancellationToken cancellationToken = default)
     {
         if (_own is not null)
@@ -57,12 +65,20 @@ public sealed class EtcdDoubleBarrier
 
     /// <summary>Waits until all participants are leaving or gone.</summary>
     /// <exception cref="InvalidOperationException">This participant has not entered.</exception>
-    /// <exception cref="EtcdSessionLostException">The session was lost.</exception>
+    /// <exception cref="EtcdSessionLostException">The session or this participant's key was lost.</exception>
     public async ValueTask LeaveAsync(CancellationToken cancellationToken = default)
     {
-        if (_own is null)
-            throw new InvalidOperationException("This participant has not entered.");
-        await SessionCalls.RunAsync(_session, Timeout.InfiniteTimeSpan, LeaveCoreAsync, cancellationToken).ConfigureAwait(false);
+        LineKey own = Own;
+        try
+        {
+            await SessionCalls.RunAsync(_session, Timeout.InfiniteTimeSpan, LeaveCoreAsync, cancellationToken).ConfigureAwait(false);
+        }
+        catch (EtcdSessionLostException)
+        {
+            _own = null;
+            await own.DisposeAsync().ConfigureAwait(false);
+            throw;
+        }
     }
 
     private async ValueTask<object?> EnterCoreAsync(CancellationToken cancellation)
@@ -85,7 +101,7 @@ public sealed class EtcdDoubleBarrier
             if (older == _participants - 1)
                 _readyRevision = (await _client.Kv.PutAsync(_ready, default, null, cancellation).ConfigureAwait(false)).Revision;
             else
-                _readyRevision = await UntilReadyAsync(own.Revision, cancellation).ConfigureAwait(false);
+                await own.WaitAsync(WaitForOthersAsync, cancellation).ConfigureAwait(false);
         }
         catch
         {
@@ -93,8 +109,12 @@ public sealed class EtcdDoubleBarrier
             throw;
         }
 
+        own.Monitor();
         _own = own;
         return this;
+
+        async ValueTask WaitForOthersAsync(CancellationToken token) =>
+            _readyRevision = await UntilReadyAsync(own.Revision, token).ConfigureAwait(false);
     }
 
     // A ready key older than this participant belongs to an earlier round.
@@ -125,11 +145,13 @@ public sealed class EtcdDoubleBarrier
     // The first participant keeps its key until the others are gone; they delete theirs and wait for the first one's.
     private async ValueTask<object?> LeaveCoreAsync(CancellationToken cancellation)
     {
-        LineKey own = _own!;
-        var together = new EtcdRangeOptions { KeysOnly = true, MaxCreateRevision = _readyRevision };
+        LineKey own = Own;
+        var together = new EtcdRangeOptions { MaxCreateRevision = _readyRevision };
         while (true)
         {
             EtcdRangeResult inside = await _client.Kv.GetRangeAsync(_waiters, together, cancellation).ConfigureAwait(false);
+            if (!own.IsReleased && !inside.Items.Any(own.Matches))
+                throw own.Lose();
             EtcdKeyValue? first = inside.Items.MinBy(item => item.CreateRevision);
             if (first is null)
                 break;
@@ -147,7 +169,9 @@ public sealed class EtcdDoubleBarrier
             else
             {
                 EtcdKeyValue last = inside.Items.MaxBy(item => item.CreateRevision)!;
-                await Line.UntilDeletedAsync(_client, last.Key, inside.Header, cancellation).ConfigureAwait(false);
+                await own.WaitAsync(
+                    async token => await Line.UntilDeletedAsync(_client, last.Key, inside.Header, token).ConfigureAwait(false),
+                    cancellation).ConfigureAwait(false);
             }
         }
 

@@ -124,11 +124,7 @@ public sealed class EtcdElection
             if (look.Found is { } found && found.Value != value)
                 await leadership.ProclaimAsync(value, cancellation).ConfigureAwait(false);
             if (!_line.IsFront(look.Others, own.Revision))
-            {
-                await _line.WaitAsync(own.Revision, cancellation).ConfigureAwait(false);
-                await own.RequireAsync(cancellation).ConfigureAwait(false);
-            }
-
+                await own.WaitAsync(_line, cancellation).ConfigureAwait(false);
             return leadership;
         }
         catch

@@ -1,6 +1,6 @@
 namespace Etcd.Client;
 
-/// <summary>A won leadership. It lasts until this object is disposed of or its session is lost. Safe for concurrent use.</summary>
+/// <summary>A won leadership. It lasts until this object is disposed of, or its key or session is lost. Safe for concurrent use.</summary>
 /// <example>
 /// <code>
 /// await using EtcdLeadership leadership = await election.CampaignAsync("host-1", stopping);
@@ -26,6 +26,7 @@ public sealed class EtcdLeadership : IAsyncDisposable
         _session = session;
         _key = key;
         _modRevision = modRevision;
+        key.Monitor();
     }
 
     /// <summary>The leader's key.</summary>
@@ -38,15 +39,16 @@ public sealed class EtcdLeadership : IAsyncDisposable
     public EtcdCompare StillHeld => _key.Exists;
 
     /// <summary>
-    /// Fires when the leadership is lost with its session, before another candidate can lead; see <see cref="EtcdSession.LostToken"/>.
+    /// Fires before the session's lease can expire, and within a second after the key is deleted or replaced or the lease is revoked. In the
+    /// latter cases, another candidate may already lead. Never fires for what happens after resigning.
     /// </summary>
-    public CancellationToken LostToken => _session.LostToken;
+    public CancellationToken LostToken => _key.LostToken;
 
-    /// <summary>Whether the leadership may have been lost.</summary>
-    public bool IsLost => _session.IsLost;
+    /// <summary>Whether the leadership may have been lost while it was held.</summary>
+    public bool IsLost => _key.IsLost;
 
-    /// <summary>How long the leadership is guaranteed to last even if no renewal succeeds; see <see cref="EtcdSession.Remaining"/>.</summary>
-    public TimeSpan Remaining => _session.Remaining;
+    /// <summary>How long the leadership lasts without renewals, unless its key is deleted; see <see cref="EtcdSession.Remaining"/>.</summary>
+    public TimeSpan Remaining => IsLost ? TimeSpan.Zero : _session.Remaining;
 
     /// <summary>Publishes a new value to observers without a new election.</summary>
     /// <exception cref="EtcdSessionLostException">The leadership has ended.</exception>
@@ -63,7 +65,7 @@ public sealed class EtcdLeadership : IAsyncDisposable
         }
         catch (EtcdLeaseNotFoundException)
         {
-            throw new EtcdSessionLostException(_session.LeaseId);
+            throw _key.Lose();
         }
         finally
         {
@@ -80,8 +82,8 @@ public sealed class EtcdLeadership : IAsyncDisposable
         EtcdTxn transaction = new EtcdTxn().If(EtcdCompare.ModRevision(Key).EqualTo(_modRevision)).Then(put).Else(own);
         EtcdTxnResult result = await _key.CommitAsync(transaction, cancellation).ConfigureAwait(false);
         EtcdKeyValue? found = result.Succeeded ? null : result.ResultOf(own).Items.SingleOrDefault();
-        if (!result.Succeeded && (found is null || found.CreateRevision != FencingRevision))
-            throw new EtcdSessionLostException(_session.LeaseId);
+        if (!result.Succeeded && !_key.Matches(found))
+            throw _key.Lose();
         _modRevision = found?.ModRevision ?? result.Revision;
         return found is null || found.Value == value;
     }

@@ -3,7 +3,7 @@ namespace Etcd.Client;
 /// <summary>
 /// A session's key in a waiting line. However often the create request is lost, the key is created at most once. It is always removed in the end:
 /// now, once the cluster can be reached again, or with the session's lease. A create request without an answer may still be carried out later, so for
-/// a while the client watches for such a key and removes it too. Not safe for concurrent use.
+/// a while the client watches for such a key and removes it too. Safe for concurrent use once it is created and monitored.
 /// </summary>
 /// <param name="session">The session whose lease the key has.</param>
 /// <param name="key">The key.</param>
@@ -17,6 +17,8 @@ internal sealed class LineKey(EtcdSession session, EtcdKey key, IDisposable? hol
     private static readonly TimeSpan LatestCreate = TimeSpan.FromMinutes(1);
 
     private readonly EtcdPutOptions _put = new() { Lease = session.LeaseId };
+    private readonly LossSignal _loss = new(session.Loss);
+    private KeyMonitor? _monitor;
     private bool _wasUnknown;
     private int _removed;
 
@@ -27,6 +29,22 @@ internal sealed class LineKey(EtcdSession session, EtcdKey key, IDisposable? hol
 
     /// <summary>Holds while the key still exists.</summary>
     public EtcdCompare Exists => EtcdCompare.CreateRevision(key).EqualTo(Revision);
+
+    /// <summary>Fires when the key or its session is lost, but never after the key was released.</summary>
+    public CancellationToken LostToken => _loss.Token;
+
+    /// <summary>Whether <see cref="LostToken"/> has fired.</summary>
+    public bool IsLost
+    {
+        get
+        {
+            // Asking the session checks its deadline, which sets the signal.
+            _ = session.IsLost;
+            return _loss.IsSet;
+        }
+    }
+
+    public bool IsReleased => Volatile.Read(ref _removed) != 0;
 
     /// <summary>Creates the key, or finds it if the session already has it.</summary>
     /// <param name="condition">Must hold for the key to be created.</param>
@@ -47,14 +65,55 @@ internal sealed class LineKey(EtcdSession session, EtcdKey key, IDisposable? hol
         return new LineLook(result.ResultOf(look), found);
     }
 
-    /// <summary>Checks that the key still exists after a wait.</summary>
-    /// <exception cref="EtcdSessionLostException">It does not.</exception>
+    /// <summary>Makes <see cref="LostToken"/> follow the created key, not only the session.</summary>
+    public void Monitor() => _monitor ??= new KeyMonitor(session, this);
+
+    /// <summary>Whether a stored key is still this one. Its value may have changed.</summary>
+    public bool Matches(EtcdKeyValue? stored) => stored?.CreateRevision == Revision && stored.Lease == session.LeaseId;
+
+    /// <returns>The header of a read that found the key; null if the key is gone or replaced.</returns>
+    public async ValueTask<EtcdHeader?> FindAsync(CancellationToken cancellation)
+    {
+        EtcdRangeResult found = await ReadAsync(null, cancellation).ConfigureAwait(false);
+        return Matches(found.Items.SingleOrDefault()) ? found.Header : null;
+    }
+
+    /// <summary>Fires <see cref="LostToken"/>, unless the key was released.</summary>
+    /// <returns>The exception for a caller that needs the key.</returns>
+    public EtcdSessionLostException Lose(string reason = "its key was deleted or replaced")
+    {
+        if (_loss.Set())
+            ClientLog.KeyLost(session.Log, session.LeaseId, Revision, reason);
+        return new EtcdSessionLostException(session.LeaseId, isKeyOnly: !session.IsLost);
+    }
+
+    /// <exception cref="EtcdSessionLostException">The key is lost.</exception>
     public async ValueTask RequireAsync(CancellationToken cancellation)
     {
-        EtcdKeyValue? own = await session.Client.Kv.GetAsync(
-            key, new EtcdGetOptions { KeysOnly = true }, cancellation).ConfigureAwait(false);
-        if (own is null || own.CreateRevision != Revision)
-            throw new EtcdSessionLostException(session.LeaseId);
+        if (await FindAsync(cancellation).ConfigureAwait(false) is null || _loss.IsSet)
+            throw Lose();
+    }
+
+    /// <summary>Waits until the key is at the front of the line.</summary>
+    /// <exception cref="EtcdSessionLostException">The key was lost meanwhile.</exception>
+    public ValueTask WaitAsync(Line line, CancellationToken cancellation) => WaitAsync(token => line.WaitAsync(Revision, token), cancellation);
+
+    /// <summary>Runs a wait that only counts if the key outlasts it.</summary>
+    /// <exception cref="EtcdSessionLostException">The key was lost meanwhile.</exception>
+    public async ValueTask WaitAsync(Func<CancellationToken, ValueTask> wait, CancellationToken cancellation)
+    {
+        Monitor();
+        using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellation, LostToken);
+        try
+        {
+            await wait(ending.Token).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (_loss.IsSet && !cancellation.IsCancellationRequested)
+        {
+            throw Lose();
+        }
+
+        await RequireAsync(cancellation).ConfigureAwait(false);
     }
 
     /// <summary>Commits a transaction, and retries while the outcome is unknown: its conditions must handle an earlier success.</summary>
@@ -78,7 +137,10 @@ internal sealed class LineKey(EtcdSession session, EtcdKey key, IDisposable? hol
     {
         if (Interlocked.Exchange(ref _removed, 1) != 0)
             return;
-        if (!session.IsLost && await TryRemoveAsync(AtOnce).ConfigureAwait(false))
+        bool isSessionLost = session.IsLost;
+        _loss.Dispose();
+        _monitor?.Dispose();
+        if (!isSessionLost && await TryRemoveAsync(AtOnce).ConfigureAwait(false))
             Removed();
         else
             _ = RemoveLaterAsync();
@@ -197,19 +259,30 @@ internal sealed class LineKey(EtcdSession session, EtcdKey key, IDisposable? hol
     /// <returns>The revision of the read.</returns>
     private async ValueTask<long> FindAndRemoveAsync(TimeSpan? timeout, CancellationToken cancellation)
     {
-        // Read the value too: a server may omit the lease from a keys-only answer.
-        var options = new EtcdRangeOptions { Timeout = timeout };
-        EtcdRangeResult found = await session.Client.Kv.GetRangeAsync(EtcdRange.Single(key), options, cancellation).ConfigureAwait(false);
+        EtcdRangeResult found = await ReadAsync(timeout, cancellation).ConfigureAwait(false);
         if (found.Items.SingleOrDefault() is { } own && own.Lease == session.LeaseId)
             await RemoveAsync(own.CreateRevision, timeout, cancellation).ConfigureAwait(false);
         return found.Header.Revision;
     }
 
-    // Conditional on the create revision: a delayed delete must not remove a later key of the same name.
-    private async ValueTask RemoveAsync(long revision, TimeSpan? timeout, CancellationToken cancellation) => await session.Client.Kv.CommitAsync(
-        new EtcdTxn().If(EtcdCompare.CreateRevision(key).EqualTo(revision)).Then(EtcdOp.Delete(key)),
-        new EtcdCallOptions { Timeout = timeout },
-        cancellation).ConfigureAwait(false);
+    // Reads the value too: a server may omit the lease from a keys-only response.
+    private ValueTask<EtcdRangeResult> ReadAsync(TimeSpan? timeout, CancellationToken cancellation) =>
+        session.Client.Kv.GetRangeAsync(EtcdRange.Single(key), new EtcdRangeOptions { Timeout = timeout }, cancellation);
+
+    // A delayed delete must not remove a later key of the same name, or one that another lease has taken over. A key that a plain put has
+    // detached from its lease has no other owner, and would block the line forever.
+    private async ValueTask RemoveAsync(long revision, TimeSpan? timeout, CancellationToken cancellation)
+    {
+        if (!(await DeleteAsync(session.LeaseId).ConfigureAwait(false)).Succeeded)
+            await DeleteAsync(default).ConfigureAwait(false);
+
+        ValueTask<EtcdTxnResult> DeleteAsync(EtcdLeaseId lease) => session.Client.Kv.CommitAsync(
+            new EtcdTxn()
+                .If(EtcdCompare.CreateRevision(key).EqualTo(revision), EtcdCompare.Lease(key).EqualTo(lease.Value))
+                .Then(EtcdOp.Delete(key)),
+            new EtcdCallOptions { Timeout = timeout },
+            cancellation);
+    }
 }
 
 /// <summary>The result of creating a key.</summary>

@@ -1,6 +1,6 @@
 namespace Etcd.Client;
 
-/// <summary>A held lock. It lasts until this object is disposed of or its session is lost. Safe for concurrent use.</summary>
+/// <summary>A held lock. It lasts until this object is disposed of, or its key or session is lost. Safe for concurrent use.</summary>
 /// <remarks>
 /// Let the store enforce exclusion where it matters: add <see cref="StillHeld"/> to the transaction's conditions, or pass
 /// <see cref="FencingRevision"/> to the protected resource, which must refuse any revision lower than the highest it has seen.
@@ -8,21 +8,20 @@ namespace Etcd.Client;
 /// </remarks>
 public sealed class EtcdLock : IAsyncDisposable
 {
-    private readonly EtcdSession _session;
     private readonly LineKey _key;
     private int _released;
 
-    internal EtcdLock(EtcdSession session, LineKey key)
+    internal EtcdLock(LineKey key)
     {
-        _session = session;
         _key = key;
+        key.Monitor();
         Telemetry.LocksHeldChanged(1);
     }
 
     /// <summary>The key that represents the lock.</summary>
     public EtcdKey Key => _key.Key;
 
-    /// <summary>A fencing token: the revision that created the key. Every later holder has a higher one.</summary>
+    /// <summary>A fencing token: the revision that created the key. It increases in the order in which the lock was requested.</summary>
     public long FencingRevision => _key.Revision;
 
     /// <summary>A transaction condition that holds while the lock is held.</summary>
@@ -33,11 +32,14 @@ public sealed class EtcdLock : IAsyncDisposable
     /// </example>
     public EtcdCompare StillHeld => _key.Exists;
 
-    /// <summary>Fires when the lock is lost with its session, before another holder can have it; see <see cref="EtcdSession.LostToken"/>.</summary>
-    public CancellationToken LostToken => _session.LostToken;
+    /// <summary>
+    /// Fires before the session's lease can expire, and within a second after the key is deleted or replaced or the lease is revoked. In the
+    /// latter cases, another client may already hold the lock. Never fires for what happens after the release.
+    /// </summary>
+    public CancellationToken LostToken => _key.LostToken;
 
-    /// <summary>Whether the lock may have been lost.</summary>
-    public bool IsLost => _session.IsLost;
+    /// <summary>Whether the lock may have been lost while it was held.</summary>
+    public bool IsLost => _key.IsLost;
 
     /// <summary>
     /// Releases the lock. Never throws: if the cluster cannot be reached, the client retries until it succeeds or the session has ended.

@@ -60,12 +60,8 @@ public sealed class EtcdMutex
         {
             LineLook look = await own.CreateAsync(EtcdCompare.NotExists(_key), default, _line.Look(), cancellation).ConfigureAwait(false);
             if (!_line.IsFront(look.Others, own.Revision))
-            {
-                await _line.WaitAsync(own.Revision, cancellation).ConfigureAwait(false);
-                await own.RequireAsync(cancellation).ConfigureAwait(false);
-            }
-
-            return new EtcdLock(_session, own);
+                await own.WaitAsync(_line, cancellation).ConfigureAwait(false);
+            return new EtcdLock(own);
         }
         catch
         {
@@ -85,9 +81,9 @@ public sealed class EtcdMutex
             EtcdCompare nobody = EtcdCompare.CreateRevision(_range).EqualTo(0);
             LineLook look = await own.CreateAsync(nobody, default, _line.Look(), cancellation).ConfigureAwait(false);
             if (own.Revision != 0 && _line.IsFront(look.Others, own.Revision))
-                return new EtcdLock(_session, own);
+                return new EtcdLock(own);
             if (look.Others.Items is [{ } first] && !_line.Contains(first.Key) && await TryJoinAsync(own, cancellation).ConfigureAwait(false))
-                return new EtcdLock(_session, own);
+                return new EtcdLock(own);
         }
         catch
         {
@@ -103,6 +99,9 @@ public sealed class EtcdMutex
     private async ValueTask<bool> TryJoinAsync(LineKey own, CancellationToken cancellation)
     {
         await own.CreateAsync(EtcdCompare.NotExists(_key), default, _line.Look(), cancellation).ConfigureAwait(false);
-        return await _line.FindLastAsync(own.Revision, cancellation).ConfigureAwait(false) is null;
+        if (await _line.FindLastAsync(own.Revision, cancellation).ConfigureAwait(false) is not null)
+            return false;
+        await own.RequireAsync(cancellation).ConfigureAwait(false);
+        return true;
     }
 }

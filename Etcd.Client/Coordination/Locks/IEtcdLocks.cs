@@ -5,7 +5,7 @@ namespace Etcd.Client;
 /// lock gets a new one. Safe for concurrent use.
 /// </summary>
 /// <remarks>
-/// Waiting survives outages: the methods throw only for failures that time does not cure, such as a missing permission. When a session is lost, the
+/// Waiting survives outages: the methods throw only for failures that time does not cure, such as a missing permission. When a session expires, the
 /// <see cref="EtcdLock.LostToken"/> of each of its locks fires before another process can take the lock. No lock is reentrant: a second caller waits,
 /// even in the same process.
 /// </remarks>

@@ -18,12 +18,11 @@ internal sealed class SharedLine(EtcdSession session, EtcdKey folder, Line line)
         {
             LineLook look = await own.CreateAsync(EtcdCompare.NotExists(key), default, line.Look(), cancellation).ConfigureAwait(false);
             if (line.IsFront(look.Others, own.Revision))
-                return new EtcdLock(session, own);
+                return new EtcdLock(own);
             if (wait)
             {
-                await line.WaitAsync(own.Revision, cancellation).ConfigureAwait(false);
-                await own.RequireAsync(cancellation).ConfigureAwait(false);
-                return new EtcdLock(session, own);
+                await own.WaitAsync(line, cancellation).ConfigureAwait(false);
+                return new EtcdLock(own);
             }
         }
         catch

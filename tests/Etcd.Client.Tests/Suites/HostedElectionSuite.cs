@@ -48,6 +48,21 @@ public abstract class HostedElectionSuite : ClientSuite
         Assert.True(_journal.Fences[1] > fence);
     }
 
+    [Fact]
+    public async Task A_leader_whose_key_is_deleted_stops_its_services_and_campaigns_again()
+    {
+        IEtcdLeaderElection election = (await StartAsync("a")).Services.GetRequiredService<IEtcdLeaderElection>();
+        await UntilAsync(() => election.IsLeader && _journal.Running.SequenceEqual(["a"]));
+        await StartAsync("b");
+        await UntilCandidatesAsync(2);
+
+        await NewClient().Kv.DeleteAsync(election.Leadership!.Key, Token);
+        _time.Advance(TimeSpan.FromMilliseconds(500));
+
+        await UntilAsync(() => !election.IsLeader && _journal.Running.SequenceEqual(["b"]));
+        await UntilCandidatesAsync(2);
+    }
+
     /// <summary>Nothing is revoked, and nobody else is asked: the own clock must do.</summary>
     [Fact]
     public async Task A_leader_that_cannot_renew_stops_its_services_before_the_leadership_can_be_lost()

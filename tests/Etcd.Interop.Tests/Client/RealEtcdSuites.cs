@@ -24,6 +24,12 @@ public sealed class RealLeaseTests(RealMember etcd) : LeaseSuite, IClassFixture<
 }
 
 [Needs("etcd")]
+public sealed class RealKeyLossTests(RealMember etcd) : KeyLossSuite, IClassFixture<RealMember>
+{
+    protected override string Url => etcd.Address;
+}
+
+[Needs("etcd")]
 public sealed class RealLockTests(RealMember etcd) : LockSuite, IClassFixture<RealMember>
 {
     protected override string Url => etcd.Address;

@@ -1,0 +1,101 @@
+namespace Etcd.Client;
+
+/// <summary>
+/// Reports the loss of a <see cref="LineKey"/> that is deleted or replaced while its session lives. Runs until the key is lost or the monitor is
+/// disposed of. An outage is no loss: the session's TTL decides that.
+/// </summary>
+internal sealed class KeyMonitor : IDisposable
+{
+    // A lock that is released sooner costs no request.
+    private static readonly TimeSpan StartDelay = TimeSpan.FromMilliseconds(250);
+
+    private static readonly TimeSpan RetryDelayMax = TimeSpan.FromMilliseconds(500);
+    private static readonly EtcdWatchOptions Changes = new() { ReportCreated = true };
+
+    private readonly EtcdSession _session;
+    private readonly LineKey _own;
+    private readonly CancellationTokenSource _stopped = new();
+    private readonly ITimer _start;
+
+    public KeyMonitor(EtcdSession session, LineKey own)
+    {
+        _session = session;
+        _own = own;
+        _start = session.Time.CreateTimer(static monitor => _ = ((KeyMonitor)monitor!).RunAsync(), this, StartDelay, Timeout.InfiniteTimeSpan);
+    }
+
+    public void Dispose()
+    {
+        _start.Dispose();
+        _ = _stopped.CancelAsync();
+    }
+
+    private async Task RunAsync()
+    {
+        using var ending = CancellationTokenSource.CreateLinkedTokenSource(_stopped.Token, _own.LostToken);
+        try
+        {
+            await UntilGoneAsync(ending.Token).ConfigureAwait(false);
+            _own.Lose();
+        }
+        catch (Exception e)
+        {
+            // Nothing watches the key from here on, so it cannot be trusted. A client that is disposed of reports its own losses.
+            if (!ending.IsCancellationRequested && !_session.ClientEnding.IsCancellationRequested)
+                _own.Lose("its key cannot be read: " + e.Message);
+        }
+    }
+
+    private async Task UntilGoneAsync(CancellationToken cancellation)
+    {
+        var backoff = new Backoff(_session.Retry, _session.Time);
+        while (await ReadAsync(cancellation).ConfigureAwait(false) is { } seen)
+        {
+            try
+            {
+                if (await WatchAsync(seen, cancellation).ConfigureAwait(false))
+                    return;
+            }
+            catch (EtcdException)
+            {
+                // Compacted, restored or refused: only a read can tell. If watches keep failing, this amounts to polling.
+                await backoff.WaitAsync(RetryDelayMax, cancellation).ConfigureAwait(false);
+            }
+        }
+    }
+
+    // A refusal, such as a missing permission, is tolerated for one TTL, like an outage.
+    private async Task<EtcdHeader?> ReadAsync(CancellationToken cancellation)
+    {
+        var backoff = new Backoff(_session.Retry, _session.Time);
+        long started = _session.Time.GetTimestamp();
+        while (true)
+        {
+            try
+            {
+                return await _own.FindAsync(cancellation).ConfigureAwait(false);
+            }
+            catch (EtcdException e) when (e.IsTransient || _session.Time.GetElapsedTime(started) < _session.TimeToLive)
+            {
+                await backoff.WaitAsync(RetryDelayMax, cancellation).ConfigureAwait(false);
+            }
+        }
+    }
+
+    /// <returns>True if the key is gone or replaced; false if it must be read again.</returns>
+    private async Task<bool> WatchAsync(EtcdHeader seen, CancellationToken cancellation)
+    {
+        int connections = 0;
+        await foreach (EtcdWatchBatch batch in _session.Client.Watch.WatchAsync(
+            EtcdRange.Single(_own.Key), Changes.After(seen), cancellation).ConfigureAwait(false))
+        {
+            if (batch.Events.Any(change => !_own.Matches(change.KeyValue)))
+                return true;
+            // A resumed watch cannot detect a restored cluster that has the same id and has passed the old revision.
+            if (batch.Kind == EtcdWatchBatchKind.Created && ++connections > 1)
+                break;
+        }
+
+        return false;
+    }
+}
