@@ -45,10 +45,13 @@ internal sealed class ElectCommand : ClientCommand
     {
         await using EtcdSession session = await server.WaitAsync(server.Client.Leases.CreateSessionAsync(SessionTime, interrupted));
         await using EtcdLeadership leadership = await server.WaitAsync(new EtcdElection(session, name).CampaignAsync(proposal, interrupted));
-        server.Answer(RangeOutput.Answer(
-            await server.Keys.RangeAsync(SessionKeys.RequestOf(leadership.Key), cancellationToken: interrupted), server.Style));
+        RangeResponse key = await server.Keys.RangeAsync(SessionKeys.RequestOf(leadership.Key), cancellationToken: interrupted);
+        if (!SessionKeys.IsHeld(key, session, leadership.FencingRevision))
+            throw new CommandFailedException(ExitCodes.Error, "elect: leadership lost on init");
+
+        server.Answer(RangeOutput.Answer(key, server.Style));
         if (await SessionKeys.WaitAsync(leadership.LostToken, interrupted))
-            throw new CommandFailedException(ExitCodes.Error, "elect: session expired");
+            throw new CommandFailedException(ExitCodes.Error, "elect: " + await SessionKeys.CauseOfLossAsync(session));
     }
 
     private static async Task ObserveAsync(ServerConnection server, EtcdKey name, CancellationToken interrupted)

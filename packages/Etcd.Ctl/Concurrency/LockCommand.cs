@@ -27,6 +27,8 @@ internal sealed class LockCommand : ClientCommand
 
         With a program, it holds the lock while that runs, and ends with its exit code. The program finds the key of the lock in ETCD_LOCK_KEY, and in
         ETCD_LOCK_REV the revision at which it was taken.
+
+        If the lock is lost, the command fails. A running program is not stopped: the command warns at once, and fails when the program ends.
         """;
 
     public override async Task RunAsync(Invocation call, CancellationToken cancellation)
@@ -40,18 +42,45 @@ internal sealed class LockCommand : ClientCommand
         await using EtcdSession session = await server.WaitAsync(server.Client.Leases.CreateSessionAsync(TimeSpan.FromSeconds(ttl), interruption.Token));
         await using EtcdLock held = await server.WaitAsync(new EtcdMutex(session, RawText.Encode(call.Arguments[0])).LockAsync(interruption.Token));
         RangeResponse key = await server.Keys.RangeAsync(SessionKeys.RequestOf(held.Key), cancellationToken: interruption.Token);
-        if (key.Kvs.Count == 0)
+        if (!SessionKeys.IsHeld(key, session, held.FencingRevision))
             throw new CommandFailedException(ExitCodes.Error, "lock lost on init");
 
         if (call.Arguments.Count > 1)
         {
-            await RunProgramAsync([.. call.Arguments.Skip(1)], key);
+            await using (held.LostToken.Register(() => WarnOfLoss(call.Terminal)))
+                await RunProgramAsync([.. call.Arguments.Skip(1)], key);
+            await RequireStillHeldAsync(session, held);
             return;
         }
 
         server.Answer(RangeOutput.Answer(key, server.Style));
         if (await SessionKeys.WaitAsync(held.LostToken, interruption.Token))
-            throw new CommandFailedException(ExitCodes.Error, "session expired");
+            throw new CommandFailedException(ExitCodes.Error, await SessionKeys.CauseOfLossAsync(session));
+    }
+
+    private static void WarnOfLoss(Terminal terminal)
+    {
+        terminal.Error.WriteLine("Warning: the lock is lost, and the program is still running; another client may hold the lock now");
+        terminal.Error.Flush();
+    }
+
+    // The token lags behind the store, so only the store can confirm that the program had the lock to its end.
+    private static async Task RequireStillHeldAsync(EtcdSession session, EtcdLock held)
+    {
+        string cause;
+        try
+        {
+            if (!held.IsLost && (await session.Client.Kv.CommitAsync(new EtcdTxn().If(held.StillHeld).Then(EtcdOp.Get(held.Key)))).Succeeded)
+                return;
+            cause = await SessionKeys.CauseOfLossAsync(session);
+        }
+        catch (EtcdException e)
+        {
+            cause = e.Message;
+        }
+
+        throw new CommandFailedException(
+            ExitCodes.Error, $"the program succeeded, but may have run without the lock ({cause}); check its work before you run it again");
     }
 
     private static async Task RunProgramAsync(string[] program, RangeResponse key)
