@@ -10,10 +10,10 @@ internal sealed class Acquisition(string what, Func<TimeSpan, CancellationToken,
 {
     // The library's synchronous methods block. Nothing below them returns to the caller's synchronization context.
     public IDistributedSynchronizationHandle? Try(TimeSpan timeout, CancellationToken cancellation) =>
-        TryAsync(timeout, cancellation).AsTask().GetAwaiter().GetResult();
+        Blocking.Wait(TryAsync(timeout, cancellation).AsTask());
 
     public IDistributedSynchronizationHandle Run(TimeSpan? timeout, CancellationToken cancellation) =>
-        RunAsync(timeout, cancellation).AsTask().GetAwaiter().GetResult();
+        Blocking.Wait(RunAsync(timeout, cancellation).AsTask());
 
     public ValueTask<IDistributedSynchronizationHandle?> TryAsync(TimeSpan timeout, CancellationToken cancellation)
     {

@@ -28,7 +28,7 @@ public sealed class EtcdDistributedSynchronizationHandle : IDistributedSynchroni
         ThreadPool.UnsafeQueueUserWorkItem(static held => _ = held.DisposeAsync().AsTask(), held, preferLocal: false);
     }
 
-    /// <summary>Fires when the lock is lost, before another holder can have it. A release does not trigger it.</summary>
+    /// <summary>Fires when the lock is lost; see <see cref="EtcdLock.LostToken"/>. A release does not trigger it.</summary>
     /// <exception cref="ObjectDisposedException">The lock was released.</exception>
     public CancellationToken HandleLostToken
     {
@@ -49,7 +49,7 @@ public sealed class EtcdDistributedSynchronizationHandle : IDistributedSynchroni
     public void Dispose()
     {
         GC.SuppressFinalize(this);
-        DisposeAsync().AsTask().GetAwaiter().GetResult();
+        Blocking.Wait(DisposeAsync().AsTask());
     }
 
     /// <inheritdoc cref="Dispose"/>

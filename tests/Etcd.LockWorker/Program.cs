@@ -1,5 +1,16 @@
 using System.Globalization;
 using Etcd.Client;
+using Etcd.LockWorker;
+
+switch (args)
+{
+    case ["--starve", string url]:
+        Starvation.LoseLocks(url);
+        return;
+    case ["--synchronous", string url, string count]:
+        Starvation.AcquireSynchronously(url, int.Parse(count, CultureInfo.InvariantCulture));
+        return;
+}
 
 // A worker as the README shows it, for WorkerProofTests: it takes the lock "job", writes, releases the lock, and begins again. The locks go one way
 // to etcd, which the test breaks; the writes go another, so that a worker that has lost its lock still reaches the data. It prints "lost" for each

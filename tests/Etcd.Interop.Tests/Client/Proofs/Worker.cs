@@ -13,9 +13,11 @@ internal sealed class Worker : IAsyncDisposable
     {
         Name = name;
         _way = FaultProxy.Start(url);
-        string program = Path.Combine(AppContext.BaseDirectory, OperatingSystem.IsWindows() ? "Etcd.LockWorker.exe" : "Etcd.LockWorker");
-        _process = CapturedProcess.Start(program, [name, _way.Url, url], keepsInput: true);
+        _process = CapturedProcess.Start(Executable, [name, _way.Url, url], keepsInput: true);
     }
+
+    public static string Executable { get; } =
+        Path.Combine(AppContext.BaseDirectory, OperatingSystem.IsWindows() ? "Etcd.LockWorker.exe" : "Etcd.LockWorker");
 
     public string Name { get; }
 
