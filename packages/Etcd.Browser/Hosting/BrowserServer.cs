@@ -11,8 +11,8 @@ namespace Etcd.Browser.Hosting;
 /// <summary>Composes the web server.</summary>
 internal static class BrowserServer
 {
-    // A value of etcd's largest request, as the browser sends it: escaped, which can double it, or as hexadecimal digits.
-    private const int MessageBytesMax = 8 * 1024 * 1024;
+    // A value of etcd's largest request in hexadecimal, three characters per byte. An input event carries the text twice.
+    private const int MessageBytesMax = 12 * 1024 * 1024;
 
     public static WebApplication Create(BrowserOptions options)
     {

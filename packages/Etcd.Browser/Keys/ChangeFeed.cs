@@ -11,10 +11,13 @@ public readonly record struct Change(long Revision, IReadOnlyList<EtcdWatchEvent
 /// Follows the changes of a store for a page, a few times a second. A store that is written faster than anyone can look at is not followed change by change:
 /// the page is told to read again what it shows, which costs the same however much is written.
 /// </summary>
-internal sealed class ChangeFeed(IEtcdWatch watch, KeyRanges readable)
+internal sealed class ChangeFeed(IEtcdClient client, KeyRanges readable)
 {
     private const int EventsMax = 500;
     private const int BytesMax = 4 * 1024 * 1024;
+
+    // etcd's --max-txn-ops allows 128.
+    private const int RangesPerCheck = 100;
 
     private static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan BusyPause = TimeSpan.FromSeconds(2);
@@ -24,6 +27,7 @@ internal sealed class ChangeFeed(IEtcdWatch watch, KeyRanges readable)
     /// <param name="take">Takes changes, in their order.</param>
     /// <param name="reload">Reads again what the page shows, and returns its revision.</param>
     /// <param name="cancellationToken">Ends it.</param>
+    /// <exception cref="EtcdAuthException">The user may no longer read the keys.</exception>
     public async Task RunAsync(long seen, Func<IReadOnlyList<Change>, Task> take, Func<Task<long>> reload, CancellationToken cancellationToken)
     {
         while (!cancellationToken.IsCancellationRequested)
@@ -65,7 +69,10 @@ internal sealed class ChangeFeed(IEtcdWatch watch, KeyRanges readable)
                     return;
 
                 if (some.Count > 0)
+                {
+                    await CheckAccessAsync(cancellationToken);
                     await take([.. some.OrderBy(static c => c.Revision)]);
+                }
 
                 if (watches.FirstOrDefault(static w => w.IsFaulted) is { } failed)
                     await failed;
@@ -78,10 +85,34 @@ internal sealed class ChangeFeed(IEtcdWatch watch, KeyRanges readable)
         }
     }
 
+    /// <summary>
+    /// etcd authorizes a watch only when it is created. This check follows the receipt of changes, so nothing that was written after the
+    /// user lost access reaches the page.
+    /// </summary>
+    private async Task CheckAccessAsync(CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            try
+            {
+                // Permissions are checked for both branches, but Else never runs, so nothing is read.
+                foreach (EtcdRange[] ranges in readable.Ranges.Chunk(RangesPerCheck))
+                    await client.Kv.CommitAsync(new EtcdTxn().Else([.. ranges.Select(static r => EtcdOp.Get(r))]), null, cancellationToken);
+
+                return;
+            }
+            catch (EtcdException e) when (e.IsTransient || e is EtcdTimeoutException)
+            {
+                // An outage must not close a page that may hold an unsaved edit.
+                await Task.Delay(BusyPause, cancellationToken);
+            }
+        }
+    }
+
     private async Task WatchAsync(EtcdRange range, long start, ChannelWriter<Change> changes, CancellationToken cancellationToken)
     {
         var options = new EtcdWatchOptions { StartRevision = start, BufferEvents = EventsMax, BufferBytes = BytesMax };
-        await foreach (EtcdWatchBatch batch in watch.WatchAsync(range, options, cancellationToken))
+        await foreach (EtcdWatchBatch batch in client.Watch.WatchAsync(range, options, cancellationToken))
             await changes.WriteAsync(new(batch.Revision, batch.Events), cancellationToken);
     }
 }

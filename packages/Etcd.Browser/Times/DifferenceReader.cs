@@ -5,16 +5,23 @@ namespace Etcd.Browser.Times;
 
 /// <summary>A key that is not as it was.</summary>
 /// <param name="Key">The key.</param>
-/// <param name="Then">The key as it was; null if it did not exist.</param>
-/// <param name="Now">The key as it is; null if it does not exist.</param>
-internal sealed record Difference(EtcdKey Key, EtcdKeyValue? Then, EtcdKeyValue? Now);
+/// <param name="Kind">The label in the list: new, deleted or changed.</param>
+internal sealed record Difference(EtcdKey Key, string Kind)
+{
+    /// <summary>Compares two states of a key, each null if it did not exist. Returns null if the values are equal.</summary>
+    public static Difference? Between(EtcdKeyValue? then, EtcdKeyValue? now) =>
+        then?.Value == now?.Value ? null : new((then ?? now)!.Key, then is null ? "new" : now is null ? "deleted" : "changed");
+}
 
 /// <summary>The differences between a revision and now.</summary>
 /// <param name="Keys">The keys, in order.</param>
 /// <param name="IsWhole">Whether these are all.</param>
 internal sealed record Differences(IReadOnlyList<Difference> Keys, bool IsWhole);
 
-/// <summary>Finds what has changed since a revision from the changes themselves, so it takes as long as there were changes, however many keys there are.</summary>
+/// <summary>
+/// Finds the keys that differ between a revision and now. A short history is replayed, which is cheap however many keys there are. For a
+/// long one, the two states are compared: part of a history proves nothing, because the rest may undo it.
+/// </summary>
 internal sealed class DifferenceReader(EtcdClient client, KeyRanges readable)
 {
     public const int KeysMax = 1000;
@@ -25,20 +32,50 @@ internal sealed class DifferenceReader(EtcdClient client, KeyRanges readable)
 
     public async Task<Differences> ReadAsync(EtcdRange range, long revision, CancellationToken cancellationToken)
     {
-        var found = new SortedDictionary<EtcdKey, Difference>();
-        bool isWhole = true;
+        var found = new List<Difference>();
         foreach (EtcdRange part in readable.Within(range))
-            isWhole &= await ReadAsync(found, part, revision, cancellationToken);
+        {
+            found.AddRange(await ReplayAsync(part, revision, cancellationToken) ?? await CompareAsync(part, revision, cancellationToken));
+            if (found.Count > KeysMax)
+                return new(found[..KeysMax], IsWhole: false);
+        }
 
-        return new([.. found.Values.Where(static d => d.Then?.Value != d.Now?.Value)], isWhole);
+        return new(found, IsWhole: true);
     }
 
-    private async Task<bool> ReadAsync(SortedDictionary<EtcdKey, Difference> found, EtcdRange range, long revision, CancellationToken cancellationToken)
+    /// <summary>Stops once there are more differences than are shown.</summary>
+    private async Task<List<Difference>> CompareAsync(EtcdRange range, long revision, CancellationToken cancellationToken)
+    {
+        await using IAsyncEnumerator<EtcdKeyValue> past = List(revision), present = List(0);
+        (bool hasPast, bool hasPresent) = (await past.MoveNextAsync(), await present.MoveNextAsync());
+        var found = new List<Difference>();
+        while ((hasPast || hasPresent) && found.Count <= KeysMax)
+        {
+            int order = !hasPresent ? -1 : !hasPast ? 1 : past.Current.Key.CompareTo(present.Current.Key);
+            if (Difference.Between(order <= 0 ? past.Current : null, order >= 0 ? present.Current : null) is { } difference)
+                found.Add(difference);
+
+            if (order <= 0)
+                hasPast = await past.MoveNextAsync();
+
+            if (order >= 0)
+                hasPresent = await present.MoveNextAsync();
+        }
+
+        return found;
+
+        IAsyncEnumerator<EtcdKeyValue> List(long at) =>
+            client.Kv.ListAsync(range, new() { Revision = at }, cancellationToken).GetAsyncEnumerator(cancellationToken);
+    }
+
+    /// <returns>Null if the history is too long.</returns>
+    private async Task<List<Difference>?> ReplayAsync(EtcdRange range, long revision, CancellationToken cancellationToken)
     {
         long now = (await client.Kv.GetRangeAsync(range, new() { KeysOnly = true, Limit = 1 }, cancellationToken)).Header.Revision;
         if (now <= revision)
-            return true;
+            return [];
 
+        var found = new SortedDictionary<EtcdKey, (EtcdKeyValue? Then, EtcdKeyValue? Now)>();
         using var end = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         // The last changes of the store may be of other keys, so the watch has to say when it has told all.
         Task asking = AskAsync(end.Token);
@@ -51,18 +88,18 @@ internal sealed class DifferenceReader(EtcdClient client, KeyRanges readable)
                 foreach (EtcdWatchEvent change in batch.Events)
                 {
                     EtcdKeyValue? item = change.Type == EtcdEventType.Put ? change.KeyValue : null;
-                    found[change.Key] = found.TryGetValue(change.Key, out Difference? known) ? known with { Now = item } : new(change.Key, change.Previous, item);
+                    found[change.Key] = (found.GetValueOrDefault(change.Key, (change.Previous, null)).Then, item);
                     bytes += change.Value.Length + (change.Previous?.Value.Length ?? 0);
                 }
 
                 if (batch.Revision >= now)
-                    return true;
+                    break;
 
                 if (found.Count >= KeysMax || bytes >= BytesMax)
-                    return false;
+                    return null;
             }
 
-            return true;
+            return [.. found.Values.Select(static key => Difference.Between(key.Then, key.Now)).OfType<Difference>()];
         }
         finally
         {

@@ -2,7 +2,6 @@ using System.Buffers;
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Text;
-using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Unicode;
 using Etcd.Client;
@@ -22,20 +21,19 @@ internal static class ValueText
 {
     private const int BytesPerLine = 16;
 
+    // Blazor drops it from the start of any string that it sends to the browser, so it is kept out of the editor and added back on saving.
+    private const char ByteOrderMark = '\ufeff';
+
     // All but tab and line ends.
     private static readonly SearchValues<byte> Controls =
         SearchValues.Create([.. Enumerable.Range(0, 32).Except(['\t', '\r', '\n']).Append(127).Select(static c => (byte)c)]);
 
     private static readonly SearchValues<char> HexDigits = SearchValues.Create("0123456789abcdefABCDEF");
 
-    // The text is shown as text, so nothing in it needs to be escaped for HTML.
-    private static readonly JsonWriterOptions Indented = new() { Indented = true, Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
-    private static readonly JsonWriterOptions Compact = Indented with { Indented = false };
-
     /// <summary>The format that suits a value best.</summary>
     public static ValueFormat Guess(EtcdValue value) =>
         !IsText(value) ? ValueFormat.Bytes
-        : value.Span.TrimStart(" \t\r\n"u8) is [(byte)'{' or (byte)'[', ..] && TryFormat(value.Memory, Indented, out _) ? ValueFormat.Json
+        : TextOf(value).AsSpan().TrimStart() is ['{' or '[', ..] && IsJson(value) ? ValueFormat.Json
         : ValueFormat.Text;
 
     /// <summary>Whether an editor for text can show a value and give it back unchanged.</summary>
@@ -45,15 +43,15 @@ internal static class ValueText
     /// <summary>All formats that can show a value.</summary>
     public static ValueFormat[] FormatsOf(EtcdValue value) =>
         !IsText(value) ? [ValueFormat.Bytes]
-        : TryFormat(value.Memory, Indented, out _) ? [ValueFormat.Text, ValueFormat.Json, ValueFormat.Bytes]
+        : IsJson(value) ? [ValueFormat.Text, ValueFormat.Json, ValueFormat.Bytes]
         : [ValueFormat.Text, ValueFormat.Bytes];
 
     /// <summary>The value as the editor shows it.</summary>
     public static string Show(EtcdValue value, ValueFormat format) => format switch
     {
         ValueFormat.Bytes => ToHex(value.Span),
-        ValueFormat.Json when TryFormat(value.Memory, Indented, out string? json) => json,
-        _ => value.ToString().Replace("\r\n", "\n", StringComparison.Ordinal),
+        ValueFormat.Json when IsOneLine(value) && IsJson(value) => JsonLayout.Indent(TextOf(value)),
+        _ => TextOf(value),
     };
 
     /// <summary>The beginning of a long value. A letter that is cut in two is left out.</summary>
@@ -97,32 +95,28 @@ internal static class ValueText
                 return true;
 
             case ValueFormat.Json:
-                try
-                {
-                    using var document = JsonDocument.Parse(text);
-                    // One line stays one line.
-                    value = before.Span.Contains((byte)'\n') || before.IsEmpty ? WithLineEndsOf(text, before) : Write(document, Compact);
-                    return true;
-                }
-                catch (InvalidOperationException)
-                {
-                    problem = @"This has half a character: an escape from \ud800 to \udfff without the other half.";
+                problem = FindJsonError(text);
+                if (problem is not null)
                     return false;
-                }
-                catch (JsonException e)
-                {
-                    problem = string.Create(CultureInfo.InvariantCulture, $"This is no JSON: line {e.LineNumber + 1}, column {e.BytePositionInLine + 1}.");
-                    return false;
-                }
+
+                // One line stays one line, with its line end if it had one.
+                value = EncodeLike(before, IsOneLine(before) ? JsonLayout.Compact(text) + (before.Span.EndsWith("\n"u8) ? "\n" : "") : text);
+                return true;
 
             default:
-                value = WithLineEndsOf(text, before);
+                value = EncodeLike(before, text);
                 return true;
         }
     }
 
-    private static EtcdValue WithLineEndsOf(string text, EtcdValue before) =>
-        before.Span.Contains((byte)'\r') ? text.Replace("\n", "\r\n", StringComparison.Ordinal) : text;
+    private static string TextOf(EtcdValue value) => value.ToString().TrimStart(ByteOrderMark).Replace("\r\n", "\n", StringComparison.Ordinal);
+
+    /// <summary>The inverse of <see cref="TextOf"/>: gives a text the byte order mark and the line ends of an earlier value.</summary>
+    private static EtcdValue EncodeLike(EtcdValue before, string text) =>
+        string.Concat(before.ToString().TakeWhile(static c => c == ByteOrderMark))
+        + (before.Span.Contains((byte)'\r') ? text.Replace("\n", "\r\n", StringComparison.Ordinal) : text);
+
+    private static bool IsOneLine(EtcdValue value) => !value.IsEmpty && !value.Span[..^1].Contains((byte)'\n');
 
     private static bool HasOneKindOfLineEnd(ReadOnlySpan<byte> value)
     {
@@ -130,29 +124,19 @@ internal static class ValueText
         return returns == 0 || (returns == value.Count("\r\n"u8) && returns == value.Count((byte)'\n'));
     }
 
-    private static bool TryFormat(ReadOnlyMemory<byte> value, JsonWriterOptions style, [NotNullWhen(true)] out string? text)
+    private static bool IsJson(EtcdValue value) => FindJsonError(TextOf(value)) is null;
+
+    private static string? FindJsonError(string text)
     {
-        text = null;
         try
         {
-            using var document = JsonDocument.Parse(value);
-            text = Write(document, style).ToString();
-            return true;
+            JsonDocument.Parse(Encoding.UTF8.GetBytes(text)).Dispose();
+            return null;
         }
-        catch (Exception e) when (e is JsonException or InvalidOperationException)
+        catch (JsonException e)
         {
-            // It is no JSON, or has half a character as an escape, which cannot be written again.
-            return false;
+            return string.Create(CultureInfo.InvariantCulture, $"This is no JSON: line {e.LineNumber + 1}, column {e.BytePositionInLine + 1}.");
         }
-    }
-
-    private static EtcdValue Write(JsonDocument document, JsonWriterOptions style)
-    {
-        using var buffer = new MemoryStream();
-        using (var writer = new Utf8JsonWriter(buffer, style))
-            document.WriteTo(writer);
-
-        return buffer.ToArray();
     }
 
     private static string ToHex(ReadOnlySpan<byte> value)

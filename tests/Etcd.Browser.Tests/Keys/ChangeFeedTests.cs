@@ -20,7 +20,7 @@ public sealed class ChangeFeedTests
         using var end = CancellationTokenSource.CreateLinkedTokenSource(Cancel);
         long seen = (await client.Kv.PutAsync("a", "", cancellationToken: Cancel)).Revision;
         var reloaded = new TaskCompletionSource<long>();
-        Task running = new ChangeFeed(client.Watch, KeyRanges.All).RunAsync(
+        Task running = new ChangeFeed(client, KeyRanges.All).RunAsync(
             seen,
             changes =>
             {

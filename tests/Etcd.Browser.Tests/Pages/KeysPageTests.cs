@@ -52,6 +52,59 @@ public sealed class KeysPageTests(ShownStore store) : IClassFixture<ShownStore>
         Assert.Equal("mine", await GetAsync("edit/color"));
     }
 
+    [Theory]
+    [InlineData(32 * 1024 - 1)] // Becomes long while it is typed.
+    [InlineData(40_000)]
+    public async Task Typing_in_a_long_value_offers_Save_and_survives_another_write(int length)
+    {
+        (string key, string value) = ($"long/{length}", new string('x', length));
+        await PutAsync(key, value);
+        IPage page = await store.OpenAsync($"?key={key}");
+        await TypeAtEndAsync(page, "mine");
+        await Expect(page.Button("Save")).ToBeVisibleAsync();
+
+        await PutAsync(key, "theirs");
+        await Expect(page.Button("Save mine instead")).ToBeVisibleAsync();
+        await page.Keyboard.TypeAsync(" too");
+        await page.Keyboard.PressAsync("Control+Enter");
+        await Expect(page.Status).ToContainTextAsync("Saved");
+        Assert.Equal(value + "mine too", await GetAsync(key));
+
+        await page.Keyboard.TypeAsync(" again");
+        await page.Button("Save").ClickAsync();
+        await Expect(page.Button("Save")).ToHaveCountAsync(0);
+        Assert.Equal(value + "mine too again", await GetAsync(key));
+    }
+
+    [Theory]
+    [InlineData("bom", "\ufeffold")]
+    [InlineData("emoji", "{\"a\":\"😀\",\"b\":\"old\"}")]
+    public async Task An_edit_changes_only_what_was_edited(string name, string value)
+    {
+        await PutAsync($"exact/{name}", value);
+        IPage page = await store.OpenAsync($"?key=exact/{name}");
+        await page.Value.FillAsync((await page.Value.InputValueAsync()).Replace("old", "new", StringComparison.Ordinal));
+        await page.Button("Save").ClickAsync();
+        await Expect(page.Status).ToContainTextAsync("Saved");
+        Assert.Equal(value.Replace("old", "new", StringComparison.Ordinal), await GetAsync($"exact/{name}"));
+    }
+
+    [Fact]
+    public async Task Keys_that_were_brought_back_are_no_longer_listed_as_deleted()
+    {
+        foreach (int[] some in Enumerable.Range(0, 1100).Chunk(100))
+            await Kv.CommitAsync(new EtcdTxn().Then([.. some.Select(static i => EtcdOp.Put($"wiped/{i}", "v"))]), null, Cancel);
+
+        await Kv.DeleteAsync(EtcdRange.Prefix("wiped/"), null, Cancel);
+        IPage page = await store.OpenAsync("?folder=wiped/");
+        await Expect(page.GetByRole(AriaRole.Heading, new() { Name = "wiped/" })).ToBeVisibleAsync();
+        await page.Button("One change back").ClickAsync();
+        await page.Button("Bring this folder back").ClickAsync();
+        await page.Button("Bring back").ClickAsync();
+        await Expect(page.Status).ToContainTextAsync("1,100 restored");
+        await Expect(page.GetByText("Nothing has changed since")).ToBeVisibleAsync();
+    }
+
     [Fact]
     public async Task A_key_is_created_and_deleted()
     {
@@ -230,6 +283,12 @@ public sealed class KeysPageTests(ShownStore store) : IClassFixture<ShownStore>
             await Expect(page.GetByRole(AriaRole.Heading).First).ToBeVisibleAsync();
             Assert.Equal(390, await page.EvaluateAsync<int>("document.documentElement.scrollWidth"));
         }
+    }
+
+    private static async Task TypeAtEndAsync(IPage page, string text)
+    {
+        await page.Value.EvaluateAsync("editor => { editor.focus(); editor.selectionStart = editor.value.length; }");
+        await page.Keyboard.TypeAsync(text);
     }
 
     private async Task PutAsync(string key, string value) => await Kv.PutAsync(key, value, cancellationToken: Cancel);

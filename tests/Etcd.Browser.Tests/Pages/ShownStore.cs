@@ -67,13 +67,16 @@ public sealed class ShownStore : IAsyncLifetime
         });
     }
 
-    /// <summary>Opens a page as a new visitor.</summary>
+    /// <summary>Opens a page as a new visitor. Closes those of earlier tests, which would keep rendering every change.</summary>
     /// <param name="path">What follows the address.</param>
     /// <param name="width">The width of the window; that of a phone makes it one.</param>
     internal async Task<IPage> OpenAsync(string path = "", int width = 1280)
     {
+        foreach (IBrowserContext earlier in _browser!.Contexts.ToArray())
+            await earlier.CloseAsync();
+
         bool isPhone = width < 500;
-        IBrowserContext visitor = await _browser!.NewContextAsync(new() { ViewportSize = new() { Width = width, Height = 800 }, IsMobile = isPhone, HasTouch = isPhone });
+        IBrowserContext visitor = await _browser.NewContextAsync(new() { ViewportSize = new() { Width = width, Height = 800 }, IsMobile = isPhone, HasTouch = isPhone });
         visitor.SetDefaultTimeout(Timeout);
         IPage page = await visitor.NewPageAsync();
         await page.GotoAsync($"{Address}/{path}");

@@ -37,14 +37,51 @@ public sealed class SignInTests
         Assert.DoesNotContain("pass word", stored, StringComparison.Ordinal);
         Assert.All(await page.Context.CookiesAsync(), cookie => Assert.True(cookie is { HttpOnly: true, SameSite: SameSiteAttribute.Strict }, cookie.Name));
 
-        // A second page of hers ends with her session.
+        // A second page of hers ends with her session, even with an unsaved edit.
         IPage second = await page.Context.NewPageAsync();
-        await second.GotoAsync(store.Address);
-        await Expect(second.Row("hers/")).ToBeVisibleAsync();
+        await second.GotoAsync($"{store.Address}/?key=hers/color");
+        await second.Value.FillAsync("unsaved");
+        await Expect(second.Button("Save")).ToBeVisibleAsync();
         await page.GetByRole(AriaRole.Link, new() { Name = "ann" }).ClickAsync();
         await page.Button("Sign out").ClickAsync();
         await Expect(page.Button("Sign in")).ToBeVisibleAsync();
         await Expect(second.Button("Sign in")).ToBeVisibleAsync();
+    }
+
+    [Fact]
+    public async Task An_open_page_gets_no_values_once_its_access_has_ended()
+    {
+        await using ShownStore store = await WithUsersAsync("secret");
+        EtcdClient root = store.Client;
+        await root.Kv.PutAsync("hers/color", "blue", cancellationToken: Cancel);
+        await store.Etcd.AddUserAsync("ann", "secret", EtcdRange.Prefix("hers/"), EtcdPermissionType.Read, Cancel);
+        await root.Auth.DisableAsync(cancellationToken: Cancel);
+
+        IPage page = await store.OpenAsync("?key=hers/color");
+        await Expect(page.Value).ToHaveValueAsync("blue");
+        await root.Auth.EnableAsync(cancellationToken: Cancel);
+        await ExpectDeniedAsync("green");
+
+        await page.GetByRole(AriaRole.Link, new() { Name = "Sign in" }).ClickAsync();
+        await SignInAsync(page, "ann", "secret");
+        await page.Row("hers/").ClickAsync();
+        await page.Row("color").ClickAsync();
+        await Expect(page.Value).ToHaveValueAsync("green");
+        await root.Auth.RevokeRoleAsync("ann", "ann", cancellationToken: Cancel);
+        await ExpectDeniedAsync("yellow");
+
+        await root.Auth.GrantRoleAsync("ann", "ann", cancellationToken: Cancel);
+        await page.Button("Try again").ClickAsync();
+        await Expect(page.Value).ToHaveValueAsync("yellow");
+        await root.Auth.DeleteUserAsync("ann", cancellationToken: Cancel);
+        await ExpectDeniedAsync("red");
+
+        async Task ExpectDeniedAsync(string nextValue)
+        {
+            await root.Kv.PutAsync("hers/color", nextValue, cancellationToken: Cancel);
+            await Expect(page.GetByRole(AriaRole.Heading, new() { Name = "Access denied" })).ToBeVisibleAsync();
+            await Expect(page.Value).ToHaveCountAsync(0);
+        }
     }
 
     private static async Task SignInAsync(IPage page, string user, string password)

@@ -14,7 +14,7 @@ public sealed class ValueTextTests
     [InlineData("{\"a\":1}", ValueFormat.Json)]
     [InlineData(" [1, 2]\n", ValueFormat.Json)]
     [InlineData("{\"a\":", ValueFormat.Text)]
-    [InlineData("{\"half\":\"\\ud800\"}", ValueFormat.Text)]
+    [InlineData("{\"half\":\"\\ud800\"}", ValueFormat.Json)]
     [InlineData("one\r\ntwo\r\n", ValueFormat.Text)]
     [InlineData("one\r\ntwo\n", ValueFormat.Bytes)]
     [InlineData("a\0b", ValueFormat.Bytes)]
@@ -28,7 +28,7 @@ public sealed class ValueTextTests
 
     [Theory]
     [InlineData("one\r\ntwo", "one\ntwo\nthree", "one\r\ntwo\r\nthree")]
-    [InlineData("\ufeffone", "\ufefftwo", "\ufefftwo")]
+    [InlineData("\ufeffone", "two", "\ufefftwo")]
     [InlineData("a\u2028b\u0085", "a\u2028b\u0085c", "a\u2028b\u0085c")]
     public void Text_keeps_its_line_ends_and_its_mark(string before, string typed, string after) => AssertRead(before, ValueFormat.Text, typed, after);
 
@@ -36,6 +36,22 @@ public sealed class ValueTextTests
     [InlineData("{\"a\":1.50,\"b\":\"<é>\"}", "{\n  \"a\": 1.50,\n  \"b\": \"<é>!\"\n}", "{\"a\":1.50,\"b\":\"<é>!\"}")]
     [InlineData("{\n \"a\": 1\n}", "{\n  \"a\": 2\n}", "{\n  \"a\": 2\n}")]
     public void Json_on_one_line_stays_on_one_line(string before, string typed, string after) => AssertRead(before, ValueFormat.Json, typed, after);
+
+    [Theory]
+    [InlineData("""{"😀":["\u00e9\/ é\\","\" , \ud800",1e3,{},[]],"b":"old"}""")]
+    [InlineData("\ufeff{\"b\":\"old\"}\r\n")]
+    [InlineData("\ufeff{\r\n\t\"😀\": [1, 2],\r\n\t\"b\": \"old\"\r\n}\r\n")]
+    public void Json_keeps_the_bytes_that_were_not_edited(string value)
+    {
+        Assert.Equal(ValueFormat.Json, ValueText.Guess(value));
+        AssertRead(value, ValueFormat.Json, Edit(ValueText.Show(value, ValueFormat.Json)), Edit(value));
+
+        static string Edit(string text) => text.Replace("old", "new", StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Json_on_one_line_is_shown_indented() =>
+        Assert.Equal("{\n  \"a\": [\n    \"😀\",\n    {}\n  ]\n}", ValueText.Show("{\"a\":[\"😀\",{}]}", ValueFormat.Json));
 
     [Fact]
     public void Bytes_are_read_with_any_spaces()
@@ -49,7 +65,6 @@ public sealed class ValueTextTests
     [InlineData(ValueFormat.Bytes, "6", "The last byte has one digit only.")]
     [InlineData(ValueFormat.Bytes, "6x", "'x' is no hexadecimal digit.")]
     [InlineData(ValueFormat.Json, "{\n  \"a\": }", "This is no JSON: line 2, column 8.")]
-    [InlineData(ValueFormat.Json, "[\"\\ud800\"]", @"This has half a character: an escape from \ud800 to \udfff without the other half.")]
     public void What_cannot_be_read_says_why(ValueFormat format, string typed, string why)
     {
         Assert.False(ValueText.TryRead(typed, format, "{}", out _, out string? problem));

@@ -1,0 +1,45 @@
+// Blazor sends an editor's whole text with every input event, so the events of a long text are throttled. The first one passes at once,
+// because it tells the server that there is an edit to protect. The last one is delivered before anything can save the text.
+const longText = 32 * 1024;
+const pauseMs = 500;
+
+let pause = 0;
+let unsent = null;
+
+function flush() {
+    const editor = unsent;
+    endPause();
+    editor?.dispatchEvent(new Event("input", { bubbles: true }));
+}
+
+function endPause() {
+    clearTimeout(pause);
+    pause = 0;
+    unsent = null;
+}
+
+function finishEdit() {
+    flush();
+    endPause();
+}
+
+// These capture on the window, so they run before Blazor's listeners.
+addEventListener("input", e => {
+    if (!e.target.matches("textarea.editor") || e.target.value.length <= longText) {
+        return;
+    }
+
+    if (pause) {
+        e.stopPropagation();
+        unsent = e.target;
+    } else {
+        pause = setTimeout(flush, pauseMs);
+    }
+}, true);
+addEventListener("focusout", finishEdit, true);
+addEventListener("pointerdown", finishEdit, true);
+addEventListener("keydown", e => {
+    if (e.key === "Enter" && (e.ctrlKey || e.metaKey)) {
+        finishEdit();
+    }
+}, true);
