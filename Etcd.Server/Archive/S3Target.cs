@@ -5,17 +5,22 @@ using Amazon.S3.Model;
 
 namespace Etcd.Server.Archive;
 
-/// <summary>An archive in a bucket of S3, or of another store with its protocol. Calls block until the store has answered.</summary>
+/// <summary>An archive in an S3-compatible bucket. Calls block until the store has responded, or has stopped making progress.</summary>
 internal sealed class S3Target : IArchiveTarget
 {
     private const string Scheme = "s3://";
     private const int ReadAttempts = 3;
-    private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(30);
 
-    private readonly Lazy<AmazonS3Client> _client;
+    // An upload that sits in socket buffers or in a proxy shows no progress while it drains. It gets the extra time to do so at this rate.
+    private const int DrainBytesPerSecond = 100_000;
+    private static readonly TimeSpan StallTimeout = TimeSpan.FromSeconds(30);
+
+    private readonly string _endpoint;
+    private readonly AWSCredentials? _credentials;
     private readonly string _bucket;
     private readonly string _prefix;
     private readonly CancellationToken _stopping;
+    private S3Session? _session;
 
     /// <summary>Connects with the first call.</summary>
     /// <param name="place">The bucket and prefix: <c>s3://bucket/prefix</c>.</param>
@@ -35,17 +40,17 @@ internal sealed class S3Target : IArchiveTarget
         _bucket = parts[0];
         _prefix = parts.Length > 1 && parts[1].Trim('/') is { Length: > 0 } prefix ? prefix + "/" : "";
         _stopping = stopping;
-        _client = new Lazy<AmazonS3Client>(() =>
-        {
-            AmazonS3Config config = ConfigOf(endpoint);
-            return credentials is null ? new AmazonS3Client(config) : new AmazonS3Client(credentials, config);
-        });
+        _endpoint = endpoint;
+        _credentials = credentials;
     }
+
+    /// <summary>The clock for timeouts.</summary>
+    public TimeProvider Clock { get; init; } = TimeProvider.System;
 
     public static bool Matches(string place) => place.StartsWith(Scheme, StringComparison.Ordinal);
 
     /// <inheritdoc/>
-    public IReadOnlyList<string> List(string folder) => Run("list", folder, client =>
+    public IReadOnlyList<string> List(string folder) => Run("list", folder, StallTimeout, async (client, cancel) =>
     {
         var names = new List<string>();
         string prefix = _prefix + folder;
@@ -53,7 +58,7 @@ internal sealed class S3Target : IArchiveTarget
         ListObjectsV2Response answer;
         do
         {
-            answer = client.ListObjectsV2Async(request, _stopping).GetAwaiter().GetResult();
+            answer = await client.ListObjectsV2Async(request, cancel).ConfigureAwait(false);
             names.AddRange((answer.S3Objects ?? []).Select(o => o.Key[prefix.Length..]));
             names.AddRange((answer.CommonPrefixes ?? []).Select(p => p[prefix.Length..]));
             request.ContinuationToken = answer.NextContinuationToken;
@@ -64,13 +69,13 @@ internal sealed class S3Target : IArchiveTarget
     });
 
     /// <inheritdoc/>
-    public byte[]? Read(string name) => Run("read", name, client =>
+    public byte[]? Read(string name) => Run("read", name, StallTimeout, async (client, cancel) =>
     {
         for (int attempt = 1; ; attempt++)
         {
             try
             {
-                return ReadOnce(client, _prefix + name);
+                return await ReadOnceAsync(client, _prefix + name, cancel).ConfigureAwait(false);
             }
             catch (IOException) when (attempt < ReadAttempts)
             {
@@ -80,35 +85,34 @@ internal sealed class S3Target : IArchiveTarget
     });
 
     /// <inheritdoc/>
-    public void Write(string name, ReadOnlyMemory<byte> content) => Run("write", name, client => client.PutObjectAsync(
-        new PutObjectRequest
+    public void Write(string name, ReadOnlyMemory<byte> content)
+    {
+        var request = new PutObjectRequest
         {
             BucketName = _bucket,
             Key = _prefix + name,
             InputStream = new MemoryStream(content.ToArray(), writable: false),
             // One signature for the whole object, which every store checks.
             UseChunkEncoding = false,
-        },
-        _stopping).GetAwaiter().GetResult());
+        };
+        TimeSpan timeout = StallTimeout + TimeSpan.FromSeconds(content.Length / DrainBytesPerSecond);
+        Run("write", name, timeout, (client, cancel) => client.PutObjectAsync(request, cancel));
+    }
 
     /// <inheritdoc/>
     public void Delete(string name) =>
-        Run("delete", name, client => client.DeleteObjectAsync(_bucket, _prefix + name, _stopping).GetAwaiter().GetResult());
+        Run("delete", name, StallTimeout, (client, cancel) => client.DeleteObjectAsync(_bucket, _prefix + name, cancel));
 
     /// <inheritdoc/>
-    public void Dispose()
-    {
-        if (_client.IsValueCreated)
-            _client.Value.Dispose();
-    }
+    public void Dispose() => CloseSession();
 
-    private byte[]? ReadOnce(AmazonS3Client client, string key)
+    private async Task<byte[]?> ReadOnceAsync(AmazonS3Client client, string key, CancellationToken cancel)
     {
         try
         {
-            using GetObjectResponse answer = client.GetObjectAsync(_bucket, key, _stopping).GetAwaiter().GetResult();
+            using GetObjectResponse answer = await client.GetObjectAsync(_bucket, key, cancel).ConfigureAwait(false);
             using var content = new MemoryStream((int)answer.ContentLength);
-            answer.ResponseStream.CopyToAsync(content, _stopping).GetAwaiter().GetResult();
+            await answer.ResponseStream.CopyToAsync(content, cancel).ConfigureAwait(false);
             return content.Length == answer.ContentLength
                 ? content.ToArray()
                 : throw new IOException($"only {content.Length} of {answer.ContentLength} bytes arrived");
@@ -119,32 +123,23 @@ internal sealed class S3Target : IArchiveTarget
         }
     }
 
-    private static AmazonS3Config ConfigOf(string endpoint)
-    {
-        var config = new AmazonS3Config { Timeout = AnswerTimeout };
-        if (endpoint.Length == 0)
-            return config;
-
-        config.ServiceURL = endpoint;
-        // Part of the signature. Without it, the SDK would ask the machine's cloud for its region.
-        config.AuthenticationRegion = Environment.GetEnvironmentVariable("AWS_REGION") ?? Environment.GetEnvironmentVariable("AWS_DEFAULT_REGION") ?? "us-east-1";
-        // Other stores rarely have a domain for each bucket, or know the newest checksums.
-        config.ForcePathStyle = true;
-        config.RequestChecksumCalculation = RequestChecksumCalculation.WHEN_REQUIRED;
-        config.ResponseChecksumValidation = ResponseChecksumValidation.WHEN_REQUIRED;
-        return config;
-    }
-
-    private T Run<T>(string verb, string name, Func<AmazonS3Client, T> call)
+    private T Run<T>(string verb, string name, TimeSpan stallTimeout, Func<AmazonS3Client, CancellationToken, Task<T>> call)
     {
         try
         {
-            return call(_client.Value);
+            _session ??= new S3Session(_endpoint, _credentials);
+            return _session.Run(call, stallTimeout, Clock, _stopping);
         }
-        catch (Exception e) when (!_stopping.IsCancellationRequested
-            && e is AmazonServiceException or AmazonClientException or HttpRequestException or IOException or TimeoutException or OperationCanceledException)
+        catch (Exception e)
         {
-            throw new IOException($"{verb} {Scheme}{_bucket}/{_prefix}{name}: {e.Message}", e);
+            // The next call starts with new connections and looks for credentials again, so no failure is cached.
+            CloseSession();
+            _stopping.ThrowIfCancellationRequested();
+            // Credential providers throw exceptions of many types. A failure to assume a role has its reason in the inner one.
+            string reason = e is AmazonClientException { InnerException: { } inner } ? $"{e.Message}: {inner.Message}" : e.Message;
+            throw new IOException($"{verb} {Scheme}{_bucket}/{_prefix}{name}: {reason}", e);
         }
     }
+
+    private void CloseSession() => Interlocked.Exchange(ref _session, null)?.Dispose();
 }

@@ -4,6 +4,7 @@ using Etcd.Server.Archive.Writing;
 using Etcd.Server.Io.Os;
 using Etcd.Server.Storage;
 using Etcd.Server.Tests.Clusters;
+using Etcd.TestKit;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging.Testing;
 

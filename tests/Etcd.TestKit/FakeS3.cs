@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Globalization;
+using System.Net.Sockets;
 using System.Security;
 using Amazon.Runtime;
 using Etcd.Server.Archive;
@@ -7,9 +8,11 @@ using Etcd.TestKit.Processes;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.Logging;
+using Xunit;
 
-namespace Etcd.Server.Tests.Archive;
+namespace Etcd.TestKit;
 
 /// <summary>As much of the S3 protocol as an archive uses, on a port of this machine, with faults that a test chooses.</summary>
 internal sealed class FakeS3 : IAsyncDisposable
@@ -35,7 +38,13 @@ internal sealed class FakeS3 : IAsyncDisposable
         string url = $"http://127.0.0.1:{FreePorts.Take()}";
         WebApplicationBuilder builder = WebApplication.CreateSlimBuilder();
         builder.Logging.ClearProviders();
-        builder.WebHost.UseUrls(url);
+        builder.WebHost.UseUrls(url).UseSockets(static sockets => sockets.CreateBoundListenSocket = endpoint =>
+        {
+            // On loopback the buffer would grow until it hides a slow reader from the client.
+            Socket socket = SocketTransportOptions.CreateDefaultBoundListenSocket(endpoint);
+            socket.ReceiveBufferSize = 256 * 1024;
+            return socket;
+        });
         WebApplication server = builder.Build();
         var store = new FakeS3(server, url);
         server.Run(store.AnswerAsync);
@@ -55,10 +64,10 @@ internal sealed class FakeS3 : IAsyncDisposable
 
     private async Task AnswerAsync(HttpContext http)
     {
-        Assert.StartsWith("AWS4-HMAC-SHA256 Credential=key/", http.Request.Headers.Authorization.ToString(), StringComparison.Ordinal);
         if (await Fault(http))
             return;
 
+        Assert.StartsWith("AWS4-HMAC-SHA256 Credential=key/", http.Request.Headers.Authorization.ToString(), StringComparison.Ordinal);
         string name = http.Request.Path.Value!;
         switch (http.Request.Method)
         {
