@@ -1,7 +1,6 @@
 using Etcd.Server.Api.Authentication;
 using Etcd.Server.Api.Metrics;
 using Etcd.Server.Apply;
-using Etcd.Server.Archive.Writing;
 using Etcd.Server.Auth;
 using Etcd.Server.Diagnostics;
 using Etcd.Server.Hosting.Flags;
@@ -111,7 +110,8 @@ internal sealed partial class EtcdMember
             Progress = () => _node.LastProgress(),
             Quota = Quota,
             Features = FeatureGates.Metrics(_options),
-            ArchiveLag = () => _archive?.Lag.Current,
+            ArchiveLag = () => _archive?.Status.Lag,
+            ArchiveRestorableAge = () => _archive?.Status.RestorableAge,
         };
         var leader = new LeaderCalls(_node, _cluster, _peers, _clock, settings.Node);
         _changes = new MemberChanges(new ChangeParts
@@ -151,27 +151,7 @@ internal sealed partial class EtcdMember
             Clock = _clock,
             Log = _log,
         });
-        if (settings.ArchiveTarget(recovered.Id, host.Files, _stopping.Token) is { } archive)
-        {
-            _archive = new ArchiveWriter(
-                new ArchiveSource
-                {
-                    Node = _node,
-                    Store = Store,
-                    Owner = new MemberMetadata(recovered.Id, recovered.ClusterId),
-                    Files = host.Files,
-                    LogFolder = recovered.Wal.Directory,
-                    ReplacedAt = _machine.ReplacedAt,
-                    Export = ExportAsync,
-                    Hashes = _upkeep.Hashes,
-                    Clock = _clock,
-                    Stopping = _stopping.Token,
-                },
-                _options.ArchivePace,
-                archive,
-                _log);
-        }
-
+        _archive = OpenArchive();
         if (damage is not null)
             Store.ReportDamage(damage);
 

@@ -93,7 +93,7 @@ internal sealed partial class EtcdMember
         Fail(_serving);
         await _monitoring;
         await _upkeep.EndedAsync();
-        _archive?.Dispose();
+        await FinishArchiveAsync();
         await _prepared.StopAsync();
         // Nothing writes to the folders any more, so another process may lock them from here on.
         _recovered.Dispose();

@@ -173,8 +173,8 @@ internal sealed partial class EtcdMember : IMemberStatus, IReads, IWatchesAndLea
 
     public SpaceQuota Quota { get; }
 
-    /// <summary>Whether <see cref="MemberStep.Archive"/> has anything to do.</summary>
-    public bool HasArchive => _archive is not null;
+    /// <summary>The writer of the archive; null without --archive, when <see cref="MemberStep.Archive"/> has nothing to do.</summary>
+    public ArchiveWriter? ArchiveWriter => _archive;
 
     public TimeSpan TickInterval => _settings.Tick;
 
@@ -197,6 +197,7 @@ internal sealed partial class EtcdMember : IMemberStatus, IReads, IWatchesAndLea
         Auth = _auth,
         Downgrades = _downgrades,
         Restores = _restores,
+        ArchiveLineage = _archive is null ? null : () => _archive.Lineage?.ToString(),
     };
 
     /// <inheritdoc/>

@@ -76,7 +76,7 @@ internal static class Rpc
         or nameof(Maintenance.MaintenanceClient.Status) or nameof(Maintenance.MaintenanceClient.Hash) or nameof(Maintenance.MaintenanceClient.HashKV)
         or nameof(Auth.AuthClient.Authenticate) or nameof(Auth.AuthClient.AuthStatus)
         or nameof(Auth.AuthClient.UserGet) or nameof(Auth.AuthClient.UserList) or nameof(Auth.AuthClient.RoleGet) or nameof(Auth.AuthClient.RoleList)
-        or nameof(History.HistoryClient.RevisionAt);
+        or nameof(History.HistoryClient.RevisionAt) or nameof(History.HistoryClient.ArchiveLineage);
 
     private static Marshaller<T> Marshal<T>(MessageParser<T> parser)
         where T : class, IMessage<T> =>

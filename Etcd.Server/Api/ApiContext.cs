@@ -33,6 +33,9 @@ internal sealed record ApiContext(
 
     public required IRestores Restores { get; init; }
 
+    /// <summary>Returns the name of the member's lineage in its archive, once it is known; null without an archive.</summary>
+    public Func<string?>? ArchiveLineage { get; init; }
+
     public required MemberMetrics Metrics { get; init; }
 
     /// <summary>Limits the memory for responses.</summary>

@@ -38,6 +38,13 @@ internal sealed partial class StateMachine : IStateSnapshots
     /// <inheritdoc/>
     ISnapshotContent IStateSnapshots.Export(LogIndex applied, Term term) => Export(applied, term);
 
+    /// <summary>Publishes and exports everything that is applied. On the apply thread, or after it has ended.</summary>
+    public StateExport ExportApplied()
+    {
+        _store.Publish();
+        return Export(_last.Index, _last.Term);
+    }
+
     /// <summary>As <see cref="IStateSnapshots.Export"/>.</summary>
     /// <param name="applied">The index of the last applied entry.</param>
     /// <param name="term">That entry's term.</param>

@@ -22,7 +22,6 @@ internal sealed partial class StateMachine
     // The last entry with a command that etcd and older versions lack.
     private LogIndex _lastOwn;
     private ulong _prepared;
-    private Switched? _lastSwitch;
 
     /// <summary>The states that the cluster may switch to.</summary>
     public IPreparedStates Prepared { private get; set; } = IPreparedStates.None;
@@ -30,8 +29,10 @@ internal sealed partial class StateMachine
     /// <summary>The state that the cluster can switch to; zero if there is none. Any thread.</summary>
     public LogIndex PreparedState => new(Volatile.Read(ref _prepared));
 
-    /// <summary>The last revision before an entry that has switched to a prepared state; zero if that was in an earlier run. Any thread.</summary>
-    public long ReplacedAt(LogIndex index) => Volatile.Read(ref _lastSwitch) is { } last && last.Index == index ? last.Replaced : 0;
+    /// <summary>
+    /// Receives the state after each entry of a switch, even a refused one, with the revision before it and the entry's time. It disposes the state.
+    /// </summary>
+    public Action<StateExport, long, long>? AfterSwitch { private get; set; }
 
     /// <summary>
     /// Whether the state must be saved soon, though little has changed. After a command that older versions lack, so that they can open the folder: they
@@ -96,7 +97,6 @@ internal sealed partial class StateMachine
         StateImport import = state.Import;
         import.Store.Add(new Revision(revision, 0), isTombstone: false, []);
         Volatile.Write(ref _prepared, 0);
-        Volatile.Write(ref _lastSwitch, new Switched(_last.Index, replaced));
         // Leases before keys: a reader that sees a key must find its lease.
         if (!keepsLeases)
             _leaseRoom.Switch(import.Leases, state.Leased);
@@ -131,6 +131,4 @@ internal sealed partial class StateMachine
             throw lost;
         }
     }
-
-    private sealed record Switched(LogIndex Index, long Replaced);
 }

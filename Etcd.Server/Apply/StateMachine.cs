@@ -104,6 +104,9 @@ internal sealed partial class StateMachine : IStateMachine
         ApplyOutcome? outcome = Admit(command);
         long revision = _store.WorkingRevision;
         _store.Times.Note(revision, hasChanged: revision != before, command.Second);
+        if (AfterSwitch is not null && CommandFields.IsSwitch(command.Field))
+            AfterSwitch(ExportApplied(), before, command.Second);
+
         return outcome;
     }
 

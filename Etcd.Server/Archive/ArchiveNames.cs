@@ -9,16 +9,21 @@ namespace Etcd.Server.Archive;
 /// <param name="Member">The member that began it.</param>
 internal readonly record struct TimelineName(DateTimeOffset Began, ulong ClusterId, MemberId Member)
 {
+    public const string DescriptionFile = "timeline.json";
+
     private const string TimeFormat = "yyyyMMdd'T'HHmmss.fff'Z'";
 
-    /// <summary>The object that is written first and deleted last.</summary>
-    public string Description => this + "/timeline.json";
+    /// <summary>The object with the format's version.</summary>
+    public string Description => this + "/" + DescriptionFile;
 
     /// <summary>The folder of its log.</summary>
     public string Log => this + "/log/";
 
     /// <summary>The folder of its states.</summary>
     public string States => this + "/state/";
+
+    /// <summary>The folder of its marks.</summary>
+    public string Marks => this + "/marks/";
 
     public static bool TryParse(string name, out TimelineName parsed)
     {
@@ -74,7 +79,7 @@ internal readonly record struct StateName(LogIndex Index, long Revision, long Se
 /// <param name="First">Its first entry.</param>
 /// <param name="Last">Its last entry.</param>
 /// <param name="Revision">A revision that the store has reached with these entries; the last one, unless the cluster was busy.</param>
-/// <param name="Second">When it was written, in Unix time.</param>
+/// <param name="Second">The time of its last request, in Unix time. Older versions give the time at which they wrote the piece.</param>
 internal readonly record struct PieceName(LogIndex First, LogIndex Last, long Revision, long Second)
 {
     private const string Extension = ".wal.gz";
@@ -99,6 +104,68 @@ internal readonly record struct PieceName(LogIndex First, LogIndex Last, long Re
 
     /// <inheritdoc/>
     public override string ToString() => string.Create(CultureInfo.InvariantCulture, $"{First.Value:x16}-{Last.Value:x16}-{Revision}-{Second}{Extension}");
+}
+
+/// <summary>
+/// The name of a mark, <c>INDEX-SECOND-AGE</c>: an empty object that says how far the log had come. It tells a quiet cluster from an archive
+/// that was not written, and a log that ends from one that has lost its end.
+/// </summary>
+/// <param name="Index">The last archived entry.</param>
+/// <param name="Second">No later entry was committed before this second, in Unix time.</param>
+/// <param name="Age">For how many seconds the lineage has been archived, by monotonic clocks. Setting a clock does not change it.</param>
+internal readonly record struct MarkName(LogIndex Index, long Second, long Age)
+{
+    /// <summary>Clocks that differ by more than this are not skewed: one is wrong. The store notices that within a minute.</summary>
+    public const long SkewSecondsMax = 120;
+
+    private const long SecondsPerHour = 3600;
+
+    /// <summary>Whether this mark is needed beside the next: retention needs one per hour of age, and readers those around a clock change.</summary>
+    public bool IsMilestoneBefore(MarkName next) =>
+        Age / SecondsPerHour != next.Age / SecondsPerHour || (Second != 0 && Math.Abs(next.Second - Second) > SkewSecondsMax);
+
+    public static bool TryParse(string name, out MarkName parsed)
+    {
+        parsed = default;
+        if (name.Split('-') is not [var index, var second, var age]
+            || !Hex.TryParse(index, out ulong at)
+            || !Hex.TryParseNumber(second, out long time)
+            || !Hex.TryParseNumber(age, out long seconds))
+        {
+            return false;
+        }
+
+        parsed = new MarkName(new LogIndex(at), time, seconds);
+        return true;
+    }
+
+    /// <inheritdoc/>
+    public override string ToString() => string.Create(CultureInfo.InvariantCulture, $"{Index.Value:x16}-{Second}-{Age}");
+}
+
+/// <summary>The names of tags: empty objects directly in a timeline's folder.</summary>
+internal static class TagNames
+{
+    private const string LineagePrefix = "lineage-";
+    private const string ConflictPrefix = "conflict-";
+
+    /// <summary>The timeline belongs to this <see cref="Archive.Lineage"/>.</summary>
+    public static string Lineage(TimelineName id) => LineagePrefix + id;
+
+    /// <summary>This member reaches the timeline and can write to it.</summary>
+    public static string Member(MemberId id) => string.Create(CultureInfo.InvariantCulture, $"member-{id.Value:x16}");
+
+    /// <summary>From this entry on, two clusters wrote to the timeline.</summary>
+    public static string Conflict(LogIndex from) => string.Create(CultureInfo.InvariantCulture, $"{ConflictPrefix}{from.Value:x16}");
+
+    public static TimelineName? LineageIn(IEnumerable<string> tags) =>
+        TimelineName.TryParse(First(tags, LineagePrefix), out TimelineName id) ? id : null;
+
+    public static LogIndex? ConflictIn(IEnumerable<string> tags) =>
+        Hex.TryParse(First(tags, ConflictPrefix), out ulong from) ? new LogIndex(from) : null;
+
+    private static string First(IEnumerable<string> tags, string prefix) =>
+        tags.FirstOrDefault(tag => tag.StartsWith(prefix, StringComparison.Ordinal))?[prefix.Length..] ?? "";
 }
 
 /// <summary>The numbers in names.</summary>

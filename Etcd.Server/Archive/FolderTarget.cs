@@ -7,7 +7,7 @@ namespace Etcd.Server.Archive;
 /// writer's own; if the writer ends meanwhile, it deletes that file when it writes to the folder again.
 /// </summary>
 /// <param name="files">The file system.</param>
-/// <param name="folder">The folder; created when something is written.</param>
+/// <param name="folder">The root folder.</param>
 /// <param name="writer">Differs between all that write at the same time.</param>
 internal sealed class FolderTarget(IFileSystem files, string folder, string writer) : IArchiveTarget
 {
@@ -17,13 +17,22 @@ internal sealed class FolderTarget(IFileSystem files, string folder, string writ
     private readonly string _ownExtension = "." + writer + PartExtension;
 
     /// <inheritdoc/>
-    public IReadOnlyList<string> List(string folder)
+    public bool HasRoot() => files.DirectoryExists(PathOf(""));
+
+    /// <inheritdoc/>
+    public void CreateRoot() => files.CreateDirectoryDurably(PathOf(""));
+
+    /// <inheritdoc/>
+    public IReadOnlyList<string> List(string folder) => List(folder, "");
+
+    /// <inheritdoc/>
+    public IReadOnlyList<string> List(string folder, string after)
     {
         string path = PathOf(folder);
         return !files.DirectoryExists(path)
             ? []
             : [.. files.List(path)
-                .Where(static name => !name.EndsWith(PartExtension, StringComparison.Ordinal))
+                .Where(name => string.CompareOrdinal(name, after) > 0 && !name.EndsWith(PartExtension, StringComparison.Ordinal))
                 .Select(name => files.DirectoryExists(Path.Combine(path, name)) ? name + "/" : name)];
     }
 
@@ -47,12 +56,12 @@ internal sealed class FolderTarget(IFileSystem files, string folder, string writ
     {
         string path = PathOf(name);
         string directory = Path.GetDirectoryName(path)!;
-        if (_prepared.Add(directory))
-            Prepare(directory);
-
         string part = path + _ownExtension;
         try
         {
+            if (_prepared.Add(directory))
+                Prepare(directory);
+
             using (IDataFile file = files.Open(part, FileOpenMode.CreateOrTruncate))
             {
                 file.WriteAt(content.Span, 0);
@@ -77,10 +86,10 @@ internal sealed class FolderTarget(IFileSystem files, string folder, string writ
         if (files.FileExists(path))
             files.DeleteFile(path);
 
-        string top = PathOf("");
-        string directory = Path.GetDirectoryName(path)!;
-        for (; directory != top && files.DirectoryExists(directory) && files.List(directory).Count == 0; directory = Path.GetDirectoryName(directory)!)
-            files.DeleteDirectory(directory);
+        // Listing a folder after each deletion would take quadratic time. These two are the first part of a state and the description
+        // of a timeline, which are deleted last.
+        if (Path.GetFileName(path) is StateDescription.FirstPart or TimelineName.DescriptionFile)
+            DeleteIfEmpty(Path.GetDirectoryName(path)!);
     }
 
     /// <inheritdoc/>
@@ -88,11 +97,40 @@ internal sealed class FolderTarget(IFileSystem files, string folder, string writ
     {
     }
 
+    private void DeleteIfEmpty(string directory)
+    {
+        if (!files.DirectoryExists(directory))
+            return;
+
+        foreach (string name in files.List(directory))
+            DeleteIfEmpty(Path.Combine(directory, name));
+
+        if (files.List(directory).Count > 0)
+            return;
+
+        files.DeleteDirectory(directory);
+        _prepared.Remove(directory);
+    }
+
     private void Prepare(string directory)
     {
-        files.CreateDirectoryDurably(directory);
+        CreateBelowRoot(directory);
         foreach (string left in files.List(directory).Where(name => name.EndsWith(_ownExtension, StringComparison.Ordinal)))
             files.DeleteFile(Path.Combine(directory, left));
+    }
+
+    private void CreateBelowRoot(string directory)
+    {
+        if (files.DirectoryExists(directory))
+            return;
+
+        if (directory == PathOf(""))
+            throw new DirectoryNotFoundException($"the archive's folder {directory} does not exist");
+
+        string parent = Path.GetDirectoryName(directory)!;
+        CreateBelowRoot(parent);
+        files.CreateDirectory(directory);
+        files.SyncDirectory(parent);
     }
 
     private string PathOf(string name) => Path.TrimEndingDirectorySeparator(Path.Combine(folder, name.Replace('/', Path.DirectorySeparatorChar)));

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.IO.Compression;
 
 namespace Etcd.Server.Archive;
@@ -5,21 +6,46 @@ namespace Etcd.Server.Archive;
 /// <summary>Reads objects that are compressed with gzip, whose checksum tells damage.</summary>
 internal static class Gzip
 {
+    private const int BufferBytes = 128 * 1024;
+
     /// <summary>Decompresses an object.</summary>
     /// <param name="name">Its name, for the error.</param>
     /// <param name="compressed">Its content: one or more gzip files.</param>
     /// <param name="target">Receives what was compressed.</param>
+    /// <returns>The number of bytes. A truncated object just gives fewer.</returns>
     /// <exception cref="InvalidDataException">The content is damaged.</exception>
-    public static void Decompress(string name, byte[] compressed, Stream target)
+    public static long Decompress(string name, byte[] compressed, Stream target)
     {
         try
         {
             using var gzip = new GZipStream(new MemoryStream(compressed), CompressionMode.Decompress);
-            gzip.CopyTo(target);
+            using IMemoryOwner<byte> buffer = MemoryPool<byte>.Shared.Rent(BufferBytes);
+            long bytes = 0;
+            for (int read; (read = gzip.Read(buffer.Memory.Span)) > 0; bytes += read)
+                target.Write(buffer.Memory.Span[..read]);
+
+            return bytes;
         }
         catch (InvalidDataException e)
         {
-            throw new InvalidDataException($"{name} is damaged: {e.Message}", e);
+            throw new InvalidDataException($"{name} is damaged: it is not valid gzip data", e);
+        }
+    }
+
+    /// <summary>Decompresses a damaged object as far as possible. No checksum covers the result.</summary>
+    public static void Salvage(byte[] compressed, Stream target)
+    {
+        using var gzip = new GZipStream(new MemoryStream(compressed), CompressionMode.Decompress);
+        // The read that meets the damage returns nothing, so reads are as short as the log's alignment.
+        Span<byte> buffer = stackalloc byte[8];
+        try
+        {
+            while (gzip.Read(buffer) is > 0 and var read)
+                target.Write(buffer[..read]);
+        }
+        catch (InvalidDataException)
+        {
+            // The caller knows that the object is damaged.
         }
     }
 }

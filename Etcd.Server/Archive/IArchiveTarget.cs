@@ -11,6 +11,17 @@ internal interface IArchiveTarget : IDisposable
     /// <param name="folder">The folder, with a slash at its end; empty for the whole archive. It need not exist.</param>
     IReadOnlyList<string> List(string folder);
 
+    /// <summary>As <see cref="List(string)"/>, but only the names that sort after <paramref name="after"/>.</summary>
+    IReadOnlyList<string> List(string folder, string after) => [.. List(folder).Where(name => string.CompareOrdinal(name, after) > 0)];
+
+    /// <summary>Whether the archive's root exists. <see cref="Write"/> never creates it: its volume may just not be mounted.</summary>
+    bool HasRoot() => true;
+
+    /// <summary>Creates the archive's root.</summary>
+    void CreateRoot()
+    {
+    }
+
     /// <summary>Reads an object.</summary>
     /// <returns>Its content; null if there is no such object.</returns>
     byte[]? Read(string name);

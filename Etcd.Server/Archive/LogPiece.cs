@@ -33,14 +33,28 @@ internal static class LogPiece
         writer.Flush();
     }
 
-    /// <summary>Reads all entries of a piece, and checks that they are those of its name.</summary>
+    /// <summary>Reads the entries of a piece, and checks that they are those of its name.</summary>
     /// <param name="name">The piece.</param>
     /// <param name="content">Its content.</param>
-    /// <exception cref="InvalidDataException">The piece is damaged.</exception>
-    public static List<Entry> Decode(PieceName name, byte[] content)
+    /// <returns>The entries, up to the damage if there is any: each has its own checksum.</returns>
+    public static (List<Entry> Entries, string? Damage) Decode(PieceName name, byte[] content)
     {
-        using var segment = new PooledContent(content.Length * UsualRatio);
-        Gzip.Decompress(name.ToString(), content, segment);
+        try
+        {
+            using var segment = new PooledContent(content.Length * UsualRatio);
+            Gzip.Decompress(name.ToString(), content, segment);
+            return Parse(name, segment);
+        }
+        catch (InvalidDataException e)
+        {
+            using var start = new PooledContent(content.Length * UsualRatio);
+            Gzip.Salvage(content, start);
+            return (Parse(name, start).Entries, e.Message);
+        }
+    }
+
+    private static (List<Entry> Entries, string? Damage) Parse(PieceName name, PooledContent segment)
+    {
         var entries = new List<Entry>((int)Math.Min(name.Last.Value - name.First.Value + 1, 1 << 20));
         try
         {
@@ -60,13 +74,13 @@ internal static class LogPiece
             }
 
             if (outcome == ReadOutcome.Torn || entries.Count == 0 || entries[^1].Index != name.Last)
-                throw new InvalidDataException($"{name} is damaged: it ends too early");
+                return (entries, $"{name} is damaged: it ends too early");
         }
         catch (WalException e)
         {
-            throw new InvalidDataException($"{name} is damaged: {e.Message}", e);
+            return (entries, $"{name} is damaged: {e.Message}");
         }
 
-        return entries;
+        return (entries, null);
     }
 }

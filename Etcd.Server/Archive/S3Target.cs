@@ -50,11 +50,17 @@ internal sealed class S3Target : IArchiveTarget
     public static bool Matches(string place) => place.StartsWith(Scheme, StringComparison.Ordinal);
 
     /// <inheritdoc/>
-    public IReadOnlyList<string> List(string folder) => Run("list", folder, StallTimeout, async (client, cancel) =>
+    public IReadOnlyList<string> List(string folder) => List(folder, "");
+
+    /// <inheritdoc/>
+    public IReadOnlyList<string> List(string folder, string after) => Run("list", folder, StallTimeout, async (client, cancel) =>
     {
         var names = new List<string>();
         string prefix = _prefix + folder;
         var request = new ListObjectsV2Request { BucketName = _bucket, Prefix = prefix, Delimiter = "/" };
+        if (after.Length > 0)
+            request.StartAfter = prefix + after;
+
         ListObjectsV2Response answer;
         do
         {

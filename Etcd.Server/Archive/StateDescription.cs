@@ -9,6 +9,9 @@ namespace Etcd.Server.Archive;
 /// <param name="Bytes">Size of the database.</param>
 internal sealed record StateDescription(int Parts, long Bytes)
 {
+    /// <summary>The file name of part 0.</summary>
+    public const string FirstPart = "00000.db.gz";
+
     /// <summary>The last compaction in the state; -1 if there was none.</summary>
     public long CompactRevision { get; init; }
 
@@ -26,12 +29,12 @@ internal sealed record StateDescription(int Parts, long Bytes)
     public static string NameOf(TimelineName timeline, StateName state) => timeline.States + state + StateName.Extension;
 
     /// <summary>Reads the description of a state.</summary>
-    /// <exception cref="IOException">It is gone, or the archive cannot be read.</exception>
-    /// <exception cref="InvalidDataException">It is damaged.</exception>
+    /// <exception cref="IOException">The archive cannot be read.</exception>
+    /// <exception cref="InvalidDataException">It is damaged or missing.</exception>
     public static StateDescription Read(IArchiveTarget target, TimelineName timeline, StateName state)
     {
         string name = NameOf(timeline, state);
-        byte[] content = target.Read(name) ?? throw new IOException($"{name} was deleted from the archive");
+        byte[] content = target.Read(name) ?? throw new InvalidDataException($"{name} is missing in the archive");
         try
         {
             using var json = JsonDocument.Parse(content);
@@ -44,9 +47,28 @@ internal sealed record StateDescription(int Parts, long Bytes)
                     static hash => hash.Value.GetUInt32()),
             };
         }
-        catch (Exception e) when (e is JsonException or InvalidOperationException or KeyNotFoundException or FormatException or OverflowException)
+        catch (Exception e) when (
+            e is JsonException or InvalidOperationException or KeyNotFoundException or FormatException or OverflowException or ArgumentException)
         {
             throw new InvalidDataException($"{name} is damaged: {e.Message}", e);
+        }
+    }
+
+    /// <summary>Checks that a state's description can be read and that its parts exist. Does not read the parts.</summary>
+    /// <returns>What is wrong; null if nothing is.</returns>
+    public static string? FindLoss(IArchiveTarget target, TimelineName timeline, StateName state)
+    {
+        try
+        {
+            string folder = $"{timeline.States}{state}/";
+            HashSet<string> found = [.. target.List(folder).Select(part => folder + part)];
+            return Enumerable.Range(0, Math.Max(1, Read(target, timeline, state).Parts))
+                .Select(part => PartName(timeline, state, part))
+                .FirstOrDefault(part => !found.Contains(part)) is { } lost ? $"{lost} is missing in the archive" : null;
+        }
+        catch (InvalidDataException e)
+        {
+            return e.Message;
         }
     }
 

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text.Json;
 using Etcd.Server.Primitives;
 
@@ -16,15 +17,42 @@ internal sealed record Timeline(TimelineName Name, IReadOnlyList<StateName> Stat
     private const int Version = 1;
     private const string VersionField = "version";
 
-    /// <summary>The last piece of the log that continues the states; null if there is none.</summary>
-    public PieceName? End => field ??=
-        States.Count == 0 ? null : After(new LogIndex(States[^1].Index.Value - 1)).Select(static p => (PieceName?)p).LastOrDefault();
+    private delegate bool Parser<T>(string name, out T parsed);
 
-    /// <summary>The last revision that can be restored; a busy cluster may already have archived a few more.</summary>
-    public long LastRevision => Math.Max(States[^1].Revision, End?.Revision ?? 0);
+    /// <summary>The marks, oldest first. The first one is written after the first state. Older versions write none.</summary>
+    public IReadOnlyList<MarkName> Marks { get; init; } = [];
 
-    /// <summary>The time of the newest object.</summary>
-    public long LastSecond => Math.Max(States[^1].Second, End?.Second ?? 0);
+    /// <summary>The objects directly in its folder: the description, and <see cref="TagNames"/>.</summary>
+    public IReadOnlyList<string> Tags { get; init; } = [];
+
+    /// <summary>The entry from which two clusters wrote to it, so that it cannot be trusted; null if there is none.</summary>
+    public LogIndex? Conflict => TagNames.ConflictIn(Tags);
+
+    /// <summary>Whether it has, or once had, a complete state.</summary>
+    public bool WasRestorable => States.Count > 0 || Marks.Count > 0;
+
+    /// <summary>Whether only an older version wrote it. It then does not say for how long the cluster was quiet after its end.</summary>
+    public bool IsUnmarked => Marks.Count == 0 && TagNames.LineageIn(Tags) is null;
+
+    /// <summary>The last piece of the log that continues the newest state without a gap; null if there is none.</summary>
+    public PieceName? End => field ??= SinceNewestState().Select(static p => (PieceName?)p).LastOrDefault();
+
+    /// <summary>The last entry that it has or once had.</summary>
+    public LogIndex LastIndex => new(Max(static s => s.Index.Value, static p => p.Last.Value, static m => m.Index.Value));
+
+    /// <summary>The last revision in its names; a busy cluster may already have archived a few more.</summary>
+    public long LastRevision => Max(static s => s.Revision, static p => p.Revision, static _ => 0L);
+
+    /// <summary>The latest time in its names.</summary>
+    public long LastSecond => LastSecondUpTo(long.MaxValue);
+
+    /// <summary>The latest time in its names, ignoring those after a limit, which a wrong clock gave.</summary>
+    public long LastSecondUpTo(long limit)
+    {
+        return Max(s => Within(s.Second), p => Within(p.Second), m => Within(m.Second));
+
+        long Within(long second) => second <= limit ? second : 0;
+    }
 
     /// <summary>Begins a timeline: writes the version of its format, so that later versions may change it.</summary>
     public static void Begin(IArchiveTarget target, TimelineName name)
@@ -67,24 +95,27 @@ internal sealed record Timeline(TimelineName Name, IReadOnlyList<StateName> Stat
     }
 
     /// <summary>Lists what a timeline has.</summary>
-    public static Timeline Read(IArchiveTarget target, TimelineName name)
+    /// <param name="target">The archive.</param>
+    /// <param name="name">The timeline.</param>
+    /// <param name="from">Leaves out the marks and pieces that begin before this entry.</param>
+    public static Timeline Read(IArchiveTarget target, TimelineName name, LogIndex from = default)
     {
-        var states = new List<StateName>();
-        foreach (string state in target.List(name.States))
-        {
-            if (StateName.TryParse(state, out StateName parsed))
-                states.Add(parsed);
-        }
-
-        var pieces = new List<PieceName>();
-        foreach (string piece in target.List(name.Log))
-        {
-            if (PieceName.TryParse(piece, out PieceName parsed))
-                pieces.Add(parsed);
-        }
-
-        return new Timeline(name, states, pieces);
+        // The log is listed last. Marks and states are written after the log reaches them, so they never claim more than was listed.
+        IReadOnlyList<MarkName> marks = ReadMarks(target, name, from);
+        List<StateName> states = Parse<StateName>(target.List(name.States), StateName.TryParse);
+        List<PieceName> pieces = Parse<PieceName>(target.List(name.Log, Before(from)), PieceName.TryParse);
+        return new Timeline(name, states, pieces) { Marks = marks, Tags = [.. target.List(name + "/").Where(static n => !n.EndsWith('/'))] };
     }
+
+    /// <summary>Lists a timeline's marks from an entry on, oldest first.</summary>
+    public static IReadOnlyList<MarkName> ReadMarks(IArchiveTarget target, TimelineName name, LogIndex from) =>
+        [.. Parse<MarkName>(target.List(name.Marks, Before(from)), MarkName.TryParse).OrderBy(static m => (m.Index.Value, m.Age, m.Second))];
+
+    /// <summary>The pieces from the newest state's last entry on, up to the end or the first gap.</summary>
+    public IEnumerable<PieceName> SinceNewestState() => States.Count == 0 ? [] : After(new LogIndex(States[^1].Index.Value - 1));
+
+    /// <summary>The last entry up to which the log after an index has no gap.</summary>
+    public LogIndex Reach(LogIndex index) => After(index).Select(static p => p.Last).LastOrDefault(index);
 
     /// <summary>The pieces that together have all entries after an index, as few as possible, up to the end or the first gap.</summary>
     public IEnumerable<PieceName> After(LogIndex index)
@@ -106,4 +137,22 @@ internal sealed record Timeline(TimelineName Name, IReadOnlyList<StateName> Stat
             index = next.Last;
         }
     }
+
+    // A prefix sorts before all names that begin with it.
+    private static string Before(LogIndex index) => index.Value.ToString("x16", CultureInfo.InvariantCulture);
+
+    private static List<T> Parse<T>(IReadOnlyList<string> names, Parser<T> parse)
+    {
+        var all = new List<T>(names.Count);
+        foreach (string name in names)
+        {
+            if (parse(name, out T parsed))
+                all.Add(parsed);
+        }
+
+        return all;
+    }
+
+    private T Max<T>(Func<StateName, T> ofState, Func<PieceName, T> ofPiece, Func<MarkName, T> ofMark)
+        where T : struct => States.Select(ofState).Concat(Pieces.Select(ofPiece)).Concat(Marks.Select(ofMark)).DefaultIfEmpty().Max();
 }

@@ -84,7 +84,7 @@ internal sealed class MemberThreads : IMemberHost
     {
         _member = member;
         // Start the log thread last: the first entries that are applied are the members, and every thread must be running by then.
-        foreach (MemberStep step in Enumerable.Reverse(Steps).Where(s => s != MemberStep.Archive || member.HasArchive))
+        foreach (MemberStep step in Enumerable.Reverse(Steps).Where(s => s != MemberStep.Archive || member.ArchiveWriter is not null))
             _threads[(int)step].Start();
 
         _ticker = Ticker.Start("etcd-tick", () => Tick(member), member.TickInterval, Clock);
@@ -103,7 +103,13 @@ internal sealed class MemberThreads : IMemberHost
             await _ticker.DisposeAsync();
 
         foreach (WorkerThread thread in _threads)
-            thread.Dispose();
+        {
+            // A dead mount can block the archive's thread for good. The member waits for it separately, with a time limit.
+            if (thread == _threads[(int)MemberStep.Archive] && _member?.ArchiveWriter is not null)
+                RunLong(thread.Dispose);
+            else
+                thread.Dispose();
+        }
     }
 
     private static PeerTransportOptions TransportOptions(ServerOptions options, MemberSettings settings, PeerIdentity self, Action removed) => new()

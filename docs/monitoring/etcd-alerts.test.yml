@@ -202,3 +202,25 @@ tests:
               summary: The archive of etcd is 8m 0s behind
               description: >-
                 If the cluster were lost now, the newest writes would be lost with it. The log of a says why the archive cannot be written.
+
+  - name: restorable
+    interval: 1m
+    input_series:
+      # The first archive's root vanishes, and the leader changes meanwhile. The other is emptied and copied again.
+      - series: etcd_server_archive_restorable_age_seconds{job="etcd", instance="a"}
+        values: 5 5 Inf Inf Inf stale
+      - series: etcd_server_archive_restorable_age_seconds{job="etcd", instance="b"}
+        values: _ _ _ _ _ Inf Inf Inf Inf
+      - series: etcd_server_archive_restorable_age_seconds{job="emptied", instance="c"}
+        values: 5 5 Inf Inf 5x5
+    alert_rule_test:
+      - alertname: EtcdArchiveNotRestorable
+        eval_time: 6m
+      - alertname: EtcdArchiveNotRestorable
+        eval_time: 8m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: etcd}
+            exp_annotations:
+              summary: The archive of etcd has no recent restorable point
+              description: >-
+                The archive is unreachable or has lost objects. The leader's log names the cause. Save a snapshot now.

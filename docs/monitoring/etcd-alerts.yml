@@ -91,3 +91,14 @@ groups:
           description: >-
             If the cluster were lost now, the newest writes would be lost with it. The log of {{ $labels.instance }} says why the archive cannot be
             written.
+
+      # The value is +Inf while nothing can be restored. Raise "for" if a full copy of your store takes longer.
+      - alert: EtcdArchiveNotRestorable
+        expr: max by (job) (etcd_server_archive_restorable_age_seconds) > 300
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The archive of {{ $labels.job }} has no recent restorable point"
+          description: >-
+            The archive is unreachable or has lost objects. The leader's log names the cause. Save a snapshot now.

@@ -4,7 +4,7 @@ using Grpc.Core;
 
 namespace Etcd.Server.Api.History;
 
-/// <summary>historypb.History: which revision was the newest at a time. Not part of etcd's protocol.</summary>
+/// <summary>historypb.History: which revision was the newest at a time, and where the history is archived. Not part of etcd's protocol.</summary>
 internal sealed class HistoryService(ApiContext api) : Protocol.Historypb.History.HistoryBase
 {
     // The clocks of a client and a member may differ by this much.
@@ -29,6 +29,18 @@ internal sealed class HistoryService(ApiContext api) : Protocol.Historypb.Histor
             LatestRevision = found.LatestRevision,
             Time = time,
             OldestTime = found.OldestSecond,
+        };
+    }
+
+    /// <inheritdoc/>
+    public override async Task<ArchiveLineageResponse> ArchiveLineage(ArchiveLineageRequest request, ServerCallContext context)
+    {
+        await api.Auth.RequireUserAsync(context);
+        return new ArchiveLineageResponse
+        {
+            Header = ResponseHeader.Message(api.Status, api.Status.Revision),
+            HasArchive = api.ArchiveLineage is not null,
+            Lineage = api.ArchiveLineage?.Invoke() ?? "",
         };
     }
 }

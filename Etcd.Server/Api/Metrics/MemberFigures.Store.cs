@@ -38,6 +38,10 @@ internal sealed partial class MemberFigures
             "etcd_server_archive_lag_seconds",
             "How far the archive is behind the leader. 0 on other members.",
             () => _metrics.ArchiveLag() is { } lag ? [new Sample(lag.TotalSeconds)] : []).As("etcd.server.archive.lag", "s"),
+        Gauge(
+            "etcd_server_archive_restorable_age_seconds",
+            "The age of the newest point known to be restorable from the archive; +Inf if there is none. Only on the leader.",
+            () => _metrics.ArchiveRestorableAge() is { } age ? [new Sample(age)] : []).As("etcd.server.archive.restorable_age", "s"),
     ];
 
     // etcd has none of these: it does not verify its database when reading.

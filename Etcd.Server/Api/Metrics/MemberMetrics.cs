@@ -47,6 +47,9 @@ internal sealed record MemberMetrics
     /// <summary>Returns how far the archive is behind; null without an archive.</summary>
     public Func<TimeSpan?> ArchiveLag { get; init; } = static () => null;
 
+    /// <summary>Returns the age in seconds of the archive's newest restorable point; null unless this member writes an archive.</summary>
+    public Func<double?> ArchiveRestorableAge { get; init; } = static () => null;
+
     /// <summary>Damage to the store, and repairs.</summary>
     public IntegrityMetrics Integrity { get; } = new();
 

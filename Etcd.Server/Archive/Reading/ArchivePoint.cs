@@ -14,17 +14,29 @@ internal readonly record struct ArchivePoint
     /// <summary>The second in Unix time, at whose beginning the state is wanted; 0 if this is no time.</summary>
     public long Second { get; private init; }
 
+    /// <summary>The name of the only timeline to look in; null for any.</summary>
+    public string? Timeline { get; init; }
+
+    /// <summary>The lineage of the cluster that asks; null if there is no such cluster, or it has none in this archive.</summary>
+    public TimelineName? Lineage { get; init; }
+
+    public bool IsEnd => Revision == 0 && Second == 0;
+
     /// <summary>The state right after a revision was written.</summary>
     public static ArchivePoint AtRevision(long revision) => new() { Revision = revision };
 
     /// <summary>The state at the beginning of a second, by the clocks of the members.</summary>
-    public static ArchivePoint At(DateTimeOffset time) => new() { Second = time.ToUnixTimeSeconds() };
+    public static ArchivePoint At(DateTimeOffset time) => new() { Second = Math.Max(1, time.ToUnixTimeSeconds()) };
 
     /// <summary>Whether what has this revision and time was certainly there.</summary>
     public bool IsAfter(long revision, long second) => Revision != 0 ? revision <= Revision : Second == 0 || second < Second;
 
+    /// <summary>Formats a second as --to accepts it.</summary>
+    public static string TimeText(long second) =>
+        DateTimeOffset.FromUnixTimeSeconds(second).ToString("yyyy-MM-dd'T'HH:mm:ss'Z'", CultureInfo.InvariantCulture);
+
     /// <inheritdoc/>
     public override string ToString() => Revision != 0 ? string.Create(CultureInfo.InvariantCulture, $"revision {Revision}")
-        : Second != 0 ? DateTimeOffset.FromUnixTimeSeconds(Second).ToString("u", CultureInfo.InvariantCulture)
-        : "the end";
+        : Second != 0 ? TimeText(Second)
+        : "the newest state";
 }

@@ -1,6 +1,5 @@
 using Etcd.Server.Io;
 using Etcd.Server.Primitives;
-using Etcd.Server.Snapshots.State;
 
 namespace Etcd.Server.Archive.Reading;
 
@@ -13,148 +12,127 @@ namespace Etcd.Server.Archive.Reading;
 /// <param name="run">Runs work in the background, which makes it faster.</param>
 internal sealed class ArchiveReader(IArchiveTarget target, IFileSystem files, TimeProvider clock, Action<Action> run)
 {
-    /// <summary>All timelines from which a state can be restored, newest first.</summary>
+    /// <summary>Later times in the archive are in the future, so a wrong clock gave them.</summary>
+    public long Horizon => clock.GetUtcNow().ToUnixTimeSeconds() + MarkName.SkewSecondsMax;
+
+    /// <summary>All timelines that have a state, newest first.</summary>
     /// <exception cref="IOException">The archive cannot be read.</exception>
-    public IReadOnlyList<Timeline> List() => [.. Timeline.NamesIn(target).Select(name => Timeline.Read(target, name)).Where(t => t.States.Count > 0)];
+    public IReadOnlyList<Timeline> List() => [.. All().Where(static t => t.States.Count > 0)];
+
+    /// <summary>All lineages that have or had a state, oldest first.</summary>
+    /// <exception cref="IOException">The archive cannot be read.</exception>
+    public IReadOnlyList<Lineage> Lineages() => [.. Lineage.Of(All()).Where(static l => l.WasRestorable)];
 
     /// <summary>Saves the state at a point as a snapshot, which etcd and this server restore.</summary>
-    /// <param name="point">The point.</param>
-    /// <param name="timeline">The name of the timeline to look in; null for the newest that has the point.</param>
-    /// <param name="file">The file to create or replace. Beside it there must be room for the state, twice.</param>
-    /// <param name="cancellation">Takes effect between two objects of the archive.</param>
-    /// <returns>What was saved.</returns>
-    /// <exception cref="IOException">The archive does not have this point, or cannot be read; or the snapshot cannot be written.</exception>
-    /// <exception cref="InvalidDataException">The archive is damaged.</exception>
-    public RestoredPoint Save(ArchivePoint point, string? timeline, string file, CancellationToken cancellation = default)
+    /// <inheritdoc cref="Restore"/>
+    public RestoredPoint Save(ArchivePoint point, string file, CancellationToken cancellation = default)
     {
-        using ArchivedState state = Restore(point, timeline, file, cancellation);
+        using ArchivedState state = Restore(point, file, cancellation);
         state.Save();
         return state.Point;
     }
 
     /// <summary>Builds the state at a point.</summary>
     /// <param name="point">The point.</param>
-    /// <param name="timeline">The name of the timeline to look in; null for the newest that has the point.</param>
-    /// <param name="file">The file that a snapshot would get. Beside it there must be room for the state, twice.</param>
+    /// <param name="file">The file that a snapshot would create or replace. Beside it there must be room for the state, twice.</param>
     /// <param name="cancellation">Takes effect between two objects of the archive.</param>
     /// <exception cref="IOException">The archive does not have this point, or cannot be read; or the disk is full.</exception>
-    /// <exception cref="InvalidDataException">The archive is damaged.</exception>
-    public ArchivedState Restore(ArchivePoint point, string? timeline, string file, CancellationToken cancellation = default)
+    /// <exception cref="InvalidDataException">What the point needs is damaged.</exception>
+    public ArchivedState Restore(ArchivePoint point, string file, CancellationToken cancellation = default)
     {
-        Timeline from = PointSearch.Find(List(), point, timeline);
-        StateName state = from.States.Last(s => point.IsAfter(s.Revision, s.Second));
-        LogIndex? last = null;
-        if (point.Second != 0)
+        if (point.Second > Horizon)
+            throw new IOException($"{point} is in the future");
+
+        var damage = new List<string>();
+        var parts = new ReadingParts(target, files, clock, run, damage.Add, cancellation);
+        ArchivedState state = new PointRestore(parts, point, Horizon, Path.GetFullPath(file)).Run(Lineages());
+        state.Point = state.Point with { Damage = [.. damage.Distinct()] };
+        return state;
+    }
+
+    /// <summary>Checks that everything in the archive can be restored, and is what the members had.</summary>
+    /// <param name="name">The only timeline to check; null for all.</param>
+    /// <param name="folder">A folder with room for two states.</param>
+    /// <param name="tell">Receives the lines of the report.</param>
+    /// <param name="cancellation">Takes effect between two objects of the archive.</param>
+    /// <returns>The problems.</returns>
+    /// <exception cref="IOException">There is nothing to check, the archive cannot be read, or the disk is full.</exception>
+    public IReadOnlyList<string> Verify(string? name, string folder, Action<string> tell, CancellationToken cancellation = default)
+    {
+        var problems = new List<string>();
+        var parts = new ReadingParts(target, files, clock, run, Report, cancellation);
+        bool isFound = false;
+        foreach (Lineage lineage in Lineages())
         {
-            if (Build(search => Search(search, from, point, out last)) is { } found)
-                return found;
+            Timeline[] timelines = [.. lineage.Timelines.Where(t => t.WasRestorable || t.Name == lineage.Newest.Name)];
+            for (int i = 0; i < timelines.Length; i++)
+            {
+                Timeline timeline = timelines[i];
+                if (name is not null && name != timeline.Name.ToString())
+                    continue;
+
+                isFound = true;
+                tell(timeline.Name.ToString());
+                if (i > 0 && timeline.States is [var first, ..] && first.Index > timelines[i - 1].LastIndex)
+                    tell($"  the archive has nothing between revisions {timelines[i - 1].LastRevision} and {first.Revision}");
+
+                string path = Path.Combine(Path.GetFullPath(folder), "verify-" + timeline.Name);
+                using var verification = new TimelineVerification(parts, timeline, path, line => tell("  " + line));
+                verification.Run(isLast: i == timelines.Length - 1);
+            }
         }
 
-        return Build(replay => Replay(replay, point, last))!;
+        return isFound ? problems : throw new IOException(name is null ? "the archive is empty" : $"the archive has no timeline {name}");
 
-        ArchivedState? Build(Func<TimelineReplay, StateExport?> build)
+        void Report(string problem)
         {
-            var replay = new TimelineReplay(target, from, state, files, Path.GetFullPath(file), clock, run, cancellation);
-            StateExport? built = null;
+            if (!problems.Contains(problem))
+                problems.Add(problem);
+        }
+    }
+
+    /// <summary>Checks the objects that a restore of a timeline's end needs, by their checksums. Much quicker than the restore.</summary>
+    /// <returns>What is damaged or missing; null if some state and the log after it are intact.</returns>
+    public string? FindDamageAtEnd(Timeline timeline, CancellationToken cancellation)
+    {
+        var parts = new ReadingParts(target, files, clock, run, static _ => { }, cancellation);
+        string? damage = null;
+        foreach (StateName state in timeline.States.Reverse())
+        {
+            if (Fault(() => StateContent.CopyTo(Stream.Null, parts, timeline, state)) is not { } fault)
+                return Fault(() => _ = new TimelineLog(parts, timeline).After(state.Index).LongCount());
+
+            damage ??= fault;
+        }
+
+        return damage ?? $"timeline {timeline.Name} has no full state";
+
+        static string? Fault(Action read)
+        {
             try
             {
-                built = build(replay);
-                return built is null ? null : new ArchivedState(replay, built, new RestoredPoint(from.Name, built.Revision, built.Index));
+                read();
+                return null;
             }
-            finally
+            catch (InvalidDataException e)
             {
-                if (built is null)
-                    replay.Dispose();
+                return e.Message;
             }
         }
     }
 
-    /// <summary>Finds the last entry before a second.</summary>
-    /// <returns>The state after it; null if the log has to be applied once more to get that.</returns>
-    private static StateExport? Search(TimelineReplay search, Timeline timeline, ArchivePoint point, out LogIndex? last)
-    {
-        StateExport found = TimeSearch.Run(search, timeline, point.Second, out LogIndex end);
-        last = end;
-        try
-        {
-            RequireState(search, point);
-            if (found.Index == end)
-                return found;
-        }
-        catch
-        {
-            found.Dispose();
-            throw;
-        }
-
-        found.Dispose();
-        return null;
-    }
-
-    private static StateExport Replay(TimelineReplay replay, ArchivePoint point, LogIndex? last)
-    {
-        replay.RunUntil(() => replay.Index >= last || (point.Revision != 0 && replay.Store.WorkingRevision >= point.Revision));
-        long revision = replay.Store.CurrentRevision;
-        if (point.Revision != 0 && revision != point.Revision)
-            throw new IOException($"the archive has revision {revision}, but not {point.Revision}");
-
-        if (point == ArchivePoint.End)
-            RequireState(replay, point);
-
-        return replay.Keep();
-    }
-
-    /// <summary>
-    /// Refuses a point after a restore into the running cluster whose state is not there: the leader may have ended before it could write the next timeline.
-    /// </summary>
-    private static void RequireState(TimelineReplay replay, ArchivePoint point)
-    {
-        if (replay.RestoredAt is not { } second || (point.Second != 0 && point.Second <= second))
-            return;
-
-        long revision = replay.Store.WorkingRevision;
-        throw new IOException(
-            $"after revision {revision}, a snapshot was restored into the running cluster, and the archive does not have that state; ask for revision {revision} to get the one before");
-    }
-
-    /// <summary>
-    /// Checks all of a timeline: loads each state, applies the log to it, and compares the results with the hashes that the running members gave.
-    /// </summary>
-    /// <param name="timeline">The timeline.</param>
-    /// <param name="folder">A folder with room for two states.</param>
-    /// <param name="tell">Receives a line for each state.</param>
-    /// <param name="cancellation">Takes effect between two objects of the archive.</param>
-    /// <returns>The last revision.</returns>
-    /// <exception cref="IOException">The archive cannot be read.</exception>
-    /// <exception cref="InvalidDataException">The archive is damaged, or brings back something else than the members had.</exception>
-    public long Verify(Timeline timeline, string folder, Action<string> tell, CancellationToken cancellation = default)
-    {
-        string path = Path.Combine(Path.GetFullPath(folder), "verify-" + timeline.Name);
-        using var replay = new TimelineReplay(target, timeline, timeline.States[0], files, path, clock, run, cancellation);
-        foreach (StateName state in timeline.States)
-        {
-            var description = StateDescription.Read(target, timeline.Name, state);
-            replay.RunUntil(() => replay.Index >= state.Index);
-            if (replay.Index != state.Index)
-                throw new InvalidDataException($"{timeline.Name}: the log ends at entry {replay.Index}, before the state at {state.Index}");
-
-            HashComparison.Check(replay.Store, state, description, "the log");
-            if (state != timeline.States[0])
-            {
-                using var alone = new TimelineReplay(target, timeline, state, files, path + "-state", clock, run, cancellation);
-                HashComparison.Check(alone.Store, state, description, "the state");
-            }
-
-            tell($"revision {state.Revision}: {HashComparison.Describe(description)}");
-        }
-
-        replay.RunUntil(static () => false);
-        return replay.Store.CurrentRevision;
-    }
+    private IEnumerable<Timeline> All() => Timeline.NamesIn(target).Select(name => Timeline.Read(target, name));
 }
 
 /// <summary>What was taken from an archive.</summary>
 /// <param name="Timeline">The timeline.</param>
 /// <param name="Revision">The store's revision.</param>
 /// <param name="Index">The last log entry in it.</param>
-internal sealed record RestoredPoint(TimelineName Timeline, long Revision, LogIndex Index);
+/// <param name="Second">A time at which the cluster is known to have had this state, in Unix time; zero if none is.</param>
+internal sealed record RestoredPoint(TimelineName Timeline, long Revision, LogIndex Index, long Second)
+{
+    public string TimeReached => Second == 0 ? "unknown" : ArchivePoint.TimeText(Second);
+
+    /// <summary>Damaged objects that the restore met and did not need.</summary>
+    public IReadOnlyList<string> Damage { get; init; } = [];
+}

@@ -10,7 +10,7 @@ namespace Etcd.Server.Archive.Reading;
 internal sealed class ArchivedState(TimelineReplay replay, StateExport state, RestoredPoint point) : IDisposable
 {
     /// <summary>What was taken from the archive.</summary>
-    public RestoredPoint Point => point;
+    public RestoredPoint Point { get; set; } = point;
 
     /// <summary>Saves it as a snapshot.</summary>
     public void Save() => replay.Save(state);

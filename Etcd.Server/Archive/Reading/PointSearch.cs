@@ -2,49 +2,132 @@ using System.Globalization;
 
 namespace Etcd.Server.Archive.Reading;
 
-/// <summary>Finds the timeline that has a point.</summary>
-internal static class PointSearch
+/// <summary>Finds the timelines that have a point, by the names of their objects. It never guesses between clusters.</summary>
+/// <param name="point">The point.</param>
+/// <param name="horizon">Later times are in the future, so a wrong clock gave them.</param>
+internal sealed class PointSearch(ArchivePoint point, long horizon)
 {
-    /// <summary>Finds a timeline.</summary>
-    /// <param name="timelines">The timelines of the archive, newest first.</param>
-    /// <param name="point">The point.</param>
-    /// <param name="name">The name of the timeline to look in; null for the newest that has the point.</param>
-    /// <exception cref="IOException">None has it, or those of several clusters do.</exception>
-    public static Timeline Find(IReadOnlyList<Timeline> timelines, ArchivePoint point, string? name)
+    /// <summary>Finds the lineage, and its timelines that have the point, best first.</summary>
+    /// <exception cref="IOException">No timeline has the point, or it is not clear which cluster is meant.</exception>
+    public (Lineage Lineage, Timeline[] Timelines) Find(IReadOnlyList<Lineage> all)
     {
-        if (timelines.Count == 0)
+        if (all.Count == 0)
             throw new IOException("the archive is empty");
 
-        Timeline[] among = [.. timelines.Where(t => name is null || t.Name.ToString() == name)];
-        if (among.Length == 0)
-            throw new IOException($"the archive has no timeline {name}");
+        if (point.Timeline is { } name)
+        {
+            (Lineage? of, Timeline? named) = all.SelectMany(static l => l.Timelines, static (l, t) => (l, t)).FirstOrDefault(p => p.t.Name.ToString() == name);
+            return named is null ? throw new IOException($"the archive has no timeline {name}")
+                : point.IsEnd || Has(of, named) ? (of, [named])
+                : throw Lacks([named], " in that timeline");
+        }
 
-        Timeline[] found = [.. among.Where(t => Has(t, point, isNewest: t == among[0]))];
-        if (found.Length == 0)
-            throw new IOException($"the archive does not have {point}; it has {string.Join(", and ", among.Reverse().Select(Describe))}");
-
-        // A restored cluster may have another id than the one before. But two that were written at the same time are different clusters.
-        return point.Second == 0 || found.All(t => t.Name.ClusterId == found[0].Name.ClusterId)
-            ? found[0]
-            : throw new IOException($"several clusters have {point} in this archive; choose a timeline: {string.Join(", ", found.Select(t => t.Name))}");
+        Lineage lineage = all.FirstOrDefault(l => l.Id == point.Lineage) is { } own ? OwnOrEarlier(own, all) : Only(all, all, "");
+        Timeline[] found = [.. lineage.Timelines.Reverse().Where(t => Has(lineage, t))];
+        return found.Length > 0 ? (lineage, found) : throw Lacks(lineage.Timelines);
     }
 
-    private static bool Has(Timeline timeline, ArchivePoint point, bool isNewest)
+    /// <summary>The states from which the point can be reached, newest first.</summary>
+    public IEnumerable<StateName> StatesBefore(Lineage lineage, Timeline timeline) =>
+        timeline.States.Reverse().Where(s => point.IsAfter(s.Revision, point.Second == 0 ? s.Second : TimeOf(s, lineage)));
+
+    /// <summary>
+    /// Whether a timeline is taken to hold for any time after its end. Older versions did not record for how long a cluster was quiet.
+    /// </summary>
+    public static bool IsOpenEnded(Lineage lineage, Timeline timeline) => timeline.IsUnmarked && timeline.Name == lineage.Newest.Name;
+
+    /// <summary>The refusal of the point, with what can be restored instead.</summary>
+    public IOException Lacks(IEnumerable<Timeline> timelines, string scope = "") => new(
+        $"the archive does not have {point}{scope}; it has "
+        + string.Join(", and ", timelines.Where(static t => t.LastIndex != default).Select(Describe)));
+
+    /// <summary>A cluster's history includes that of a cluster that it replaced, but never that of a copy that ran beside it.</summary>
+    private Lineage OwnOrEarlier(Lineage own, IReadOnlyList<Lineage> all) => Spans(own)
+        ? own
+        : Only([.. all.Where(l => l.Id != own.Id && Precedes(l, own))], all, all.Count > 1 ? " of the running cluster" : "");
+
+    private Lineage Only(IReadOnlyList<Lineage> among, IReadOnlyList<Lineage> all, string scope)
     {
-        StateName first = timeline.States[0];
-        if (!point.IsAfter(first.Revision, first.Second))
+        if (among.LastOrDefault(Spans) is not { } found)
+            throw Lacks(all.SelectMany(static l => l.Timelines), scope);
+
+        Lineage[] rivals = [.. all.Where(l => (among.Contains(l) && Spans(l)) || (l.Id != point.Lineage && MayBeOriginal(l, found)))];
+        return rivals.Length == 1 ? found : throw new IOException(
+            $"{point} is ambiguous: several clusters wrote to this archive, such as a restored copy or one that restarted empty. Choose a timeline:"
+            + string.Concat(rivals.Select(l => "\n  " + Describe(l.Timelines.LastOrDefault(t => Has(l, t)) ?? l.Newest))));
+    }
+
+    /// <summary>A time by which a state certainly existed. A slow clock makes it look older, which the marks around it reveal.</summary>
+    private long TimeOf(StateName state, Lineage lineage)
+    {
+        long time = state.Second;
+        long latest = 0;
+        bool isSlow = false;
+        foreach (MarkName mark in lineage.Marks.Where(m => m.Second != 0 && m.Second <= horizon))
+        {
+            if (mark.Index < state.Index)
+            {
+                latest = Math.Max(latest, mark.Second);
+                (time, isSlow) = (Math.Max(time, latest), Math.Min(mark.Second, state.Second) < latest - MarkName.SkewSecondsMax);
+            }
+            else if (mark.Second < time - MarkName.SkewSecondsMax)
+            {
+                isSlow = true;
+            }
+            else
+            {
+                return isSlow ? Math.Max(time, mark.Second) : time;
+            }
+        }
+
+        return isSlow ? long.MaxValue : time;
+    }
+
+    private static long Began(Lineage lineage) => lineage.Id.Began.ToUnixTimeSeconds();
+
+    private bool Precedes(Lineage earlier, Lineage later) =>
+        earlier.Id.Began < later.Id.Began && Began(later) <= horizon && Ended(earlier) <= Began(later);
+
+    /// <summary>A cluster that began while an older one still ran is probably a copy of it.</summary>
+    private bool MayBeOriginal(Lineage original, Lineage copy) =>
+        (Began(original) <= Began(copy) || Began(original) > horizon) && !Precedes(original, copy);
+
+    /// <summary>The last sign of life; null if it had a wrong clock.</summary>
+    private long? Ended(Lineage lineage)
+    {
+        long latest = lineage.LastSecondUpTo(horizon);
+        long last = lineage.Marks.Select(static m => m.Second).LastOrDefault(static second => second != 0, latest);
+        return Math.Abs(last - latest) <= MarkName.SkewSecondsMax ? latest : null;
+    }
+
+    /// <summary>Whether the point lies within a lineage, even if in a gap.</summary>
+    private bool Spans(Lineage lineage) => point.IsEnd || lineage.Timelines.Any(t => Has(lineage, t)) || (point.Revision != 0
+        ? point.Revision <= lineage.Newest.LastRevision && lineage.Timelines.Any(t => FirstRevision(t) <= point.Revision)
+        : Began(lineage) < point.Second && point.Second <= lineage.LastSecondUpTo(horizon));
+
+    private static long FirstRevision(Timeline timeline) =>
+        timeline.States.Select(static s => s.Revision).Concat(timeline.Pieces.Select(static p => p.Revision)).DefaultIfEmpty(long.MaxValue).Min();
+
+    private bool Has(Lineage lineage, Timeline timeline)
+    {
+        if (point.IsEnd)
+            return timeline.States.Count > 0 && timeline.LastIndex == lineage.Newest.LastIndex;
+
+        if (!StatesBefore(lineage, timeline).Any())
             return false;
 
-        // Nothing may have been written since the newest timeline's end.
-        if (point.Revision == 0 && isNewest)
-            return true;
+        if (point.Second != 0)
+            return point.Second <= timeline.LastSecondUpTo(horizon) || IsOpenEnded(lineage, timeline);
 
-        return point.Revision != 0 ? point.Revision <= timeline.LastRevision : point.Second != 0 && point.Second <= timeline.LastSecond;
+        // Names may understate the last revision before a restore, so only a replay can tell.
+        return point.Revision <= timeline.LastRevision
+            || lineage.Timelines.SkipWhile(t => t.Name != timeline.Name).Skip(1).Take(1).Any(next => point.Revision < FirstRevision(next));
     }
 
-    private static string Describe(Timeline timeline) => string.Create(
-        CultureInfo.InvariantCulture,
-        $"revisions {timeline.States[0].Revision} to {timeline.LastRevision}, of {Text(timeline.States[0].Second)} to {Text(timeline.LastSecond)}");
-
-    private static string Text(long second) => DateTimeOffset.FromUnixTimeSeconds(second).ToString("u", CultureInfo.InvariantCulture);
+    private string Describe(Timeline timeline) => timeline.States is [var first, ..]
+        ? string.Create(
+            CultureInfo.InvariantCulture,
+            $"revisions {first.Revision} to {timeline.LastRevision}, of {ArchivePoint.TimeText(first.Second)} to "
+            + $"{ArchivePoint.TimeText(Math.Max(first.Second, timeline.LastSecondUpTo(horizon)))} (--timeline {timeline.Name})")
+        : $"a log without a full state in timeline {timeline.Name}";
 }

@@ -1,58 +1,115 @@
 using Etcd.Server.Commands;
 using Etcd.Server.Primitives;
-using Etcd.Server.Raft;
 using Etcd.Server.Snapshots.State;
 using Etcd.Server.Storage.Times;
 
 namespace Etcd.Server.Archive.Reading;
 
 /// <summary>
-/// Finds the last log entry before the beginning of a second. Which revision was the newest then is for the store to say, as it does for a member
-/// (<see cref="RevisionTimes"/>): so a restore and a rollback to the same time give the same keys. Only the store knows which requests have changed any, so
-/// the log is applied for that.
+/// Finds the last log entry before the beginning of a second, by the rules of <see cref="RevisionTimes"/>, so that a restore and a rollback to
+/// the same time give the same keys. Only the store knows which requests changed any, so it applies the log.
 /// </summary>
-internal static class TimeSearch
+/// <param name="replay">A state from before the second, with the log after it.</param>
+/// <param name="start">That state.</param>
+/// <param name="second">The second.</param>
+/// <param name="horizon">Later times are in the future, so a wrong clock gave them.</param>
+internal sealed class TimeSearch(TimelineReplay replay, StateName start, long second, long horizon) : IDisposable
 {
-    // An entry may be archived some seconds after it was written. That a clock was ahead is known a minute later.
-    private const long MarginSeconds = 120;
+    private const long MarginSeconds = MarkName.SkewSecondsMax;
 
-    /// <summary>Applies the log until the entry is known.</summary>
-    /// <param name="replay">A state from before the second, with the log after it.</param>
-    /// <param name="timeline">Its timeline.</param>
-    /// <param name="second">The second.</param>
-    /// <param name="last">The last entry before the second.</param>
-    /// <returns>The state before the first entry of that second or a later one. Mostly that is the one at <paramref name="last"/>.</returns>
-    public static StateExport Run(TimelineReplay replay, Timeline timeline, long second, out LogIndex last)
+    private StateExport? _kept;
+
+    // The latest time before the second.
+    private long _clock = start.Second;
+
+    // Among the entries after Last: the first with a credible time that is not before the second, and the first that changes keys.
+    private (LogIndex Index, long Second)? _later;
+    private LogIndex? _nextWrite;
+    private bool _isContradicted;
+
+    /// <summary>The last entry that is known to precede the second.</summary>
+    public LogIndex Last { get; private set; } = start.Index;
+
+    /// <summary>The revision after <see cref="Last"/>.</summary>
+    public long Revision { get; private set; } = start.Revision;
+
+    /// <summary>Whether the log has a write after <see cref="Last"/>.</summary>
+    public bool HasNextWrite => _nextWrite is not null;
+
+    /// <summary>Applies the log until <see cref="Last"/> is final.</summary>
+    public void Run()
     {
-        PieceName end = timeline.After(replay.Index).FirstOrDefault(p => p.Second > second + MarginSeconds);
-        last = replay.Index;
-        long revision = replay.Store.WorkingRevision;
-        StateExport? kept = null;
-        try
+        while (replay.Next is { } entry)
         {
-            while ((end == default || replay.Index < end.Last) && replay.Next is { } entry)
-            {
-                // What has no time belongs to the entry before it.
-                long time = TimeOf(entry);
-                bool isBefore = time == 0 ? last == replay.Index : time < second;
-                if (!isBefore)
-                    kept ??= replay.Keep();
+            long time = entry.Second();
+            if (IsCredible(time) && time > _later?.Second + MarginSeconds)
+                return;
 
-                replay.Step();
-                long now = replay.Store.WorkingRevision;
-                if (replay.Store.Times.Find(second, now, compactRevision: 0).Revision == now && (isBefore || now != revision))
-                    (last, revision) = (entry.Index, now);
+            bool isBefore = IsCredible(time) && time < second;
+            if (time != 0 && !isBefore)
+                _kept ??= replay.Keep();
+
+            bool isNext = Last == replay.Index;
+            long before = replay.Store.WorkingRevision;
+            replay.Step();
+            long revision = replay.Store.WorkingRevision;
+            // Times never go back from one write to the next, until the store decides that a clock was ahead.
+            bool followsLaterWrite = _later is not null && _nextWrite is not null;
+            if (isBefore ? !followsLaterWrite || replay.Store.Times.Find(second, revision, compactRevision: 0).Revision == revision
+                : time == 0 && isNext && revision == before)
+            {
+                (Last, Revision, _clock) = (entry.Index, revision, Math.Max(_clock, time));
+                (_later, _nextWrite, _isContradicted) = (null, null, false);
+                continue;
             }
 
-            return kept ?? replay.Keep();
+            NoteExcluded(entry.Index, time);
+            if (revision != before)
+                _nextWrite ??= entry.Index;
         }
-        catch
-        {
-            kept?.Dispose();
-            throw;
-        }
+
+        if (replay.RestoredAt is { } restoredAt)
+            NoteExcluded(replay.Index.Next, restoredAt);
     }
 
-    // Changes of members, and the first entry of a leader, have none.
-    private static long TimeOf(in Entry entry) => entry.Type == EntryType.Normal && !entry.Data.IsEmpty ? CommandReader.Read(entry.Data).Second : 0;
+    /// <summary>Whether the archive proves that nothing was written between <see cref="Last"/> and the second.</summary>
+    /// <param name="timeline">The timeline.</param>
+    public bool IsProven(Timeline timeline)
+    {
+        LogIndex next = _nextWrite ?? replay.Index.Next;
+        if (_later?.Index <= next && !_isContradicted)
+            return true;
+
+        // A mark that is much later than the restore that follows it had a wrong clock.
+        return !(replay.RestoredAt is { } restoredAt && IsCredible(restoredAt) && restoredAt < second - MarginSeconds)
+            && (timeline.Marks.Any(m => m.Index < next && Covers(m.Second))
+                || (timeline.IsUnmarked && replay.Damage is null && timeline.Pieces.Any(p => p.Last < next && Covers(p.Second))));
+
+        bool Covers(long time) => time >= second && time <= horizon;
+    }
+
+    /// <summary>Hands over the state at <see cref="Last"/>; null if the log must be applied again to get it.</summary>
+    public StateExport? TakeState()
+    {
+        if (_kept?.Index != Last)
+            return replay.Index == Last ? replay.Keep() : null;
+
+        (StateExport kept, _kept) = (_kept, null);
+        return kept;
+    }
+
+    /// <inheritdoc/>
+    public void Dispose() => _kept?.Dispose();
+
+    private bool IsCredible(long time) => time != 0 && time >= _clock - MarginSeconds && time <= horizon;
+
+    private void NoteExcluded(LogIndex index, long time)
+    {
+        if (!IsCredible(time))
+            return;
+
+        _isContradicted |= time < _later?.Second - MarginSeconds;
+        if (time >= second)
+            _later ??= (index, time);
+    }
 }

@@ -1,98 +1,102 @@
-using System.Runtime.ExceptionServices;
 using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
 
 namespace Etcd.Server.Archive.Reading;
 
-/// <summary>Reads the log of a timeline, which its writer may join to larger pieces meanwhile.</summary>
-/// <param name="target">The archive.</param>
-/// <param name="timeline">The timeline.</param>
-/// <param name="run">Runs work in the background.</param>
-/// <param name="cancellation">Takes effect between two pieces.</param>
-internal sealed class TimelineLog(IArchiveTarget target, Timeline timeline, Action<Action> run, CancellationToken cancellation)
+/// <summary>Reads the log of a timeline, whose pieces may be damaged or missing, and which its writer may join meanwhile.</summary>
+internal sealed class TimelineLog(ReadingParts parts, Timeline timeline)
 {
-    /// <summary>
-    /// The entries after an index, piece by piece, up to the end or the first gap. While the caller works on a piece, the next one is decoded in the background.
-    /// </summary>
+    private readonly Dictionary<PieceName, string> _unusable = [];
+
+    /// <summary>The entries after an index, up to the end. Damage is thrown only when the caller asks for an entry that no piece has.</summary>
     /// <exception cref="IOException">The archive cannot be read.</exception>
-    /// <exception cref="InvalidDataException">A piece is damaged.</exception>
+    /// <exception cref="InvalidDataException">The next entry is damaged or missing.</exception>
     public IEnumerable<Entry> After(LogIndex index)
     {
-        using IEnumerator<(PieceName Piece, LogIndex After, byte[] Content)> contents = Contents(index).GetEnumerator();
-        Task<IEnumerable<Entry>>? current = null;
-        do
+        (LogIndex last, LogIndex? conflict) = (timeline.LastIndex, timeline.Conflict);
+        Timeline listed = timeline;
+        LogIndex? listedAt = null;
+        while (index < last)
         {
-            Task<IEnumerable<Entry>>? next = null;
-            ExceptionDispatchInfo? failure = null;
-            try
+            PieceName[] pieces = [.. new Timeline(listed.Name, [], [.. listed.Pieces.Where(p => !_unusable.ContainsKey(p))]).After(index)];
+            if (pieces.Length == 0)
             {
-                if (contents.MoveNext())
-                {
-                    (PieceName piece, LogIndex after, byte[] content) = contents.Current;
-                    next = DecodeAsync(piece, after, content);
-                }
-            }
-            catch (Exception e) when (e is not OperationCanceledException)
-            {
-                // The caller may need only what comes before that.
-                failure = ExceptionDispatchInfo.Capture(e);
+                // The missing piece may now be part of a larger one.
+                listed = listedAt != index ? Timeline.Read(parts.Target, timeline.Name) : throw Missing(listed, index.Next, last);
+                listedAt = index;
             }
 
-            if (current is not null)
+            foreach (Entry entry in EntriesOf(pieces).Where(e => e.Index > index))
             {
-                // This blocks until the piece is decoded. Only commands read archives, and they do it on a thread that nobody waits for.
-                foreach (Entry entry in current.GetAwaiter().GetResult())
-                    yield return entry;
-            }
+                if (entry.Index >= conflict)
+                    throw ConflictIn(timeline);
 
-            failure?.Throw();
-            current = next;
+                index = entry.Index;
+                yield return entry;
+            }
         }
-        while (current is not null);
     }
 
-    private Task<IEnumerable<Entry>> DecodeAsync(PieceName piece, LogIndex after, byte[] content)
+    /// <summary>The error for anything from <see cref="Timeline.Conflict"/> on.</summary>
+    public static InvalidDataException ConflictIn(Timeline timeline) =>
+        new($"two clusters wrote to timeline {timeline.Name} from entry {timeline.Conflict} on");
+
+    /// <summary>Reads pieces up to the first damage. While the caller works on one, the next is decoded in the background.</summary>
+    private IEnumerable<Entry> EntriesOf(PieceName[] pieces)
     {
-        TaskCompletionSource<IEnumerable<Entry>> done = TaskSource.New<IEnumerable<Entry>>();
-        run(() =>
+        Task<(List<Entry>, string?)?>? next = null;
+        for (int i = 0; i < pieces.Length; i++)
+        {
+            Task<(List<Entry>, string?)?> current = next ?? DecodeAsync(pieces[i]);
+            next = i + 1 < pieces.Length ? DecodeAsync(pieces[i + 1]) : null;
+            // Only commands read archives, on a thread that nobody waits for.
+            if (current.GetAwaiter().GetResult() is not var (entries, damage))
+            {
+                _unusable.Add(pieces[i], $"{timeline.Name.Log}{pieces[i]} was deleted while it was read");
+                yield break;
+            }
+
+            if (damage is not null)
+                parts.Damaged(_unusable[pieces[i]] = timeline.Name.Log + damage);
+
+            foreach (Entry entry in entries)
+                yield return entry;
+
+            if (damage is not null)
+                yield break;
+        }
+    }
+
+    private Task<(List<Entry>, string?)?> DecodeAsync(PieceName piece)
+    {
+        parts.Cancellation.ThrowIfCancellationRequested();
+        TaskCompletionSource<(List<Entry>, string?)?> done = TaskSource.New<(List<Entry>, string?)?>();
+        Guarded(() =>
+        {
+            byte[]? content = parts.Target.Read(timeline.Name.Log + piece);
+            parts.Run(() => Guarded(() => done.TrySetResult(content is null ? null : LogPiece.Decode(piece, content))));
+        });
+        return done.Task;
+
+        // The caller may need only what comes before this piece, so errors wait in the task.
+        void Guarded(Action work)
         {
             try
             {
-                done.TrySetResult(LogPiece.Decode(piece, content).SkipWhile(e => e.Index <= after));
+                work();
             }
             catch (Exception e)
             {
                 done.TryFail(e);
             }
-        });
-        return done.Task;
+        }
     }
 
-    private IEnumerable<(PieceName Piece, LogIndex After, byte[] Content)> Contents(LogIndex index)
+    private InvalidDataException Missing(Timeline listed, LogIndex from, LogIndex last)
     {
-        Timeline? listed = timeline;
-        LogIndex? missed = null;
-        while (listed is not null)
-        {
-            Timeline current = listed;
-            listed = null;
-            foreach (PieceName piece in current.After(index))
-            {
-                cancellation.ThrowIfCancellationRequested();
-                if (target.Read(timeline.Name.Log + piece) is not { } content)
-                {
-                    // It is now part of a larger one.
-                    listed = missed == index
-                        ? throw new IOException($"{timeline.Name.Log}{piece} was deleted while it was read")
-                        : Timeline.Read(target, timeline.Name);
-                    missed = index;
-                    break;
-                }
-
-                LogIndex after = index;
-                index = piece.Last;
-                yield return (piece, after, content);
-            }
-        }
+        ulong to = listed.Pieces.Where(p => p.First > from).Select(static p => p.First.Value - 1).FirstOrDefault(last.Value);
+        return new InvalidDataException(
+            _unusable.FirstOrDefault(p => p.Key.First <= from && from <= p.Key.Last).Value
+            ?? $"{timeline.Name.Log} has a gap: entries {from} to {to} are missing");
     }
 }

@@ -23,28 +23,22 @@ internal sealed class TimelineReplay : IDisposable
     private Entry? _next;
 
     /// <summary>Loads a state.</summary>
-    /// <param name="target">The archive.</param>
+    /// <param name="parts">The archive and the disk.</param>
     /// <param name="timeline">The timeline.</param>
     /// <param name="state">The state.</param>
-    /// <param name="files">The file system for the snapshot.</param>
     /// <param name="path">The full path of the snapshot, which need not exist.</param>
-    /// <param name="clock">The clock.</param>
-    /// <param name="run">Runs work in the background.</param>
-    /// <param name="cancellation">Takes effect between two objects of the archive.</param>
     /// <exception cref="IOException">The archive cannot be read, or the disk is full.</exception>
     /// <exception cref="InvalidDataException">The archive is damaged.</exception>
-    public TimelineReplay(
-        IArchiveTarget target, Timeline timeline, StateName state, IFileSystem files, string path, TimeProvider clock, Action<Action> run,
-        CancellationToken cancellation)
+    public TimelineReplay(ReadingParts parts, Timeline timeline, StateName state, string path)
     {
-        _files = files;
+        _files = parts.Files;
         _path = path;
-        _scratch = new ScratchState(files, path, replaces: true, clock);
-        _entries = new TimelineLog(target, timeline, run, cancellation).After(state.Index).GetEnumerator();
+        _scratch = new ScratchState(_files, path, replaces: true, parts.Clock);
+        _entries = new TimelineLog(parts, timeline).After(state.Index).GetEnumerator();
         _mark = new CheckpointMark(state.Index, default);
         try
         {
-            Load(target, timeline.Name, state, cancellation);
+            Load(parts, timeline, state);
         }
         catch
         {
@@ -58,7 +52,7 @@ internal sealed class TimelineReplay : IDisposable
     /// <summary>The last entry in the state.</summary>
     public LogIndex Index => _mark.Index;
 
-    /// <summary>The entry that is applied next; null at the end of the log.</summary>
+    /// <summary>The entry that is applied next; null at the end of the log, and at <see cref="Damage"/>.</summary>
     public Entry? Next => _next ??= Read();
 
     /// <summary>
@@ -66,6 +60,9 @@ internal sealed class TimelineReplay : IDisposable
     /// in the log.
     /// </summary>
     public long? RestoredAt { get; private set; }
+
+    /// <summary>Why the log cannot be read beyond <see cref="Index"/>; null unless <see cref="Next"/> has met damage.</summary>
+    public string? Damage { get; private set; }
 
     /// <summary>Applies the next entry.</summary>
     /// <returns>Whether there was one.</returns>
@@ -113,35 +110,31 @@ internal sealed class TimelineReplay : IDisposable
 
     private Entry? Read()
     {
-        if (RestoredAt is not null || !_entries.MoveNext())
-            return null;
+        try
+        {
+            if (RestoredAt is not null || !_entries.MoveNext())
+                return null;
 
-        Entry entry = _entries.Current;
-        if (entry.Type != EntryType.Normal || !CommandFields.IsSwitch(CommandReader.PeekField(entry.Data.Span)))
-            return entry;
+            if (!_entries.Current.IsSwitch())
+                return _entries.Current;
 
-        RestoredAt = CommandReader.Read(entry.Data).Second;
+            RestoredAt = _entries.Current.Second();
+        }
+        catch (InvalidDataException e)
+        {
+            Damage = e.Message;
+        }
+
         return null;
     }
 
-    private void Load(IArchiveTarget target, TimelineName timeline, StateName name, CancellationToken cancellation)
+    private void Load(ReadingParts parts, Timeline timeline, StateName name)
     {
-        Timeline.RequireKnown(target, timeline);
-        var state = StateDescription.Read(target, timeline, name);
         string database = _path + DatabaseExtension;
         try
         {
             using var file = new DataFileStream(_files.Open(database, FileOpenMode.CreateOrTruncate));
-            for (int part = 0; part < state.Parts; part++)
-            {
-                cancellation.ThrowIfCancellationRequested();
-                string partName = StateDescription.PartName(timeline, name, part);
-                Gzip.Decompress(partName, target.Read(partName) ?? throw new InvalidDataException($"{partName} is missing in the archive"), file);
-            }
-
-            if (file.Length != state.Bytes)
-                throw new InvalidDataException($"{timeline.States}{name} is damaged: it has {file.Length} bytes instead of {state.Bytes}");
-
+            StateContent.CopyTo(file, parts, timeline, name);
             _scratch.State.Install(file, name.Index, default);
             _scratch.Maintain();
         }

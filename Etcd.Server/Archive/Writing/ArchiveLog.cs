@@ -2,7 +2,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Etcd.Server.Archive.Writing;
 
-/// <summary>Log lines about the archive. Event ids 1120-1129.</summary>
+/// <summary>Log lines about the archive. Event ids 1120-1139.</summary>
 internal static partial class ArchiveLog
 {
     [LoggerMessage(1120, LogLevel.Information, "began a new timeline in the archive")]
@@ -22,4 +22,21 @@ internal static partial class ArchiveLog
 
     [LoggerMessage(1125, LogLevel.Warning, "the archive's last timeline cannot be continued; a new one begins")]
     public static partial void Gap(ILogger log, string reason);
+
+    [LoggerMessage(1126, LogLevel.Warning, "the archive has lost data; starting a full copy")]
+    public static partial void Lost(ILogger log, string reason);
+
+    [LoggerMessage(1127, LogLevel.Information, "deleting from the archive")]
+    public static partial void Deleting(ILogger log, string timeline, string reason, int objects, string first, string last);
+
+    [LoggerMessage(1128, LogLevel.Warning,
+        "a member does not share this archive, or runs an older version; give all members the same --archive on shared storage")]
+    public static partial void NotShared(ILogger log, string member, string archive);
+
+    [LoggerMessage(1129, LogLevel.Error,
+        "a copy of this cluster's data directory writes to the same archive; stop it, or give it its own --archive")]
+    public static partial void Conflict(ILogger log, string timeline, ulong index);
+
+    [LoggerMessage(1130, LogLevel.Warning, "stopping before the archive has the last writes; the next leader will copy them")]
+    public static partial void Unfinished(ILogger log, string error);
 }

@@ -6,6 +6,12 @@ internal sealed record ArchiveOptions
     /// <summary>How often the log is copied.</summary>
     public TimeSpan Interval { get; init; } = TimeSpan.FromSeconds(1);
 
+    /// <summary>How often the leader checks that the archive still has what it was given, and followers that they reach it.</summary>
+    public TimeSpan AuditInterval { get; init; } = TimeSpan.FromSeconds(15);
+
+    /// <summary>How long a stopping member goes on writing. Docker kills a container 10 s after SIGTERM.</summary>
+    public TimeSpan StopTimeout { get; init; } = TimeSpan.FromSeconds(5);
+
     /// <summary>The longest time between two full states, unless nothing was written.</summary>
     public TimeSpan StateInterval { get; init; } = TimeSpan.FromDays(1);
 
@@ -28,5 +34,5 @@ internal sealed record ArchiveOptions
     public TimeSpan RetryPause { get; init; } = TimeSpan.FromSeconds(5);
 
     /// <summary>The longest pause.</summary>
-    public TimeSpan RetryPauseMax { get; init; } = TimeSpan.FromMinutes(1);
+    public TimeSpan RetryPauseMax { get; init; } = TimeSpan.FromSeconds(30);
 }

@@ -2,65 +2,125 @@ using Etcd.Server.Primitives;
 
 namespace Etcd.Server.Archive.Writing;
 
-/// <summary>Finds what a cluster's archive need not keep. Timelines of other clusters are not looked at: they may be in use.</summary>
+/// <summary>
+/// Finds what a cluster's archive need not keep. Something expires only if it is old by the wall clock and by the lineage's
+/// <see cref="MarkName.Age"/>. So a wrong clock expires nothing, and a new lineage keeps the one that it replaced for the whole period.
+/// Timelines with another cluster id are never touched.
+/// </summary>
 internal static class Retention
 {
-    // What is incomplete for so long is not being written any more.
-    private const long UnfinishedSeconds = 24 * 60 * 60;
+    private const string Unfinished = "an upload was never finished";
 
-    /// <summary>The objects to delete, in an order that leaves a readable archive at each moment.</summary>
+    // What is incomplete for this long is no longer being written.
+    private static readonly TimeSpan UploadMax = TimeSpan.FromDays(1);
+
+    /// <summary>What to delete, in an order that leaves a readable archive at each moment.</summary>
     /// <param name="target">The archive.</param>
-    /// <param name="current">The timeline that is being written.</param>
-    /// <param name="keepFrom">The oldest second that must stay restorable, in Unix time; 0 for all.</param>
-    /// <param name="now">The current time.</param>
-    public static IEnumerable<string> Expired(IArchiveTarget target, TimelineName current, long keepFrom, long now)
+    /// <param name="lineage">The lineage being written.</param>
+    /// <param name="current">The timeline being written.</param>
+    /// <param name="period">How far back the archive must reach; zero for no limit.</param>
+    /// <param name="now">The wall clock, in Unix time.</param>
+    public static IEnumerable<Deletion> Expired(IArchiveTarget target, TimelineName lineage, TimelineName current, TimeSpan period, long now)
     {
-        foreach (TimelineName name in Timeline.NamesIn(target).Where(t => t.ClusterId == current.ClusterId).Reverse())
+        IReadOnlyList<Lineage> all =
+            Lineage.Of(Timeline.NamesIn(target).Where(t => t.ClusterId == current.ClusterId).Select(name => Timeline.Read(target, name)));
+        if (all.FirstOrDefault(l => l.Id == lineage) is not { } own)
+            yield break;
+
+        MarkName horizon = period == TimeSpan.Zero ? default : MarkBefore(own, period, now);
+        MarkName stale = MarkBefore(own, UploadMax, now);
+        // Another lineage may be that of a running cluster, so it only goes as a whole.
+        foreach (Lineage other in all.Where(l => l.Id != lineage))
         {
-            var timeline = Timeline.Read(target, name);
-            bool hasEnded = name != current && (timeline.States.Count == 0
-                ? name.Began.ToUnixTimeSeconds() < now - UnfinishedSeconds
-                : timeline.LastSecond < keepFrom);
-            // The newest state that is old enough, and everything after it.
-            LogIndex from = hasEnded ? new LogIndex(ulong.MaxValue) : timeline.States.LastOrDefault(s => s.Second < keepFrom).Index;
-            foreach (string expired in In(target, timeline, from, state => state.Second < now - UnfinishedSeconds))
-                yield return expired;
+            if (Math.Max(other.LastSecondUpTo(long.MaxValue), other.Id.Began.ToUnixTimeSeconds()) >= horizon.Second)
+                continue;
+
+            foreach (Timeline timeline in other.Timelines)
+                yield return Whole(target, timeline, "its cluster was replaced before the retention period");
+        }
+
+        // The oldest point to keep needs the newest state before it, if that state is intact.
+        (Timeline? first, StateName start) = own.Timelines
+            .SelectMany(static t => t.States, static (timeline, state) => (timeline, state))
+            .Where(s => s.state.Index <= horizon.Index && s.state.Second <= horizon.Second)
+            .Reverse()
+            .FirstOrDefault(s => StateDescription.FindLoss(target, s.timeline.Name, s.state) is null);
+        bool isBefore = first is not null;
+        foreach (Timeline timeline in own.Timelines)
+        {
+            isBefore &= timeline.Name != first?.Name && timeline.Name != current;
+            if (isBefore && timeline.LastIndex <= horizon.Index)
+            {
+                yield return Whole(target, timeline, "the timeline was replaced before the retention period");
+            }
+            else if (!timeline.WasRestorable && timeline.LastIndex <= stale.Index && timeline.Name.Began.ToUnixTimeSeconds() < stale.Second)
+            {
+                yield return Whole(target, timeline, Unfinished);
+            }
+            else
+            {
+                yield return new Deletion(timeline.Name, "these marks are no longer needed", [.. SpareMarks(timeline, horizon)]);
+                yield return UnfinishedStates(target, timeline, s => s.Index <= stale.Index && s.Second < stale.Second);
+                if (timeline.Name == first?.Name)
+                    yield return Before(target, timeline, start.Index, $"revisions before {start.Revision} are older than the retention period");
+            }
         }
     }
 
-    /// <summary>What a member has left unfinished. It must not be writing now.</summary>
-    /// <param name="target">The archive.</param>
-    /// <param name="timeline">The timeline to look in.</param>
-    /// <param name="member">The member.</param>
-    public static IEnumerable<string> LeftBy(IArchiveTarget target, Timeline timeline, MemberId member) => In(
-        target,
-        timeline,
-        new LogIndex(timeline.States.Count == 0 && timeline.Name.Member == member ? ulong.MaxValue : 0),
-        state => state.Member == member);
+    /// <summary>What a member has left unfinished in a timeline. It must not be writing now.</summary>
+    public static Deletion LeftBy(IArchiveTarget target, Timeline timeline, MemberId member) =>
+        !timeline.WasRestorable && timeline.Name.Member == member
+            ? Whole(target, timeline, Unfinished)
+            : UnfinishedStates(target, timeline, state => state.Member == member);
 
-    private static IEnumerable<string> In(IArchiveTarget target, Timeline timeline, LogIndex from, Func<StateName, bool> isLeft)
+    /// <summary>The newest mark that is at least a period old by both clocks; the default, which precedes everything, if there is none.</summary>
+    private static MarkName MarkBefore(Lineage lineage, TimeSpan period, long now)
     {
-        TimelineName name = timeline.Name;
-        foreach (string folder in target.List(name.States).Where(n => n.EndsWith('/')))
-        {
-            if (!StateName.TryParse(folder[..^1] + StateName.Extension, out StateName state))
-                continue;
-
-            bool isComplete = timeline.States.Contains(state);
-            if (state.Index >= from && (isComplete || !isLeft(state)))
-                continue;
-
-            if (isComplete)
-                yield return StateDescription.NameOf(name, state);
-
-            foreach (string part in target.List(name.States + folder))
-                yield return name.States + folder + part;
-        }
-
-        foreach (PieceName piece in timeline.Pieces.Where(p => p.Last < from))
-            yield return name.Log + piece;
-
-        if (from.Value == ulong.MaxValue)
-            yield return name.Description;
+        long seconds = (long)period.TotalSeconds;
+        long age = lineage.Age - seconds;
+        return lineage.Marks.LastOrDefault(m => m.Age <= age && m.Second <= now - seconds);
     }
+
+    /// <summary>The marks before the horizon, and those inside joined pieces, except for milestones.</summary>
+    private static IEnumerable<string> SpareMarks(Timeline timeline, MarkName horizon)
+    {
+        HashSet<LogIndex> ends = [.. timeline.Pieces.Select(static p => p.Last), .. timeline.Pieces.Select(static p => new LogIndex(p.First.Value - 1))];
+        return timeline.Marks.Zip(timeline.Marks.Skip(1))
+            .Where(m => m.First.Age < horizon.Age || (!m.First.IsMilestoneBefore(m.Second) && !ends.Contains(m.First.Index)))
+            .Select(m => timeline.Name.Marks + m.First);
+    }
+
+    private static Deletion Whole(IArchiveTarget target, Timeline timeline, string reason) => new(
+        timeline.Name,
+        reason,
+        [
+            .. Before(target, timeline, new LogIndex(ulong.MaxValue), reason).Objects,
+            .. timeline.Tags.Where(static tag => tag != TimelineName.DescriptionFile).Select(tag => $"{timeline.Name}/{tag}"),
+            timeline.Name.Description,
+        ]);
+
+    // Marks go first and the log last: each promises what follows it here.
+    private static Deletion Before(IArchiveTarget target, Timeline timeline, LogIndex index, string reason) => new(
+        timeline.Name,
+        reason,
+        [
+            .. timeline.Marks.Where(m => m.Index < index).Select(m => timeline.Name.Marks + m),
+            .. timeline.States.Where(s => s.Index < index).Select(s => StateDescription.NameOf(timeline.Name, s)),
+            .. PartsOf(target, timeline.Name, s => s.Index < index),
+            .. timeline.Pieces.Where(p => p.Last < index).Select(p => timeline.Name.Log + p),
+        ]);
+
+    // Parts before the first description may be a state that has only lost its own, and can be restored by hand.
+    private static Deletion UnfinishedStates(IArchiveTarget target, Timeline timeline, Func<StateName, bool> isLeft) => new(
+        timeline.Name,
+        Unfinished,
+        [.. PartsOf(target, timeline.Name, s => timeline.States is [var first, ..] && s.Index >= first.Index && !timeline.States.Contains(s) && isLeft(s))]);
+
+    private static IEnumerable<string> PartsOf(IArchiveTarget target, TimelineName timeline, Func<StateName, bool> isWanted) =>
+        target.List(timeline.States)
+            .Where(folder => folder.EndsWith('/') && StateName.TryParse(folder[..^1] + StateName.Extension, out StateName state) && isWanted(state))
+            .SelectMany(folder => target.List(timeline.States + folder).Reverse().Select(part => timeline.States + folder + part));
 }
+
+/// <summary>Objects of a timeline to delete, in order, and why.</summary>
+internal sealed record Deletion(TimelineName Timeline, string Reason, IReadOnlyList<string> Objects);

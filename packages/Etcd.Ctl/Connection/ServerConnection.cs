@@ -55,6 +55,9 @@ internal sealed class ServerConnection : IAsyncDisposable
     /// <summary>Requests for users and roles.</summary>
     public Auth.AuthClient Auth => new(Invoker);
 
+    /// <summary>This server's own service for revision times and the archive.</summary>
+    public Protocol.Historypb.History.HistoryClient History => new(Invoker);
+
     private CallInvoker Invoker => _invoker ??= Client.CreateCallInvoker().Intercept(_log);
 
     /// <summary>Prepares the connection that a command's flags ask for.</summary>

@@ -1,3 +1,4 @@
+using Etcd.CommandLine;
 using Etcd.CommandLine.Commands;
 using Etcd.CommandLine.Parsing;
 using Etcd.Server.Archive;
@@ -10,12 +11,15 @@ namespace Etcd.Utl.Archives;
 /// <param name="isPointRequired">Whether the newest state is not what is wanted if no point is given.</param>
 internal sealed class ArchiveFlags(bool isPointRequired = false)
 {
+    // A duration counts from when the command was typed, however long it waits for the cluster.
+    private readonly DateTimeOffset _started = TimeProvider.System.GetUtcNow();
+
     /// <summary>The point (--to).</summary>
     public Flag<string> To { get; } = Flag.Text(
         "to", "revision (1042), time (2026-05-01T14:00:00Z, 14:00) or duration ago (10m)" + (isPointRequired ? "" : "; the newest state if not given"));
 
     /// <summary>The timeline to look in (--timeline).</summary>
-    public Flag<string> Timeline { get; } = Flag.Text("timeline", "timeline to look in, as \"archive list\" names it; if not given, any that has what is wanted");
+    public Flag<string> Timeline { get; } = Flag.Text("timeline", "timeline to look in, as \"archive list\" names it; required if several clusters wrote to the archive");
 
     /// <summary>The URL of the S3 store (--s3-endpoint).</summary>
     public Flag<string> Endpoint { get; } = Flag.Text("s3-endpoint", "URL of the S3 store, if it is not Amazon's");
@@ -30,11 +34,11 @@ internal sealed class ArchiveFlags(bool isPointRequired = false)
     /// <summary>Opens the archive of a running cluster.</summary>
     /// <param name="call">The flags.</param>
     /// <param name="name">The place.</param>
-    /// <param name="clusterId">The cluster.</param>
+    /// <param name="cluster">The cluster.</param>
     /// <param name="tell">Is told of long waits.</param>
     /// <param name="cancellation">Ends calls to a store.</param>
-    public ClusterArchive Open(Invocation call, string name, ulong clusterId, Action<string> tell, CancellationToken cancellation) =>
-        new(Open(call, name, cancellation), PointOf(call), TimelineOf(call), clusterId, tell);
+    public ClusterArchive Open(Invocation call, string name, RunningCluster cluster, Action<string> tell, CancellationToken cancellation) =>
+        new(Open(call, name, cancellation), PointOf(call), cluster, tell);
 
     public void AddTo(ConsoleCommand command)
     {
@@ -43,16 +47,17 @@ internal sealed class ArchiveFlags(bool isPointRequired = false)
         command.Add(Timeline);
     }
 
-    /// <summary>The point of --to.</summary>
+    /// <summary>The point of --to and --timeline. An empty --to, as from an unset variable, is refused.</summary>
     public ArchivePoint PointOf(Invocation call)
     {
-        string text = call.Get(To);
-        if (text.Length == 0)
-            return ArchivePoint.End;
-
-        var point = HistoryPoint.Parse(To.Name, text);
-        return point.Revision > 0 ? ArchivePoint.AtRevision(point.Revision) : ArchivePoint.At(point.Time ?? TimeProvider.System.GetUtcNow() - point.Ago);
+        ArchivePoint point = ParsedTo(call) is not { } to ? ArchivePoint.End
+            : to.Revision > 0 ? ArchivePoint.AtRevision(to.Revision)
+            : ArchivePoint.At(to.Time ?? _started - to.Ago);
+        return point with { Timeline = TimelineOf(call) };
     }
+
+    /// <summary>The value of --to; null if it was not given.</summary>
+    public HistoryPoint? ParsedTo(Invocation call) => call.Has(To) ? HistoryPoint.Parse(To.Name, call.Get(To)) : null;
 
     /// <summary>The name of the timeline; null for any.</summary>
     public string? TimelineOf(Invocation call) => call.Get(Timeline) is { Length: > 0 } name ? name : null;
@@ -60,6 +65,10 @@ internal sealed class ArchiveFlags(bool isPointRequired = false)
     private ArchiveReader Open(Invocation call, string name, CancellationToken cancellation)
     {
         var place = new ArchivePlace(name, call.Get(Endpoint));
+        place.Check();
+        if (!place.IsS3 && place.S3Endpoint.Length > 0)
+            throw new CommandFailedException(ExitCodes.BadArguments, "--s3-endpoint needs an archive at s3://bucket/prefix");
+
         if (!place.IsS3 && !Directory.Exists(place.Name))
             throw new DirectoryNotFoundException($"open {place.Name}: no such file or directory");
 

@@ -1,7 +1,7 @@
-using System.Globalization;
 using Etcd.CommandLine.Commands;
 using Etcd.CommandLine.Output;
 using Etcd.Server.Archive;
+using Etcd.Server.Archive.Reading;
 
 namespace Etcd.Utl.Archives;
 
@@ -16,38 +16,54 @@ internal sealed class ArchiveListCommand : ConsoleCommand
     public override Task RunAsync(Invocation call, CancellationToken cancellation)
     {
         _ = UtlCommand.FormatOf(call);
-        UtlCommand.Write(call, AnswerOf([.. _archive.Open(call, cancellation).List().Reverse()]));
+        ArchiveReader archive = _archive.Open(call, cancellation);
+        Row[] rows =
+        [
+            .. archive.Lineages()
+                .SelectMany(l => l.Timelines.Where(static t => t.States.Count > 0).Select(t => new Row(t, l.Id, archive.Horizon)))
+                .OrderBy(static row => row.Timeline.Name.Began),
+        ];
+        UtlCommand.Write(call, AnswerOf(rows));
+        foreach (Timeline timeline in rows.Select(static row => row.Timeline).Where(static t => t.Reach(t.States[0].Index) < t.LastIndex))
+            call.Terminal.Error.WriteLine($"Warning: the log of timeline {timeline.Name} has a gap; \"archive verify\" shows where");
+
         return Task.CompletedTask;
     }
 
-    private static Answer AnswerOf(IReadOnlyList<Timeline> timelines) => new()
+    private static Answer AnswerOf(IReadOnlyList<Row> rows) => new()
     {
         Simple = output =>
         {
-            foreach (Timeline timeline in timelines)
-                output.WriteLine(string.Join(", ", CellsOf(timeline)));
+            foreach (Row row in rows)
+                output.WriteLine(string.Join(", ", row.Cells));
         },
-        Table = () => new TextTable(["timeline", "from", "to", "first revision", "last revision", "states"], timelines.Select(CellsOf)),
-        Json = json => json.List(null, timelines, static (json, timeline) =>
+        Table = () => new TextTable(["timeline", "from", "to", "first revision", "last revision", "states"], rows.Select(static row => row.Cells)),
+        Json = json => json.List(null, rows, static (json, row) =>
         {
-            json.Text("timeline", timeline.Name.ToString(), always: true);
-            json.Text("from", TimeOf(timeline.States[0].Second), always: true);
-            json.Text("to", TimeOf(timeline.LastSecond), always: true);
-            json.Number("firstRevision", timeline.States[0].Revision, always: true);
-            json.Number("lastRevision", timeline.LastRevision, always: true);
-            json.Number("states", timeline.States.Count, always: true);
+            json.Text("timeline", row.Timeline.Name.ToString(), always: true);
+            json.Text("from", row.From, always: true);
+            json.Text("to", row.To, always: true);
+            json.Number("firstRevision", row.Timeline.States[0].Revision, always: true);
+            json.Number("lastRevision", row.Timeline.LastRevision, always: true);
+            json.Number("states", row.Timeline.States.Count, always: true);
+            json.Text("lineage", row.Lineage.ToString(), always: true);
         }, always: true),
     };
 
-    private static string[] CellsOf(Timeline timeline) =>
-    [
-        timeline.Name.ToString(),
-        TimeOf(timeline.States[0].Second),
-        TimeOf(timeline.LastSecond),
-        GoText.Number(timeline.States[0].Revision),
-        GoText.Number(timeline.LastRevision),
-        GoText.Number(timeline.States.Count),
-    ];
+    private sealed record Row(Timeline Timeline, TimelineName Lineage, long Horizon)
+    {
+        public string From => ArchivePoint.TimeText(Timeline.States[0].Second);
 
-    private static string TimeOf(long second) => DateTimeOffset.FromUnixTimeSeconds(second).ToString("yyyy-MM-dd'T'HH:mm:ss'Z'", CultureInfo.InvariantCulture);
+        public string To => ArchivePoint.TimeText(Math.Max(Timeline.States[0].Second, Timeline.LastSecondUpTo(Horizon)));
+
+        public string[] Cells =>
+        [
+            Timeline.Name.ToString(),
+            From,
+            To,
+            GoText.Number(Timeline.States[0].Revision),
+            GoText.Number(Timeline.LastRevision),
+            GoText.Number(Timeline.States.Count),
+        ];
+    }
 }

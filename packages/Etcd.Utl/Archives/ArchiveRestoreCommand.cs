@@ -35,31 +35,56 @@ internal sealed class ArchiveRestoreCommand : ConsoleCommand
                 ExitCodes.BadArguments, "archive restore requires either --data-dir or --snapshot; \"etcdctl restore --archive\" restores into the running cluster");
         }
 
-        RestoredPoint restored;
-        if (snapshot.Length > 0)
-        {
-            if (Path.Exists(snapshot))
-                throw new IOException($"open {snapshot}: file exists");
-
-            restored = archive.Save(point, _archive.TimelineOf(call), snapshot, cancellation);
-        }
-        else
-        {
-            RestoreOptions options = _member.OptionsOf(call);
-            SnapshotRestore.Check(options, OsFileSystem.Instance);
-            string between = Path.TrimEndingDirectorySeparator(Path.GetFullPath(dataDir)) + ".archive-part";
-            try
-            {
-                restored = archive.Save(point, _archive.TimelineOf(call), between, cancellation);
-                SnapshotRestore.Run(options with { File = between }, OsFileSystem.Instance, new ConsoleLog(call.Terminal.Error));
-            }
-            finally
-            {
-                File.Delete(between);
-            }
-        }
-
-        call.Terminal.Output.WriteLine($"Restored revision {restored.Revision} of timeline {restored.Timeline} to {(snapshot.Length > 0 ? snapshot : dataDir)}");
+        RestoredPoint restored = snapshot.Length > 0
+            ? SaveSnapshot(call, archive, point, snapshot, cancellation)
+            : CreateFolder(call, archive, point, dataDir, cancellation);
+        WarnOfDamage(call, restored);
+        call.Terminal.Output.WriteLine($"Restored revision {restored.Revision} of timeline {restored.Timeline} to {snapshot}{dataDir}");
+        call.Terminal.Output.WriteLine($"Time reached: {restored.TimeReached}");
         return Task.CompletedTask;
+    }
+
+    public static void WarnOfDamage(Invocation call, RestoredPoint restored)
+    {
+        foreach (string damage in restored.Damage)
+            call.Terminal.Error.WriteLine($"Warning: {damage}; this restore did not need it");
+    }
+
+    private RestoredPoint SaveSnapshot(Invocation call, ArchiveReader archive, ArchivePoint point, string file, CancellationToken cancellation)
+    {
+        if (_member.OptionsOf(call).BumpRevision > 0)
+            throw new CommandFailedException(ExitCodes.BadArguments, "--bump-revision needs --data-dir; give it to \"snapshot restore\" instead");
+
+        return Path.Exists(file) ? throw new IOException($"open {file}: file exists") : archive.Save(point, file, cancellation);
+    }
+
+    private RestoredPoint CreateFolder(Invocation call, ArchiveReader archive, ArchivePoint point, string folder, CancellationToken cancellation)
+    {
+        RestoreOptions options = _member.OptionsOf(call);
+        SnapshotRestore.Check(options, OsFileSystem.Instance);
+        if (options.Bootstrap().InitialMembers.Count > 1)
+        {
+            // Each host runs this command at another time, and members that start with different states diverge.
+            if (_archive.ParsedTo(call) is { Revision: 0, Time: null })
+            {
+                throw new CommandFailedException(
+                    ExitCodes.BadArguments, $"a duration would give each member another state; use --to {point} on all of them");
+            }
+
+            if (point.IsEnd)
+                call.Terminal.Error.WriteLine("Warning: all members need the same state; if the old cluster still runs, give each the same --to");
+        }
+
+        string between = Path.TrimEndingDirectorySeparator(Path.GetFullPath(folder)) + ".archive-part";
+        RestoredPoint restored = archive.Save(point, between, cancellation);
+        try
+        {
+            SnapshotRestore.Run(options with { File = between }, OsFileSystem.Instance, new ConsoleLog(call.Terminal.Error));
+            return restored;
+        }
+        finally
+        {
+            File.Delete(between);
+        }
     }
 }

@@ -1,6 +1,5 @@
 using Etcd.CommandLine.Commands;
 using Etcd.CommandLine.Parsing;
-using Etcd.Server.Archive;
 using Etcd.Server.Archive.Reading;
 
 namespace Etcd.Utl.Archives;
@@ -22,25 +21,15 @@ internal sealed class ArchiveVerifyCommand : ConsoleCommand
     public override Task RunAsync(Invocation call, CancellationToken cancellation)
     {
         ArchiveReader archive = _archive.Open(call, cancellation);
-        string? name = _archive.TimelineOf(call);
-        Timeline[] timelines = [.. archive.List().Where(t => name is null || t.Name.ToString() == name).Reverse()];
-        if (timelines.Length == 0)
-            throw new IOException(name is null ? "the archive is empty" : $"the archive has no timeline {name}");
-
         string scratch = call.Get(_scratch) is { Length: > 0 } folder ? folder : Path.GetTempPath();
-        foreach (Timeline timeline in timelines)
-        {
-            call.Terminal.Output.WriteLine(timeline.Name.ToString());
-            long last = archive.Verify(timeline, scratch, line => Tell(call, line), cancellation);
-            Tell(call, $"revision {last}: the end of the log");
-        }
-
-        return Task.CompletedTask;
+        IReadOnlyList<string> problems = archive.Verify(_archive.TimelineOf(call), scratch, line => Tell(call, line), cancellation);
+        return problems.Count == 0 ? Task.CompletedTask : throw new InvalidDataException(
+            $"{string.Join("\n", problems)}\nCopy these objects back if you have them elsewhere, and save a snapshot of the cluster now");
     }
 
     private static void Tell(Invocation call, string line)
     {
-        call.Terminal.Output.WriteLine("  " + line);
+        call.Terminal.Output.WriteLine(line);
         call.Terminal.Output.Flush();
     }
 }

@@ -1,3 +1,4 @@
+using Etcd.CommandLine.Commands;
 using Etcd.Server.Archive.Reading;
 
 namespace Etcd.Utl.Archives;
@@ -6,6 +7,15 @@ namespace Etcd.Utl.Archives;
 /// <param name="state">The state.</param>
 internal sealed class ArchivedSnapshot(ArchivedState state) : IDisposable
 {
+    /// <summary>The timeline that it is from.</summary>
+    public string Timeline => state.Point.Timeline.ToString();
+
+    /// <summary>A time at which the cluster is known to have had it.</summary>
+    public string TimeReached => state.Point.TimeReached;
+
+    /// <summary>Names the damaged objects that were met and not needed.</summary>
+    public void WarnOfDamage(Invocation call) => ArchiveRestoreCommand.WarnOfDamage(call, state.Point);
+
     /// <summary>Saves it as the file for which the state was built.</summary>
     public void Save() => state.Save();
 

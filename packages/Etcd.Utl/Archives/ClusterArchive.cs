@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Etcd.Server.Archive;
 using Etcd.Server.Archive.Reading;
 
 namespace Etcd.Utl.Archives;
@@ -6,28 +7,33 @@ namespace Etcd.Utl.Archives;
 /// <summary>The archive of a cluster that runs and may be writing to it, for etcdctl.</summary>
 /// <param name="reader">The archive.</param>
 /// <param name="point">The state that is wanted.</param>
-/// <param name="timeline">The timeline to look in for it; null for any.</param>
-/// <param name="clusterId">The running cluster.</param>
+/// <param name="cluster">The running cluster.</param>
 /// <param name="tell">Is told of long waits.</param>
-internal sealed class ClusterArchive(ArchiveReader reader, ArchivePoint point, string? timeline, ulong clusterId, Action<string> tell)
+internal sealed class ClusterArchive(ArchiveReader reader, ArchivePoint point, RunningCluster cluster, Action<string> tell)
 {
     private static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan Silence = TimeSpan.FromSeconds(3);
 
-    /// <summary>Builds the wanted state.</summary>
+    // The leader marks the time at least every 10 s.
+    private static readonly TimeSpan BriefPatience = TimeSpan.FromSeconds(15);
+
+    /// <summary>Builds the wanted state, from the running cluster's own lineage if the archive has it.</summary>
     /// <param name="path">The file that a snapshot of it would get. Beside it there must be room for the state, twice.</param>
     /// <param name="cancellation">Cancels it.</param>
     /// <exception cref="IOException">The archive does not have the state, or the disk is full.</exception>
     /// <exception cref="InvalidDataException">The archive is damaged.</exception>
-    public Task<ArchivedSnapshot> RestoreAsync(string path, CancellationToken cancellation) =>
-        Task.Run(() => new ArchivedSnapshot(reader.Restore(point, timeline, path, cancellation)), cancellation);
+    public async Task<ArchivedSnapshot> RestoreAsync(string path, CancellationToken cancellation)
+    {
+        Lineage? own = await WaitAsync(point.ToString(), HasCaughtUp, BriefPatience, cancellation);
+        if (own is not null && !HasCaughtUp(own))
+            throw new IOException($"the archive has not reached {point}: it ends at revision {EndOf(own).Revision}, and the leader's log says why");
+
+        return await Task.Run(() => new ArchivedSnapshot(reader.Restore(point with { Lineage = own?.Id }, path, cancellation)), cancellation);
+    }
 
     /// <summary>How far the running cluster has written it; null if it never has.</summary>
-    public Task<ArchiveEnd?> FindEndAsync(CancellationToken cancellation) => Task.Run(
-        () => reader.List().FirstOrDefault(t => t.Name.ClusterId == clusterId) is { } newest
-            ? new ArchiveEnd(newest.Name.ToString(), newest.End?.Last.Value ?? 0, newest.LastRevision)
-            : null,
-        cancellation);
+    public async Task<ArchiveEnd?> FindEndAsync(CancellationToken cancellation) =>
+        await Task.Run(FindOwn, cancellation) is { } own ? EndOf(own) : null;
 
     /// <summary>Waits until it has a revision of the running cluster.</summary>
     /// <param name="revision">The revision.</param>
@@ -37,31 +43,70 @@ internal sealed class ClusterArchive(ArchiveReader reader, ArchivePoint point, s
     /// <returns>False if the cluster does not write to it, or not any more.</returns>
     public async Task<bool> HasAsync(long revision, ArchiveEnd? after, TimeSpan patience, CancellationToken cancellation)
     {
+        return await WaitAsync($"revision {revision}", Has, patience, cancellation) is { } own && Has(own);
+
+        bool Has(Lineage lineage) => EndOf(lineage) is var end && end.Revision >= revision && end != after;
+    }
+
+    /// <summary>Reads all objects that the running cluster's newest state needs.</summary>
+    /// <returns>What is damaged or missing; null if nothing is.</returns>
+    public Task<string?> FindDamageAsync(CancellationToken cancellation) => Task.Run(
+        () => FindOwn() is { } own ? reader.FindDamageAtEnd(own.Current, cancellation) : "it has nothing of the running cluster", cancellation);
+
+    private static ArchiveEnd EndOf(Lineage lineage)
+    {
+        Timeline last = lineage.Current;
+        return new ArchiveEnd(last.Name.ToString(), last.LastIndex.Value, last.LastRevision);
+    }
+
+    private bool HasCaughtUp(Lineage own)
+    {
+        Timeline last = own.Current;
+        return point.Timeline is not null || (point.Revision != 0
+            ? last.LastRevision >= Math.Min(point.Revision, cluster.Revision)
+            : last.LastSecondUpTo(reader.Horizon) >= point.Second || (last.IsUnmarked && last.LastRevision >= cluster.Revision));
+    }
+
+    private Lineage? FindOwn() => reader.Lineages()
+        .Where(l => cluster.Lineage is { } name ? l.Id.ToString() == name : l.Id.ClusterId == cluster.Id)
+        .ToArray() is [var only] ? only : null;
+
+    /// <summary>Returns the running cluster's lineage once it satisfies a condition or stops growing; null if there is none.</summary>
+    private async Task<Lineage?> WaitAsync(string wanted, Predicate<Lineage> isDone, TimeSpan patience, CancellationToken cancellation)
+    {
         long began = Stopwatch.GetTimestamp();
         long moved = began;
         bool isTold = false;
-        ArchiveEnd? last = null;
+        long? last = null;
         while (true)
         {
-            ArchiveEnd? end = await FindEndAsync(cancellation);
-            if (end is null || (end.Revision >= revision && end != after))
-                return end is not null;
+            Lineage? own = await Task.Run(FindOwn, cancellation);
+            if (own is null || isDone(own))
+                return own;
 
-            if (end != last)
-                (last, moved) = (end, Stopwatch.GetTimestamp());
+            // Growth beyond the revision at the start is no progress: a busy cluster with a slow clock would be waited for forever.
+            long reached = Math.Min(own.Newest.LastRevision, cluster.Revision);
+            if (reached != last)
+                (last, moved) = (reached, Stopwatch.GetTimestamp());
             else if (Stopwatch.GetElapsedTime(moved) > patience)
-                return false;
+                return own;
 
             if (!isTold && Stopwatch.GetElapsedTime(began) > Silence)
             {
                 isTold = true;
-                tell($"waiting until the archive has revision {revision}; it is at {end.Revision} ...");
+                tell($"waiting until the archive has {wanted}; it is at revision {EndOf(own).Revision} ...");
             }
 
             await Task.Delay(Poll, cancellation);
         }
     }
 }
+
+/// <summary>The cluster that etcdctl talks to.</summary>
+/// <param name="Id">Its id.</param>
+/// <param name="Revision">Its revision when the command began.</param>
+/// <param name="Lineage">The name of its lineage; empty if it has no archive, and null if it runs an older version, which cannot tell.</param>
+internal sealed record RunningCluster(ulong Id, long Revision, string? Lineage);
 
 /// <summary>How far a cluster has written its archive.</summary>
 /// <param name="Timeline">The newest timeline.</param>

@@ -136,12 +136,41 @@ public sealed class RestoreCommandTests : IAsyncLifetime
                 $"to go back: etcdctl --endpoints={_member.Url} restore --archive {Archive} --to 4",
                 "",
             ],
-            steps);
+            steps[1..]);
+        Assert.Matches(@"^read timeline \d{8}T\S+; time reached: \d{4}-\S+Z$", steps[0]);
         Assert.Equal(Old, await KeysAsync());
 
         await SucceedAsync([.. restore, "4"]);
         Assert.Equal(New, await KeysAsync());
         Assert.Equal(["archive", "old.db"], Directory.EnumerateFileSystemEntries(_temp.Path).Select(Path.GetFileName).Order(StringComparer.Ordinal));
+    }
+
+    [Fact]
+    public async Task A_drill_with_the_same_ids_in_the_same_archive_is_never_restored_by_accident()
+    {
+        await using (InProcessMember drill = await InProcessMember.StartAsync(configure: options => options with { Archive = new ArchivePlace(Archive, "") }))
+        {
+            await using var client = new EtcdClient(drill.Url);
+            for (int i = 0; i < 9; i++)
+                await client.Kv.PutAsync("drill", "", cancellationToken: TestContext.Current.CancellationToken);
+        }
+
+        CommandResult refused = await RunAsync(["restore", "--archive", Archive, "--to", "10"]);
+        Assert.StartsWith("Error: the archive does not have revision 10 of the running cluster", refused.Stderr, StringComparison.Ordinal);
+
+        await SucceedAsync("restore", "--archive", Archive, "--to", "2");
+        Assert.Equal(Old, await KeysAsync());
+    }
+
+    [Fact]
+    public async Task A_damaged_archive_is_not_trusted_with_the_present_state()
+    {
+        foreach (string piece in Directory.EnumerateFiles(Archive, "*-*-4-*.wal.gz", SearchOption.AllDirectories))
+            await File.WriteAllTextAsync(piece, "damaged", TestContext.Current.CancellationToken);
+
+        CommandResult refused = await RunAsync(["restore", "--archive", Archive, "--to", "1"]);
+        Assert.StartsWith("Error: the archive could not bring the present state back", refused.Stderr, StringComparison.Ordinal);
+        Assert.Equal(New, await KeysAsync());
     }
 
     [Fact]

@@ -119,7 +119,7 @@ public sealed partial class MetricsTests
         Assert.True(asked.Length > 25);
         Assert.Empty(asked.Except(served));
         // etcd lacks these, so their alerts never fire for it.
-        string[] only = ["etcd_server_archive_lag_seconds", "etcd_server_unavailable"];
+        string[] only = ["etcd_server_archive_lag_seconds", "etcd_server_archive_restorable_age_seconds", "etcd_server_unavailable"];
         Assert.Empty(asked.Where(name => name.StartsWith("etcd_", StringComparison.Ordinal)).Except(EtcdMetricNames.Served).Except(only));
     }
 

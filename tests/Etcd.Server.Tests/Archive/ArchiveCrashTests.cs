@@ -20,8 +20,8 @@ public sealed class ArchiveCrashTests
     {
         var random = new Random(seed);
         var archive = new SharedDisk();
-        var cluster = new TestCluster(3, archive.Open);
-        cluster.Elect();
+        var cluster = new TestCluster(3, archive.Open, archive.Clock);
+        cluster.Announce();
         // The first state. Only what comes after it can be restored.
         Settle(cluster, archive);
         for (int i = 0; i < 150; i++)
@@ -41,6 +41,7 @@ public sealed class ArchiveCrashTests
         cluster.Heal();
         cluster.Elect();
         Settle(cluster, archive);
+        cluster.Wait(2);
         CheckRevisions(cluster.Elect().Store, archive, random);
         CheckSeconds(cluster.Elect().Store, archive, random);
     }
@@ -129,7 +130,7 @@ public sealed class ArchiveCrashTests
         for (int i = 0; i < 10; i++)
         {
             // Between two timelines there may be a gap.
-            long second = random.NextInt64(timelines[0].States[0].Second + 1, timelines[0].LastSecond + 2);
+            long second = random.NextInt64(timelines[0].States[0].Second + 1, timelines[0].LastSecond + 1);
             (RestoredPoint point, MvccStore restored) = archive.Restore(ArchivePoint.At(DateTimeOffset.FromUnixTimeSeconds(second)));
             // Members know no time before the first write; the store was empty then, which is revision 1.
             Assert.Equal(Math.Max(1, lived.RevisionAt(second).Revision), point.Revision);

@@ -1,4 +1,3 @@
-using Etcd.Server.Archive;
 using Etcd.Server.Archive.Reading;
 using Etcd.Server.Node;
 using Etcd.Server.Storage;
@@ -60,7 +59,7 @@ public sealed class ArchiveTests
         string file = Path.Combine(Path.GetTempPath(), Path.GetRandomFileName());
         try
         {
-            using ArchivedState state = cluster.Reader.Restore(ArchivePoint.AtRevision(last), null, file, Cancel);
+            using ArchivedState state = cluster.Reader.Restore(ArchivePoint.AtRevision(last), file, Cancel);
             Assert.Equal(last, state.Point.Revision);
             using Stream snapshot = state.OpenSnapshot();
             await snapshot.ReadExactlyAsync(new byte[300_000], Cancel);
@@ -117,30 +116,7 @@ public sealed class ArchiveTests
         Assert.Equal(RestoredStore.KeysAt(lived, end), KeysOf(cluster, end));
         Assert.Equal(RestoredStore.KeysAt(lived, switched.Revision + 5), KeysOf(cluster, switched.Revision + 5));
         Assert.Equal(2, cluster.Reader.List().Count);
-        foreach (Timeline timeline in cluster.Reader.List())
-            cluster.Reader.Verify(timeline, Path.GetTempPath(), static _ => { }, Cancel);
-    }
-
-    /// <summary>What was archived last is then not what the cluster had last.</summary>
-    [Fact]
-    public async Task An_archive_without_the_restored_state_says_so()
-    {
-        await using ArchivedCluster cluster = await ArchivedCluster.StartAsync(1, seed: 3);
-        await cluster.WriteAsync(10);
-        EtcdMember leader = (await cluster.Members.WaitForLeaderAsync()).Member;
-        byte[] snapshot = await SavedSnapshot.OfAsync(leader);
-        await cluster.WriteAsync(10);
-        PreparedSnapshot prepared = await leader.Api.Restores.PrepareAsync(SavedSnapshot.Pieces(snapshot), 0, TestContext.Current.CancellationToken);
-        SwitchedState switched = await leader.Api.Restores.SwitchAsync(prepared.Id, TestContext.Current.CancellationToken);
-        await cluster.WaitForArchiveAsync();
-        await cluster.Members.KillAsync("m1");
-
-        // As if the cluster had been lost before it could write its restored state.
-        Directory.Delete(Path.Combine(cluster.Archive, cluster.Reader.List()[0].Name.ToString()), recursive: true);
-        ArchivePoint[] later = [ArchivePoint.End, ArchivePoint.At(DateTimeOffset.UtcNow.AddHours(1))];
-        Assert.All(later, point => Assert.Contains(
-            $"ask for revision {switched.ReplacedRevision}", Assert.Throws<IOException>(() => cluster.Restore(point)).Message, StringComparison.Ordinal));
-        Assert.Equal(switched.ReplacedRevision, cluster.Restore(ArchivePoint.AtRevision(switched.ReplacedRevision)).Point.Revision);
+        Assert.Empty(cluster.Reader.Verify(null, Path.GetTempPath(), static _ => { }, Cancel));
     }
 
     private static IReadOnlyList<string> KeysOf(ArchivedCluster cluster, long revision)

@@ -77,7 +77,7 @@ internal sealed class ArchivedCluster : IAsyncDisposable
     public (RestoredPoint Point, MvccStore Store) Restore(ArchivePoint point)
     {
         string file = Path.Combine(_folder.FullName, "restored.db");
-        RestoredPoint restored = Reader.Save(point, null, file, Cancel);
+        RestoredPoint restored = Reader.Save(point, file, Cancel);
         Assert.Equal(["archive", "restored.db"], Directory.EnumerateFileSystemEntries(_folder.FullName).Select(Path.GetFileName).Order());
         return (restored, RestoredStore.Load(OsFileSystem.Instance, file));
     }

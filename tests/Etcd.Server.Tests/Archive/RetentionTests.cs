@@ -2,143 +2,127 @@ using Etcd.Server.Archive;
 using Etcd.Server.Archive.Reading;
 using Etcd.Server.Archive.Writing;
 using Etcd.Server.Primitives;
-using Etcd.Server.Storage;
 using Etcd.Server.Tests.Node;
 
 namespace Etcd.Server.Tests.Archive;
 
-/// <summary>What is deleted from an archive, and what is left when the members had deleted their log before it was archived.</summary>
+/// <summary>What is deleted from an archive, and what must survive.</summary>
 public sealed class RetentionTests
 {
-    private static readonly TimeSpan Day = TimeSpan.FromDays(1);
+    private const string Deleting = "deleting from the archive";
+    private static readonly ArchiveOptions TwoDays = TestCluster.QuickPace with { Retention = TimeSpan.FromDays(2) };
+
+    private readonly SharedDisk _archive = new();
 
     [Fact]
     public void What_is_too_old_goes_and_the_rest_can_be_restored_after_each_deletion()
     {
-        var archive = new SharedDisk();
-        var cluster = new TestCluster(1, archive.Open);
-        TestMember member = cluster.Elect();
-        for (int day = 0; day < 6; day++)
-        {
-            for (int i = 0; i < 10; i++)
-            {
-                member.Put($"day{day}", $"{i}");
-                cluster.Tick(2);
-            }
+        TestCluster cluster = _archive.Start();
+        long[] revisions = WriteDaily(cluster, days: 5);
+        var oldest = ArchivePoint.At(_archive.Clock.GetUtcNow() - TwoDays.Retention);
+        TimelineName name = Assert.Single(_archive.Reader().List()).Name;
+        using IArchiveTarget target = _archive.Open(new MemberId(9));
 
-            cluster.Tick(20);
-            cluster.Clock.Advance(Day);
+        foreach (string expired in Expired(name))
+        {
+            target.Delete(expired);
+            if (!expired.StartsWith(name.Marks, StringComparison.Ordinal))
+                Assert.Equal(revisions[3], _archive.RevisionAt(oldest));
         }
 
-        Timeline before = Assert.Single(archive.Reader().List());
-        Assert.True(before.States.Count >= 5);
-        long now = cluster.Clock.GetUtcNow().ToUnixTimeSeconds();
-        long keepFrom = now - (3 * 24 * 60 * 60);
-        StateName oldest = before.States.Last(s => s.Second < keepFrom);
-        using IArchiveTarget target = archive.Open(new MemberId(9));
-        string[] expired = [.. Retention.Expired(target, before.Name, keepFrom, now)];
-        Assert.NotEmpty(expired);
-        foreach (string name in expired)
-        {
-            target.Delete(name);
-            (RestoredPoint point, MvccStore restored) = archive.Restore(ArchivePoint.AtRevision(oldest.Revision + 1));
-            Assert.Equal(oldest.Revision + 1, point.Revision);
-            Assert.Equal(RestoredStore.KeysAt(member.Store, point.Revision), RestoredStore.KeysAt(restored, point.Revision));
-        }
+        Assert.Contains("does not have revision", _archive.Refusal(ArchivePoint.AtRevision(revisions[1])), StringComparison.Ordinal);
+        Assert.Empty(Expired(name));
+        Assert.Empty(_archive.Verify());
 
-        Timeline after = Assert.Single(archive.Reader().List());
-        Assert.Equal(oldest, after.States[0]);
-        Assert.Equal(before.LastRevision, after.LastRevision);
-        Assert.Empty(Retention.Expired(target, before.Name, keepFrom, now));
-
-        // The member goes on with it. Without any write, it keeps the newest state however old that is.
-        cluster.Clock.Advance(TimeSpan.FromDays(100));
-        cluster.Tick(20);
-        member.Put("last");
-        cluster.Tick(20);
-        Assert.Equal(member.Store.CurrentRevision, archive.Restore(ArchivePoint.End).Point.Revision);
-        Assert.Single(archive.Reader().List());
+        string[] Expired(TimelineName own) => [.. Retention.Expired(target, own, own, TwoDays.Retention, _archive.Now.Second).SelectMany(d => d.Objects)];
     }
 
     [Fact]
-    public void A_timeline_that_ended_before_the_limit_goes_as_a_whole_but_not_that_of_another_cluster()
+    public void A_quiet_cluster_keeps_its_newest_state_however_old()
     {
-        var archive = new SharedDisk();
-        _ = Run(archive, TimeSpan.Zero);
-        TestCluster second = Run(archive, TimeSpan.FromDays(20));
-        Timeline[] timelines = [.. archive.Reader().List()];
-        Assert.Equal(2, timelines.Length);
-        long now = second.Clock.GetUtcNow().ToUnixTimeSeconds();
-        using IArchiveTarget target = archive.Open(new MemberId(9));
-        Assert.Empty(Retention.Expired(target, timelines[0].Name with { ClusterId = 5 }, now - 1000, now));
-        foreach (string name in Retention.Expired(target, timelines[0].Name, now - 1000, now).ToArray())
-            target.Delete(name);
+        TestCluster cluster = _archive.Start(pace: TwoDays);
+        long last = cluster.Write();
+        cluster.Idle(hours: 100);
 
-        Assert.Equal(timelines[0].Name, Assert.Single(archive.Reader().List()).Name);
-        Assert.Equal([timelines[0].Name + "/"], target.List(""));
-
-        static TestCluster Run(SharedDisk archive, TimeSpan later)
-        {
-            var cluster = new TestCluster(1, archive.Open);
-            cluster.Clock.Advance(later);
-            cluster.Elect().Put("k");
-            cluster.Tick(30);
-            return cluster;
-        }
+        Assert.Equal(last, _archive.RevisionAt(ArchivePoint.End));
+        Assert.InRange(_archive.Objects().Count(), 1, 60);
     }
 
     [Fact]
-    public void A_damaged_end_does_not_keep_the_next_leader_from_archiving()
+    public void The_backup_of_a_lost_cluster_ages_from_when_it_was_replaced()
     {
-        var archive = new SharedDisk();
-        var cluster = new TestCluster(1, archive.Open);
-        TestMember member = cluster.Elect();
-        member.Put("k");
-        cluster.Tick(20);
-        Timeline damaged = Assert.Single(archive.Reader().List());
-        archive.Disk.FlipBits($"/archive/{damaged.Name.Log}{damaged.End}", 30, 0xff);
-        member.Crash();
-        member.Boot();
-        cluster.Elect();
-        member.Put("k");
-        cluster.Tick(30);
-        Assert.Equal(1, member.Told("the archive's last timeline cannot be continued"));
-        Assert.Equal(2, archive.Reader().List().Count);
-        Assert.Equal(member.Store.CurrentRevision, archive.Restore(ArchivePoint.End).Point.Revision);
+        long last = _archive.Start().WriteAndWait();
+        string[] backup = [.. _archive.Objects()];
+        _archive.Clock.Advance(TimeSpan.FromDays(33));
+
+        TestCluster empty = _archive.Start(pace: TwoDays);
+        empty.Idle(hours: 47);
+        Assert.Empty(backup.Except(_archive.Objects()));
+        Assert.Equal(last, _archive.RevisionAt(ArchivePoint.AtRevision(last)));
+        Assert.Equal(0, empty[1].Told(Deleting));
+
+        empty.Idle(hours: 3);
+        Assert.Single(_archive.Disk.List(SharedDisk.Folder));
+        Assert.NotEqual(0, empty[1].Told(Deleting));
     }
 
     [Fact]
-    public void A_log_that_was_deleted_before_it_was_archived_leaves_a_gap_that_is_told()
+    public void Timelines_with_another_cluster_id_stay()
     {
-        var archive = new SharedDisk();
-        var cluster = new TestCluster(1, archive.Open);
-        TestMember member = cluster.Elect();
-        cluster.Tick(5);
-        member.Put("k");
-        cluster.Tick(20);
-        long last = Assert.Single(archive.Reader().List()).LastRevision;
+        TestCluster cluster = _archive.Start(pace: TwoDays);
+        using IArchiveTarget target = _archive.Open(new MemberId(9));
+        var other = new TimelineName(_archive.Clock.GetUtcNow().AddDays(-9), ClusterId: 5, new MemberId(1));
+        Timeline.Begin(target, other);
+        cluster.Idle(hours: 55);
 
-        archive.IsAway = true;
-        string first = member.Disk.List(TestMember.Folders.Wal).First(name => name.EndsWith(".wal", StringComparison.Ordinal));
-        while (member.Disk.FileExists($"{TestMember.Folders.Wal}/{first}"))
+        Assert.NotNull(target.Read(other.Description));
+    }
+
+    [Theory]
+    [InlineData(365)]
+    [InlineData(-365)]
+    public void A_wrong_clock_expires_nothing(int days)
+    {
+        TestCluster cluster = _archive.Start();
+        long[] before = WriteDaily(cluster, days: 2);
+        cluster.RestoreLive(_archive.SnapshotAt(ArchivePoint.End));
+        cluster.Wait(2);
+        cluster[1].Crash();
+        cluster[1].Clock.Error = TimeSpan.FromDays(days);
+        cluster[1].Boot();
+        long[] during = WriteDaily(cluster, days: 2);
+        cluster[1].Clock.Error = default;
+        WriteDaily(cluster, days: 1);
+
+        Assert.All([1, .. before, .. during], (long revision) => Assert.Equal(revision, _archive.RevisionAt(ArchivePoint.AtRevision(revision))));
+    }
+
+    [Fact]
+    public void A_timeline_that_a_restore_ended_goes_after_the_period_across_restarts()
+    {
+        TestCluster cluster = _archive.Start(pace: TwoDays);
+        cluster.RestoreLive(_archive.SnapshotAt(ArchivePoint.End));
+        cluster.Wait(2);
+        cluster.Idle(hours: 46);
+        Assert.Equal(2, _archive.Reader().List().Count);
+
+        cluster[1].Stop();
+        cluster[1].Boot();
+        cluster.Wait(3);
+        cluster.Idle(hours: 4);
+        Assert.Single(_archive.Disk.List(SharedDisk.Folder));
+        Assert.Empty(_archive.Verify());
+    }
+
+    private static long[] WriteDaily(TestCluster cluster, int days)
+    {
+        long[] revisions = new long[days];
+        for (int day = 0; day < days; day++)
         {
-            member.Put("k", new string('v', 2000));
-            cluster.Tick();
+            revisions[day] = cluster.WriteAndWait();
+            cluster.Idle(hours: 24);
         }
 
-        long between = member.Store.CurrentRevision;
-        archive.IsAway = false;
-        cluster.Tick(30);
-        member.Put("k");
-        cluster.Tick(30);
-        Assert.Equal(1, member.Told("the archive cannot be written"));
-        Assert.Equal(1, member.Told("the archive is written again"));
-        Timeline[] timelines = [.. archive.Reader().List()];
-        Assert.Equal(2, timelines.Length);
-        Assert.Equal(last, timelines[1].LastRevision);
-        Assert.Equal(member.Store.CurrentRevision, archive.Restore(ArchivePoint.End).Point.Revision);
-        Assert.Equal(last, archive.Restore(ArchivePoint.AtRevision(last)).Point.Revision);
-        IOException refused = Assert.Throws<IOException>(() => archive.Restore(ArchivePoint.AtRevision(between - 5)));
-        Assert.Contains($"it has revisions 1 to {last}, ", refused.Message, StringComparison.Ordinal);
+        return revisions;
     }
 }

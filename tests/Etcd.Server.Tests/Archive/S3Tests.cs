@@ -145,7 +145,7 @@ public sealed class S3Tests
         string file = Path.GetTempFileName();
         try
         {
-            Reader(store).Save(ArchivePoint.End, null, file, Cancel);
+            Reader(store).Save(ArchivePoint.End, file, Cancel);
             Assert.Equal(RestoredStore.KeysAt(lived, 0), RestoredStore.KeysAt(RestoredStore.Load(OsFileSystem.Instance, file), 0));
         }
         finally

@@ -1,7 +1,10 @@
 using Etcd.Server.Archive;
 using Etcd.Server.Archive.Reading;
+using Etcd.Server.Archive.Writing;
+using Etcd.Server.Io;
 using Etcd.Server.Primitives;
 using Etcd.Server.Storage;
+using Etcd.Server.Tests.Node;
 using Etcd.TestKit.Disk;
 
 namespace Etcd.Server.Tests.Archive;
@@ -9,10 +12,16 @@ namespace Etcd.Server.Tests.Archive;
 /// <summary>A simulated disk with an archive that several members use, and whose power can fail.</summary>
 internal sealed class SharedDisk
 {
-    private const string Folder = "/archive";
+    public const string Folder = "/archive";
     private const string Snapshot = "/restored.db";
 
     public SimDisk Disk { get; set; } = new();
+
+    /// <summary>The right time, for all clusters and readers.</summary>
+    public FakeTimeProvider Clock { get; } = TestCluster.NewClock();
+
+    /// <summary>The start of the current second.</summary>
+    public ArchivePoint Now => ArchivePoint.At(Clock.GetUtcNow());
 
     /// <summary>Whether no member reaches it.</summary>
     public bool IsAway { get; set; }
@@ -20,17 +29,60 @@ internal sealed class SharedDisk
     /// <summary>Opens the archive for a member. It finds the disk again after a power failure.</summary>
     public IArchiveTarget Open(MemberId member) => new Remote(this, member.ToString());
 
+    /// <summary>Starts an empty cluster, and lets it write its first state. All have the same ids.</summary>
+    public TestCluster Start(int members = 1, ArchiveOptions? pace = null)
+    {
+        Clock.Advance(TimeSpan.FromMilliseconds(100));
+        var cluster = new TestCluster(members, Open, Clock, pace);
+        cluster.Announce();
+        cluster.Wait(2);
+        return cluster;
+    }
+
+    /// <summary>The full paths of all objects, in ordinal order.</summary>
+    public IEnumerable<string> Objects(string path = Folder) =>
+        Disk.DirectoryExists(path) ? Disk.List(path).SelectMany(name => Objects($"{path}/{name}")) : Disk.FileExists(path) ? [path] : [];
+
+    /// <summary>Deletes everything but the root.</summary>
+    public void Empty()
+    {
+        Disk.DeleteTree(Folder);
+        Disk.CreateDirectory(Folder);
+    }
+
+    /// <summary>The problems that a verification finds.</summary>
+    public IReadOnlyList<string> Verify() => Reader().Verify(null, "/", static _ => { });
+
+    /// <summary>The revision that a restore gives.</summary>
+    public long RevisionAt(ArchivePoint point) => Restore(point).Store.CurrentRevision;
+
+    /// <summary>The message of a restore that must fail.</summary>
+    public string Refusal(ArchivePoint point)
+    {
+        Exception? refusal = Record.Exception(() => Restore(point));
+        Assert.True(refusal is IOException or InvalidDataException, $"{point} was not refused: {refusal}");
+        return refusal.Message;
+    }
+
+    /// <summary>Makes a snapshot of a point.</summary>
+    public byte[] SnapshotAt(ArchivePoint point)
+    {
+        var files = new SimDisk();
+        Reader(files).Save(point, Snapshot);
+        return files.ReadAll(Snapshot);
+    }
+
     /// <summary>Restores a point.</summary>
     public (RestoredPoint Point, MvccStore Store) Restore(ArchivePoint point)
     {
         var files = new SimDisk();
-        RestoredPoint restored = Reader(files).Save(point, null, Snapshot);
+        RestoredPoint restored = Reader(files).Save(point, Snapshot);
         Assert.Equal([Snapshot[1..]], files.List("/"));
         return (restored, RestoredStore.Load(files, Snapshot));
     }
 
     public ArchiveReader Reader(SimDisk? files = null) =>
-        new(new FolderTarget(Disk, Folder, "reader"), files ?? new SimDisk(), new FakeTimeProvider(), static work => work());
+        new(new FolderTarget(Disk, Folder, "reader"), files ?? new SimDisk(), Clock, static work => work());
 
     private sealed class Remote(SharedDisk place, string user) : IArchiveTarget
     {
@@ -49,6 +101,14 @@ internal sealed class SharedDisk
         }
 
         public IReadOnlyList<string> List(string folder) => Run(() => Target.List(folder));
+
+        public bool HasRoot() => Run(() => Target.HasRoot());
+
+        public void CreateRoot() => Run(() =>
+        {
+            Target.CreateRoot();
+            return true;
+        });
 
         public byte[]? Read(string name) => Run(() => Target.Read(name));
 

@@ -67,6 +67,7 @@ public sealed class AuthMatrixTests
         new("etcdserverpb.Maintenance/Snapshot", new SnapshotRequest(), Empty, Denied),
         new("etcdserverpb.Maintenance/Downgrade", new DowngradeRequest { Version = "3.6.0" }, Empty, Denied),
         new("etcdserverpb.Maintenance/MoveLeader", new MoveLeaderRequest { TargetID = 5 }, Empty, Denied),
+        new("historypb.History/ArchiveLineage", new ArchiveLineageRequest(), Empty, null),
         new("historypb.History/RevisionAt", new RevisionAtRequest(), Empty, null),
         new("restorepb.Restore/Prepare", new PrepareRequest(), Empty, Denied),
         new("restorepb.Restore/Switch", new SwitchRequest { Id = 5 }, Empty, Denied),

@@ -45,9 +45,11 @@ internal sealed class TestCluster
     /// <summary>Starts members.</summary>
     /// <param name="members">How many.</param>
     /// <param name="archive">Opens the archive that they share; null for none.</param>
-    public TestCluster(int members, Func<MemberId, IArchiveTarget>? archive = null)
+    /// <param name="clock">The clock, if other clusters share it.</param>
+    /// <param name="pace">When the archive is written; null for <see cref="QuickPace"/>.</param>
+    public TestCluster(int members, Func<MemberId, IArchiveTarget>? archive = null, FakeTimeProvider? clock = null, ArchiveOptions? pace = null)
     {
-        Archive = archive;
+        (Archive, Clock, Pace) = (archive, clock ?? NewClock(), pace ?? QuickPace);
         Member[] initial = [.. Enumerable.Range(1, members).Select(i => NewMember((ulong)i))];
         foreach (Member member in initial)
         {
@@ -59,9 +61,21 @@ internal sealed class TestCluster
 
     public SortedDictionary<MemberId, TestMember> Members { get; } = new(Comparer<MemberId>.Create((a, b) => a.Value.CompareTo(b.Value)));
 
-    public FakeTimeProvider Clock { get; } = new(new DateTimeOffset(2026, 5, 1, 12, 0, 0, TimeSpan.Zero));
+    public FakeTimeProvider Clock { get; }
 
-    public Func<MemberId, IArchiveTarget>? Archive { get; }
+    /// <summary>Opens the archive, from the next boot on.</summary>
+    public Func<MemberId, IArchiveTarget>? Archive { get; set; }
+
+    public ArchiveOptions Pace { get; }
+
+    public static ArchiveOptions QuickPace { get; } = new()
+    {
+        Interval = TimeSpan.FromMilliseconds(200),
+        RetryPause = TimeSpan.FromMilliseconds(500),
+        StateAfterBytes = 4000,
+        PieceBytes = 1000,
+        PiecesJoined = 4,
+    };
 
     public Func<MemberId, Message, bool> Drops { get; set; } = static (_, _) => false;
 
@@ -82,6 +96,8 @@ internal sealed class TestCluster
             SwitchesState = true,
             SwitchesKeepingLeases = true,
         };
+
+    public static FakeTimeProvider NewClock() => new(new DateTimeOffset(2026, 5, 1, 12, 0, 0, TimeSpan.Zero));
 
     /// <summary>A member that is to join: added to the membership by the test.</summary>
     public TestMember Join(Member member)
@@ -238,7 +254,11 @@ internal sealed class TestMember(TestCluster cluster, MemberId id, MemberBootstr
     public long UnappliedBytesMax { get; set; } = Limits.UnappliedBytesMax;
 
     public RaftNode Raft => (RaftNode)_host.Parts.Raft;
-    /// <summary>The clock that its node reads, from the next boot on; the cluster's unless set.</summary>
+
+    /// <summary>The clock of its machine.</summary>
+    public WrongClock Clock { get; } = new(cluster.Clock);
+
+    /// <summary>The clock that its node reads, from the next boot on; the machine's unless set.</summary>
     public TimeProvider? NodeClock { get; set; }
 
     /// <summary>What its last start found wrong with its store.</summary>
@@ -263,15 +283,7 @@ internal sealed class TestMember(TestCluster cluster, MemberId id, MemberBootstr
         }
 
         var random = new Random(((int)Id.Value * 1000) + _lives);
-        var pace = new ArchiveOptions
-        {
-            Interval = TimeSpan.FromMilliseconds(200),
-            RetryPause = TimeSpan.FromMilliseconds(500),
-            StateAfterBytes = 4000,
-            PieceBytes = 1000,
-            PiecesJoined = 4,
-        };
-        var settings = new MemberSettings(new ServerOptions { QuotaBackendBytes = QuotaBytes, MaxWals = 1, ArchivePace = pace })
+        var settings = new MemberSettings(new ServerOptions { QuotaBackendBytes = QuotaBytes, MaxWals = 1, ArchivePace = cluster.Pace })
         {
             ArchiveTarget = (self, _, _) => cluster.Archive?.Invoke(self),
             Folders = Folders,
@@ -286,7 +298,11 @@ internal sealed class TestMember(TestCluster cluster, MemberId id, MemberBootstr
                 UnappliedBytesMax = UnappliedBytesMax,
             },
         };
-        _host = new SteppedHost(Disk, cluster.Clock, this) { Wrap = parts => parts with { Clock = NodeClock ?? cluster.Clock } };
+        _host = new SteppedHost(Disk, Clock, this)
+        {
+            Wrap = parts => parts with { Clock = NodeClock ?? Clock },
+            Calls = new RestorePeers(cluster),
+        };
         Member = new EtcdMember(settings, _host, new ClusterBootstrap(bootstrap, []));
         IsUp = true;
         _archiveDue = default;
@@ -303,6 +319,19 @@ internal sealed class TestMember(TestCluster cluster, MemberId id, MemberBootstr
         IsPaused = false;
         Disk = Disk.Crash(kind);
     }
+
+    /// <summary>Stops as on SIGTERM, without a handover.</summary>
+    public void Stop()
+    {
+        IsUp = false;
+        Task stopped = InOrder(() => Member.DisposeAsync().AsTask());
+        // Cancellation callbacks run on the pool.
+        Assert.True(SpinWait.SpinUntil(() => !_host.RunAnswers() && stopped.IsCompleted, TimeSpan.FromMinutes(1)));
+        stopped.GetAwaiter().GetResult();
+    }
+
+    /// <summary>Begins an asynchronous call that continues in this member's steps.</summary>
+    public T InOrder<T>(Func<T> call) => _host.RunInOrder(call);
 
     public bool Step()
     {
@@ -331,7 +360,7 @@ internal sealed class TestMember(TestCluster cluster, MemberId id, MemberBootstr
 
     private bool RunArchive()
     {
-        if (!Member.HasArchive || cluster.Clock.GetUtcNow() < _archiveDue)
+        if (Member.ArchiveWriter is null || cluster.Clock.GetUtcNow() < _archiveDue)
             return false;
 
         TimeSpan next = _host.RunInOrder(() => Member.Run(MemberStep.Archive));

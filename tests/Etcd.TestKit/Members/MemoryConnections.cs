@@ -5,10 +5,10 @@ using Etcd.Server.Raft;
 
 namespace Etcd.TestKit.Members;
 
-/// <summary>Sends messages over the given transport. Requests to other members fail.</summary>
+/// <summary>Sends messages over the given transport. Requests to other members fail by default.</summary>
 internal sealed class MemoryConnections(IPeerTransport peers) : IPeerConnections
 {
-    public IPeerCalls Calls { get; } = new UnreachablePeers();
+    public IPeerCalls Calls { get; init; } = new UnreachablePeers();
 
     public PeerMetrics Metrics { get; } = new();
 

@@ -18,6 +18,8 @@ internal sealed class SteppedHost(IFileSystem files, TimeProvider clock, IPeerTr
     /// <summary>Wraps parts of the node.</summary>
     public Func<MemberParts, MemberParts> Wrap { get; init; } = static parts => parts;
 
+    public IPeerCalls Calls { get; init; } = new UnreachablePeers();
+
     public MemberParts Parts { get; private set; } = null!;
 
     /// <summary>The answer to a call.</summary>
@@ -31,7 +33,7 @@ internal sealed class SteppedHost(IFileSystem files, TimeProvider clock, IPeerTr
 
     public ICompletions Completions => this;
 
-    public IPeerConnections Connect(PeerIdentity self, Action removed) => new MemoryConnections(peers);
+    public IPeerConnections Connect(PeerIdentity self, Action removed) => new MemoryConnections(peers) { Calls = Calls };
 
     public MemberParts Observe(MemberParts parts, RecoveredMember recovered) => Parts = Wrap(parts);
 

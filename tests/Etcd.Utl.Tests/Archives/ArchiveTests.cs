@@ -34,7 +34,10 @@ public sealed class ArchiveTests : IDisposable
         Assert.Contains("FIRST REVISION", await Utl.SucceedAsync("archive", "list", Archive, "-w", "table"), StringComparison.Ordinal);
 
         string restored = _temp.File("restored");
-        Assert.Equal($"Restored revision {old} of timeline {listed[0]} to {restored}\n", await Utl.SucceedAsync("archive", "restore", Archive, "--to", $"{old}", "--data-dir", restored));
+        Assert.StartsWith(
+            $"Restored revision {old} of timeline {listed[0]} to {restored}\nTime reached: 2",
+            await Utl.SucceedAsync("archive", "restore", Archive, "--to", $"{old}", "--data-dir", restored),
+            StringComparison.Ordinal);
         string file = _temp.File("old.db");
         await Utl.SucceedAsync("archive", "restore", Archive, "--to", $"{old}", "--snapshot", file);
         Assert.StartsWith($"{old}", (await Utl.SucceedAsync("snapshot", "status", file)).Split(", ")[1], StringComparison.Ordinal);
@@ -45,9 +48,12 @@ public sealed class ArchiveTests : IDisposable
         Assert.Equal(old + 3, next);
         string[] timelines = (await Utl.SucceedAsync("archive", "list", Archive)).TrimEnd('\n').Split('\n');
         Assert.Equal(2, timelines.Length);
-        // The newer timeline has the revision, too; the older one has to be named.
-        string newest = _temp.File("newest.db");
-        Assert.Contains($"Restored revision {next} ", await Utl.SucceedAsync("archive", "restore", Archive, "--snapshot", newest), StringComparison.Ordinal);
+        // Nothing tells a drill from a recovery.
+        string[] newest = ["archive", "restore", Archive, "--snapshot", _temp.File("newest.db")];
+        await Utl.FailAsync(1, "the newest state is ambiguous", newest);
+        await Utl.FailAsync(1, $"revision {next} is ambiguous", [.. newest, "--to", $"{next}"]);
+        Assert.Contains(
+            $"Restored revision {next} ", await Utl.SucceedAsync([.. newest, "--timeline", timelines[1].Split(", ")[0]]), StringComparison.Ordinal);
         string first = timelines[0].Split(", ")[0];
         Assert.Contains(
             $"Restored revision {last} ",
@@ -71,6 +77,11 @@ public sealed class ArchiveTests : IDisposable
         await Utl.FailAsync(1, "the archive does not have 2001-", [.. restore, "--to", "2001-01-01 12:00"]);
         await Utl.FailAsync(128, "is no revision (1042), duration (10m) or time", [.. restore, "--to", "yesterday"]);
         await Utl.FailAsync(128, "requires either --data-dir or --snapshot", "archive", "restore", Archive);
+        await Utl.FailAsync(128, "is no revision", [.. restore, "--to", ""]);
+        await Utl.FailAsync(128, "--s3-endpoint needs", [.. restore, "--s3-endpoint", "http://127.0.0.1:1"]);
+        await Utl.FailAsync(128, "--bump-revision needs", "archive", "restore", Archive, "--snapshot", target, "--bump-revision=9", "--mark-compacted");
+        await Utl.FailAsync(
+            128, "each member another state", [.. restore, "--to", "1s", "--initial-cluster", "default=http://localhost:2380,b=http://localhost:2381"]);
         await Utl.FailAsync(1, "the archive has no timeline x", [.. restore, "--timeline", "x"]);
         await Utl.FailAsync(1, "not empty", "archive", "restore", Archive, "--data-dir", _temp.File("data"));
         Assert.False(Path.Exists(target));
@@ -84,7 +95,31 @@ public sealed class ArchiveTests : IDisposable
         Assert.False(Path.Exists(target));
     }
 
-    /// <summary>Runs a member until it has written and archived.</summary>
+    [Fact]
+    public async Task An_archive_of_release_f1cf85a0_opens_whole_and_its_member_continues_it()
+    {
+        using var archive = new LeftFolder("f1cf85a0-archive");
+        using var folder = new LeftFolder("f1cf85a0");
+        Directory.Move(archive.DataDir, Archive);
+        Directory.Move(folder.DataDir, _temp.File("data"));
+        await Utl.SucceedAsync("archive", "verify", Archive);
+        Assert.StartsWith("1874783692, 106", await HashAsync(), StringComparison.Ordinal);
+        Assert.StartsWith("3015562444, 63", await HashAsync("--to", "63"), StringComparison.Ordinal);
+
+        await WriteAsync("data", 2);
+        Assert.Equal(2, Directory.GetDirectories(Archive).Length);
+        Assert.Equal(await Utl.SucceedAsync("hashkv", _temp.File("data")), await HashAsync());
+        Assert.StartsWith("3015562444, 63", await HashAsync("--to", "63"), StringComparison.Ordinal);
+    }
+
+    private async Task<string> HashAsync(params string[] point)
+    {
+        string folder = _temp.File(Path.GetRandomFileName());
+        await Utl.SucceedAsync(["archive", "restore", Archive, "--data-dir", folder, .. point]);
+        return await Utl.SucceedAsync("hashkv", folder);
+    }
+
+    /// <summary>Runs a member until it has written. Its stop archives the rest.</summary>
     /// <returns>The revision halfway, and the last one.</returns>
     private async Task<(long Middle, long Last)> WriteAsync(string folder, int writes)
     {
@@ -106,7 +141,6 @@ public sealed class ArchiveTests : IDisposable
             middle = i == writes / 2 ? member.Revision : middle;
         }
 
-        await UntilArchivedAsync(member);
         return (middle, member.Revision);
     }
 

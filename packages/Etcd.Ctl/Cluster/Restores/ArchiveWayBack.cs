@@ -11,7 +11,7 @@ internal sealed class ArchiveWayBack(ClusterArchive archive, string arguments) :
 {
     private const string Advice = "--backup FILE saves the present state to a file instead, and --no-backup does not keep it";
 
-    // After an error, the leader pauses for a minute at most. After a restore, it writes the whole state first.
+    // After an error, the leader pauses for 30 s at most. After a restore, it writes the whole state first.
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(5);
 
     private ArchiveEnd? _before;
@@ -32,6 +32,10 @@ internal sealed class ArchiveWayBack(ClusterArchive archive, string arguments) :
             ?? throw new CommandFailedException(ExitCodes.Error, $"the archive has nothing of the running cluster. {Advice}");
         if (!await archive.HasAsync(revision, after: null, Patience, cancellation))
             throw Behind(revision);
+
+        // The restore destroys the cluster's own copy, so a listing is not proof enough.
+        if (await archive.FindDamageAsync(cancellation) is { } damage)
+            throw new CommandFailedException(ExitCodes.Error, $"the archive could not bring the present state back: {damage}. {Advice}");
 
         _before = await archive.FindEndAsync(cancellation);
     }

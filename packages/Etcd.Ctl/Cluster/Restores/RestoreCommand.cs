@@ -18,9 +18,6 @@ namespace Etcd.Ctl.Cluster.Restores;
 /// </summary>
 internal sealed class RestoreCommand : ClientCommand
 {
-    // The leader writes to the archive once a second.
-    private static readonly TimeSpan BriefPatience = TimeSpan.FromSeconds(10);
-
     private readonly Flag<string> _place = Flag.Text("archive", "archive to restore from: a folder or s3://bucket/prefix");
     private readonly ArchiveFlags _archive = new(isPointRequired: true);
     private readonly Flag<string> _scratch = Flag.Text("scratch-dir", "folder with room for the archived data, twice; the system's temporary one if not given");
@@ -106,9 +103,7 @@ internal sealed class RestoreCommand : ClientCommand
     {
         // An answer of the cluster, so that nothing long is begun in vain.
         ResponseHeader present = await PresentAsync(server.Keys, cancellation);
-        ClusterArchive? archive = call.Has(_place)
-            ? _archive.Open(call, call.Get(_place), present.ClusterId, steps.Tell, cancellation)
-            : null;
+        ClusterArchive? archive = call.Has(_place) ? await OpenAsync(server, call, present, steps, cancellation) : null;
         IWayBack? back = call.Get(_noBackup) ? null
             : archive is not null && !call.Has(_backup) ? new ArchiveWayBack(archive, GoBackTo(call))
             : new FileWayBack(server, call.Get(_backup));
@@ -117,10 +112,10 @@ internal sealed class RestoreCommand : ClientCommand
 
         using RestoreTarget target = archive is null
             ? RestoreTarget.OfFile(call.Arguments[0])
-            : await ReadAsync(archive, call, present, steps, cancellation);
+            : await ReadAsync(archive, call, steps, cancellation);
         if (call.Get(_dryRun))
         {
-            server.Answer(RestoreOutput.Plan(present.Revision, await Task.Run(target.Describe, cancellation), back));
+            server.Answer(RestoreOutput.Plan(present.Revision, await Task.Run(target.Describe, cancellation), target.Archived, back));
             return;
         }
 
@@ -134,17 +129,22 @@ internal sealed class RestoreCommand : ClientCommand
         if (back?.LostAfter(result.ReplacedRevision) is { } lost)
             steps.Tell(lost);
 
-        server.Answer(RestoreOutput.Done(prepared, result, back, GoBack(call, back, result.ReplacedRevision)));
+        server.Answer(RestoreOutput.Done(prepared, target.Archived, result, back, GoBack(call, back, result.ReplacedRevision)));
     }
 
-    private async Task<RestoreTarget> ReadAsync(
-        ClusterArchive archive, Invocation call, ResponseHeader present, Steps steps, CancellationToken cancellation)
+    private async Task<ClusterArchive> OpenAsync(
+        ServerConnection server, Invocation call, ResponseHeader present, Steps steps, CancellationToken cancellation)
     {
-        // Otherwise a time shortly before now might lack what was written just before it. The archive may also be that of another cluster.
-        if (await archive.FindEndAsync(cancellation) is not null && !await archive.HasAsync(present.Revision, after: null, BriefPatience, cancellation))
-            steps.Tell($"the archive does not have the present revision {present.Revision}: it may lack changes before the time that you have named");
+        string? lineage = await ClusterLineage.AskAsync(server.History, isRequired: _archive.TimelineOf(call) is null, cancellation);
+        return _archive.Open(call, call.Get(_place), new RunningCluster(present.ClusterId, present.Revision, lineage), steps.Tell, cancellation);
+    }
 
-        return await RestoreTarget.OfArchiveAsync(archive, call.Get(_scratch), cancellation);
+    private async Task<RestoreTarget> ReadAsync(ClusterArchive archive, Invocation call, Steps steps, CancellationToken cancellation)
+    {
+        RestoreTarget target = await RestoreTarget.OfArchiveAsync(archive, call.Get(_scratch), cancellation);
+        target.Archived!.WarnOfDamage(call);
+        steps.Tell($"read timeline {target.Archived.Timeline}; time reached: {target.Archived.TimeReached}");
+        return target;
     }
 
     private async Task<EtcdRestoreResult> SwitchAsync(

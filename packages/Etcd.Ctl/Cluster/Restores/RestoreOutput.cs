@@ -2,6 +2,7 @@ using System.Globalization;
 using Etcd.Client;
 using Etcd.CommandLine.Output;
 using Etcd.Ctl.Keys;
+using Etcd.Utl.Archives;
 using Etcd.Utl.Databases;
 
 namespace Etcd.Ctl.Cluster.Restores;
@@ -12,8 +13,9 @@ internal static class RestoreOutput
     /// <summary>What a restore would do.</summary>
     /// <param name="presentRevision">The present revision.</param>
     /// <param name="target">The state to restore.</param>
+    /// <param name="source">Where in an archive it is from; null for a file.</param>
     /// <param name="back">Where the present state would be kept; null for nowhere.</param>
-    public static Answer Plan(long presentRevision, DatabaseStatus target, IWayBack? back) => new()
+    public static Answer Plan(long presentRevision, DatabaseStatus target, ArchivedSnapshot? source, IWayBack? back) => new()
     {
         Simple = output =>
         {
@@ -27,6 +29,7 @@ internal static class RestoreOutput
             json.Text("time", target.Time is { } time ? TimeText(time) : "");
             json.Number("keys", target.TotalKey, always: true);
             json.Number("revision_before", presentRevision);
+            WriteSource(json, source);
         }),
         Table = () => new TextTable(
             ["revision", "time", "keys", "present revision"],
@@ -35,10 +38,11 @@ internal static class RestoreOutput
 
     /// <summary>What a restore has done.</summary>
     /// <param name="target">The state that was restored.</param>
+    /// <param name="source">Where in an archive it is from; null for a file.</param>
     /// <param name="result">The result.</param>
     /// <param name="back">Where the state before is kept; null for nowhere.</param>
     /// <param name="goBack">The command that brings it back; null if there is none.</param>
-    public static Answer Done(EtcdPreparedRestore target, EtcdRestoreResult result, IWayBack? back, string? goBack) => new()
+    public static Answer Done(EtcdPreparedRestore target, ArchivedSnapshot? source, EtcdRestoreResult result, IWayBack? back, string? goBack) => new()
     {
         Simple = output =>
         {
@@ -58,6 +62,7 @@ internal static class RestoreOutput
             json.Text("go_back", goBack ?? "");
             WriteLeased(json, "kept", result.Kept);
             WriteLeased(json, "omitted", result.Omitted);
+            WriteSource(json, source);
         }),
         Table = () => new TextTable(
             ["revision", "keys", "revision before", "revision after", "go back", "kept keys", "omitted keys"],
@@ -71,6 +76,12 @@ internal static class RestoreOutput
 
     /// <summary>A number of keys, for people.</summary>
     public static string CountText(long keys) => keys == 1 ? "1 key" : $"{GoText.Number(keys)} keys";
+
+    private static void WriteSource(GoJson json, ArchivedSnapshot? source)
+    {
+        json.Text("timeline", source?.Timeline ?? "");
+        json.Text("time_reached", source?.TimeReached ?? "");
+    }
 
     private static void WriteLeased(ByteOutput output, string title, EtcdLeasedKeys leased)
     {

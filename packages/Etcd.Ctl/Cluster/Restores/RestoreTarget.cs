@@ -18,6 +18,9 @@ internal sealed class RestoreTarget : IDisposable
     /// <summary>The snapshot's bytes.</summary>
     public Stream Content { get; }
 
+    /// <summary>Where in an archive it is from; null for a file.</summary>
+    public ArchivedSnapshot? Archived => _snapshot;
+
     /// <summary>Opens a snapshot that somebody has saved.</summary>
     /// <exception cref="IOException">There is no such file.</exception>
     public static RestoreTarget OfFile(string path)

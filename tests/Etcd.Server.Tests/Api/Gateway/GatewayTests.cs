@@ -56,6 +56,7 @@ public sealed class GatewayTests : IAsyncLifetime
         /v3/election/observe
         /v3/election/proclaim
         /v3/election/resign
+        /v3/history/lineage
         /v3/history/revision
         /v3/kv/compaction
         /v3/kv/deleterange

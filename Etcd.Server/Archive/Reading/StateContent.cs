@@ -1,0 +1,27 @@
+namespace Etcd.Server.Archive.Reading;
+
+/// <summary>Reads the database of a full state from its parts.</summary>
+internal static class StateContent
+{
+    /// <summary>Decompresses the parts, and checks them.</summary>
+    /// <exception cref="IOException">The archive cannot be read, or the disk is full.</exception>
+    /// <exception cref="InvalidDataException">The state is damaged.</exception>
+    public static void CopyTo(Stream database, ReadingParts parts, Timeline timeline, StateName name)
+    {
+        Timeline.RequireKnown(parts.Target, timeline.Name);
+        if (name.Index >= timeline.Conflict)
+            throw TimelineLog.ConflictIn(timeline);
+
+        var state = StateDescription.Read(parts.Target, timeline.Name, name);
+        long bytes = 0;
+        for (int number = 0; number < state.Parts; number++)
+        {
+            parts.Cancellation.ThrowIfCancellationRequested();
+            string part = StateDescription.PartName(timeline.Name, name, number);
+            bytes += Gzip.Decompress(part, parts.Target.Read(part) ?? throw new InvalidDataException($"{part} is missing in the archive"), database);
+        }
+
+        if (bytes != state.Bytes)
+            throw new InvalidDataException($"{timeline.Name.States}{name} is damaged: it has {bytes} bytes instead of {state.Bytes}");
+    }
+}

@@ -1,0 +1,59 @@
+namespace Etcd.Server.Archive.Writing;
+
+/// <summary>
+/// A follower's work: finds the timeline that its leader writes, remembers the lineage, and leaves a tag that shows the leader that the archive
+/// is shared.
+/// </summary>
+internal sealed class ArchiveFollower(ArchiveParts parts, ArchiveView view)
+{
+    private (TimelineName Timeline, MarkName Mark)? _seen;
+    private long _checkedAt;
+    private TimeSpan _wait;
+
+    /// <summary>Checks the archive if that is due.</summary>
+    /// <returns>Whether it did.</returns>
+    public bool RunOnce()
+    {
+        if (_wait != TimeSpan.Zero && parts.Clock.GetElapsedTime(_checkedAt) < _wait)
+            return false;
+
+        // Sooner at first: a new cluster's first timeline is about to appear.
+        TimeSpan sooner = _wait + parts.Options.Interval;
+        _wait = IsStillWritten() || Find() || sooner > parts.Options.AuditInterval ? parts.Options.AuditInterval : sooner;
+        _checkedAt = parts.Clock.GetTimestamp();
+        return true;
+    }
+
+    /// <summary>The usual case, for one request.</summary>
+    private bool IsStillWritten()
+    {
+        if (_seen is not var (timeline, mark) || parts.Switched.Oldest is not null
+            || Timeline.ReadMarks(parts.Target, timeline, mark.Index) is not [.., var newest] || newest == mark)
+        {
+            return false;
+        }
+
+        _seen = (timeline, newest);
+        return true;
+    }
+
+    private bool Find()
+    {
+        _seen = null;
+        if (OwnLineage.Find(parts, view.Lineages(createsRoot: false)) is not { IsApart: false } own)
+            return false;
+
+        parts.Bookmark.Save(own.Lineage.Id);
+        parts.Switched.ReleaseThrough(own.NewestState);
+        string tag = TagNames.Member(parts.Owner.Member);
+        // An older version would not delete the tag with its timeline.
+        if (own.Last.Marks is not [.., var mark])
+            return false;
+
+        if (!own.Last.Tags.Contains(tag))
+            parts.Target.Write($"{own.Last.Name}/{tag}", default);
+
+        _seen = (own.Last.Name, mark);
+        return true;
+    }
+}

@@ -1,0 +1,248 @@
+using Etcd.Protocol.Errors;
+using Etcd.Server.Primitives;
+using Etcd.Server.Snapshots.State;
+using Etcd.Server.Wal;
+
+namespace Etcd.Server.Archive.Writing;
+
+/// <summary>The leader's work in one term, up to the first error: continues its timeline or begins one, and exports the states for it.</summary>
+internal sealed class ArchiveLeader(ArchiveParts parts, ArchiveView view, RetentionSweep sweep, Term term) : IDisposable
+{
+    private static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(20);
+
+    private IReadOnlyList<Lineage> _listed = [];
+    private Task? _confirmed;
+    private Lineage? _lineage;
+    private Task<StateExport>? _export;
+    private TimelineWriter? _timeline;
+
+    // The member's log has this timeline's end, but a received snapshot has replaced entries after it.
+    private TimelineName? _deadEnd;
+
+    /// <summary>Whether the last step left a restorable timeline with the whole log.</summary>
+    public bool IsUpToDate { get; private set; }
+
+    /// <summary>Does the next piece of work.</summary>
+    /// <returns>When to call again: zero if there is more to do.</returns>
+    public TimeSpan RunOnce()
+    {
+        IsUpToDate = false;
+        try
+        {
+            return _timeline is { } timeline ? Continue(timeline) : Open();
+        }
+        catch (WalException e) when (LogComparison.IsPurged(e))
+        {
+            ArchiveLog.Gap(parts.Logger, e.Message);
+            _deadEnd = _timeline is { IsRestorable: true } ? _timeline.Name : _deadEnd;
+            Dispose();
+            return parts.Options.Interval;
+        }
+    }
+
+    /// <summary>Writes what is left, after the node has stopped.</summary>
+    /// <param name="export">Exports the state; null if this member must not begin a timeline.</param>
+    public void Finish(Func<StateExport>? export)
+    {
+        // Each round but the last ends at a restore, and the next one begins after it.
+        while (_timeline is not null || OpenAtStop(export))
+        {
+            _timeline!.Close();
+            if (_timeline is { IsOver: false, IsRestorable: true })
+                return;
+
+            bool isOver = _timeline.IsOver;
+            Dispose();
+            if (!isOver)
+                throw new IOException("the archive needs a full copy");
+        }
+    }
+
+    /// <summary>Forgets the timeline, and everything that is under way.</summary>
+    public void Dispose()
+    {
+        _timeline?.Dispose();
+        if (_export is { } export)
+            _ = DisposeAsync(export);
+
+        (_timeline, _export, _confirmed) = (null, null, null);
+    }
+
+    private static async Task DisposeAsync(Task<StateExport> export)
+    {
+        try
+        {
+            (await export).Dispose();
+        }
+        catch (EtcdErrorException)
+        {
+            // The member has stopped, and there is nothing to dispose of.
+        }
+    }
+
+    private TimeSpan Open()
+    {
+        if (_export is { IsCompleted: true })
+        {
+            using StateExport state = TakeExport();
+            Begin(NameOf(state), state);
+            return TimeSpan.Zero;
+        }
+
+        if (_confirmed is null)
+        {
+            _listed = view.Lineages(createsRoot: true);
+            // What was listed was committed before this. So this member has then applied it, if it is of this cluster's log.
+            _confirmed = parts.Node.LinearizeAsync(parts.Stopping).AsTask();
+        }
+
+        if (!_confirmed.IsCompleted || _export is not null)
+            return Poll;
+
+        _confirmed.GetAwaiter().GetResult();
+        var own = OwnLineage.Find(parts, _listed);
+        sweep.DeleteOwnAttempts(_listed, own);
+        if (!TryContinue(own) && !TryBeginAtRestore())
+            _export = parts.Export();
+
+        return TimeSpan.Zero;
+    }
+
+    private bool OpenAtStop(Func<StateExport>? export)
+    {
+        _listed = view.Lineages(createsRoot: export is not null);
+        var own = OwnLineage.Find(parts, _listed);
+        // Without a confirmation, a longer log in the archive may be that of a newer leader.
+        if (own is { IsApart: true } || (export is null && own?.CanContinue(parts.Target, out _) != true))
+            return false;
+
+        if (TryContinue(own) || TryBeginAtRestore())
+            return true;
+
+        using StateExport state = export!();
+        Begin(NameOf(state), state);
+        return true;
+    }
+
+    /// <summary>Continues the member's timeline, or else chooses the lineage of a new one.</summary>
+    private bool TryContinue(OwnLineage? own)
+    {
+        if (own is null)
+        {
+            _lineage = parts.Bookmark.Lineage is { } id ? new Lineage(id, []) : null;
+            parts.Status.Lost();
+            if (_lineage is not null)
+                ArchiveLog.Lost(parts.Logger, $"{parts.Place.Name} has no timeline of this cluster");
+
+            return false;
+        }
+
+        _lineage = own.IsApart ? null : own.Lineage;
+        parts.Bookmark.Save(_lineage?.Id);
+        parts.Switched.ReleaseThrough(own.NewestState);
+        if (own.Last.Name == _deadEnd)
+            return false;
+
+        if (!own.CanContinue(parts.Target, out string? obstacle))
+        {
+            if (obstacle is not null)
+                ArchiveLog.Gap(parts.Logger, obstacle);
+
+            return false;
+        }
+
+        if (TagNames.LineageIn(own.Last.Tags) is null)
+            Tag(own.Last.Name, own.Lineage);
+
+        var copy = new LogCopy(parts, own.Last);
+        _timeline = new TimelineWriter(parts, view, copy, own.Lineage, own.Last);
+        ArchiveLog.Continued(parts.Logger, own.Last.Name.ToString(), copy.Last.Next.Value);
+        return true;
+    }
+
+    private bool TryBeginAtRestore()
+    {
+        if (parts.Switched.Oldest is not { State: var state } restore || state.Index > parts.Node.Applied)
+            return false;
+
+        try
+        {
+            // Earlier seconds belong to the timeline before, whatever the clock of the restore's entry said.
+            long marked = _lineage?.Timelines.LastOrDefault(static t => t.Marks.Count > 0)?.Marks[^1].Second ?? 0;
+            Begin(NameOf(state) with { Second = Math.Max(restore.Second, marked) }, state);
+            return true;
+        }
+        catch (WalException e) when (LogComparison.IsPurged(e))
+        {
+            parts.Switched.ReleaseThrough(state.Index);
+            throw;
+        }
+    }
+
+    private void Begin(StateName first, StateExport state)
+    {
+        var name = new TimelineName(
+            DateTimeOffset.FromUnixTimeMilliseconds(parts.Clock.GetUtcNow().ToUnixTimeMilliseconds()), parts.Owner.ClusterId, parts.Owner.Member);
+        while (parts.Target.List(name + "/").Count > 0)
+            name = name with { Began = name.Began.AddMilliseconds(1) };
+
+        Lineage lineage = _lineage ?? new Lineage(name, []);
+        _timeline = new TimelineWriter(parts, view, new LogCopy(parts, name, first), lineage, existing: null);
+        sweep.NoteAttempt(name);
+        Tag(name, lineage);
+        Timeline.Begin(parts.Target, name);
+        // Before the state, so that a log that is gone fails early.
+        _timeline.CopyLog();
+        ArchiveLog.Began(parts.Logger, name.ToString(), first.Index.Value, first.Revision);
+        _timeline.WriteState(first, state, Leads);
+    }
+
+    private TimeSpan Continue(TimelineWriter timeline)
+    {
+        if (timeline.AwaitsConfirmation())
+            return Poll;
+
+        if (timeline.CopyLog())
+            return TimeSpan.Zero;
+
+        if (timeline.IsOver)
+        {
+            Dispose();
+            return TimeSpan.Zero;
+        }
+
+        IsUpToDate = timeline.IsRestorable;
+        if (timeline.IsStateDue)
+            _export ??= parts.Export();
+
+        if (_export is { IsCompleted: true })
+        {
+            using StateExport state = TakeExport();
+            timeline.WriteState(NameOf(state), state, Leads);
+            return TimeSpan.Zero;
+        }
+
+        if (_export is not null || !timeline.IsRestorable)
+            return parts.Options.Interval / 10;
+
+        sweep.RunOnce(timeline.LineageId, timeline.Name);
+        // At the start of a second, so that its mark makes it restorable at once.
+        var toNextSecond = TimeSpan.FromMilliseconds(1001 - parts.Clock.GetUtcNow().Millisecond);
+        return toNextSecond < parts.Options.Interval ? toNextSecond : parts.Options.Interval;
+    }
+
+    private void Tag(TimelineName timeline, Lineage lineage) => parts.Target.Write($"{timeline}/{TagNames.Lineage(lineage.Id)}", default);
+
+    private bool Leads() => parts.Node.LeadsIn == term;
+
+    // Its time is not before anything in the state, even if this member's clock is behind.
+    private StateName NameOf(StateExport state) =>
+        new(state.Index, state.Revision, Math.Max(parts.Now, parts.Store.Times.LastSecond), parts.Owner.Member);
+
+    private StateExport TakeExport()
+    {
+        Task<StateExport> done = _export!;
+        _export = null;
+        return done.GetAwaiter().GetResult();
+    }
+}

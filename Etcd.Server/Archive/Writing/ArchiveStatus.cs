@@ -1,0 +1,37 @@
+namespace Etcd.Server.Archive.Writing;
+
+/// <summary>What the leader knows about its archive. The archive's thread sets it; any thread reads it.</summary>
+/// <param name="clock">The clock.</param>
+internal sealed class ArchiveStatus(TimeProvider clock)
+{
+    private const long Never = long.MinValue;
+
+    private long _archivedAt = Never;
+    private long _restorableAt = Never;
+
+    /// <summary>The time since the archive had everything; zero on a member that does not write it.</summary>
+    public TimeSpan Lag => Since(ref _archivedAt) ?? TimeSpan.Zero;
+
+    /// <summary>
+    /// The age in seconds of the newest point whose objects an audit found; infinite if there is none, and null on a member that does not lead.
+    /// </summary>
+    public double? RestorableAge => Since(ref _archivedAt) is null ? null : Since(ref _restorableAt)?.TotalSeconds ?? double.PositiveInfinity;
+
+    /// <summary>This member has become the leader or a follower.</summary>
+    public void Reset(bool leads)
+    {
+        Lost();
+        Volatile.Write(ref _archivedAt, leads ? clock.GetTimestamp() : Never);
+    }
+
+    /// <summary>The archive was given everything that was committed at this timestamp.</summary>
+    public void Archived(long timestamp) => Volatile.Write(ref _archivedAt, timestamp);
+
+    /// <summary>The archive still has what it was given.</summary>
+    public void Audited() => Volatile.Write(ref _restorableAt, _archivedAt);
+
+    /// <summary>The archive has lost objects, so no point is known to be restorable.</summary>
+    public void Lost() => Volatile.Write(ref _restorableAt, Never);
+
+    private TimeSpan? Since(ref long timestamp) => Volatile.Read(ref timestamp) is not Never and var at ? clock.GetElapsedTime(at) : null;
+}

@@ -1,0 +1,65 @@
+using Etcd.Server.Primitives;
+using Etcd.Server.Raft;
+using Etcd.Server.Wal;
+
+namespace Etcd.Server.Archive.Writing;
+
+/// <summary>How archived entries relate to a member's log.</summary>
+internal enum LogRelation
+{
+    /// <summary>Nothing can be compared: the member's log begins later, or the pieces are damaged.</summary>
+    Unknown,
+    Same,
+    Different,
+
+    /// <summary>They end after the member's applied index. They are of another log if the member has applied all that is committed.</summary>
+    Ahead,
+}
+
+/// <summary>Compares the last request in pieces of the archive with a member's log. Its id is unique, so only the same log has it.</summary>
+/// <param name="Relation">The result.</param>
+/// <param name="LastRequest">The request that was compared.</param>
+/// <param name="Damage">What is wrong with a piece that was read; null if nothing is.</param>
+internal readonly record struct LogComparison(LogRelation Relation, Entry LastRequest = default, string? Damage = null)
+{
+    public static LogComparison Of(ArchiveParts parts, TimelineName timeline, IEnumerable<PieceName> pieces)
+    {
+        LogIndex applied = parts.Node.Applied;
+        string? damage = null;
+        foreach (PieceName piece in pieces.OrderByDescending(static p => p.Last.Value))
+        {
+            if (piece.Last > applied)
+                return new LogComparison(LogRelation.Ahead);
+
+            if (parts.Target.Read(timeline.Log + piece) is not { } content)
+                continue;
+
+            (List<Entry> entries, string? fault) = LogPiece.Decode(piece, content);
+            damage ??= fault;
+            // A cluster's first membership changes, and a leader's first entry, may be the same in another log.
+            if (entries.FindLast(static e => e.Type == EntryType.Normal && !e.Data.IsEmpty) is { Data.IsEmpty: false } request)
+                return new LogComparison(Find(parts, request, applied), request, damage);
+        }
+
+        return new LogComparison(LogRelation.Unknown, Damage: damage);
+    }
+
+    /// <summary>Whether an error means that the member's log no longer has an entry.</summary>
+    public static bool IsPurged(WalException error) => error.Error is WalError.FileNotFound or WalError.SliceOutOfRange;
+
+    private static LogRelation Find(ArchiveParts parts, in Entry request, LogIndex applied)
+    {
+        try
+        {
+            using var tail = new LogTail(parts.Files, parts.LogFolder, request.Index);
+            tail.Read(applied, 1);
+            return EntryCodec.TryRead(tail.Entries[request.Index], out Entry own)
+                && own.Term == request.Term
+                && own.Data.Span.SequenceEqual(request.Data.Span) ? LogRelation.Same : LogRelation.Different;
+        }
+        catch (WalException e) when (IsPurged(e))
+        {
+            return LogRelation.Unknown;
+        }
+    }
+}

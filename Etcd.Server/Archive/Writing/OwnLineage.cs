@@ -1,0 +1,61 @@
+using Etcd.Server.Commands;
+using Etcd.Server.Primitives;
+
+namespace Etcd.Server.Archive.Writing;
+
+/// <summary>The lineage that a member's log belongs to.</summary>
+/// <param name="Lineage">The lineage.</param>
+/// <param name="End">How the end of its <see cref="Last"/> timeline compares with the log.</param>
+internal sealed record OwnLineage(Lineage Lineage, LogComparison End)
+{
+    public Timeline Last => Lineage.Current;
+
+    /// <summary>Whether the member's log has left it, or has not caught up with it yet.</summary>
+    public bool IsApart => End.Relation is LogRelation.Different or LogRelation.Ahead || Last.Conflict is not null;
+
+    /// <summary>The entry of the newest state in the archive.</summary>
+    public LogIndex NewestState => Last.States is [.., var state] ? state.Index : default;
+
+    /// <summary>Finds the lineage whose end is in the member's log, or else the one that the member remembers.</summary>
+    public static OwnLineage? Find(ArchiveParts parts, IReadOnlyList<Lineage> lineages)
+    {
+        OwnLineage? remembered = null;
+        foreach (Lineage lineage in lineages.Where(static l => l.WasRestorable).Reverse().OrderByDescending(static l => l.Current.LastIndex.Value))
+        {
+            Timeline last = lineage.Current;
+            var found = new OwnLineage(lineage, LogComparison.Of(parts, last.Name, last.Pieces));
+            if (found is { End.Relation: LogRelation.Same, IsApart: false })
+                return found;
+
+            if (lineage.Id == parts.Bookmark.Lineage)
+                remembered = found;
+        }
+
+        return remembered;
+    }
+
+    /// <summary>Whether the log can be appended to the last timeline.</summary>
+    /// <param name="target">The archive.</param>
+    /// <param name="obstacle">Why it cannot; null if a restore has ended the timeline, which is normal.</param>
+    public bool CanContinue(IArchiveTarget target, out string? obstacle)
+    {
+        obstacle = IsApart ? "it has entries of another cluster"
+            : Last.End is null ? "its full state or its log is missing"
+            : End.Damage ?? (End.Relation == LogRelation.Unknown ? "this member's log does not reach back to its end" : FormatFault(target));
+        // The first state already includes the restore that began the timeline.
+        return obstacle is null && !(End.LastRequest.Index > Last.States[0].Index && End.LastRequest.IsSwitch());
+    }
+
+    private string? FormatFault(IArchiveTarget target)
+    {
+        try
+        {
+            Timeline.RequireKnown(target, Last.Name);
+            return null;
+        }
+        catch (InvalidDataException e)
+        {
+            return e.Message;
+        }
+    }
+}

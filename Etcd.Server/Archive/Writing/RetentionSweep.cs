@@ -1,0 +1,63 @@
+namespace Etcd.Server.Archive.Writing;
+
+/// <summary>Deletes what <see cref="Retention"/> finds, a little at a time, and logs each deletion before it begins.</summary>
+internal sealed class RetentionSweep(ArchiveParts parts)
+{
+    private readonly HashSet<TimelineName> _attempts = [];
+    private IEnumerator<string>? _expired;
+    private long? _beganAt;
+
+    /// <summary>Deletes for half an interval at most, so that the log does not wait.</summary>
+    /// <param name="lineage">The lineage being written.</param>
+    /// <param name="current">The timeline being written. It is restorable.</param>
+    public void RunOnce(TimelineName lineage, TimelineName current)
+    {
+        long began = parts.Clock.GetTimestamp();
+        if (_expired is null)
+        {
+            if (_beganAt is { } last && parts.Clock.GetElapsedTime(last) < parts.Options.CleaningInterval)
+                return;
+
+            _beganAt = began;
+            _attempts.Clear();
+            _expired = Logged(Retention.Expired(parts.Target, lineage, current, parts.Options.Retention, parts.Now)).GetEnumerator();
+        }
+
+        while (_expired.MoveNext())
+        {
+            parts.Target.Delete(_expired.Current);
+            if (parts.Clock.GetElapsedTime(began) >= parts.Options.Interval / 2)
+                return;
+        }
+
+        _expired = null;
+    }
+
+    /// <summary>Gives up the sweep under way: the archive may look different after an error.</summary>
+    public void Interrupt() => _expired = null;
+
+    /// <summary>Notes a timeline that this process has begun.</summary>
+    public void NoteAttempt(TimelineName timeline) => _attempts.Add(timeline);
+
+    /// <summary>
+    /// Deletes what this member left unfinished, so that failing attempts do not fill the archive. A member of another lineage may have the
+    /// same id.
+    /// </summary>
+    public void DeleteOwnAttempts(IReadOnlyList<Lineage> lineages, OwnLineage? own)
+    {
+        IEnumerable<Timeline> timelines = lineages.SelectMany(
+            l => l.Timelines.Where(t => (own is { IsApart: false } && l.Id == own.Lineage.Id) || _attempts.Contains(t.Name)));
+        foreach (string name in Logged(timelines.Select(t => Retention.LeftBy(parts.Target, t, parts.Owner.Member))))
+            parts.Target.Delete(name);
+    }
+
+    private IEnumerable<string> Logged(IEnumerable<Deletion> deletions)
+    {
+        foreach ((TimelineName timeline, string reason, IReadOnlyList<string> objects) in deletions.Where(static d => d.Objects.Count > 0))
+        {
+            ArchiveLog.Deleting(parts.Logger, timeline.ToString(), reason, objects.Count, objects[0], objects[^1]);
+            foreach (string name in objects)
+                yield return name;
+        }
+    }
+}

@@ -1,0 +1,58 @@
+using Etcd.Server.Archive.Writing;
+using Etcd.Server.Primitives;
+using Etcd.Server.Wal;
+
+namespace Etcd.Server;
+
+/// <content>How the archive's writer is connected to the member, and ends with it.</content>
+internal sealed partial class EtcdMember
+{
+    // Never disposed: a thread that the stop gave up on may still use its token.
+    private readonly CancellationTokenSource _archiveAbandoned = new();
+
+    private ArchiveWriter? OpenArchive()
+    {
+        if (_settings.ArchiveTarget(MemberId, _host.Files, _archiveAbandoned.Token) is not { } target)
+            return null;
+
+        var switched = new SwitchedStates(_clock);
+        _machine.AfterSwitch = switched.Add;
+        return new ArchiveWriter(new ArchiveParts
+        {
+            Place = _options.Archive,
+            Target = target,
+            Options = _options.ArchivePace,
+            Node = _node,
+            Store = Store,
+            Owner = new MemberMetadata(MemberId, ClusterId),
+            Others = () => Members.Where(m => m.Id != MemberId).Select(m => (m.Id, _peers.ActiveFor(m.Id))),
+            Files = _host.Files,
+            LogFolder = _recovered.Wal.Directory,
+            Bookmark = new ArchiveBookmark(_host.Files, _settings.Folders.Member, _options.Archive.Name, _recovered.IsNew),
+            Export = ExportAsync,
+            Hashes = _upkeep.Hashes,
+            Clock = _clock,
+            Logger = _log,
+            Stopping = _stopping.Token,
+            Abandoned = _archiveAbandoned.Token,
+            Status = new ArchiveStatus(_clock),
+            Switched = switched,
+        });
+    }
+
+    /// <summary>Archives the last writes, within a time limit. Nothing is applied any more.</summary>
+    private async Task FinishArchiveAsync()
+    {
+        if (_archive is null)
+            return;
+
+        // A member that stops during its replay has an old state.
+        bool isSound = !_node.Failed.IsFaulted && !_node.IsDamaged && _node.Applied > _recovered.Log.HardState.Commit;
+        Task<string?> finished = LongWork.RunAsync(() => _archive.Finish(isSound ? _machine.ExportApplied : null), CancellationToken.None);
+        await finished.WaitAtMostAsync(_options.ArchivePace.StopTimeout, _clock, CancellationToken.None);
+        if ((finished.IsCompleted ? await finished : $"timed out after {GoDuration.ToText(_options.ArchivePace.StopTimeout)}") is { } error)
+            ArchiveLog.Unfinished(_log, error);
+
+        await _archiveAbandoned.CancelAsync();
+    }
+}
