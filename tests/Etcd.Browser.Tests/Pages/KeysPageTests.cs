@@ -152,8 +152,10 @@ public sealed class KeysPageTests(ShownStore store) : IClassFixture<ShownStore>
 
         await page.GetByRole(AriaRole.Link, new() { Name = "past/", Exact = true }).ClickAsync();
         await page.Button("Bring this folder back").ClickAsync();
+        EtcdLeaseId lease = (await store.Client.Leases.GrantAsync(TimeSpan.FromHours(1), cancellationToken: Cancel)).Id;
+        await Kv.PutAsync("past/lock", "held", new EtcdPutOptions { Lease = lease }, Cancel);
         await page.Button("Bring back").ClickAsync();
-        await Expect(page.Status).ToContainTextAsync("2 restored, 1 deleted.");
+        await Expect(page.Status).ToContainTextAsync("2 restored, 1 deleted, 1 kept, because they have a live lease.");
         Assert.Equal(("old", "old", null), (await GetAsync("past/changed"), await GetAsync("past/deleted"), await GetAsync("past/later")));
 
         await page.Button("Undo").ClickAsync();

@@ -4,7 +4,7 @@ namespace Etcd.Client.Tests.Suites;
 
 /// <summary>
 /// Writes at random, rolls back to random revisions and seconds, and compares the store with a model that knows the keys of every revision. Members may
-/// die meanwhile.
+/// die meanwhile. A lock changes hands among the writes, and no rollback may change which fences hold.
 /// </summary>
 /// <param name="client">The client. Nobody else writes to the store.</param>
 /// <param name="random">Draws everything, from a seed.</param>
@@ -12,10 +12,13 @@ namespace Etcd.Client.Tests.Suites;
 public sealed class RollbackModel(EtcdClient client, Random random, TimeProvider clock)
 {
     private const int Writers = 8;
+    private const string Lock = "a/lock/";
 
     private static readonly string[] Prefixes = ["", "a/", "b/", "b/1"];
 
     private readonly List<State> _history = [];
+    private readonly List<(string Key, long Revision)> _fences = [];
+    private EtcdLeaseId _lease;
     private int _writes;
     private long _compacted;
 
@@ -34,12 +37,14 @@ public sealed class RollbackModel(EtcdClient client, Random random, TimeProvider
         long revision = (await client.Kv.GetRangeAsync(EtcdRange.All, new EtcdRangeOptions { CountOnly = true }, Token)).Header.Revision;
         _history.Add(new State(revision, 0, Now, ImmutableSortedDictionary<string, string>.Empty));
         _compacted = revision;
+        _lease = (await client.Leases.GrantAsync(TimeSpan.FromDays(1), cancellationToken: Token)).Id;
     }
 
     /// <summary>Some writers write at the same time, each several times.</summary>
     public async Task WriteAsync()
     {
-        Write[][] plans = [.. Enumerable.Range(0, Writers).Select(_ => Enumerable.Range(0, random.Next(1, 4)).Select(_ => Draw()).ToArray())];
+        Write[][] plans =
+            [DrawHandOver(), .. Enumerable.Range(0, Writers).Select(_ => Enumerable.Range(0, random.Next(1, 4)).Select(_ => Draw()).ToArray())];
         await Task.WhenAll(plans.Select(plan => Task.Run(async () =>
         {
             foreach (Write write in plan)
@@ -57,6 +62,8 @@ public sealed class RollbackModel(EtcdClient client, Random random, TimeProvider
                 open.Remove(write);
             }
 
+            if (Has(write.Key, Lock) && write.Value is not null)
+                _fences.Add((write.Key, next));
             Add(next, write.Earliest, write.Latest, write.Value is { } value ? Newest.Keys.SetItem(write.Key, value) : Newest.Keys.Remove(write.Key));
         }
     }
@@ -85,11 +92,14 @@ public sealed class RollbackModel(EtcdClient client, Random random, TimeProvider
             return;
         }
 
-        EtcdRollbackResult result = await client.RollbackAsync(EtcdRange.Prefix(prefix), to, cancellationToken: Token);
+        var options = new EtcdRollbackOptions { KeepLeases = Has(Lock, prefix) };
+        EtcdRollbackResult result = await client.RollbackAsync(EtcdRange.Prefix(prefix), to, options, Token);
+        Assert.Equal(Locks(Newest).Except(Locks(target)).Where(key => Has(key, prefix)), result.Leased.Select(key => key.ToString()));
+        Assert.Equal(Locks(target).Except(Locks(Newest)).Where(key => Has(key, prefix)), result.LeftOut.Select(key => key.ToString()));
         Assert.Equal((target.Revision, Newest.Revision), (result.Revision, result.RevisionBefore));
         Assert.Empty(result.Kept);
-        ImmutableSortedDictionary<string, string> keys = Newest.Keys.RemoveRange(Newest.Keys.Keys.Where(key => Has(key, prefix)))
-            .AddRange(target.Keys.Where(pair => Has(pair.Key, prefix)));
+        ImmutableSortedDictionary<string, string> keys = Newest.Keys.RemoveRange(Newest.Keys.Keys.Where(key => Has(key, prefix) && !Has(key, Lock)))
+            .AddRange(target.Keys.Where(pair => Has(pair.Key, prefix) && !Has(pair.Key, Lock)));
         if (result.RestoredCount + result.DeletedCount > 0)
         {
             // All keys fit one transaction.
@@ -102,6 +112,11 @@ public sealed class RollbackModel(EtcdClient client, Random random, TimeProvider
     }
 
     private static bool Has(string key, string prefix) => key.StartsWith(prefix, StringComparison.Ordinal);
+
+    private static IEnumerable<string> Locks(State state) => state.Keys.Keys.Where(key => Has(key, Lock));
+
+    private Write[] DrawHandOver() =>
+        random.Next(2) == 0 ? [] : [.. Locks(Newest).Select(key => new Write(key, null)), new Write($"{Lock}{++_writes}", "held")];
 
     private void Add(long revision, long earliest, long latest, ImmutableSortedDictionary<string, string> keys) =>
         _history.Add(new State(revision, Math.Max(earliest, Newest.Earliest), Math.Max(latest, Newest.Latest), keys));
@@ -116,7 +131,8 @@ public sealed class RollbackModel(EtcdClient client, Random random, TimeProvider
         {
             if (write.Value is { } value)
             {
-                write.Revision = (await client.Kv.PutAsync(write.Key, value, cancellationToken: Token)).Revision;
+                var options = new EtcdPutOptions { Lease = Has(write.Key, Lock) ? _lease : EtcdLeaseId.None };
+                write.Revision = (await client.Kv.PutAsync(write.Key, value, options, Token)).Revision;
             }
             else
             {
@@ -173,6 +189,10 @@ public sealed class RollbackModel(EtcdClient client, Random random, TimeProvider
         string[] found = [.. await client.Kv.ListAsync(EtcdRange.All, cancellationToken: Token).Select(item => $"{item.Key}={item.Value}").ToListAsync(Token)];
         string[] expected = [.. Newest.Keys.OrderBy(pair => pair.Key, StringComparer.Ordinal).Select(pair => $"{pair.Key}={pair.Value}")];
         Assert.True(expected.SequenceEqual(found), $"after a rollback to {to}: expected {string.Join(' ', expected)}, found {string.Join(' ', found)}");
+        Assert.Equal(
+            _fences.Where(fence => Newest.Keys.ContainsKey(fence.Key)),
+            await client.Kv.ListAsync(EtcdRange.Prefix(Lock), cancellationToken: Token)
+                .OrderBy(item => item.CreateRevision).Select(item => (item.Key.ToString(), item.CreateRevision)).ToListAsync(Token));
     }
 
     /// <summary>The keys of a revision, and the seconds between which it was written.</summary>

@@ -190,6 +190,43 @@ public abstract class RollbackSuite : ClientSuite
     }
 
     [Fact]
+    public async Task Keeping_leases_spares_locks_that_change_hands_during_the_rollback()
+    {
+        EtcdClient client = NewClient();
+        await using EtcdSession session = await client.Leases.CreateSessionAsync(TimeSpan.FromMinutes(5), Token);
+        EtcdLeaseId lease = (await client.Leases.GrantAsync(TimeSpan.FromMinutes(5), cancellationToken: Token)).Id;
+        var mutex = new EtcdMutex(session, Prefix + "lock");
+        EtcdLock first = await mutex.LockAsync(Token);
+        long then = (await client.Kv.PutAsync(Prefix + "taken", "old", cancellationToken: Token)).Revision;
+        await first.DisposeAsync();
+        await client.Kv.DeleteAsync(Prefix + "taken", Token);
+        await client.Kv.PutAsync(Prefix + "added", "", cancellationToken: Token);
+        await client.Kv.PutAsync(Prefix + "released", "", new EtcdPutOptions { Lease = lease }, Token);
+
+        EtcdLock? second = null;
+        var options = new EtcdRollbackOptions
+        {
+            KeepLeases = true,
+            Exclude = [EtcdRange.Single(Prefix + "busy")],
+            BeforeFirstWrite = _ => Task.Run(async () =>
+            {
+                second = await mutex.LockAsync(Token);
+                await client.Kv.PutAsync(Prefix + "taken", "theirs", new EtcdPutOptions { Lease = lease }, Token);
+                await client.Kv.DeleteAsync(Prefix + "released", Token);
+                await client.Kv.PutAsync(Prefix + "busy", "theirs", cancellationToken: Token);
+            }).GetAwaiter().GetResult(),
+        };
+        EtcdRollbackResult result = await client.RollbackAsync(EtcdRange.Prefix(Prefix), EtcdPointInTime.AtRevision(then), options, Token);
+
+        Assert.Equal(["released", "taken"], result.Leased.Select(Name));
+        Assert.Equal([first.Key], result.LeftOut);
+        Assert.Empty(result.Kept);
+        Assert.Equal(["busy=theirs", $"{Name(second!.Key)}=", "taken=theirs"], await ContentAsync(client, 0));
+        Assert.True((await client.Kv.CommitAsync(new EtcdTxn().If(second.StillHeld), cancellationToken: Token)).Succeeded);
+        Assert.False((await client.Kv.CommitAsync(new EtcdTxn().If(first.StillHeld), cancellationToken: Token)).Succeeded);
+    }
+
+    [Fact]
     public async Task Compacted_and_future_revisions_are_refused_and_nothing_is_written()
     {
         EtcdClient client = NewClient();

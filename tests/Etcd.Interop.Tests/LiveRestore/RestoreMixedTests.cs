@@ -1,3 +1,4 @@
+using Etcd.Client;
 using Etcd.Interop.Tests.Clusters;
 using Etcd.Protocol.Restorepb;
 using Etcd.TestKit.Processes;
@@ -31,6 +32,12 @@ public sealed class RestoreMixedTests
         await Load.PutAsync(cluster, "later", Keys, Token);
         PrepareResponse prepared = await RestoreClient.PrepareAsync(leader, snapshot, Token);
         await RestoreClient.SwitchAsync(leader, prepared.Id, Token);
+        // etcd must also read a state in which a kept key lies between the snapshot's records.
+        await using var client = new EtcdClient(leader.Place.ClientUrl);
+        EtcdLeaseId lease = (await client.Leases.GrantAsync(TimeSpan.FromHours(1), cancellationToken: Token)).Id;
+        await client.Kv.PutAsync("lock", "", new EtcdPutOptions { Lease = lease }, Token);
+        long held = (await client.Kv.PutAsync("lock", "held", new EtcdPutOptions { Lease = lease }, Token)).Revision;
+        await RestoreForeignAsync(client, held + 1);
         // This one is never used, and must not reach the new member either.
         await RestoreClient.PrepareAsync(leader, snapshot, Token);
         await Load.PutAsync(cluster, "after", Keys, Token);
@@ -42,7 +49,10 @@ public sealed class RestoreMixedTests
         await cluster.WaitUntilKnownAsync(joined, cluster.Members, Token);
         await Load.PutAsync(cluster, "joined", Keys, Token);
         await MemberContents.RequireEqualAsync(cluster, Token);
-        Assert.Equal(3 * Keys, (await MemberContents.KeysAsync(joined, Token)).Count);
+        Assert.Equal((3 * Keys) + 1, (await MemberContents.KeysAsync(joined, Token)).Count);
+        Assert.Contains(
+            await MemberContents.KeysAsync(joined, Token),
+            kv => (kv.CreateRevision, kv.ModRevision, kv.Version, kv.Lease) == (held - 1, held, 2, lease.Value));
 
         RpcException refused = await Assert.ThrowsAsync<RpcException>(() => RestoreClient.PrepareAsync(leader, snapshot, Token));
         Assert.Equal(StatusCode.FailedPrecondition, refused.StatusCode);
@@ -51,5 +61,19 @@ public sealed class RestoreMixedTests
         await cluster.MakeLeaderAsync(joined, Token);
         await Load.PutAsync(cluster, "last", Keys, Token);
         await MemberContents.RequireEqualAsync(cluster, Token);
+    }
+
+    /// <summary>Restores as many keys as before from another cluster, whose history reaches a revision.</summary>
+    private static async Task RestoreForeignAsync(EtcdClient client, long revision)
+    {
+        await using ServerProcess other = await ServerProcess.StartAsync(ServerProgram.Real, ["--unsafe-no-fsync"], Token);
+        await using var foreign = new EtcdClient(other.ClientUrl);
+        for (int i = 0; i < revision; i++)
+            await foreign.Kv.PutAsync($"foreign{i % Keys}", "", cancellationToken: Token);
+        await foreign.Kv.PutAsync("lock", "foreign", cancellationToken: Token);
+
+        await using EtcdSnapshotStream snapshot = await foreign.Maintenance.SnapshotAsync(cancellationToken: Token);
+        await using EtcdPreparedRestore prepared = await client.Maintenance.PrepareRestoreAsync(snapshot, cancellationToken: Token);
+        Assert.Equal(1, (await prepared.SwitchKeepingLeasesAsync(cancellationToken: Token)).Kept.KeyCount);
     }
 }
