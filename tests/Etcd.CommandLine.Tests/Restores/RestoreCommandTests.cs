@@ -2,6 +2,8 @@ using System.Globalization;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Etcd.Client;
+using Etcd.CommandLine.Output;
+using Etcd.Ctl;
 using Etcd.Server.Archive;
 using Etcd.Server.Archive.Reading;
 using Etcd.Server.Archive.Writing;
@@ -95,6 +97,28 @@ public sealed class RestoreCommandTests : IAsyncLifetime
         Assert.StartsWith("Warning: --exact ", exact.Stderr, StringComparison.Ordinal);
         Assert.EndsWith(" --exact\n", exact.Stdout, StringComparison.Ordinal);
         Assert.Equal("color\nred\nlock/released\na\nsize\n4\n", await KeysAsync());
+    }
+
+    [Fact]
+    public async Task An_interruption_before_the_switch_changes_nothing_and_says_so()
+    {
+        using var interruption = new CancellationTokenSource();
+        using var error = new MemoryStream();
+        var output = new ByteOutput(Stream.Null) { HasNoReader = InterruptAtFirstLine };
+        int exitCode = await new EtcdctlCommand().RunAsync(
+            [$"--endpoints={_member.Url}", "restore", _temp.File("old.db"), "--backup", _temp.File("saved.db")],
+            new Terminal(Stream.Null, output, new ByteOutput(error), new Dictionary<string, string>()),
+            interruption.Token);
+
+        Assert.Equal((ExitCodes.Interrupted, "Error: interrupted; nothing was changed\n"), (exitCode, RawText.Decode(error.ToArray())));
+        Assert.Equal(New, await KeysAsync());
+        Assert.Empty(Directory.GetFiles(_temp.Path, "saved*"));
+
+        bool InterruptAtFirstLine()
+        {
+            interruption.Cancel();
+            return false;
+        }
     }
 
     /// <summary>A file is saved before the switch, so a busy cluster loses what is written in between.</summary>

@@ -14,7 +14,7 @@ namespace Etcd.Interop.Tests.LiveRestore;
 [Trait("Category", "CI")]
 public sealed class ArchivedRestoreTests : IDisposable
 {
-    private const string BackWith = "to go back: etcdctl ";
+    private const string BackWith = "to go back: ";
 
     private readonly TempFolder _temp = new();
 
@@ -51,9 +51,9 @@ public sealed class ArchivedRestoreTests : IDisposable
         // Another member leads, and writes the archive from here on.
         await cluster.MakeLeaderAsync(cluster.Members.First(member => member != leader), Token);
         await client.Kv.PutAsync("later", "", cancellationToken: Token);
-        string back = Assert.Single(told.Split('\n'), line => line.StartsWith(BackWith, StringComparison.Ordinal));
-        Assert.Equal($"{BackWith}--endpoints={cluster.Endpoints} restore --archive {archive} --to {last}", back);
-        await RunAsync(cluster, back[BackWith.Length..].Split(' '));
+        string back = Assert.Single(told.Split('\n'), line => line.StartsWith(BackWith, StringComparison.Ordinal)).Split(" etcdctl ")[1];
+        Assert.Equal($"--endpoints={cluster.Endpoints} restore --archive {archive} --to {last}", back);
+        await RunAsync(cluster, back.Split(' '));
         Assert.Equal(88, await CountAsync(cluster, "then"));
         Assert.Equal("now", (await client.Kv.GetAsync("k0", cancellationToken: Token))!.Value.ToString());
         Assert.Null(await client.Kv.GetAsync("later", cancellationToken: Token));
