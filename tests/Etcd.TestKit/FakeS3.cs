@@ -105,6 +105,7 @@ internal sealed class FakeS3 : IAsyncDisposable
         [
             .. Objects.Keys.Where(k => k.StartsWith(bucket + prefix, StringComparison.Ordinal))
                 .Select(k => k[bucket.Length..])
+                .Where(k => string.CompareOrdinal(k, http.Request.Query["start-after"].ToString()) > 0)
                 .Select(k => k.IndexOf('/', prefix.Length) is >= 0 and var end ? k[..(end + 1)] : k)
                 .Distinct().Order(StringComparer.Ordinal),
         ];
