@@ -25,6 +25,7 @@ public sealed class TakeOverTests
     /// <summary>The metrics are those of the programs that have left the folders.</summary>
     [Theory]
     [InlineData("89f29ba", 12433, 4145871619, 2575, 1, 2, "default 1")]
+    [InlineData("f1cf85a0", 106, 1874783692, 50, 1, 2, "default 1")]
     [InlineData("etcd-restored", 43, 1792549605, 20, 1, 1, "default 0")]
     [InlineData("etcd-restored-then-used", 46, 3321364420, 23, 1, 1, "default 1")]
     [InlineData("etcd-cut-3.7.1", 265, 2713075548, 21, 1, 1, "default 1")]
