@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Etcd.Configuration.Diagnostics;
+using Etcd.Server.Io.Os;
 using Microsoft.Extensions.Logging;
 
 namespace Etcd.Configuration.Files;
@@ -23,6 +24,7 @@ internal sealed class LastKnownGoodFile(string path, string selection, TimeProvi
             Directory.CreateDirectory(Path.GetDirectoryName(_path)!);
             WriteTo(temporary, revision, settings);
             File.Move(temporary, _path, overwrite: true);
+            DiskSync.SyncParentDirectory(_path);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
         {
@@ -68,7 +70,7 @@ internal sealed class LastKnownGoodFile(string path, string selection, TimeProvi
         }
 
         // Flush before the rename: a durable name must not point to content that is not.
-        stream.Flush(flushToDisk: true);
+        DiskSync.SyncFile(stream);
     }
 
     private LastKnownGood? Parse(byte[] content)

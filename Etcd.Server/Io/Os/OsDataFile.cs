@@ -114,14 +114,10 @@ internal sealed class OsDataFile : IDataFile
         _guard.Check("fdatasync", Path);
         try
         {
-            if (OperatingSystem.IsWindows())
-            {
-                OsErrors.RunSync(Path, () => RandomAccess.FlushToDisk(_handle));
-            }
-            else
-            {
+            if (OperatingSystem.IsLinux())
                 Unix.DataSync(_handle, Path);
-            }
+            else
+                OsErrors.RunSync(Path, () => DiskSync.SyncFile(_handle));
         }
         catch (FileSystemException)
         {
@@ -135,14 +131,7 @@ internal sealed class OsDataFile : IDataFile
         _guard.Check("fsync", Path);
         try
         {
-            if (OperatingSystem.IsWindows())
-            {
-                OsErrors.RunSync(Path, () => RandomAccess.FlushToDisk(_handle));
-            }
-            else
-            {
-                Unix.FullSync(_handle, Path);
-            }
+            OsErrors.RunSync(Path, () => DiskSync.SyncFile(_handle));
         }
         catch (FileSystemException)
         {

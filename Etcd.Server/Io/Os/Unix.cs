@@ -8,7 +8,6 @@ internal static partial class Unix
 {
     private const int EINTR = 4, EAGAIN = 11, EACCES = 13, EINVAL = 22, EOPNOTSUPP = 95;
     private const int EAgainMac = 35;
-    private const int ReadOnlyCloseOnExecLinux = 0x80000, ReadOnlyCloseOnExecMac = 0x1000000;
     private const int OfdSetLock = 37;
     private const int SetStatusFlags = 4, Append = 0x400;
     private const int FlockExclusiveNonBlocking = 2 | 4, FlockUnlock = 8;
@@ -37,42 +36,17 @@ internal static partial class Unix
         }
     }
 
+    /// <summary>Linux only.</summary>
     public static void DataSync(SafeFileHandle file, string path)
     {
-        if (!OperatingSystem.IsLinux())
-        {
-            // On macOS, fsync does not flush the drive's cache; the runtime uses F_FULLFSYNC.
-            OsErrors.RunSync(path, () => RandomAccess.FlushToDisk(file));
-        }
-        else if (fdatasync(file) != 0)
-        {
+        if (fdatasync(file) != 0)
             throw OsErrors.OfSync("fdatasync", path, Marshal.GetPInvokeErrorMessage(Marshal.GetLastPInvokeError()));
-        }
-    }
-
-    public static void FullSync(SafeFileHandle file, string path)
-    {
-        if (!OperatingSystem.IsLinux())
-        {
-            OsErrors.RunSync(path, () => RandomAccess.FlushToDisk(file));
-        }
-        else if (fsync(file) != 0)
-        {
-            throw OsErrors.OfSync("fsync", path, Marshal.GetPInvokeErrorMessage(Marshal.GetLastPInvokeError()));
-        }
     }
 
     public static void SyncDirectory(string path)
     {
-        int flags = OperatingSystem.IsLinux() ? ReadOnlyCloseOnExecLinux : ReadOnlyCloseOnExecMac;
-        int descriptor = open(path, flags);
-        while (descriptor < 0 && Marshal.GetLastPInvokeError() == EINTR)
-            descriptor = open(path, flags);
-
-        if (descriptor < 0)
-            throw OsErrors.FromErrno(Marshal.GetLastPInvokeError(), "open directory", path);
-
-        using SafeFileHandle directory = new(descriptor, ownsHandle: true);
+        using SafeFileHandle directory = DiskSync.OpenDirectory(path, out int errno)
+            ?? throw OsErrors.FromErrno(errno, "open directory", path);
         if (fsync(directory) != 0)
             throw OsErrors.OfSync("fsync directory", path, Marshal.GetPInvokeErrorMessage(Marshal.GetLastPInvokeError()));
     }
@@ -167,9 +141,6 @@ internal static partial class Unix
 
     [LibraryImport("libc", SetLastError = true)]
     private static partial int setpriority(int which, uint who, int priority);
-
-    [LibraryImport("libc", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
-    private static partial int open(string path, int flags);
 
     /// <summary>struct iovec.</summary>
     [StructLayout(LayoutKind.Sequential)]

@@ -26,7 +26,7 @@ internal abstract class CtlProgram
     public static CtlProgram Own { get; } = new OwnProgram();
 
     /// <summary>The file of etcdctl.</summary>
-    protected abstract string Executable { get; }
+    public abstract string Executable { get; }
 
     /// <summary>Runs a command of etcdctl to its end.</summary>
     /// <param name="words">All its arguments.</param>
@@ -57,7 +57,7 @@ internal abstract class CtlProgram
 
     private sealed class OriginalProgram : CtlProgram
     {
-        protected override string Executable => RealEtcd.Ctl;
+        public override string Executable => RealEtcd.Ctl;
 
         public override Task<CommandResult> RunUtlAsync(IReadOnlyList<string> words, CancellationToken cancellation) =>
             CapturedProcess.RunAsync(RealEtcd.Util, words, cancellation: cancellation);
@@ -71,7 +71,7 @@ internal abstract class CtlProgram
         private static readonly string[] Starting = ["lock", "watch"];
 
         // In its own output folder: the tests' has no libraries that are in ASP.NET's framework, which etcdctl does without.
-        protected override string Executable { get; } = Environment.GetEnvironmentVariable("ETCD_CTL") is { Length: > 0 } named
+        public override string Executable { get; } = Environment.GetEnvironmentVariable("ETCD_CTL") is { Length: > 0 } named
             ? named
             : Path.Combine(
                 Repository.Root,

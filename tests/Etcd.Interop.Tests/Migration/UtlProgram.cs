@@ -5,7 +5,7 @@ namespace Etcd.Interop.Tests.Migration;
 /// <summary>This project's etcdutl as a process.</summary>
 internal static class UtlProgram
 {
-    private static string Executable => Path.Combine(AppContext.BaseDirectory, OperatingSystem.IsWindows() ? "etcdutl.exe" : "etcdutl");
+    public static string Executable => Path.Combine(AppContext.BaseDirectory, OperatingSystem.IsWindows() ? "etcdutl.exe" : "etcdutl");
 
     /// <summary>Runs it, whatever comes of it.</summary>
     public static Task<CommandResult> TryAsync(params IEnumerable<string> arguments) =>

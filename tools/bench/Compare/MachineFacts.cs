@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Runtime.InteropServices;
+using Etcd.Server.Io.Os;
 
 namespace Etcd.Bench.Compare;
 
@@ -36,7 +37,7 @@ internal sealed record MachineFacts(
             {
                 long start = Stopwatch.GetTimestamp();
                 file.Write(block);
-                file.Flush(flushToDisk: true);
+                DiskSync.SyncFile(file);
                 times[i] = Stopwatch.GetElapsedTime(start).TotalMilliseconds;
             }
         }

@@ -3,6 +3,7 @@ using Etcd.Client;
 using Etcd.CommandLine.Output;
 using Etcd.Ctl.Connection;
 using Etcd.Protocol.Etcdserverpb;
+using Etcd.Server.Io.Os;
 using Etcd.Utl.Databases;
 using Etcd.Utl.DataFolders;
 using Google.Protobuf;
@@ -125,8 +126,14 @@ internal sealed class FileWayBack : IWayBack
             await using EtcdSnapshotStream snapshot = await _server.Client.Maintenance.SnapshotAsync(
                 address, new EtcdCallOptions { Timeout = Timeout.InfiniteTimeSpan }, cancellation);
             await snapshot.CopyToAsync(file, cancellation);
-            file.Flush(flushToDisk: true);
+            DiskSync.SyncFile(file);
             System.IO.File.Move(PartPath, _path, overwrite: false);
+            DiskSync.SyncParentDirectory(_path);
+        }
+        catch (IOException e)
+        {
+            System.IO.File.Delete(PartPath);
+            throw new IOException($"could not save the present state in {_path} ({e.Message}). Choose another place with --backup", e);
         }
         catch
         {

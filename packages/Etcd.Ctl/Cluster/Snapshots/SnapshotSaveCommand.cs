@@ -5,6 +5,7 @@ using Etcd.CommandLine;
 using Etcd.CommandLine.Commands;
 using Etcd.CommandLine.Output;
 using Etcd.Ctl.Connection;
+using Etcd.Server.Io.Os;
 
 namespace Etcd.Ctl.Cluster.Snapshots;
 
@@ -75,7 +76,7 @@ internal sealed class SnapshotSaveCommand() : ClientCommand("save <filename>", "
             ToolLog.Write(log, "info", "fetching snapshot", json => json.Text("endpoint", endpoint));
             await CopyAsync(snapshot, file, Progress.Of(call), cancellation);
             ToolLog.Write(log, "info", "completed snapshot read; closing", _ => { }, "client");
-            file.Flush(flushToDisk: true);
+            DiskSync.SyncFile(file);
             ToolLog.Write(log, "info", "fetched snapshot", json =>
             {
                 json.Text("endpoint", endpoint);
@@ -85,9 +86,16 @@ internal sealed class SnapshotSaveCommand() : ClientCommand("save <filename>", "
             });
             Rename(part, path);
             isSaved = true;
+            DiskSync.SyncParentDirectory(path);
             DeleteLeftParts(path);
             ToolLog.Write(log, "info", "saved", json => json.Text("path", path));
             return snapshot.Version;
+        }
+        catch (IOException e)
+        {
+            throw Refuse(isSaved
+                ? $"could not sync the directory of {path} ({e.Message}). The new snapshot may not survive a crash; save to another disk"
+                : $"could not write {part} ({e.Message}). {path} is unchanged; check the disk, or save to another one");
         }
         finally
         {
@@ -111,7 +119,8 @@ internal sealed class SnapshotSaveCommand() : ClientCommand("save <filename>", "
     {
         // It is locked while it is written, which tells it from what a killed command has left. Windows renames an open file only if it is shared for that.
         FileShare share = OperatingSystem.IsWindows() ? FileShare.Delete : FileShare.None;
-        var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write, Share = share };
+        // Unbuffered, so that closing the file does not repeat a write that has failed.
+        var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write, Share = share, BufferSize = 0 };
         if (!OperatingSystem.IsWindows())
             options.UnixCreateMode = OwnerOnly;
 

@@ -1,0 +1,64 @@
+using Etcd.Interop.Tests.Comparison;
+using Etcd.Interop.Tests.Migration;
+using Etcd.TestKit.Processes;
+
+namespace Etcd.Interop.Tests.Snapshots;
+
+/// <summary>Goal: no backup counts as saved if fsync fails. Method: strace makes one fsync of the tool return EIO.</summary>
+[Needs("strace")]
+public sealed class FailedSyncTests : IAsyncLifetime
+{
+    private ServerProcess _server = null!;
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    private string Backup => Path.Combine(_server.Folder, "backup.db");
+
+    private string[] Ctl => [CtlProgram.Own.Executable, "--endpoints", _server.Endpoint, "--dial-timeout=50s", "--command-timeout=50s"];
+
+    public async ValueTask InitializeAsync() => _server = await ServerProcess.StartAsync(ServerProgram.Ours, [], Token);
+
+    public ValueTask DisposeAsync() => _server.DisposeAsync();
+
+    [Fact]
+    public async Task A_save_fails_and_keeps_the_previous_backup()
+    {
+        await File.WriteAllTextAsync(Backup, "previous", Token);
+        AssertFailed("is unchanged", await FailSyncAsync(Backup + ".part", Ctl, "snapshot", "save", Backup));
+        Assert.Equal("previous", await File.ReadAllTextAsync(Backup, Token));
+        Assert.Equal([Backup], Directory.GetFiles(_server.Folder, "backup*"));
+
+        AssertFailed("may not survive a crash", await FailSyncAsync(_server.Folder, Ctl, "snapshot", "save", Backup));
+    }
+
+    [Fact]
+    public async Task A_restore_does_not_begin_without_a_durable_way_back()
+    {
+        await CtlAsync("snapshot", "save", Backup);
+        await CtlAsync("put", "k", "kept");
+        AssertFailed("--backup", await FailSyncAsync(Backup + ".before.part", Ctl, "restore", Backup, "--backup", Backup + ".before"));
+        Assert.Equal("k\nkept\n", (await CtlAsync("get", "k")).Stdout);
+    }
+
+    [Fact]
+    public async Task An_offline_save_fails_and_leaves_nothing()
+    {
+        await _server.TerminateAsync(Token);
+        string[] save = ["snapshot", "save", Backup, "--data-dir", _server.DataFolder];
+        AssertFailed("fsync", await FailSyncAsync(Backup + ".tmp", [UtlProgram.Executable], save));
+        Assert.Empty(Directory.GetFiles(_server.Folder, "backup*"));
+    }
+
+    private static void AssertFailed(string message, CommandResult result)
+    {
+        Assert.True(result.ExitCode != 0 && result.Stderr.Contains(message, StringComparison.Ordinal), result.ToString());
+        Assert.DoesNotContain("saved", result.Stdout, StringComparison.Ordinal);
+    }
+
+    private static Task<CommandResult> FailSyncAsync(string path, string[] program, params string[] words) => CapturedProcess.RunAsync(
+        "strace",
+        ["-f", "--seccomp-bpf", "-o", "/dev/null", "-P", path, "-e", "trace=fsync", "-e", "inject=fsync:error=EIO", .. program, .. words],
+        cancellation: Token);
+
+    private Task<CommandResult> CtlAsync(params string[] words) => CtlProgram.Own.RunAsync(["--endpoints", _server.Endpoint, .. words], "", Token);
+}
