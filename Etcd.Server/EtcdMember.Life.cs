@@ -35,13 +35,14 @@ internal sealed partial class EtcdMember
 
     /// <summary>
     /// Called before a clean stop. A leader transfers leadership to the connected voter with the longest log, so that the others need not
-    /// wait for an election timeout. Never throws; takes half a second at most.
+    /// wait for an election timeout. A follower catches up with the leader. Never throws; takes half a second at most.
     /// </summary>
     public async Task HandOverAsync()
     {
         if (_node.LeadsIn == default)
         {
             LeadershipLog.TransferSkipped(_log, MemberId.ToString(), Leader.ToString(), "local server is not leader");
+            await CatchUpAsync();
             return;
         }
 
@@ -87,7 +88,7 @@ internal sealed partial class EtcdMember
         await _stopping.CancelAsync();
         _node.Stop();
         await _host.StopAsync();
-        _node.EndLog();
+        SaveCommitIndex();
         await _peers.DisposeAsync();
         Fail(_started);
         Fail(_serving);
@@ -168,6 +169,36 @@ internal sealed partial class EtcdMember
             MemberLog.ElectionAdvanced(_log, MemberId.ToString(), ticks, _settings.ElectionTicks, active);
             for (int i = 0; i < ticks; i++)
                 _node.Tick();
+        }
+    }
+
+    /// <summary>Gets all writes that were acknowledged so far (ReadIndex), so that an offline backup of this member has them.</summary>
+    private async Task CatchUpAsync()
+    {
+        if (Leader.IsNone || _peers.ActiveFor(Leader) is null)
+            return;
+
+        try
+        {
+            using var limit = new CancellationTokenSource(HandOverTimeout, _clock);
+            await _node.LinearizeAsync(limit.Token);
+        }
+        catch (Exception e) when (e is EtcdErrorException or OperationCanceledException)
+        {
+            // The others may be stopping too. Offline tools report the entries that remain uncommitted.
+        }
+    }
+
+    /// <summary>A running member writes its commit index only with the next entry. Offline tools need the final one.</summary>
+    private void SaveCommitIndex()
+    {
+        try
+        {
+            _recovered.Wal.SaveCommit(_node.EndLog());
+        }
+        catch (IOException e)
+        {
+            _node.Fail(e);
         }
     }
 

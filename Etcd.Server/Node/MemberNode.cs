@@ -126,7 +126,8 @@ internal sealed class MemberNode : IProposals, IPeerInbox
     /// <summary>
     /// Reports how far the log has come, unless a failure has left that in doubt. Call it after the log thread has ended.
     /// </summary>
-    public void EndLog() => _log.End();
+    /// <returns>The last entry that is committed and durable; zero after a failure.</returns>
+    public LogIndex EndLog() => _log.End();
 
     /// <summary>The apply step: applies committed entries and completes their requests, or does maintenance if there are none.</summary>
     /// <returns>When to call again unless woken before: zero if there is more to do.</returns>

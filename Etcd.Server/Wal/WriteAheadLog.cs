@@ -187,6 +187,17 @@ internal sealed partial class WriteAheadLog : IDisposable
     /// <param name="index">The first index still needed; never below an earlier call's.</param>
     public void ReleaseAtCut(LogIndex index) => Volatile.Write(ref _releaseTo, (long)index.Value);
 
+    /// <summary>Makes a commit index durable, unless the log already has it.</summary>
+    /// <param name="commit">An entry that is committed, and durable in this log.</param>
+    public void SaveCommit(LogIndex commit)
+    {
+        if (commit <= _state.Commit)
+            return;
+
+        Append(_state with { Commit = commit }, []);
+        Sync();
+    }
+
     /// <summary>Writes and syncs everything appended, then closes the log.</summary>
     public void Close()
     {

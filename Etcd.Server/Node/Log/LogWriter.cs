@@ -52,10 +52,13 @@ internal sealed class LogWriter(SharedParts shared, RaftOwner owner)
     }
 
     /// <inheritdoc cref="MemberNode.EndLog"/>
-    public void End()
+    public LogIndex End()
     {
-        if (!shared.End.Failed.IsFaulted)
-            TellProven();
+        if (shared.End.Failed.IsFaulted)
+            return default;
+
+        TellProven();
+        return _provenTold;
     }
 
     /// <summary>Reports the last entry that is committed and durable, if it has changed.</summary>

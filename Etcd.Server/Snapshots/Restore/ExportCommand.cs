@@ -1,5 +1,6 @@
 using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Io;
+using Etcd.Server.Raft;
 using Etcd.Server.Recovery;
 using Etcd.Server.Storage.Disk;
 
@@ -14,10 +15,15 @@ internal sealed record ExportOptions
     /// <summary>The log's folder, if it is not inside the data folder (--wal-dir).</summary>
     public string WalDir { get; init; } = "";
 
+    /// <summary>Whether to apply the entries after the commit index (--uncommitted).</summary>
+    public bool IncludesUncommitted { get; init; } = true;
+
     public static IReadOnlyList<Flag<ExportOptions>> Flags { get; } =
     [
         new("data-dir", "", "Data folder of the stopped member.", (o, v) => o with { DataDir = v }),
         new("wal-dir", "", "Folder of its write-ahead log; inside --data-dir by default.", (o, v) => o with { WalDir = v }),
+        new(UncommittedWrites.FlagName, UncommittedWrites.Include, "Whether to include or exclude writes after the log's commit index.",
+            (o, v) => o with { IncludesUncommitted = UncommittedWrites.ParseChoice(v) }),
     ];
 }
 
@@ -46,14 +52,25 @@ internal static class ExportCommand
 
         int damages = 0;
         using var scratch = new ScratchState(files, target, replaces: false, TimeProvider.System);
-        CheckpointMark end = StateSalvage.Collect(files, Folders(data, options), scratch.State, scratch.Store.NewImport, () => scratch.Store.RunDiskOnce(), what =>
-        {
-            damages++;
-            tell("damaged: " + what);
-        });
+        CheckpointMark end = StateSalvage.Collect(
+            files, Folders(data, options), scratch.State, scratch.Store.NewImport, () => scratch.Store.RunDiskOnce(), OnDamage, Includes);
         scratch.Save(end);
         string found = damages == 0 ? "no damage found" : $"{damages} damaged places, see above";
         tell($"exported revision {scratch.Store.CurrentRevision} at index {end.Index} to {file}; {found}");
+
+        void OnDamage(string what)
+        {
+            damages++;
+            tell("damaged: " + what);
+        }
+
+        bool Includes(IReadOnlyList<Entry> uncommitted)
+        {
+            if (UncommittedWrites.Describe(uncommitted) is { } writes)
+                tell($"{writes}. {UncommittedWrites.Outcome(options.IncludesUncommitted)}");
+
+            return options.IncludesUncommitted;
+        }
     }
 
     private static MemberFolders Folders(string data, ExportOptions options) => new(

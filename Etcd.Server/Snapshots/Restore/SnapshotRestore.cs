@@ -136,6 +136,9 @@ internal static class SnapshotRestore
             throw new IOException($"wal-dir \"{options.EffectiveWalDir}\" exists");
     }
 
+    /// <summary>Whether a file of this size ends with a hash. A database that was copied from a data directory does not.</summary>
+    public static bool HasHash(long fileBytes) => fileBytes % SectorBytes == HashBytes;
+
     /// <summary>Compares a snapshot with the hash at its end.</summary>
     /// <param name="file">The snapshot.</param>
     /// <param name="skip">Whether it may lack the hash, or have another one.</param>
@@ -143,7 +146,7 @@ internal static class SnapshotRestore
     /// <exception cref="InvalidDataException">The hash is missing or another one.</exception>
     public static long CheckHash(IDataFile file, bool skip)
     {
-        bool hasHash = file.Length % SectorBytes == HashBytes;
+        bool hasHash = HasHash(file.Length);
         long length = hasHash ? file.Length - HashBytes : file.Length;
         if (skip)
             return length;

@@ -25,9 +25,12 @@ internal static class StateSalvage
     /// <param name="newImport">Begins a state that can replace it; true if it must not need space on the disk.</param>
     /// <param name="published">Called now and then, when the data read so far is visible.</param>
     /// <param name="tell">Receives a message for all damaged or missing data.</param>
+    /// <param name="includes">Is given the entries after the commit index, if there are any, and decides whether to apply them.</param>
     /// <returns>The last entry included in the state.</returns>
     /// <exception cref="WalException">The member is running.</exception>
-    public static CheckpointMark Collect(IFileSystem files, MemberFolders folders, StateMachine state, Func<bool, StoreImport> newImport, Action published, Action<string> tell)
+    public static CheckpointMark Collect(
+        IFileSystem files, MemberFolders folders, StateMachine state, Func<bool, StoreImport> newImport, Action published,
+        Action<string> tell, Func<IReadOnlyList<Entry>, bool> includes)
     {
         bool hasLog = WriteAheadLog.Exists(files, folders.Wal);
         if (hasLog)
@@ -37,7 +40,7 @@ internal static class StateSalvage
         state.Prepared = new StoredStates(new PreparedFiles(files, folders.Snapshots), newImport);
         if (!hasLog)
         {
-            tell($"the log after index {start.Index}: there is no log in {folders.Wal}");
+            tell($"the log after index {start.Index}: there is no log in {folders.Wal} (if it is elsewhere, pass --wal-dir)");
             return start;
         }
 
@@ -51,24 +54,33 @@ internal static class StateSalvage
         if (damage is not null || end < known)
             tell($"the log after index {end}{(end < known ? $", which had reached at least {known}" : "")}{(damage is null ? "" : ": " + damage.Message)}");
 
+        LogIndex commit = known > log.HardState.Commit ? known : log.HardState.Commit;
+        MemberId self = log.Entries.Count > 0 ? MemberMetadata.Decode(log.Metadata.Span).Member : MemberId.None;
         CheckpointMark last = start;
-        foreach (Entry[] entries in log.Entries.Chunk(EntriesAtOnce))
+        for (int i = 0; i < log.Entries.Count; i++)
         {
-            foreach (Entry entry in entries)
+            Entry entry = log.Entries[i];
+            if (!UncommittedWrites.IsCommitted(entry, commit, state.Configuration, self))
             {
-                if (!TryApply(state, entry, tell))
-                {
-                    state.Publish(last.Index);
-                    return last;
-                }
+                if (!includes(log.Entries[i..]))
+                    break;
 
-                last = new CheckpointMark(entry.Index, entry.Term);
+                commit = end;
             }
 
-            state.Publish(last.Index);
-            published();
+            if (!TryApply(state, entry, tell))
+                break;
+
+            last = new CheckpointMark(entry.Index, entry.Term);
+            if ((i + 1) % EntriesAtOnce == 0)
+            {
+                state.Publish(last.Index);
+                published();
+            }
         }
 
+        state.Publish(last.Index);
+        published();
         return last;
     }
 

@@ -2,6 +2,7 @@ using Etcd.CommandLine.Commands;
 using Etcd.CommandLine.Output;
 using Etcd.CommandLine.Parsing;
 using Etcd.Server.Io.Os;
+using Etcd.Server.Snapshots.Restore;
 using Etcd.Utl.Databases;
 
 namespace Etcd.Utl.DataFolders;
@@ -15,6 +16,13 @@ internal sealed class FolderFlags
     /// <summary>The data folder (--data-dir).</summary>
     public Flag<string> DataDir { get; } = Flag.Text("data-dir", "Required. Data folder of a member that is stopped");
 
+    /// <summary>What to do with <see cref="UncommittedWrites"/> (--uncommitted).</summary>
+    public Flag<string> Uncommitted { get; } =
+        Flag.Text(UncommittedWrites.FlagName, "whether to include or exclude writes after the commit index of a data directory");
+
+    /// <summary>The choice of --uncommitted; null if the user made none.</summary>
+    public bool? IncludesUncommitted(Invocation call) => call.Has(Uncommitted) ? UncommittedWrites.ParseChoice(call.Get(Uncommitted)) : null;
+
     /// <summary>Opens the folder that --data-dir names.</summary>
     public DataFolder Open(Invocation call)
     {
@@ -27,10 +35,15 @@ internal sealed class FolderFlags
     /// <param name="path">The file or the folder.</param>
     public IDatabase OpenDatabase(Invocation call, string path)
     {
+        bool includes = IncludesUncommitted(call) ?? false;
         if (!Directory.Exists(path))
-            return EtcdDatabase.Open(path, UtlCommand.WaitOf(call));
+            return EtcdDatabase.OpenVerified(path, UtlCommand.WaitOf(call));
 
-        return MemberState.Load(Open(call, path), Progress.Of(call), ownsFolder: true);
+        var state = MemberState.Load(Open(call, path), Progress.Of(call), ownsFolder: true, includesUncommitted: includes);
+        if (state.Uncommitted is { } writes)
+            call.Terminal.Error.WriteLine($"Warning: {writes}. {UncommittedWrites.Outcome(includes)}");
+
+        return state;
     }
 
     private DataFolder Open(Invocation call, string path) =>

@@ -9,6 +9,7 @@ using Etcd.Server.Recovery;
 using Etcd.Server.Recovery.TakeOver;
 using Etcd.Server.Snapshots;
 using Etcd.Server.Snapshots.Prepared;
+using Etcd.Server.Snapshots.Restore;
 using Etcd.Server.Snapshots.State;
 using Etcd.Server.Storage;
 using Etcd.Server.Storage.Disk;
@@ -31,6 +32,7 @@ internal sealed class MemberState : IDatabase
     private IReadOnlyList<StoreFile> _open = [];
     private StateExport? _export;
     private DataFolder? _owned;
+    private (ulong ClusterId, MemberId Member)? _storeOwner;
 
     private MemberState() => _state = new StateMachine(_store, new LeaseManager(TimeProvider.System), _cluster, learnersMax: int.MaxValue);
 
@@ -45,6 +47,9 @@ internal sealed class MemberState : IDatabase
 
     /// <summary>The entries after the state. Whether they are committed is for the other members to say.</summary>
     public IReadOnlyList<Entry> Pending { get; private set; } = [];
+
+    /// <summary>Describes the writes after the commit index, whether or not the state includes them; null if there are none.</summary>
+    public string? Uncommitted { get; private set; }
 
     public ClusterState.Snapshot Members => _cluster.Current;
 
@@ -66,9 +71,10 @@ internal sealed class MemberState : IDatabase
     /// <param name="folder">Its folder.</param>
     /// <param name="progress">Is told of the entries of the log that are applied.</param>
     /// <param name="ownsFolder">Whether to close the folder together with the state.</param>
+    /// <param name="includesUncommitted">Whether to apply the entries after the commit index too.</param>
     /// <exception cref="IOException">The folder is damaged or incomplete. The message names the place.</exception>
     /// <exception cref="InvalidDataException">The folder is damaged.</exception>
-    public static MemberState Load(DataFolder folder, Progress progress, bool ownsFolder = false)
+    public static MemberState Load(DataFolder folder, Progress progress, bool ownsFolder = false, bool includesUncommitted = false)
     {
         var state = new MemberState { _owned = ownsFolder ? folder : null };
         try
@@ -81,6 +87,9 @@ internal sealed class MemberState : IDatabase
             // The log may have a restore into the running cluster.
             state._state.Prepared = new StoredStates(new PreparedFiles(folder.Files, folder.Folders.Snapshots), state._store.NewImport);
             state.Replay(folder, progress);
+            if (includesUncommitted)
+                state.ApplyPending();
+
             return state;
         }
         catch
@@ -133,6 +142,7 @@ internal sealed class MemberState : IDatabase
     private void LoadOwn(DataFolder folder)
     {
         var store = StoreFolder.Open(folder.Files, folder.Folders.Store);
+        _storeOwner = store.Owner;
         var snapshots = new SnapshotDirectory(folder.Files, folder.Folders.Snapshots);
         if (FindReceived(folder, snapshots) is { } snapshot && !(store.Mark?.Index >= snapshot.Index))
         {
@@ -169,14 +179,17 @@ internal sealed class MemberState : IDatabase
 
         WalContent log = WriteAheadLog.Read(folder.Files, folder.Folders.Wal, new WalSnapshotMark(Mark.Index, Mark.Term, null));
         Owner = MemberMetadata.Decode(log.Metadata.Span);
+        RequireMatchingLog(folder);
         HardState = log.HardState;
         LogIndex last = new(Mark.Index.Value + (ulong)log.Entries.Count);
         LogIndex reached = folder.IsEtcds ? default : LogEnd.Read(folder.Files, folder.Folders.Store);
         if (last < reached)
             throw new IOException($"the log in {folder.Folders.Wal} ends at index {last}, but it had reached {reached}: it was cut short");
 
+        // LOG-END names a committed entry, and after a crash it is usually ahead of the log's own commit index.
+        LogIndex commit = reached > HardState.Commit ? reached : HardState.Commit;
         int at = 0;
-        while (at < log.Entries.Count && IsCommitted(log.Entries[at]))
+        while (at < log.Entries.Count && UncommittedWrites.IsCommitted(log.Entries[at], commit, Configuration, Owner.Member))
         {
             Apply(log.Entries[at++]);
             if (at % EntriesAtOnce == 0)
@@ -188,10 +201,32 @@ internal sealed class MemberState : IDatabase
 
         _state.Publish(Mark.Index);
         Pending = log.Entries[at..];
+        Uncommitted = UncommittedWrites.Describe(Pending);
     }
 
-    /// <summary>What a sole voter has in its log is committed, even if the log does not say so yet.</summary>
-    private bool IsCommitted(in Entry entry) => entry.Index <= HardState.Commit || (Configuration.Voters is [var only] && only == Owner.Member);
+    /// <summary>A start refuses these directories too. Replaying the log would give a state that the member never had.</summary>
+    private void RequireMatchingLog(DataFolder folder)
+    {
+        string wal = folder.Folders.Wal;
+        if (_storeOwner is { } store && store != (Owner.ClusterId, Owner.Member))
+            throw new IOException($"the log in {wal} belongs to another member or cluster than {folder.FolderPath}: check --wal-dir");
+
+        if (Mark.Index == default && WriteAheadLog.ValidSnapshots(folder.Files, wal) is [.., { Index.Value: > 0 } origin])
+        {
+            throw new IOException(
+                $"the log in {wal} continues from a state at index {origin.Index}, which is missing in {folder.FolderPath}. "
+                + "Use another member or a backup; snapshot save --skip-damaged saves what is left");
+        }
+    }
+
+    private void ApplyPending()
+    {
+        foreach (Entry entry in Pending)
+            Apply(entry);
+
+        _state.Publish(Mark.Index);
+        Pending = [];
+    }
 
     private void Apply(in Entry entry)
     {

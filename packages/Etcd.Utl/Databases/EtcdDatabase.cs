@@ -1,4 +1,7 @@
 using Etcd.Server.Bolt;
+using Etcd.Server.Io;
+using Etcd.Server.Io.Os;
+using Etcd.Server.Snapshots.Restore;
 using Etcd.Utl.DataFolders;
 
 namespace Etcd.Utl.Databases;
@@ -56,8 +59,39 @@ internal sealed class EtcdDatabase : IDatabase
         }
     }
 
+    /// <summary>Like <see cref="Open"/>, but also checks the SHA-256 of a snapshot. Nothing else detects a damaged value.</summary>
+    public static EtcdDatabase OpenVerified(string path, LockWait wait)
+    {
+        EtcdDatabase database = Open(path, wait);
+        try
+        {
+            if (SnapshotRestore.HasHash(database._file.Length))
+                RequireHash(path);
+
+            return database;
+        }
+        catch
+        {
+            database.Dispose();
+            throw;
+        }
+    }
+
     /// <inheritdoc/>
     public void Dispose() => _file.Dispose();
+
+    private static void RequireHash(string path)
+    {
+        using IDataFile file = OsFileSystem.Instance.Open(path, FileOpenMode.Read);
+        try
+        {
+            SnapshotRestore.CheckHash(file, skip: false);
+        }
+        catch (InvalidDataException e)
+        {
+            throw new InvalidDataException($"snapshot {path} is damaged; use another backup ({e.Message})", e);
+        }
+    }
 
     private static FileStream? TryOpen(string path)
     {

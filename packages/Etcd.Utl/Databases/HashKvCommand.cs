@@ -17,6 +17,7 @@ internal sealed class HashKvCommand : ConsoleCommand
     {
         Add(_rev);
         Add(_folder.WalDir);
+        Add(_folder.Uncommitted);
     }
 
     public override Task RunAsync(Invocation call, CancellationToken cancellation)

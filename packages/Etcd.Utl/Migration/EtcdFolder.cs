@@ -20,6 +20,10 @@ internal static class EtcdFolder
     private const string Content = "member";
     private const string Part = Content + ".part";
 
+    // A copy from before the restart lacks the votes and entries that its member has acknowledged since.
+    private const string SettleAdvice = "Start the stopped members once more, wait until they are healthy, and stop them cleanly. "
+        + "Then migrate each of them again, and delete its earlier output";
+
     /// <summary>Writes the folder. It has its content only when that is complete; if that fails, nothing of it remains.</summary>
     /// <param name="files">The file system.</param>
     /// <param name="target">The folder to create. It may exist if it is empty, such as a volume.</param>
@@ -91,17 +95,14 @@ internal static class EtcdFolder
 
             var command = CommandReader.Read(entry.Data);
             if (CommandFields.IsOwn(command.Field))
-                throw new InvalidDataException("a restore was under way. Start the members once more, wait until they are healthy, and stop them");
+                throw new InvalidDataException($"a restore was under way. {SettleAdvice}");
 
             if (command.Field != CommandFields.ClusterVersionSet)
                 continue;
 
             ClusterVersionSetRequest request = ClusterVersionSetRequest.Parser.ParseFrom(command.Payload.Span);
-            if (Version.TryParse(request.Ver, out Version? next) && next > version)
-            {
-                throw new InvalidDataException(
-                    $"the members were about to agree on version {request.Ver}. Start them once more, wait until they are healthy, and stop them");
-            }
+            if (Version.TryParse(request.Ver, out Version? next) && new Version(next.Major, next.Minor) > version)
+                throw new InvalidDataException($"the members were about to agree on version {request.Ver}. {SettleAdvice}");
         }
     }
 }

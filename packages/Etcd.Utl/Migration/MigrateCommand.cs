@@ -90,14 +90,28 @@ internal sealed class MigrateCommand : ConsoleCommand
         EtcdFolder.Write(folder.Files, output, state, target, progress);
         ByteOutput to = call.Terminal.Output;
         to.WriteLine($"{output} has the member's data up to revision {state.Revision}, for etcd {target}.");
-        foreach (string line in NextSteps(state, clusterVersion, output, target))
+        if (state.Uncommitted is { } writes)
+            to.WriteLine($"Note: {writes}. They are in the new log too, and the cluster commits or discards them when it starts.");
+
+        foreach (string line in FlagAdvice(Path.GetFullPath(output), call.Get(_folder.WalDir)).Concat(ClusterAdvice(state, clusterVersion, target)))
             to.WriteLine(line);
     }
 
-    private static IEnumerable<string> NextSteps(MemberState state, string? clusterVersion, string output, Version target)
+    private static IEnumerable<string> FlagAdvice(string output, string oldWalDir)
+    {
+        yield return $"Start etcd with --data-dir {output} and this member's other flags. "
+            + "Leave out those that etcd --help does not list, such as --archive and --claimed-version.";
+        if (oldWalDir.Length == 0)
+            yield break;
+
+        yield return $"Remove --wal-dir, also from the environment or the configuration file: etcd must not open the old log in {oldWalDir}.";
+        yield return $"To keep the log on a separate disk, first move {Path.Combine(output, "member", "wal")} to a new path there, "
+            + "and pass that path as --wal-dir.";
+    }
+
+    private static IEnumerable<string> ClusterAdvice(MemberState state, string? clusterVersion, Version target)
     {
         IReadOnlyList<Member> members = state.Members.Members;
-        yield return $"Start etcd with --data-dir {output} and the flags that this member had.";
         if (members.Count == 1)
             yield break;
 

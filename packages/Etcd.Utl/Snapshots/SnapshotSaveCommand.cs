@@ -20,6 +20,7 @@ internal sealed class SnapshotSaveCommand : ConsoleCommand
     {
         Add(_folder.DataDir);
         Add(_folder.WalDir);
+        Add(_folder.Uncommitted);
         Add(_skipDamaged);
     }
 
@@ -43,10 +44,24 @@ internal sealed class SnapshotSaveCommand : ConsoleCommand
 
     private void SaveWhole(Invocation call, string file)
     {
+        bool? includes = _folder.IncludesUncommitted(call);
         var progress = Progress.Of(call);
         using DataFolder folder = _folder.Open(call);
         using var to = DatabaseFile.Begin(folder.Files, Path.GetFullPath(file), replaces: false);
-        using var state = MemberState.Load(folder, progress);
+        using var state = MemberState.Load(folder, progress, includesUncommitted: includes ?? false);
+        if (state.Uncommitted is { } writes)
+        {
+            if (includes is null)
+            {
+                throw new CommandFailedException(
+                    ExitCodes.Error,
+                    $"{writes}. Nothing was saved. Pass --uncommitted=include to keep them, which loses no acknowledged write of this log, "
+                    + $"or --uncommitted=exclude to save revision {state.Revision}");
+            }
+
+            call.Terminal.Error.WriteLine($"Warning: {writes}. {UncommittedWrites.Outcome(includes.Value)}");
+        }
+
         long total = state.Bytes;
         to.Write(state.Export.Pieces(), withHash: true, written => progress.Tell(written, total, "bytes"));
     }
@@ -55,7 +70,12 @@ internal sealed class SnapshotSaveCommand : ConsoleCommand
     {
         // Wait for the member, and let go: the export checks by itself that it has the folder alone.
         _folder.Open(call).Dispose();
-        var options = new ExportOptions { DataDir = call.Get(_folder.DataDir), WalDir = call.Get(_folder.WalDir) };
+        var options = new ExportOptions
+        {
+            DataDir = call.Get(_folder.DataDir),
+            WalDir = call.Get(_folder.WalDir),
+            IncludesUncommitted = _folder.IncludesUncommitted(call) ?? true,
+        };
         ExportCommand.Run(file, options, OsFileSystem.Instance, call.Terminal.Output.WriteLine);
     }
 }

@@ -15,6 +15,7 @@ internal sealed class SnapshotStatusCommand : ConsoleCommand
         : base("status <filename>", "Checks a snapshot, database or data folder, and says what is in it")
     {
         Add(_folder.WalDir);
+        Add(_folder.Uncommitted);
     }
 
     public override Task RunAsync(Invocation call, CancellationToken cancellation)

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Etcd.CommandLine.Output;
 using Etcd.Server.Snapshots;
+using Etcd.Server.Snapshots.Restore;
 using Etcd.Server.Storage.Damage;
 using Etcd.Server.Storage.Disk;
 using Etcd.Server.Wal;
@@ -14,9 +15,10 @@ namespace Etcd.Utl.Verification;
 /// nothing.
 /// </summary>
 /// <param name="folder">The folder.</param>
+/// <param name="includesUncommitted">Whether the state includes the entries after the commit index.</param>
 /// <param name="output">Receives a line for each part.</param>
 /// <param name="progress">Is told how much is read.</param>
-internal sealed class FolderCheck(DataFolder folder, Action<string> output, Progress progress)
+internal sealed class FolderCheck(DataFolder folder, bool includesUncommitted, Action<string> output, Progress progress)
 {
     private int _damages;
 
@@ -69,9 +71,11 @@ internal sealed class FolderCheck(DataFolder folder, Action<string> output, Prog
 
         try
         {
-            using var state = MemberState.Load(folder, progress);
+            using var state = MemberState.Load(folder, progress, includesUncommitted: includesUncommitted);
             var status = DatabaseStatus.Of(state);
             Tell($"state: revision {status.Revision}, {status.TotalKey} keys, {state.Members.Members.Count} members");
+            if (state.Uncommitted is { } writes)
+                output($"uncommitted: {writes}. {UncommittedWrites.Outcome(includesUncommitted)}");
         }
         catch (Exception e) when (e is IOException or InvalidDataException)
         {

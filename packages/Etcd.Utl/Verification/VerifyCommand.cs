@@ -15,12 +15,14 @@ internal sealed class VerifyCommand : ConsoleCommand
     {
         Add(_folder.DataDir);
         Add(_folder.WalDir);
+        Add(_folder.Uncommitted);
     }
 
     public override Task RunAsync(Invocation call, CancellationToken cancellation)
     {
+        bool includesUncommitted = _folder.IncludesUncommitted(call) ?? false;
         using DataFolder folder = _folder.Open(call);
-        int damages = new FolderCheck(folder, call.Terminal.Output.WriteLine, Progress.Of(call)).Run();
+        int damages = new FolderCheck(folder, includesUncommitted, call.Terminal.Output.WriteLine, Progress.Of(call)).Run();
         return damages == 0 ? Task.CompletedTask : throw new CommandFailedException(ExitCodes.Error);
     }
 }

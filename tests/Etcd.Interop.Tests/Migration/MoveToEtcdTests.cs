@@ -109,6 +109,59 @@ public sealed class MoveToEtcdTests
         }
     }
 
+    [Theory]
+    [InlineData("3.5", "one after the other")]
+    [InlineData("3.7", "Stop all")]
+    public async Task The_advice_works_for_a_cluster_without_writes_and_with_separate_logs(string version, string procedure)
+    {
+        await using var cluster = ServerCluster.Create(ServerProgram.Ours, MemberPlace.OnLoopback(3));
+        foreach (ClusterMember member in cluster.Members)
+            member.Flags = ["--unsafe-no-fsync", $"--claimed-version={version}", $"--wal-dir={OldLogOf(member)}"];
+
+        await cluster.StartAsync(Token);
+        await cluster.WaitForVersionAsync(Token);
+        var stopped = new Dictionary<string, DateTime>();
+        foreach (ClusterMember[] group in cluster.Members.Chunk(procedure == "Stop all" ? 3 : 1))
+        {
+            await Task.WhenAll(group.Select(m => m.TerminateAsync(Token)));
+            foreach (ClusterMember member in group)
+            {
+                string segment = Directory.GetFiles(OldLogOf(member), "*.wal").Single();
+                stopped[segment] = File.GetLastWriteTimeUtc(segment);
+                Assert.Contains(procedure, await FollowAdviceAsync(member, movesLog: member == cluster.Members[1]), StringComparison.Ordinal);
+            }
+
+            await cluster.StartAsync(Token);
+        }
+
+        await Load.PutAsync(cluster, "after", 10, Token);
+        await MemberContents.RequireEqualAsync(cluster, Token);
+        Assert.All(stopped, segment => Assert.Equal(segment.Value, File.GetLastWriteTimeUtc(segment.Key)));
+    }
+
+    private static string OldLogOf(ClusterMember member) => member.DataFolder + ".wal";
+
+    /// <summary>Migrates a member, and changes its flags only as the printed text says.</summary>
+    private static async Task<string> FollowAdviceAsync(ClusterMember member, bool movesLog)
+    {
+        string said = await UtlProgram.RunAsync(
+            "migrate", "--data-dir", member.DataFolder, "--wal-dir", OldLogOf(member), "--target-version=3.5", "--output-dir", member.DataFolder + ".new");
+        string dropped = Between("such as ", ".") + Between("Remove ", ",");
+        member.Program = ServerProgram.Real;
+        member.Flags =
+            [.. member.Flags.Where(f => !dropped.Contains(f.Split('=')[0], StringComparison.Ordinal)), "--data-dir=" + Between("--data-dir ", " and ")];
+        if (movesLog)
+        {
+            string moved = OldLogOf(member) + ".new";
+            Directory.Move(Between("first move ", " to "), moved);
+            member.Flags = [.. member.Flags, $"--wal-dir={moved}"];
+        }
+
+        return said;
+
+        string Between(string before, string after) => said.Split(before)[1].Split(after)[0];
+    }
+
     /// <summary>Puts etcd and a migrated folder in the place of a member.</summary>
     /// <returns>What the migration said.</returns>
     private static async Task<string> ReplaceAsync(ClusterMember member)

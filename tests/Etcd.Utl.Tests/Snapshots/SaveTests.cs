@@ -1,3 +1,5 @@
+using Etcd.Server.Io.Os;
+using Etcd.Server.Wal;
 using Etcd.TestKit.Processes;
 
 namespace Etcd.Utl.Tests.Snapshots;
@@ -93,6 +95,40 @@ public sealed class SaveTests
         Assert.Matches("Error: (another restore is writing to data-dir|data-dir .* not empty|wal-dir .* exists|create directory .*: file exists)", LoserOf(results).Stderr);
         await Utl.SucceedAsync("verify", "--data-dir", target, "--wal-dir", log);
         Assert.Equal(["member"], Directory.EnumerateFileSystemEntries(target).Select(Path.GetFileName));
+    }
+
+    [Fact]
+    public async Task A_snapshot_with_a_damaged_key_does_not_pass_as_sound()
+    {
+        using var folder = new LeftFolder(LeftFolder.OfThisServer);
+        string file = folder.Beside("backup.db");
+        await Utl.SucceedAsync("snapshot", "save", file, "--data-dir", folder.DataDir);
+        folder.Damage(file, (await File.ReadAllBytesAsync(file, TestContext.Current.CancellationToken)).AsSpan().IndexOf("k/0"u8));
+        await Utl.FailAsync(1, "is damaged", "snapshot", "status", file);
+        await Utl.FailAsync(1, "is damaged", "hashkv", file);
+    }
+
+    [Fact]
+    public async Task A_log_without_the_state_that_it_continues_is_not_saved()
+    {
+        using var folder = new LeftFolder("etcd-restored-then-used");
+        Directory.Delete(Path.GetDirectoryName(folder.Database)!, recursive: true);
+        await Utl.FailAsync(1, "continues from a state", "snapshot", "save", folder.Beside("backup.db"), "--data-dir", folder.DataDir);
+    }
+
+    [Fact]
+    public async Task The_log_of_another_member_is_not_applied()
+    {
+        using var folder = new LeftFolder("f1cf85a0");
+        WalContent own = WriteAheadLog.Read(OsFileSystem.Instance, Path.Combine(folder.DataDir, "member", "wal"), WalSnapshotMark.Beginning);
+        string other = folder.Beside("other");
+        using (var log = WriteAheadLog.Create(OsFileSystem.Instance, other, new MemberMetadata(new(1), 1).Encode(), WalOptions.Default))
+        {
+            log.Append(own.HardState, [.. own.Entries]);
+            log.Sync();
+        }
+
+        await Utl.FailAsync(1, "another member", "snapshot", "save", folder.Beside("backup.db"), "--data-dir", folder.DataDir, "--wal-dir", other);
     }
 
     private static Task<CommandResult[]> RunTogetherAsync(IReadOnlyList<string[]> commands)

@@ -14,7 +14,7 @@ internal sealed class SnapshotStatusCommand() : ConsoleCommand("status <filename
         if (call.Arguments.Count != 1)
             throw new CommandFailedException(ExitCodes.BadArguments, "snapshot status requires exactly one argument");
 
-        using var database = EtcdDatabase.Open(call.Arguments[0], LockWait.Default);
+        using var database = EtcdDatabase.OpenVerified(call.Arguments[0], LockWait.Default);
         Utl.Snapshots.SnapshotStatusCommand.AnswerOf(DatabaseStatus.Of(database)).Write(call.Get(GlobalFlags.Of(call).WriteOut), call.Terminal.Output);
         return Task.CompletedTask;
     }
