@@ -47,6 +47,7 @@ internal sealed partial class EtcdMember
         _recovered = recovered;
         _starts = bootstrap.Starts ?? new FirstStarts(host.Files, settings.Folders.Member, !_options.UnsafeNoFsync);
         _starts.TakePart();
+        NameIfRestored();
         _cluster = new ClusterState(recovered.ClusterId);
         Ids = new RequestIds(recovered.Id, _clock.GetUtcNow());
         Leases = new LeaseManager(_clock, settings.Leases);
@@ -68,7 +69,10 @@ internal sealed partial class EtcdMember
             Prepared = _prepared,
         };
         _peers = host.Connect(
-            new PeerIdentity(recovered.Id, recovered.ClusterId, [.. _options.InitialAdvertisePeerUrls.Select(u => u.Text)], _options.ClaimedVersion),
+            new PeerIdentity(recovered.Id, recovered.ClusterId, [.. _options.InitialAdvertisePeerUrls.Select(u => u.Text)], _options.ClaimedVersion)
+            {
+                Incarnations = new Incarnations(recovered.Id, _starts, _cluster, StopAsOutsider, _log),
+            },
             () => _removed.TrySetResult());
         StoreException? damage = recovered.InstallInto(_machine);
         LogTakeOver(recovered);
@@ -176,5 +180,15 @@ internal sealed partial class EtcdMember
         _meter = new MemberMeter(MemberId, new MemberFigures(Api).All, _metrics.Grpc);
         // Only recovery needs the entries. Keeping them would hold the whole log in memory.
         _recovered = recovered with { Log = recovered.Log with { Entries = [] } };
+    }
+
+    /// <summary>A restored snapshot begins a new history, usually under the old IDs. Its term is 1 until the first election.</summary>
+    private void NameIfRestored()
+    {
+        if (_recovered.Log is { HardState.Term.Value: 1, Snapshot.Configuration.Voters.Count: > 1 }
+            && _starts.Incarnations().Count == 0 && _starts.Announced().Count == 0)
+        {
+            _starts.Remember([new(_recovered.Id, $"{_clock.GetUtcNow().UtcTicks:x}")]);
+        }
     }
 }

@@ -281,6 +281,13 @@ internal sealed partial class EtcdMember
         }
     }
 
+    private void StopAsOutsider(ClusterStartException why)
+    {
+        // Until the log is replayed, the membership may still have voters that --force-new-cluster has removed.
+        if (_node.Applied >= _recovered.Log.HardState.Commit)
+            _node.Fail(why);
+    }
+
     private async Task ServeAsync()
     {
         try

@@ -78,4 +78,7 @@ internal static partial class MembershipLog
 
     [LoggerMessage(1038, LogLevel.Warning, "failed to publish local member to cluster through raft")]
     public static partial void PublishFailed(ILogger log, string localMemberId, string error);
+
+    [LoggerMessage(1116, LogLevel.Error, "refused a peer of another cluster with the same IDs; keep the data directories of both")]
+    public static partial void OtherIncarnation(ILogger log, string localMemberId, string remotePeerId, string recreatedMemberId);
 }

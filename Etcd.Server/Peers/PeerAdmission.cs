@@ -27,6 +27,9 @@ internal static class PeerAdmission
     /// <summary>The text for a member of another cluster.</summary>
     public const string ClusterMismatch = "cluster ID mismatch";
 
+    /// <summary>The text for a member of another cluster with the same IDs. Not etcd's.</summary>
+    public const string IncarnationMismatch = "the peer belongs to another cluster with the same IDs";
+
     /// <summary>The text for a sender that is not a known member.</summary>
     public const string SenderNotFound = "error sender not found";
 

@@ -13,6 +13,9 @@ internal sealed record PeerIdentity(MemberId Self, ulong ClusterId, IReadOnlyLis
     /// <summary>The cluster's id in the form used in headers and texts.</summary>
     public string ClusterText { get; } = ClusterId.ToString("x", CultureInfo.InvariantCulture);
 
+    /// <summary>Recognizes peers of another cluster with the same IDs; null while this member has no data.</summary>
+    public IIncarnations? Incarnations { get; init; }
+
     /// <summary>Parses an id from a header or path: hexadecimal, without a prefix.</summary>
     public static bool TryParseId(string? text, out MemberId id)
     {
@@ -42,6 +45,9 @@ internal static class PeerHeaders
 
     /// <summary>The sender's peer URLs, separated by commas.</summary>
     public const string PeerUrls = "X-PeerURLs";
+
+    /// <summary>The incarnations that the sender knows, its own first: <c>ID=NAME,ID=NAME</c>. Not etcd's.</summary>
+    public const string Incarnations = "X-Etcd-Incarnations";
 
     /// <summary>The last entry in a transferred state, decimal. Not etcd's.</summary>
     public const string StateIndex = "X-Etcd-State-Index";

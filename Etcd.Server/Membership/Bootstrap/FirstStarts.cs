@@ -18,6 +18,7 @@ internal sealed class FirstStarts(IFileSystem files, string folder, bool syncs)
     private const string FileName = "STARTS";
     private const string TemporaryName = "STARTS.tmp";
     private const string Own = "own";
+    private const string IncarnationPrefix = "incarnation-";
     private const string Replaced = "replaced";
     private const string Voter = "voter";
     private const string Learner = "learner";
@@ -39,10 +40,40 @@ internal sealed class FirstStarts(IFileSystem files, string folder, bool syncs)
     public string? Pending(MemberId self) => PendingMember == self ? Value(Own)!.Split(' ')[1] : null;
 
     /// <summary>Records that the first start of this member has begun.</summary>
-    public void Begin(MemberId self, string start) => Change(records => records[Own] = $"{self} {start}");
+    public void Begin(MemberId self, string start) => Change(records =>
+    {
+        records[Own] = $"{self} {start}";
+        // Incarnations describe the history in a log, and that log is gone.
+        foreach (MemberId member in Incarnations().Keys)
+            records.Remove(IncarnationPrefix + member);
+    });
 
     /// <summary>This member takes part from now on: if its log is gone one day, it was lost.</summary>
-    public void TakePart() => Forget(Own);
+    public void TakePart()
+    {
+        if (Value(Own)?.Split(' ') is not [var self, var start])
+            return;
+
+        Change(records =>
+        {
+            records.Remove(Own);
+            records[IncarnationPrefix + self] = start;
+        });
+    }
+
+    /// <summary>The first starts that other members have announced here. Not all of them need have taken part.</summary>
+    public Dictionary<MemberId, string> Announced() => ByMember("");
+
+    /// <summary>The first starts that have taken part in this member's cluster, including its own.</summary>
+    public Dictionary<MemberId, string> Incarnations() => ByMember(IncarnationPrefix);
+
+    /// <summary>Adds to <see cref="Incarnations"/>.</summary>
+    /// <exception cref="FileSystemException">They could not be recorded.</exception>
+    public void Remember(IEnumerable<KeyValuePair<MemberId, string>> incarnations) => Change(records =>
+    {
+        foreach ((MemberId member, string start) in incarnations)
+            records[IncarnationPrefix + member] = start;
+    });
 
     /// <summary>This member asks to be replaced from now on.</summary>
     public void BeginReplacement(bool wasVoter) => Change(records => records[Replaced] = wasVoter ? Voter : Learner);
@@ -75,6 +106,21 @@ internal sealed class FirstStarts(IFileSystem files, string folder, bool syncs)
     {
         lock (_gate)
             return Read().GetValueOrDefault(name);
+    }
+
+    private Dictionary<MemberId, string> ByMember(string prefix)
+    {
+        var found = new Dictionary<MemberId, string>();
+        lock (_gate)
+        {
+            foreach ((string name, string start) in Read())
+            {
+                if (name.StartsWith(prefix, StringComparison.Ordinal) && PeerIdentity.TryParseId(name[prefix.Length..], out MemberId member))
+                    found[member] = start;
+            }
+        }
+
+        return found;
     }
 
     private void Forget(string name)

@@ -45,6 +45,7 @@ internal static class PeerAnswers
     public static async Task CheckPostAsync(
         PeerContext context, MemberId member, MemberId from, HttpResponseMessage answer, CancellationToken cancellation)
     {
+        RequireSameHistory(context, answer);
         if (!IsTaken(answer))
             throw PostFailure(context, member, from, answer, await TextAsync(answer, cancellation));
     }
@@ -53,12 +54,24 @@ internal static class PeerAnswers
     /// <exception cref="HttpRequestException">The message was rejected.</exception>
     public static void CheckPost(PeerContext context, MemberId member, HttpResponseMessage answer, CancellationToken cancellation)
     {
+        RequireSameHistory(context, answer);
         if (IsTaken(answer))
             return;
 
         using Stream body = answer.Content.ReadAsStream(cancellation);
         byte[] text = new byte[RefusalBytesMax];
         throw PostFailure(context, member, context.Identity.Self, answer, Text(text.AsSpan(0, body.ReadAtLeast(text, text.Length, throwOnEndOfStream: false))));
+    }
+
+    /// <summary>Checks the peer's incarnations. Call it before acting on the status: another cluster's "removed" means nothing here.</summary>
+    /// <exception cref="HttpRequestException">The peer belongs to another cluster with the same IDs.</exception>
+    public static void RequireSameHistory(PeerContext context, HttpResponseMessage answer)
+    {
+        if (answer.Headers.TryGetValues(PeerHeaders.Incarnations, out IEnumerable<string>? values)
+            && context.Identity.Incarnations?.Admits(values.First()) == false)
+        {
+            throw new HttpRequestException(PeerAdmission.IncarnationMismatch);
+        }
     }
 
     private static bool IsTaken(HttpResponseMessage answer) => answer.StatusCode == HttpStatusCode.NoContent;
@@ -79,6 +92,8 @@ internal static class PeerAnswers
             case PeerAdmission.ClusterMismatch:
                 string theirs = answer.Headers.TryGetValues(PeerHeaders.ClusterId, out IEnumerable<string>? values) ? values.First() : "";
                 PeerLog.OtherCluster(context.Log, member.ToString(), theirs, context.Identity.Self.ToString(), context.Identity.ClusterText, text);
+                return text;
+            case PeerAdmission.IncarnationMismatch:
                 return text;
             default:
                 return $"unhandled error \"{text}\" when precondition failed";

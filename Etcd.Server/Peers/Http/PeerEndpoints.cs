@@ -195,7 +195,7 @@ internal static class PeerEndpoints
         }
     }
 
-    /// <summary>Checks the versions and the cluster id. Returns null if the request was rejected.</summary>
+    /// <summary>Checks the versions, the cluster id and the incarnations. Returns null if the request was rejected.</summary>
     private static async ValueTask<(PeerContext Context, PeerRequestHead Head)?> AdmitAsync(HttpContext http, PeerTransport transport)
     {
         PeerIdentity self = transport.Identity;
@@ -213,7 +213,7 @@ internal static class PeerEndpoints
         }
 
         PeerRequestHead head = PeerReply.Head(http.Request);
-        if (PeerAdmission.CheckCluster(self, head) is not { } refusal)
+        if ((PeerAdmission.CheckCluster(self, head) ?? PeerReply.ExchangeIncarnations(http, self)) is not { } refusal)
         {
             return (context, head);
         }
@@ -222,7 +222,7 @@ internal static class PeerEndpoints
         {
             PeerLog.ClusterMismatch(context.Log, self.Self.ToString(), self.ClusterText, head.From ?? "", head.ClusterId ?? "");
         }
-        else
+        else if (refusal.Text == PeerAdmission.IncompatibleVersion)
         {
             PeerLog.VersionMismatch(context.Log, self.Self.ToString(), self.Version.Server, head.From ?? "", head.ServerVersion ?? "");
         }

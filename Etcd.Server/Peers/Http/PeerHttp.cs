@@ -64,6 +64,9 @@ internal sealed class PeerHttp : IDisposable
         request.Headers.TryAddWithoutValidation(PeerHeaders.ServerVersion, self.Version.Server);
         request.Headers.TryAddWithoutValidation(PeerHeaders.MinClusterVersion, ClaimedVersion.MinCluster);
         request.Headers.TryAddWithoutValidation(PeerHeaders.ClusterId, self.ClusterText);
+        if (self.Incarnations is { } incarnations)
+            request.Headers.TryAddWithoutValidation(PeerHeaders.Incarnations, incarnations.Header);
+
         if (self.Urls.Count > 0)
             request.Headers.TryAddWithoutValidation(PeerHeaders.PeerUrls, string.Join(',', self.Urls));
 

@@ -18,6 +18,16 @@ internal static class PeerReply
         Text(request, PeerHeaders.RaftTo),
         Text(request, PeerHeaders.PeerUrls));
 
+    /// <summary>Sends this member's incarnations and checks the sender's. Call it once the cluster IDs are known to match.</summary>
+    public static PeerRefusal? ExchangeIncarnations(HttpContext http, PeerIdentity self)
+    {
+        if (self.Incarnations is not { } incarnations || Text(http.Request, PeerHeaders.Incarnations) is not { } theirs)
+            return null;
+
+        http.Response.Headers[PeerHeaders.Incarnations] = incarnations.Header;
+        return incarnations.Admits(theirs) ? null : new PeerRefusal(StatusCodes.Status412PreconditionFailed, PeerAdmission.IncarnationMismatch);
+    }
+
     /// <summary>Rejects a request with another method. Returns whether it was rejected.</summary>
     /// <param name="http">The request.</param>
     /// <param name="method">The allowed method.</param>

@@ -136,6 +136,7 @@ internal sealed class StreamReader(PeerContext context, PeerLink link, StreamKin
         if (ServerVersion(answer) < OldestWithStreams)
             throw new HttpRequestException("unsupported stream type");
 
+        PeerAnswers.RequireSameHistory(context, answer);
         switch (answer.StatusCode)
         {
             case HttpStatusCode.OK:
