@@ -1,9 +1,7 @@
 using System.Text;
 using Etcd.Server.Bolt;
 using Etcd.Server.Io;
-using Etcd.Server.Io.Os;
 using Etcd.Server.Primitives;
-using Etcd.Server.Snapshots.Restore;
 using Etcd.Server.Snapshots.State;
 using Etcd.Server.Storage;
 using Etcd.Server.Storage.Times;
@@ -44,16 +42,7 @@ internal readonly record struct DatabaseStatus(uint Hash, long Revision, long To
     /// <exception cref="InvalidDataException">It is damaged, or no snapshot.</exception>
     public static DatabaseStatus OfSnapshot(string path)
     {
-        try
-        {
-            using IDataFile file = OsFileSystem.Instance.Open(Path.GetFullPath(path), FileOpenMode.Read);
-            SnapshotRestore.CheckHash(file, skip: false);
-        }
-        catch (InvalidDataException e)
-        {
-            throw new InvalidDataException($"{path} does not end with its SHA-256: it is damaged or incomplete, or was not saved by a snapshot command", e);
-        }
-
+        EtcdDatabase.RequireHash(path);
         using var database = EtcdDatabase.Open(path, LockWait.Default);
         return Of(database);
     }
@@ -75,7 +64,10 @@ internal readonly record struct DatabaseStatus(uint Hash, long Revision, long To
                 if (bucket.Name == StateBuckets.Key)
                 {
                     Revision at = StateBuckets.ReadRevision(cursor.Key, out bool isTombstone);
-                    keys.Add(at, isTombstone, cursor.Value);
+                    // A restore that raises the revision leaves an empty record, which is not a key.
+                    if (!cursor.Value.IsEmpty)
+                        keys.Add(at, isTombstone, cursor.Value);
+
                     revision = at.Main;
                 }
                 else if (bucket.Name == TimeRecords.Bucket)

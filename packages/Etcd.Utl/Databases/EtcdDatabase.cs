@@ -80,16 +80,19 @@ internal sealed class EtcdDatabase : IDatabase
     /// <inheritdoc/>
     public void Dispose() => _file.Dispose();
 
-    private static void RequireHash(string path)
+    /// <summary>Checks that a file ends with its SHA-256.</summary>
+    /// <exception cref="InvalidDataException">It does not.</exception>
+    public static void RequireHash(string path)
     {
-        using IDataFile file = OsFileSystem.Instance.Open(path, FileOpenMode.Read);
+        using IDataFile file = OsFileSystem.Instance.Open(Path.GetFullPath(path), FileOpenMode.Read);
         try
         {
             SnapshotRestore.CheckHash(file, skip: false);
         }
         catch (InvalidDataException e)
         {
-            throw new InvalidDataException($"snapshot {path} is damaged; use another backup ({e.Message})", e);
+            throw new InvalidDataException(
+                $"{path} does not end with its SHA-256: it is damaged or incomplete, or was not saved by a snapshot command", e);
         }
     }
 

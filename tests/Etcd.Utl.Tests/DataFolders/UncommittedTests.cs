@@ -4,7 +4,6 @@ using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
 using Etcd.Server.Recovery;
 using Etcd.Server.Wal;
-using Etcd.TestKit;
 using Etcd.TestKit.Processes;
 using Google.Protobuf;
 using Member = Etcd.Server.Membership.Member;

@@ -5,7 +5,9 @@ using Etcd.CommandLine;
 using Etcd.CommandLine.Commands;
 using Etcd.CommandLine.Output;
 using Etcd.Ctl.Connection;
+using Etcd.Protocol.Etcdserverpb;
 using Etcd.Server.Io.Os;
+using Google.Protobuf;
 
 namespace Etcd.Ctl.Cluster.Snapshots;
 
@@ -21,6 +23,8 @@ internal sealed class SnapshotSaveCommand() : ClientCommand("save <filename>", "
 
     // A file is not locked yet in the moment in which it is created.
     private static readonly TimeSpan LeftAge = TimeSpan.FromMinutes(10);
+
+    private static readonly TimeSpan CatchUpTimeout = TimeSpan.FromSeconds(5);
 
     public override string Details => """
         Writes what a member stores into a file: all keys, their history, leases, users and members. "etcdutl snapshot restore" makes a new cluster of it.
@@ -40,6 +44,7 @@ internal sealed class SnapshotSaveCommand() : ClientCommand("save <filename>", "
         string path = call.Arguments[0];
         // A large store takes its time, so there is a limit only if the user sets one.
         var options = new EtcdCallOptions { Timeout = call.Has(GlobalFlags.Of(call).CommandTimeout) ? server.Settings.Options.Timeout : null };
+        bool isCurrent = await CatchUpAsync(server, endpoint, cancellation);
         string version;
         try
         {
@@ -50,9 +55,35 @@ internal sealed class SnapshotSaveCommand() : ClientCommand("save <filename>", "
             throw Failures.Of(e, ExitCodes.Interrupted);
         }
 
+        if (!isCurrent)
+        {
+            call.Terminal.Error.WriteLine(
+                $"Warning: {endpoint} could not confirm that it is up to date, so the snapshot may lack acknowledged writes. "
+                + "If another member is healthy, save from that one");
+        }
+
         call.Terminal.Output.WriteLine($"Snapshot saved at {path}");
         if (version.Length > 0)
             call.Terminal.Output.WriteLine($"Server version {version}");
+    }
+
+    /// <summary>
+    /// After a linearizable read, the member has all acknowledged writes. A failure does not end the command: saving a member that has lost
+    /// its quorum is how a cluster is recovered.
+    /// </summary>
+    private static async Task<bool> CatchUpAsync(ServerConnection server, string endpoint, CancellationToken cancellation)
+    {
+        try
+        {
+            var request = new RangeRequest { Key = ByteString.CopyFrom(0), CountOnly = true };
+            await new KV.KVClient(server.Client.CreateCallInvoker(server.Settings.AddressOf(endpoint))).RangeAsync(
+                request, deadline: DateTime.UtcNow + CatchUpTimeout, cancellationToken: cancellation);
+            return true;
+        }
+        catch (EtcdException)
+        {
+            return false;
+        }
     }
 
     private static async Task<string> SaveAsync(

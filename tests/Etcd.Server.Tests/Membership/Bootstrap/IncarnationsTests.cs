@@ -5,7 +5,7 @@ using Etcd.Server.Primitives;
 using Etcd.TestKit.Disk;
 using Microsoft.Extensions.Logging.Abstractions;
 
-namespace Etcd.Server.Tests.Membership;
+namespace Etcd.Server.Tests.Membership.Bootstrap;
 
 /// <summary>Goal: exactly the peers with another history are refused. Method: member 1 of three gets headers, with restarts in between.</summary>
 public sealed class IncarnationsTests
