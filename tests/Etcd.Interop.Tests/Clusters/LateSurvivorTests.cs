@@ -109,10 +109,11 @@ public sealed class LateSurvivorTests : IAsyncLifetime
 
     private async Task AddAgainAsync(ClusterMember member, ClusterMember[] running)
     {
-        await _cluster.AddMemberAsync(running[0], member.Place.PeerUrl, isLearner: false, Token);
+        await _cluster.AddMemberAsync(running[0], member.Place.PeerUrl, isLearner: true, Token);
         member.Wipe();
         member.InitialClusterState = "existing";
         member.InitialCluster = string.Join(',', running.Append(member).Select(m => $"{m.Name}={m.Place.PeerUrl}"));
         await member.StartAsync(Token);
+        await _cluster.WaitUntilLevelAsync(Token);
     }
 }
