@@ -1,5 +1,4 @@
 using System.IO.Compression;
-using Etcd.Client.Tests.Suites;
 using Etcd.Protocol.Errors;
 using Etcd.TestKit;
 using Etcd.TestKit.Members;
@@ -21,35 +20,6 @@ public sealed class RollbackTimeTests : IAsyncLifetime
     {
         await _client.DisposeAsync();
         await _member.DisposeAsync();
-    }
-
-    /// <summary>tests/Etcd.Interop.Tests has the same with members that are killed, a thousand times.</summary>
-    [Theory]
-    [InlineData(1)]
-    [InlineData(2)]
-    [InlineData(3)]
-    public async Task After_a_rollback_to_any_revision_or_second_the_keys_are_those_of_a_model(int seed)
-    {
-        var random = new Random(seed);
-        var model = new RollbackModel(_client, random, _clock);
-        await model.BeginAsync();
-        for (int round = 0; round < 60; round++)
-        {
-            _clock.Advance(TimeSpan.FromSeconds(random.Next(4)));
-            await model.WriteAsync();
-            if (random.Next(20) == 0)
-                await model.CompactAsync();
-            if (random.Next(20) == 0)
-            {
-                await _member.StopAsync();
-                await _member.StartAgainAsync();
-            }
-
-            _clock.Advance(TimeSpan.FromSeconds(random.Next(3)));
-            await model.RollBackAsync();
-        }
-
-        Assert.True(model.Rollbacks > 20);
     }
 
     [Fact]
