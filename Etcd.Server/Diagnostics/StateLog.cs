@@ -58,6 +58,6 @@ internal sealed partial class StateLog(ILogger log, MvccStore store)
         ILogger log, long compactRevision, string took, long numberOfKeysCompacted, uint hash,
         long currentDbSizeBytes, string currentDbSize, long currentDbSizeInUseBytes, string currentDbSizeInUse);
 
-    [LoggerMessage(1074, LogLevel.Warning, "restored a snapshot: all keys and leases were replaced")]
+    [LoggerMessage(1074, LogLevel.Warning, "restored a snapshot into the running cluster")]
     private static partial void SwitchedState(ILogger log, ulong preparedId, string sha256, long replacedRevision, long revision);
 }

@@ -9,6 +9,7 @@ using Etcd.Server.Archive.Reading;
 using Etcd.Server.Archive.Writing;
 using Etcd.Server.Io.Os;
 using Etcd.TestKit.Members;
+using Etcd.TestKit.Network;
 using Etcd.TestKit.Processes;
 
 namespace Etcd.CommandLine.Tests.Restores;
@@ -54,7 +55,7 @@ public sealed class RestoreCommandTests : IAsyncLifetime
     {
         string saved = _temp.File("it's.db");
         string plan = await SucceedAsync("restore", _temp.File("old.db"), "--backup", saved, "--dry-run");
-        Assert.Matches(@"^would replace revision 4 by revision 2 of \d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ, with 1 key\nthe present state would be saved in .*it's\.db\n$", plan);
+        Assert.Matches(@"^would replace revision 4 by revision 2 of \d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ, with 1 key\n.*\nthe present state would be saved in .*it's\.db\n$", plan);
         Assert.Equal(New, await KeysAsync());
 
         string[] steps = (await SucceedAsync("restore", _temp.File("old.db"), "--backup", saved)).Split('\n');
@@ -121,6 +122,33 @@ public sealed class RestoreCommandTests : IAsyncLifetime
         }
     }
 
+    [Theory]
+    [InlineData("false", "\nlive leases and their keys would be kept, ")]
+    [InlineData("true", "\nleases and their keys, such as locks, would be replaced too\n")]
+    public async Task A_dry_run_names_the_mode(string exact, string line)
+    {
+        string[] plan = ["restore", _temp.File("old.db"), "--no-backup", "--dry-run", $"--exact={exact}"];
+        Assert.Contains(line, await SucceedAsync(plan), StringComparison.Ordinal);
+        Assert.Contains($"\"exact\":{exact}", await SucceedAsync([.. plan, "-w", "json"]), StringComparison.Ordinal);
+        Assert.Contains($" {exact} │", await SucceedAsync([.. plan, "-w", "table"]), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task After_a_lost_response_the_advice_brings_the_last_writes_back_from_the_archive()
+    {
+        string advice = await LoseResponseAfterLateWriteAsync();
+        Assert.Contains(" --to 4\nthat omits any writes after revision 4. To include them, ", advice, StringComparison.Ordinal);
+
+        await SucceedAsync("restore", "--archive", Archive, "--to", GoText.Number(Timelines().Min(timeline => timeline.LastRevision)));
+        Assert.Equal(New + "tardy\nwrite\n", await KeysAsync());
+    }
+
+    [Fact]
+    public async Task After_a_lost_response_the_file_is_not_claimed_to_be_complete() => Assert.EndsWith(
+        "\nthat file may lack writes after revision 4\n",
+        await LoseResponseAfterLateWriteAsync("--backup", _temp.File("saved.db")),
+        StringComparison.Ordinal);
+
     /// <summary>A file is saved before the switch, so a busy cluster loses what is written in between.</summary>
     [Fact]
     public async Task Writes_that_are_in_no_file_are_named()
@@ -149,7 +177,7 @@ public sealed class RestoreCommandTests : IAsyncLifetime
     public async Task The_archive_brings_a_revision_back_and_keeps_the_one_before()
     {
         string[] restore = ["restore", "--archive", Archive, "--scratch-dir", _temp.Path, "--to"];
-        Assert.EndsWith("with 1 key\nthe archive has the present state\n", await SucceedAsync([.. restore, "2", "--dry-run"]), StringComparison.Ordinal);
+        Assert.Matches(@"with 1 key\n.*\nthe archive has the present state\n$", await SucceedAsync([.. restore, "2", "--dry-run"]));
 
         string[] steps = (await SucceedAsync([.. restore, "2"])).Split('\n');
         Assert.Equal(
@@ -249,12 +277,52 @@ public sealed class RestoreCommandTests : IAsyncLifetime
         Assert.Equal(New, await KeysAsync());
     }
 
+    /// <summary>Writes revision 5 right before the switch, and drops the response to the switch.</summary>
+    /// <returns>The command's stderr.</returns>
+    private async Task<string> LoseResponseAfterLateWriteAsync(params string[] flags)
+    {
+        const int LinesBeforeSwitch = 3;
+        CancellationToken token = TestContext.Current.CancellationToken;
+        await using var proxy = FaultProxy.Start(_member.Url);
+        using var error = new MemoryStream();
+        using var paused = new SemaphoreSlim(0);
+        using var resumed = new ManualResetEventSlim();
+        int lines = 0;
+        var output = new ByteOutput(Stream.Null) { HasNoReader = PauseBeforeSwitch };
+        Task<int> restore = new EtcdctlCommand().RunAsync(
+            [$"--endpoints={proxy.Url}", "restore", "--archive", Archive, "--to", "2", .. flags],
+            new Terminal(Stream.Null, output, new ByteOutput(error), new Dictionary<string, string>()),
+            token);
+
+        Assert.True(await paused.WaitAsync(CapturedProcess.Patience, token));
+        await SucceedAsync("put", "tardy", "write");
+        proxy.Hold(ProxyDirection.ToClient);
+        resumed.Set();
+        await UntilArchivedAsync(revision: 7);
+        proxy.Reset();
+        proxy.Release();
+        Assert.Equal(ExitCodes.Error, await restore);
+        Assert.Equal(Old, await KeysAsync());
+        return RawText.Decode(error.ToArray());
+
+        bool PauseBeforeSwitch()
+        {
+            if (++lines != LinesBeforeSwitch)
+                return false;
+
+            paused.Release();
+            return !resumed.Wait(CapturedProcess.Patience, token);
+        }
+    }
+
+    private IReadOnlyList<Timeline> Timelines() => new ArchiveReader(
+        new FolderTarget(OsFileSystem.Instance, Archive, "test"), OsFileSystem.Instance, TimeProvider.System, static work => Task.Run(work)).List();
+
     private async Task UntilArchivedAsync(long revision)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(TestContext.Current.CancellationToken);
         limit.CancelAfter(CapturedProcess.Patience);
-        var reader = new ArchiveReader(new FolderTarget(OsFileSystem.Instance, Archive, "test"), OsFileSystem.Instance, TimeProvider.System, static work => Task.Run(work));
-        while (!(reader.List() is [var newest, ..] && newest.LastRevision >= revision))
+        while (!Timelines().Any(timeline => timeline.LastRevision >= revision))
             await Task.Delay(5, limit.Token);
     }
 

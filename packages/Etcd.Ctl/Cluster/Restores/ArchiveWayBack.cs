@@ -55,6 +55,11 @@ internal sealed class ArchiveWayBack(ClusterArchive archive, string arguments) :
     public string? LostAfter(long replacedRevision) => null;
 
     /// <inheritdoc/>
+    public string MayLackAfter(long keptRevision) =>
+        $"that omits any writes after revision {GoText.Number(keptRevision)}. To include them, wait until \"etcdutl archive list\" shows the timeline "
+            + "that this restore began, and set --to to the last revision of the cluster's previous timeline";
+
+    /// <inheritdoc/>
     public string ArgumentsAfter(long replacedRevision) => arguments + GoText.Number(replacedRevision);
 
     private static CommandFailedException Behind(long revision) =>

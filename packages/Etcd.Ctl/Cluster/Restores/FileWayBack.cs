@@ -100,6 +100,9 @@ internal sealed class FileWayBack : IWayBack
     }
 
     /// <inheritdoc/>
+    public string MayLackAfter(long keptRevision) => $"that file may lack writes after revision {GoText.Number(_revision)}";
+
+    /// <inheritdoc/>
     public string ArgumentsAfter(long replacedRevision) => ShellWord.Of(Path.GetFullPath(_path));
 
     // A script may go back within the same second.

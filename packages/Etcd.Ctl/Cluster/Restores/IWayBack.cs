@@ -29,6 +29,10 @@ internal interface IWayBack
     /// <param name="replacedRevision">The last revision of the replaced state.</param>
     string? LostAfter(long replacedRevision);
 
+    /// <summary>Says which writes the way back may lack if the switch got no response, so that the replaced revision is unknown.</summary>
+    /// <param name="keptRevision">The revision that was given to <see cref="KeepAsync"/>.</param>
+    string MayLackAfter(long keptRevision);
+
     /// <summary>The flags and arguments of <c>etcdctl restore</c> that bring the state back.</summary>
     /// <param name="replacedRevision">Its last revision.</param>
     string ArgumentsAfter(long replacedRevision);

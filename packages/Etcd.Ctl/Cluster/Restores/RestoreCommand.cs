@@ -7,6 +7,7 @@ using Etcd.Ctl.Keys;
 using Etcd.Protocol.Etcdserverpb;
 using Etcd.Utl;
 using Etcd.Utl.Archives;
+using Etcd.Utl.Databases;
 using Google.Protobuf;
 using Grpc.Core;
 
@@ -115,7 +116,8 @@ internal sealed class RestoreCommand : ClientCommand
             : await ReadAsync(archive, call, steps, cancellation);
         if (call.Get(_dryRun))
         {
-            server.Answer(RestoreOutput.Plan(present.Revision, await Task.Run(target.Describe, cancellation), target.Archived, back));
+            DatabaseStatus status = await Task.Run(target.Describe, cancellation);
+            server.Answer(RestoreOutput.Plan(present.Revision, status, target.Archived, back, call.Get(_exact)));
             return;
         }
 
@@ -168,8 +170,9 @@ internal sealed class RestoreCommand : ClientCommand
         {
             // From here on it is certain to stay as it is.
             await prepared.DisposeAsync();
+            long known = prepared.Header.Revision;
             string kept = back?.Kept is { } place
-                ? $"; the old ones are in {place}\nto go back: {GoBack(call, back, prepared.Header.Revision)}"
+                ? $"; the old ones are in {place}\nto go back: {GoBack(call, back, known)}\n{back.MayLackAfter(known)}"
                 : "";
             throw new CommandFailedException(
                 ExitCodes.Error,

@@ -15,12 +15,16 @@ internal static class RestoreOutput
     /// <param name="target">The state to restore.</param>
     /// <param name="source">Where in an archive it is from; null for a file.</param>
     /// <param name="back">Where the present state would be kept; null for nowhere.</param>
-    public static Answer Plan(long presentRevision, DatabaseStatus target, ArchivedSnapshot? source, IWayBack? back) => new()
+    /// <param name="isExact">Whether leases and their keys would be replaced too.</param>
+    public static Answer Plan(long presentRevision, DatabaseStatus target, ArchivedSnapshot? source, IWayBack? back, bool isExact) => new()
     {
         Simple = output =>
         {
             output.WriteLine(
                 $"would replace revision {GoText.Number(presentRevision)} by revision {GoText.Number(target.Revision)}{(target.Time is { } time ? $" of {TimeText(time)}" : "")}, with {CountText(target.TotalKey)}");
+            output.WriteLine(isExact
+                ? "leases and their keys, such as locks, would be replaced too"
+                : "live leases and their keys would be kept, and the snapshot's leased keys would not be revived (see --exact)");
             output.WriteLine(back?.Plan ?? "the present state would not be kept");
         },
         Json = json => json.Object(null, () =>
@@ -29,11 +33,17 @@ internal static class RestoreOutput
             json.Text("time", target.Time is { } time ? TimeText(time) : "");
             json.Number("keys", target.TotalKey, always: true);
             json.Number("revision_before", presentRevision);
+            json.Bool("exact", isExact, always: true);
             WriteSource(json, source);
         }),
         Table = () => new TextTable(
-            ["revision", "time", "keys", "present revision"],
-            [[GoText.Number(target.Revision), target.Time is { } time ? TimeText(time) : "", GoText.Number(target.TotalKey), GoText.Number(presentRevision)]]),
+            ["revision", "time", "keys", "present revision", "exact"],
+            [
+                [
+                    GoText.Number(target.Revision), target.Time is { } time ? TimeText(time) : "", GoText.Number(target.TotalKey),
+                    GoText.Number(presentRevision), GoText.Bool(isExact),
+                ],
+            ]),
     };
 
     /// <summary>What a restore has done.</summary>
