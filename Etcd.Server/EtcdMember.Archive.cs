@@ -28,7 +28,8 @@ internal sealed partial class EtcdMember
             Others = () => Members.Where(m => m.Id != MemberId).Select(m => (m.Id, _peers.ActiveFor(m.Id))),
             Files = _host.Files,
             LogFolder = _recovered.Wal.Directory,
-            Bookmark = new ArchiveBookmark(_host.Files, _settings.Folders.Member, _options.Archive.Name, _recovered.IsNew),
+            Bookmark = new ArchiveBookmark(
+                _host.Files, _settings.Folders.Member, _options.Archive.Name, _recovered.IsNew, _archiveAbandoned.Token),
             Export = ExportAsync,
             Hashes = _upkeep.Hashes,
             Clock = _clock,

@@ -111,7 +111,7 @@ internal readonly record struct PieceName(LogIndex First, LogIndex Last, long Re
 /// that was not written, and a log that ends from one that has lost its end.
 /// </summary>
 /// <param name="Index">The last archived entry.</param>
-/// <param name="Second">No later entry was committed before this second, in Unix time.</param>
+/// <param name="Second">No later entry was committed before this second, in Unix time; zero if that was not confirmed.</param>
 /// <param name="Age">For how many seconds the lineage has been archived, by monotonic clocks. Setting a clock does not change it.</param>
 internal readonly record struct MarkName(LogIndex Index, long Second, long Age)
 {
@@ -120,9 +120,10 @@ internal readonly record struct MarkName(LogIndex Index, long Second, long Age)
 
     private const long SecondsPerHour = 3600;
 
-    /// <summary>Whether this mark is needed beside the next: retention needs one per hour of age, and readers those around a clock change.</summary>
-    public bool IsMilestoneBefore(MarkName next) =>
-        Age / SecondsPerHour != next.Age / SecondsPerHour || (Second != 0 && Math.Abs(next.Second - Second) > SkewSecondsMax);
+    /// <summary>Whether an hour of age ends, or the time leaps, between this mark and the next. Retention and readers need such marks.</summary>
+    public bool IsFarFrom(MarkName next) =>
+        Age / SecondsPerHour != next.Age / SecondsPerHour
+        || (Second != 0 && next.Second != 0 && Math.Abs(next.Second - Second) > SkewSecondsMax);
 
     public static bool TryParse(string name, out MarkName parsed)
     {
@@ -146,11 +147,18 @@ internal readonly record struct MarkName(LogIndex Index, long Second, long Age)
 /// <summary>The names of tags: empty objects directly in a timeline's folder.</summary>
 internal static class TagNames
 {
+    /// <summary>The lineage split from an earlier one, whose end is not part of its history.</summary>
+    public const string Fork = "fork";
+
+    private const string PredecessorPrefix = "after-";
     private const string LineagePrefix = "lineage-";
     private const string ConflictPrefix = "conflict-";
 
     /// <summary>The timeline belongs to this <see cref="Archive.Lineage"/>.</summary>
     public static string Lineage(TimelineName id) => LineagePrefix + id;
+
+    /// <summary>The timeline follows this one in its lineage.</summary>
+    public static string Predecessor(TimelineName name) => PredecessorPrefix + name;
 
     /// <summary>This member reaches the timeline and can write to it.</summary>
     public static string Member(MemberId id) => string.Create(CultureInfo.InvariantCulture, $"member-{id.Value:x16}");
@@ -160,6 +168,9 @@ internal static class TagNames
 
     public static TimelineName? LineageIn(IEnumerable<string> tags) =>
         TimelineName.TryParse(First(tags, LineagePrefix), out TimelineName id) ? id : null;
+
+    public static TimelineName? PredecessorIn(IEnumerable<string> tags) =>
+        TimelineName.TryParse(First(tags, PredecessorPrefix), out TimelineName name) ? name : null;
 
     public static LogIndex? ConflictIn(IEnumerable<string> tags) =>
         Hex.TryParse(First(tags, ConflictPrefix), out ulong from) ? new LogIndex(from) : null;

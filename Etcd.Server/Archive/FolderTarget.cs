@@ -17,7 +17,9 @@ internal sealed class FolderTarget(IFileSystem files, string folder, string writ
     private readonly string _ownExtension = "." + writer + PartExtension;
 
     /// <inheritdoc/>
-    public bool HasRoot() => files.DirectoryExists(PathOf(""));
+    public ArchiveRoot FindRoot() => !files.DirectoryExists(PathOf("")) ? ArchiveRoot.Missing
+        : Environment.GetLogicalDrives().Contains(PathOf("")) ? ArchiveRoot.MountPoint
+        : ArchiveRoot.Present;
 
     /// <inheritdoc/>
     public void CreateRoot() => files.CreateDirectoryDurably(PathOf(""));

@@ -14,8 +14,8 @@ internal interface IArchiveTarget : IDisposable
     /// <summary>As <see cref="List(string)"/>, but only the names that sort after <paramref name="after"/>.</summary>
     IReadOnlyList<string> List(string folder, string after) => [.. List(folder).Where(name => string.CompareOrdinal(name, after) > 0)];
 
-    /// <summary>Whether the archive's root exists. <see cref="Write"/> never creates it: its volume may just not be mounted.</summary>
-    bool HasRoot() => true;
+    /// <summary>Looks for the archive's root. <see cref="Write"/> never creates it: its volume may just not be mounted.</summary>
+    ArchiveRoot FindRoot() => ArchiveRoot.Present;
 
     /// <summary>Creates the archive's root.</summary>
     void CreateRoot()
@@ -31,4 +31,14 @@ internal interface IArchiveTarget : IDisposable
 
     /// <summary>Deletes an object, if it exists.</summary>
     void Delete(string name);
+}
+
+/// <summary>What is at the place of an archive. The names are stored in members' bookmarks.</summary>
+internal enum ArchiveRoot
+{
+    Missing,
+    Present,
+
+    /// <summary>The root of a volume. Unmounting it leaves an empty local folder.</summary>
+    MountPoint,
 }

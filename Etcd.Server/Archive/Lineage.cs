@@ -23,6 +23,9 @@ internal sealed record Lineage(TimelineName Id, IReadOnlyList<Timeline> Timeline
     /// <summary>Whether it is, or once was, a backup.</summary>
     public bool WasRestorable => Timelines.Any(static t => t.WasRestorable);
 
+    /// <inheritdoc cref="TagNames.Fork"/>
+    public bool IsFork => Timelines.Any(static t => t.Tags.Contains(TagNames.Fork));
+
     /// <summary>The latest time in its names that is not after a limit.</summary>
     public long LastSecondUpTo(long limit) => Timelines.Max(t => t.LastSecondUpTo(limit));
 

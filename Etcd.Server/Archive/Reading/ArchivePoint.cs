@@ -17,7 +17,7 @@ internal readonly record struct ArchivePoint
     /// <summary>The name of the only timeline to look in; null for any.</summary>
     public string? Timeline { get; init; }
 
-    /// <summary>The lineage of the cluster that asks; null if there is no such cluster, or it has none in this archive.</summary>
+    /// <summary>The lineage of the cluster that asks; null if there is no such cluster, or it has no archive.</summary>
     public TimelineName? Lineage { get; init; }
 
     public bool IsEnd => Revision == 0 && Second == 0;

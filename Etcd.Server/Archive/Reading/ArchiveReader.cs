@@ -12,6 +12,9 @@ namespace Etcd.Server.Archive.Reading;
 /// <param name="run">Runs work in the background, which makes it faster.</param>
 internal sealed class ArchiveReader(IArchiveTarget target, IFileSystem files, TimeProvider clock, Action<Action> run)
 {
+    /// <summary>For polling the ends of timelines.</summary>
+    public TimelineTails Tails => field ??= new(target);
+
     /// <summary>Later times in the archive are in the future, so a wrong clock gave them.</summary>
     public long Horizon => clock.GetUtcNow().ToUnixTimeSeconds() + MarkName.SkewSecondsMax;
 
@@ -73,7 +76,10 @@ internal sealed class ArchiveReader(IArchiveTarget target, IFileSystem files, Ti
 
                 isFound = true;
                 tell(timeline.Name.ToString());
-                if (i > 0 && timeline.States is [var first, ..] && first.Index > timelines[i - 1].LastIndex)
+                // Retention deletes the oldest first.
+                if (i > 0 && TagNames.PredecessorIn(timeline.Tags) is { } before && timelines.All(t => t.Name != before))
+                    Report($"timeline {before} is missing in the archive");
+                else if (i > 0 && timeline.States is [var first, ..] && first.Index > timelines[i - 1].LastIndex)
                     tell($"  the archive has nothing between revisions {timelines[i - 1].LastRevision} and {first.Revision}");
 
                 string path = Path.Combine(Path.GetFullPath(folder), "verify-" + timeline.Name);

@@ -86,16 +86,17 @@ internal sealed class PointRestore(ReadingParts parts, ArchivePoint point, long 
         using var search = new TimeSearch(replay, start.State, point.Second, horizon);
         search.Run();
         bool isAtEnd = !search.HasNextWrite && replay is { Damage: null, RestoredAt: null };
-        if (search.IsProven(start.Timeline) || (isAtEnd && PointSearch.IsOpenEnded(start.Lineage, start.Timeline)))
+        bool isDisputed = search.IsDisputed(start.Timeline);
+        if (!isDisputed && (search.IsProven(start.Timeline) || (isAtEnd && PointSearch.IsOpenEnded(start.Lineage, start.Timeline))))
         {
             last = search.Last;
             return search.TakeState();
         }
 
         last = null;
-        _failure ??= !search.HasNextWrite ? EndedEarly(start, replay) : new IOException(
-            $"the archive cannot tell whether revision {search.Revision + 1} was written before {point}: a member's clock was wrong, or a "
-            + $"member of etcd took the write. Revision {search.Revision} was; restore by revision instead");
+        _failure ??= !search.HasNextWrite && !isDisputed ? EndedEarly(start, replay) : new IOException(
+            $"the archive cannot tell which revision was the newest at {point}: a member's clock was wrong, or a member of etcd took writes. "
+            + $"Restore by revision instead; the doubt is around revision {search.Revision}");
         return null;
     }
 

@@ -7,6 +7,8 @@ namespace Etcd.Server.Archive.Reading;
 /// <param name="horizon">Later times are in the future, so a wrong clock gave them.</param>
 internal sealed class PointSearch(ArchivePoint point, long horizon)
 {
+    private const string OfAsker = " of the running cluster";
+
     /// <summary>Finds the lineage, and its timelines that have the point, best first.</summary>
     /// <exception cref="IOException">No timeline has the point, or it is not clear which cluster is meant.</exception>
     public (Lineage Lineage, Timeline[] Timelines) Find(IReadOnlyList<Lineage> all)
@@ -22,7 +24,9 @@ internal sealed class PointSearch(ArchivePoint point, long horizon)
                 : throw Lacks([named], " in that timeline");
         }
 
-        Lineage lineage = all.FirstOrDefault(l => l.Id == point.Lineage) is { } own ? OwnOrEarlier(own, all) : Only(all, all, "");
+        Lineage lineage = all.FirstOrDefault(l => l.Id == point.Lineage) is { } own
+            ? OwnOrEarlier(own, all)
+            : Only([.. all.Where(l => !MayBeCopyOfAsker(l))], all, all.Any(MayBeCopyOfAsker) ? OfAsker : "");
         Timeline[] found = [.. lineage.Timelines.Reverse().Where(t => Has(lineage, t))];
         return found.Length > 0 ? (lineage, found) : throw Lacks(lineage.Timelines);
     }
@@ -39,19 +43,26 @@ internal sealed class PointSearch(ArchivePoint point, long horizon)
     /// <summary>The refusal of the point, with what can be restored instead.</summary>
     public IOException Lacks(IEnumerable<Timeline> timelines, string scope = "") => new(
         $"the archive does not have {point}{scope}; it has "
-        + string.Join(", and ", timelines.Where(static t => t.LastIndex != default).Select(Describe)));
+        + string.Join(",\n  and ", timelines.Where(static t => t.LastIndex != default).Select(Describe)));
 
     /// <summary>A cluster's history includes that of a cluster that it replaced, but never that of a copy that ran beside it.</summary>
     private Lineage OwnOrEarlier(Lineage own, IReadOnlyList<Lineage> all) => Spans(own)
         ? own
-        : Only([.. all.Where(l => l.Id != own.Id && Precedes(l, own))], all, all.Count > 1 ? " of the running cluster" : "");
+        : Only([.. all.Where(l => !own.IsFork && Precedes(l, own))], all, all.Count > 1 ? OfAsker : "");
 
     private Lineage Only(IReadOnlyList<Lineage> among, IReadOnlyList<Lineage> all, string scope)
     {
         if (among.LastOrDefault(Spans) is not { } found)
             throw Lacks(all.SelectMany(static l => l.Timelines), scope);
 
-        Lineage[] rivals = [.. all.Where(l => (among.Contains(l) && Spans(l)) || (l.Id != point.Lineage && MayBeOriginal(l, found)))];
+        // An open end is only an assumption, which any cluster that ran later puts in doubt.
+        long end = found.LastSecondUpTo(horizon);
+        Lineage[] rivals =
+        [
+            .. all.Where(l => (among.Contains(l) && Spans(l))
+                || (l.Id != point.Lineage && MayBeOriginal(l, found))
+                || (point.Second > end && Began(l) < point.Second && !Precedes(l, found))),
+        ];
         return rivals.Length == 1 ? found : throw new IOException(
             $"{point} is ambiguous: several clusters wrote to this archive, such as a restored copy or one that restarted empty. Choose a timeline:"
             + string.Concat(rivals.Select(l => "\n  " + Describe(l.Timelines.LastOrDefault(t => Has(l, t)) ?? l.Newest))));
@@ -91,6 +102,9 @@ internal sealed class PointSearch(ArchivePoint point, long horizon)
     /// <summary>A cluster that began while an older one still ran is probably a copy of it.</summary>
     private bool MayBeOriginal(Lineage original, Lineage copy) =>
         (Began(original) <= Began(copy) || Began(original) > horizon) && !Precedes(original, copy);
+
+    private bool MayBeCopyOfAsker(Lineage lineage) =>
+        point.Lineage is { } asker && lineage.Id.ClusterId == asker.ClusterId && lineage.Id.Began > asker.Began;
 
     /// <summary>The last sign of life; null if it had a wrong clock.</summary>
     private long? Ended(Lineage lineage)

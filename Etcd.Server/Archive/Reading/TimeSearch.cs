@@ -19,8 +19,9 @@ internal sealed class TimeSearch(TimelineReplay replay, StateName start, long se
 
     private StateExport? _kept;
 
-    // The latest time before the second.
+    // The latest time before the second, and the last entry up to Last that has a time.
     private long _clock = start.Second;
+    private LogIndex _lastTimed;
 
     // Among the entries after Last: the first with a credible time that is not before the second, and the first that changes keys.
     private (LogIndex Index, long Second)? _later;
@@ -59,6 +60,7 @@ internal sealed class TimeSearch(TimelineReplay replay, StateName start, long se
                 : time == 0 && isNext && revision == before)
             {
                 (Last, Revision, _clock) = (entry.Index, revision, Math.Max(_clock, time));
+                _lastTimed = isBefore ? entry.Index : _lastTimed;
                 (_later, _nextWrite, _isContradicted) = (null, null, false);
                 continue;
             }
@@ -86,6 +88,19 @@ internal sealed class TimeSearch(TimelineReplay replay, StateName start, long se
                 || (timeline.IsUnmarked && replay.Damage is null && timeline.Pieces.Any(p => p.Last < next && Covers(p.Second))));
 
         bool Covers(long time) => time >= second && time <= horizon;
+    }
+
+    /// <summary>Whether the leader's marks and the entries' own times clearly disagree about which side of the second an entry is on.</summary>
+    /// <param name="timeline">The timeline.</param>
+    public bool IsDisputed(Timeline timeline)
+    {
+        MarkName[] marks = [.. timeline.Marks.Where(m => IsCredible(m.Second))];
+        long notBefore = marks.LastOrDefault(m => m.Index < _lastTimed).Second;
+        if (notBefore >= second && notBefore > _clock + MarginSeconds)
+            return true;
+
+        return _later is var (index, time) && (HasNextWrite || replay.RestoredAt is not null)
+            && marks.FirstOrDefault(m => m.Index >= index).Second is > 0 and var notAfter && notAfter < Math.Min(second, time - MarginSeconds);
     }
 
     /// <summary>Hands over the state at <see cref="Last"/>; null if the log must be applied again to get it.</summary>

@@ -13,6 +13,8 @@ namespace Etcd.Server.Archive.Reading;
 /// <param name="tell">Receives a line for each revision that was checked.</param>
 internal sealed class TimelineVerification(ReadingParts parts, Timeline timeline, string path, Action<string> tell) : IDisposable
 {
+    private const string UnderWay = "; if the leader is still uploading it, verify again later";
+
     private TimelineReplay? _replay;
     private int _loaded;
 
@@ -25,7 +27,7 @@ internal sealed class TimelineVerification(ReadingParts parts, Timeline timeline
         if (timeline.States is not [var first, ..]
             || (timeline.Marks.Any(m => m.Index < first.Index) && timeline.Pieces.Any(p => p.Last < first.Index)))
         {
-            parts.Damaged($"{timeline.Name.States} lacks the full state that the log begins with");
+            parts.Damaged($"{timeline.Name.States} lacks the full state that the log begins with{(timeline.WasRestorable ? "" : UnderWay)}");
         }
 
         foreach (StateName state in timeline.States)
@@ -36,7 +38,7 @@ internal sealed class TimelineVerification(ReadingParts parts, Timeline timeline
 
         tell($"revision {_replay!.Store.CurrentRevision}: the end of the log");
         if (isLast && _replay.RestoredAt is not null)
-            parts.Damaged($"a restore into the running cluster ended timeline {timeline.Name}, and the restored state is missing");
+            parts.Damaged($"a restore into the running cluster ended timeline {timeline.Name}, and the restored state is missing{UnderWay}");
     }
 
     /// <inheritdoc/>

@@ -11,8 +11,9 @@ internal sealed class ArchiveBookmark
 {
     private const string FileName = "archive";
 
-    private readonly FolderTarget _folder;
+    private readonly Func<FolderTarget> _openFolder;
     private readonly string _place;
+    private readonly CancellationToken _closed;
     private volatile string _lineage = "";
     private string _saved = "";
 
@@ -21,34 +22,52 @@ internal sealed class ArchiveBookmark
     /// <param name="folder">The member's folder.</param>
     /// <param name="place">The value of --archive.</param>
     /// <param name="isNewLog">Whether the member's log has just been created, so that a lineage in the file is not its own.</param>
-    public ArchiveBookmark(IFileSystem files, string folder, string place, bool isNewLog)
+    /// <param name="closed">Cancelled before the member gives up its folder.</param>
+    public ArchiveBookmark(IFileSystem files, string folder, string place, bool isNewLog, CancellationToken closed)
     {
-        _folder = new FolderTarget(files, folder, "new");
+        _closed = closed;
+        _openFolder = () => new FolderTarget(files, folder, "new");
         _place = Path.TrimEndingDirectorySeparator(place);
-        if (_folder.Read(FileName) is not { } content || Encoding.UTF8.GetString(content).Split('\n', 2) is not [var lineage, var seen])
+        using FolderTarget member = _openFolder();
+        if (member.Read(FileName) is not { } content
+            || Encoding.UTF8.GetString(content).Split('\n', 3) is not [var lineage, var root, var seen])
+        {
             return;
+        }
 
         _lineage = isNewLog ? "" : lineage;
-        HasSeenRoot = seen == _place;
+        Root = seen == _place && Enum.TryParse(root, out ArchiveRoot kind) ? kind : ArchiveRoot.Missing;
     }
 
     /// <summary>The lineage of this member's log; null until it has seen a state of it in the archive. Any thread.</summary>
     public TimelineName? Lineage => TimelineName.TryParse(_lineage, out TimelineName id) ? id : null;
 
-    public bool HasSeenRoot { get; private set; }
+    /// <summary>What the member last saw at the archive's place.</summary>
+    public ArchiveRoot Root { get; private set; }
 
-    /// <summary>Notes that the root exists, and the lineage.</summary>
-    public void Save(TimelineName? lineage)
+    public void Save(ArchiveRoot root)
     {
-        HasSeenRoot = true;
-        _lineage = lineage?.ToString() ?? "";
-        string content = _lineage + "\n" + _place;
+        Root = root;
+        Save();
+    }
+
+    public void Save(TimelineName lineage)
+    {
+        _lineage = lineage.ToString();
+        Save();
+    }
+
+    private void Save()
+    {
+        _closed.ThrowIfCancellationRequested();
+        string content = $"{_lineage}\n{Root}\n{_place}";
         if (content == _saved)
             return;
 
         try
         {
-            _folder.Write(FileName, Encoding.UTF8.GetBytes(content));
+            using FolderTarget member = _openFolder();
+            member.Write(FileName, Encoding.UTF8.GetBytes(content));
             _saved = content;
         }
         catch (FileSystemException e) when (e.Error == FileSystemError.NoSpace)

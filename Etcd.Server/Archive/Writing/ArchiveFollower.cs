@@ -24,11 +24,12 @@ internal sealed class ArchiveFollower(ArchiveParts parts, ArchiveView view)
         return true;
     }
 
-    /// <summary>The usual case, for one request.</summary>
+    /// <summary>The usual case, for one request. A full look each hour keeps the view's listings short for a stop or a takeover.</summary>
     private bool IsStillWritten()
     {
         if (_seen is not var (timeline, mark) || parts.Switched.Oldest is not null
-            || Timeline.ReadMarks(parts.Target, timeline, mark.Index) is not [.., var newest] || newest == mark)
+            || Timeline.ReadMarks(parts.Target, timeline, mark.Index) is not [.., var newest]
+            || newest == mark || mark.IsFarFrom(newest))
         {
             return false;
         }

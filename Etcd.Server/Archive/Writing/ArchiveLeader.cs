@@ -13,6 +13,7 @@ internal sealed class ArchiveLeader(ArchiveParts parts, ArchiveView view, Retent
     private IReadOnlyList<Lineage> _listed = [];
     private Task? _confirmed;
     private Lineage? _lineage;
+    private bool _isFork;
     private Task<StateExport>? _export;
     private TimelineWriter? _timeline;
 
@@ -116,17 +117,19 @@ internal sealed class ArchiveLeader(ArchiveParts parts, ArchiveView view, Retent
         if (own is { IsApart: true } || (export is null && own?.CanContinue(parts.Target, out _) != true))
             return false;
 
-        if (TryContinue(own) || TryBeginAtRestore())
-            return true;
+        if (!TryContinue(own) && export is not null && !TryBeginAtRestore())
+        {
+            using StateExport state = export();
+            Begin(NameOf(state), state);
+        }
 
-        using StateExport state = export!();
-        Begin(NameOf(state), state);
-        return true;
+        return _timeline is not null;
     }
 
     /// <summary>Continues the member's timeline, or else chooses the lineage of a new one.</summary>
     private bool TryContinue(OwnLineage? own)
     {
+        _isFork = own is { IsApart: true };
         if (own is null)
         {
             _lineage = parts.Bookmark.Lineage is { } id ? new Lineage(id, []) : null;
@@ -138,8 +141,12 @@ internal sealed class ArchiveLeader(ArchiveParts parts, ArchiveView view, Retent
         }
 
         _lineage = own.IsApart ? null : own.Lineage;
-        parts.Bookmark.Save(_lineage?.Id);
-        parts.Switched.ReleaseThrough(own.NewestState);
+        if (!own.IsApart)
+        {
+            parts.Bookmark.Save(own.Lineage.Id);
+            parts.Switched.ReleaseThrough(own.NewestState);
+        }
+
         if (own.Last.Name == _deadEnd)
             return false;
 
@@ -152,7 +159,7 @@ internal sealed class ArchiveLeader(ArchiveParts parts, ArchiveView view, Retent
         }
 
         if (TagNames.LineageIn(own.Last.Tags) is null)
-            Tag(own.Last.Name, own.Lineage);
+            Tag(own.Last.Name, TagNames.Lineage(own.Lineage.Id));
 
         var copy = new LogCopy(parts, own.Last);
         _timeline = new TimelineWriter(parts, view, copy, own.Lineage, own.Last);
@@ -168,7 +175,7 @@ internal sealed class ArchiveLeader(ArchiveParts parts, ArchiveView view, Retent
         try
         {
             // Earlier seconds belong to the timeline before, whatever the clock of the restore's entry said.
-            long marked = _lineage?.Timelines.LastOrDefault(static t => t.Marks.Count > 0)?.Marks[^1].Second ?? 0;
+            long marked = _lineage?.Marks.LastOrDefault(static m => m.Second != 0).Second ?? 0;
             Begin(NameOf(state) with { Second = Math.Max(restore.Second, marked) }, state);
             return true;
         }
@@ -189,7 +196,12 @@ internal sealed class ArchiveLeader(ArchiveParts parts, ArchiveView view, Retent
         Lineage lineage = _lineage ?? new Lineage(name, []);
         _timeline = new TimelineWriter(parts, view, new LogCopy(parts, name, first), lineage, existing: null);
         sweep.NoteAttempt(name);
-        Tag(name, lineage);
+        Tag(name, TagNames.Lineage(lineage.Id));
+        if (lineage.WasRestorable)
+            Tag(name, TagNames.Predecessor(lineage.Current.Name));
+        else if (_isFork)
+            Tag(name, TagNames.Fork);
+
         Timeline.Begin(parts.Target, name);
         // Before the state, so that a log that is gone fails early.
         _timeline.CopyLog();
@@ -231,7 +243,7 @@ internal sealed class ArchiveLeader(ArchiveParts parts, ArchiveView view, Retent
         return toNextSecond < parts.Options.Interval ? toNextSecond : parts.Options.Interval;
     }
 
-    private void Tag(TimelineName timeline, Lineage lineage) => parts.Target.Write($"{timeline}/{TagNames.Lineage(lineage.Id)}", default);
+    private void Tag(TimelineName timeline, string tag) => parts.Target.Write($"{timeline}/{tag}", default);
 
     private bool Leads() => parts.Node.LeadsIn == term;
 

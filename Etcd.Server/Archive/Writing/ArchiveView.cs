@@ -1,47 +1,41 @@
-using Etcd.Server.Primitives;
-
 namespace Etcd.Server.Archive.Writing;
 
-/// <summary>
-/// Lists a cluster's timelines from their newest state on. A month of log has tens of thousands of objects, and S3 lists a thousand per request.
-/// </summary>
+/// <summary>A member's view of its cluster's timelines. It refuses a root that has vanished, so that no backup goes to the wrong disk.</summary>
 internal sealed class ArchiveView(ArchiveParts parts)
 {
-    private readonly Dictionary<TimelineName, LogIndex> _from = [];
+    private readonly TimelineTails _tails = new(parts.Target);
 
     /// <summary>All lineages with this cluster's id.</summary>
     /// <param name="createsRoot">Whether to create a root that this member has never seen.</param>
     /// <exception cref="IOException">The root has vanished, or the archive cannot be read.</exception>
     public IReadOnlyList<Lineage> Lineages(bool createsRoot)
     {
-        if (!parts.Target.HasRoot())
+        ArchiveRoot root = parts.Target.FindRoot();
+        switch (parts.Bookmark.Root, root)
         {
-            if (parts.Bookmark.HasSeenRoot)
-            {
-                parts.Status.Lost();
-                throw new DirectoryNotFoundException(
-                    $"the archive's folder {parts.Place.Name} has vanished; mount it again, or create it to start a full copy");
-            }
-
-            if (!createsRoot)
+            case (ArchiveRoot.Missing, ArchiveRoot.Missing) when !createsRoot:
                 return [];
-
-            parts.Target.CreateRoot();
+            case (ArchiveRoot.Missing, ArchiveRoot.Missing):
+                parts.Target.CreateRoot();
+                root = ArchiveRoot.Present;
+                break;
+            case (_, ArchiveRoot.Missing):
+                throw Vanished("has vanished; mount it again, or create it");
+            case (ArchiveRoot.MountPoint, ArchiveRoot.Present) when parts.Target.List("").Count == 0:
+                throw Vanished("is no longer mounted; mount it again, or put any file into it");
+            default:
+                break;
         }
 
-        parts.Bookmark.Save(parts.Bookmark.Lineage);
-        return Lineage.Of(Timeline.NamesIn(parts.Target).Where(name => name.ClusterId == parts.Owner.ClusterId).Select(Read));
+        parts.Bookmark.Save(root);
+        return _tails.Lineages(parts.Owner.ClusterId);
     }
 
-    public Timeline Read(TimelineName name)
-    {
-        LogIndex from = _from.GetValueOrDefault(name);
-        var timeline = Timeline.Read(parts.Target, name, from);
-        // What seems to be missing may now be part of a joined piece that begins earlier.
-        if (from != default && (timeline.End?.Last != timeline.LastIndex || timeline.Marks.Count == 0))
-            timeline = Timeline.Read(parts.Target, name);
+    public Timeline Read(TimelineName name) => _tails.Read(name);
 
-        _from[name] = timeline.SinceNewestState().FirstOrDefault().First;
-        return timeline;
+    private DirectoryNotFoundException Vanished(string how)
+    {
+        parts.Status.Lost();
+        return new DirectoryNotFoundException($"the archive's folder {parts.Place.Name} {how} to start a full copy");
     }
 }

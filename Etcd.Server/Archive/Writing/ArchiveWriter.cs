@@ -110,7 +110,8 @@ internal sealed class ArchiveWriter
                 EndTrouble();
 
             // Often, to notice soon that this member leads.
-            return _parts.Node.Leader.IsNone ? _parts.Options.Interval / 20 : _parts.Options.Interval;
+            MemberId leader = _parts.Node.Leader;
+            return leader.IsNone || leader == _parts.Owner.Member ? _parts.Options.Interval / 20 : _parts.Options.Interval;
         }
 
         _leader ??= new ArchiveLeader(_parts, _view, _sweep, _term);

@@ -20,29 +20,33 @@ internal sealed class MarkWriter(ArchiveParts parts, TimelineName timeline, long
     private long _agedAt = parts.Clock.GetTimestamp();
     private long _grewAt = parts.Clock.GetTimestamp();
 
+    // Whether the last mark is not the first with a time for its index.
+    private bool _isRepeat;
+
     /// <summary>Whether a new mark would say more than the last one.</summary>
     public bool IsDue => last is not { } mark || mark.Index != parts.Node.Applied
         || Math.Abs(parts.Now - mark.Second) >= (parts.Place.IsS3 && parts.Clock.GetElapsedTime(_grewAt) > QuietAfter ? QuietSecondsOnS3 : 1);
 
     /// <summary>Writes a mark.</summary>
     /// <param name="index">The last archived entry.</param>
-    /// <param name="second">A second before which no later entry was committed; null to claim no more time than the last mark.</param>
-    public void Write(LogIndex index, long? second = null)
+    /// <param name="second">A second before which no later entry was committed; zero if none is known.</param>
+    public void Write(LogIndex index, long second = 0)
     {
+        if (index == last?.Index && (second == 0 || second == last.Value.Second))
+            return;
+
         long now = parts.Clock.GetTimestamp();
         TimeSpan step = parts.Clock.GetElapsedTime(_agedAt, now);
         (_age, _agedAt) = (_age + (step < StepMax ? step : StepMax), now);
-        var mark = new MarkName(index, second ?? last?.Second ?? 0, (long)_age.TotalSeconds);
-        if ((mark.Index, mark.Second) == (last?.Index, last?.Second))
-            return;
-
+        var mark = new MarkName(index, second, (long)_age.TotalSeconds);
         parts.Target.Write(timeline.Marks + mark, default);
-        // The last mark of each index stays: it proves the quiet time before the next piece, even if that piece is lost.
+        // The first and the last time of each index stay. They bound when the entries around them were committed, even if those are lost.
         if (last is not { } before || before.Index != index)
             _grewAt = now;
-        else if (!before.IsMilestoneBefore(mark))
+        else if (before.Second == 0 || (_isRepeat && !before.IsFarFrom(mark)))
             parts.Target.Delete(timeline.Marks + before);
 
+        _isRepeat = last is { Second: not 0 } timed && timed.Index == index;
         last = mark;
     }
 }

@@ -78,16 +78,18 @@ internal static class Retention
     {
         long seconds = (long)period.TotalSeconds;
         long age = lineage.Age - seconds;
-        return lineage.Marks.LastOrDefault(m => m.Age <= age && m.Second <= now - seconds);
+        return lineage.Marks.LastOrDefault(m => m.Age <= age && m.Second != 0 && m.Second <= now - seconds);
     }
 
-    /// <summary>The marks before the horizon, and those inside joined pieces, except for milestones.</summary>
+    /// <summary>The marks before the horizon, and those inside joined pieces that add little to their neighbours.</summary>
     private static IEnumerable<string> SpareMarks(Timeline timeline, MarkName horizon)
     {
         HashSet<LogIndex> ends = [.. timeline.Pieces.Select(static p => p.Last), .. timeline.Pieces.Select(static p => new LogIndex(p.First.Value - 1))];
-        return timeline.Marks.Zip(timeline.Marks.Skip(1))
-            .Where(m => m.First.Age < horizon.Age || (!m.First.IsMilestoneBefore(m.Second) && !ends.Contains(m.First.Index)))
-            .Select(m => timeline.Name.Marks + m.First);
+        IReadOnlyList<MarkName> marks = timeline.Marks;
+        return marks.SkipLast(1)
+            .Where((mark, i) => mark.Age < horizon.Age
+                || (i > 0 && !ends.Contains(mark.Index) && !marks[i - 1].IsFarFrom(mark) && !mark.IsFarFrom(marks[i + 1])))
+            .Select(mark => timeline.Name.Marks + mark);
     }
 
     private static Deletion Whole(IArchiveTarget target, Timeline timeline, string reason) => new(

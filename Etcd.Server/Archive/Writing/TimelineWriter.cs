@@ -16,6 +16,7 @@ internal sealed class TimelineWriter : IDisposable
     private WrittenState? _written;
     private Confirmation? _confirmation;
     private long _bytesAtState;
+    private long? _stateAt;
     private long _copiedAt;
 
     /// <summary>Begins or continues a timeline.</summary>
@@ -46,9 +47,8 @@ internal sealed class TimelineWriter : IDisposable
         get
         {
             long bytes = _copy.Bytes - _bytesAtState;
-            // The distance in either direction: the last state's clock may have been ahead.
             return _written is null && (_state is not { } state
-                || (bytes > 0 && Math.Abs(_parts.Now - state.Second) >= _parts.Options.StateInterval.TotalSeconds)
+                || (bytes > 0 && AgeOf(state) >= _parts.Options.StateInterval)
                 || (bytes >= _parts.Options.StateAfterBytes && bytes >= _parts.Store.SizeInUseBytes));
         }
     }
@@ -89,7 +89,9 @@ internal sealed class TimelineWriter : IDisposable
             return false;
 
         _parts.Status.Archived(_copiedAt);
-        if (answered is { Applied.IsCompletedSuccessfully: true })
+        // After a long catch-up, the mark would make the newest entries' times look wrong.
+        if (answered is { Applied.IsCompletedSuccessfully: true }
+            && _parts.Clock.GetElapsedTime(answered.At).TotalSeconds < MarkName.SkewSecondsMax / 2)
         {
             _marks.Write(_copy.Last, answered.Second);
             _audit.CheckForeignPieces(answered.At);
@@ -112,7 +114,7 @@ internal sealed class TimelineWriter : IDisposable
     public void WriteState(StateName name, StateExport state, Func<bool> leads)
     {
         long began = _parts.Clock.GetTimestamp();
-        _bytesAtState = _copy.Bytes;
+        (_bytesAtState, _stateAt) = (_copy.Bytes, began);
         StateDescription description = StateCopy.Write(_parts.Target, Name, name, state, _parts.Options.PieceBytes, Meanwhile);
         _written = new WrittenState(
             name, description, began, StateHashes.AskAsync(_parts.Store, _parts.Hashes, state.Revision, state.CompactRevision, _parts.Stopping));
@@ -144,6 +146,10 @@ internal sealed class TimelineWriter : IDisposable
 
     /// <inheritdoc/>
     public void Dispose() => _copy.Dispose();
+
+    // Only an inherited state is judged by its name, whose clock may have been wrong in either direction.
+    private TimeSpan AgeOf(StateName state) =>
+        _stateAt is { } at ? _parts.Clock.GetElapsedTime(at) : TimeSpan.FromSeconds(Math.Abs(_parts.Now - state.Second));
 
     private bool CompleteState()
     {

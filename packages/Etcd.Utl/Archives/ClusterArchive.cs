@@ -26,9 +26,14 @@ internal sealed class ClusterArchive(ArchiveReader reader, ArchivePoint point, R
     {
         Lineage? own = await WaitAsync(point.ToString(), HasCaughtUp, BriefPatience, cancellation);
         if (own is not null && !HasCaughtUp(own))
-            throw new IOException($"the archive has not reached {point}: it ends at revision {EndOf(own).Revision}, and the leader's log says why");
+        {
+            throw new IOException(
+                $"the archive has not reached {point}: the leader cannot write it, has a slow clock or runs an older version. "
+                + $"The newest state in it is --to {EndOf(own).Revision}");
+        }
 
-        return await Task.Run(() => new ArchivedSnapshot(reader.Restore(point with { Lineage = own?.Id }, path, cancellation)), cancellation);
+        TimelineName? lineage = TimelineName.TryParse(cluster.Lineage ?? "", out TimelineName named) ? named : own?.Id;
+        return await Task.Run(() => new ArchivedSnapshot(reader.Restore(point with { Lineage = lineage }, path, cancellation)), cancellation);
     }
 
     /// <summary>How far the running cluster has written it; null if it never has.</summary>
@@ -67,8 +72,8 @@ internal sealed class ClusterArchive(ArchiveReader reader, ArchivePoint point, R
             : last.LastSecondUpTo(reader.Horizon) >= point.Second || (last.IsUnmarked && last.LastRevision >= cluster.Revision));
     }
 
-    private Lineage? FindOwn() => reader.Lineages()
-        .Where(l => cluster.Lineage is { } name ? l.Id.ToString() == name : l.Id.ClusterId == cluster.Id)
+    private Lineage? FindOwn() => reader.Tails.Lineages(cluster.Id)
+        .Where(l => l.WasRestorable && (cluster.Lineage is null || l.Id.ToString() == cluster.Lineage))
         .ToArray() is [var only] ? only : null;
 
     /// <summary>Returns the running cluster's lineage once it satisfies a condition or stops growing; null if there is none.</summary>

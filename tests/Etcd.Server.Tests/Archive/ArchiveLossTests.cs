@@ -60,6 +60,35 @@ public sealed class ArchiveLossTests
     }
 
     [Fact]
+    public void Nothing_is_written_to_the_empty_folder_that_an_unmount_leaves()
+    {
+        _archive.Empty();
+        _archive.IsMountPoint = true;
+        TestCluster cluster = _archive.Start();
+        _archive.Empty();
+        _archive.IsMountPoint = false;
+        cluster.Write();
+        cluster.Wait(20);
+
+        Assert.Empty(_archive.Objects());
+        Assert.Equal(double.PositiveInfinity, StatusOf(cluster[1]).RestorableAge);
+    }
+
+    [Fact]
+    public void A_slow_clock_causes_no_endless_full_copies()
+    {
+        TestCluster cluster = _archive.Start();
+        cluster.Write();
+        cluster[1].Stop();
+        cluster[1].Clock.Error = TimeSpan.FromDays(-3);
+        cluster[1].Boot();
+        for (int i = 0; i < 5; i++)
+            cluster.WriteAndWait();
+
+        Assert.Equal(2, Assert.Single(_archive.Reader().List()).States.Count);
+    }
+
+    [Fact]
     public void The_restorable_age_grows_while_the_archive_is_away()
     {
         TestCluster cluster = _archive.Start(3);

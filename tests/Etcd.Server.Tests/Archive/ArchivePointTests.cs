@@ -143,6 +143,74 @@ public sealed class ArchivePointTests
         Assert.Contains("clock was wrong", _archive.Refusal(during), StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(60)]
+    [InlineData(-60)]
+    public void A_time_is_refused_where_a_follower_and_the_leader_disagree(int minutes)
+    {
+        TestCluster cluster = _archive.Start(3);
+        long before = cluster.WriteAndWait();
+        cluster.Idle(hours: 3);
+        cluster.Wait(2);
+        DateTimeOffset written = _archive.Clock.GetUtcNow();
+        TestMember follower = cluster.Running.First(m => m != cluster.Leader);
+        follower.Clock.Error = TimeSpan.FromMinutes(minutes);
+        cluster.Finish(follower.Put("k"));
+        cluster.Wait(5);
+        cluster.Idle(hours: 3);
+
+        Assert.Contains("clock was wrong", _archive.Refusal(ArchivePoint.At(written.AddMinutes(minutes / 2))), StringComparison.Ordinal);
+        Assert.Equal(before, _archive.RevisionAt(ArchivePoint.At(written.AddMinutes(-90))));
+        Assert.Equal(before + 1, _archive.RevisionAt(ArchivePoint.At(written.AddMinutes(90))));
+    }
+
+    [Fact]
+    public void A_timeline_without_marks_holds_only_until_another_cluster_begins()
+    {
+        long last = _archive.Start().WriteAndWait();
+        foreach (string path in _archive.Objects().Where(path => _archive.Disk.ReadAll(path).Length == 0).ToArray())
+            _archive.Disk.DeleteFile(path);
+
+        ArchivePoint quiet = _archive.Now;
+        _archive.Start();
+        _archive.Clock.Advance(TimeSpan.FromMinutes(5));
+
+        Assert.Equal(last, _archive.RevisionAt(quiet));
+        Assert.Contains("is ambiguous", _archive.Refusal(_archive.Now), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_verification_misses_no_timeline_between_two_others()
+    {
+        TestCluster cluster = _archive.Start();
+        byte[] snapshot = _archive.SnapshotAt(ArchivePoint.End);
+        cluster.RestoreLive(snapshot);
+        cluster.RestoreLive(snapshot);
+        cluster.Wait(3);
+        TimelineName middle = _archive.Reader().List()[1].Name;
+        _archive.Disk.DeleteTree($"{SharedDisk.Folder}/{middle}");
+
+        Assert.Equal([$"timeline {middle} is missing in the archive"], _archive.Verify());
+    }
+
+    [Fact]
+    public void What_a_copy_wrote_while_the_original_was_stopped_is_not_the_originals_history()
+    {
+        TestCluster cluster = _archive.Start();
+        cluster[1].Stop();
+        SimDisk original = cluster[1].Disk.Crash(CrashKind.NothingUnsynced);
+        cluster[1].Crash();
+        cluster[1].Boot();
+        cluster.WriteAndWait("copy");
+        ArchivePoint drill = _archive.Now;
+        cluster[1].Stop();
+        cluster[1].Disk = original;
+        cluster[1].Boot();
+        cluster.Wait(3);
+
+        _archive.Refusal(drill with { Lineage = cluster[1].Member.ArchiveWriter!.Lineage });
+    }
+
     [Fact]
     public void A_cluster_on_a_copy_of_the_data_directory_does_not_mix_into_the_original()
     {

@@ -23,6 +23,8 @@ internal sealed class SharedDisk
     /// <summary>The start of the current second.</summary>
     public ArchivePoint Now => ArchivePoint.At(Clock.GetUtcNow());
 
+    public bool IsMountPoint { get; set; }
+
     /// <summary>Whether no member reaches it.</summary>
     public bool IsAway { get; set; }
 
@@ -102,7 +104,7 @@ internal sealed class SharedDisk
 
         public IReadOnlyList<string> List(string folder) => Run(() => Target.List(folder));
 
-        public bool HasRoot() => Run(() => Target.HasRoot());
+        public ArchiveRoot FindRoot() => Run(() => place.IsMountPoint ? ArchiveRoot.MountPoint : Target.FindRoot());
 
         public void CreateRoot() => Run(() =>
         {
