@@ -125,6 +125,7 @@ public sealed class EtcdElection
                 await leadership.ProclaimAsync(value, cancellation).ConfigureAwait(false);
             if (!_line.IsFront(look.Others, own.Revision))
                 await own.WaitAsync(_line, cancellation).ConfigureAwait(false);
+            own.MonitorAsHolder(_line);
             return leadership;
         }
         catch

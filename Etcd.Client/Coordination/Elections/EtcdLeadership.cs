@@ -26,7 +26,6 @@ public sealed class EtcdLeadership : IAsyncDisposable
         _session = session;
         _key = key;
         _modRevision = modRevision;
-        key.Monitor();
     }
 
     /// <summary>The leader's key.</summary>

@@ -1,8 +1,8 @@
 namespace Etcd.Client;
 
 /// <summary>
-/// Reports the loss of a <see cref="LineKey"/> that is deleted or replaced while its session lives. Runs until the key is lost or the monitor is
-/// disposed of. An outage is no loss: the session's TTL decides that.
+/// Reports the loss of a <see cref="LineKey"/> that is deleted, replaced or overtaken while its session lives. Runs until the key is lost or
+/// the monitor is disposed of. An outage is no loss: the session's TTL decides that.
 /// </summary>
 internal sealed class KeyMonitor : IDisposable
 {
@@ -14,13 +14,15 @@ internal sealed class KeyMonitor : IDisposable
 
     private readonly EtcdSession _session;
     private readonly LineKey _own;
+    private readonly Line? _heldIn;
     private readonly CancellationTokenSource _stopped = new();
     private readonly ITimer _start;
 
-    public KeyMonitor(EtcdSession session, LineKey own)
+    public KeyMonitor(EtcdSession session, LineKey own, Line? heldIn)
     {
         _session = session;
         _own = own;
+        _heldIn = heldIn;
         _start = session.Time.CreateTimer(static monitor => _ = ((KeyMonitor)monitor!).RunAsync(), this, StartDelay, Timeout.InfiniteTimeSpan);
     }
 
@@ -73,13 +75,23 @@ internal sealed class KeyMonitor : IDisposable
         {
             try
             {
-                return await _own.FindAsync(cancellation).ConfigureAwait(false);
+                return await ConfirmAsync(cancellation).ConfigureAwait(false);
             }
             catch (EtcdException e) when (e.IsTransient || _session.Time.GetElapsedTime(started) < _session.TimeToLive)
             {
                 await backoff.WaitAsync(RetryDelayMax, cancellation).ConfigureAwait(false);
             }
         }
+    }
+
+    // A restore can revive an earlier holder and leave this key as it was, back when it was waiting.
+    private async Task<EtcdHeader?> ConfirmAsync(CancellationToken cancellation)
+    {
+        EtcdHeader? seen = await _own.FindAsync(cancellation).ConfigureAwait(false);
+        if (seen is null || _heldIn is null || await _heldIn.IsFrontAsync(_own.Revision, cancellation).ConfigureAwait(false))
+            return seen;
+        _own.Lose("a restore revived an earlier holder");
+        return null;
     }
 
     /// <returns>True if the key is gone or replaced; false if it must be read again.</returns>

@@ -25,6 +25,11 @@ internal sealed class Line(IEtcdClient client, EtcdRange before, int places = 1,
     /// <summary>Whether a key created at this revision is at the front.</summary>
     public bool IsFront(EtcdRangeResult look, long revision) => look.Items.Count(item => item.CreateRevision < revision) < places;
 
+    /// <summary>Asks the store whether a key created at this revision is at the front.</summary>
+    public async ValueTask<bool> IsFrontAsync(long revision, CancellationToken cancellation) => places == 1
+        ? await FindLastAsync(revision, cancellation).ConfigureAwait(false) is null
+        : (await ReadOlderAsync(revision, cancellation).ConfigureAwait(false)).Items.Count < places;
+
     /// <summary>Whether a key of the range is in this line.</summary>
     public bool Contains(EtcdKey key) => !isFlat || key.Span[before.Start.Length..].IndexOf((byte)'/') < 0;
 
@@ -84,15 +89,17 @@ internal sealed class Line(IEtcdClient client, EtcdRange before, int places = 1,
     // New keys always join at the back, so the set of keys ahead can only shrink.
     private async ValueTask WaitForPlaceAsync(long revision, CancellationToken cancellation)
     {
-        var older = new EtcdRangeOptions { MaxCreateRevision = revision - 1, KeysOnly = true };
         bool done = false;
         while (!done)
         {
-            EtcdRangeResult found = await client.Kv.GetRangeAsync(before, older, cancellation).ConfigureAwait(false);
+            EtcdRangeResult found = await ReadOlderAsync(revision, cancellation).ConfigureAwait(false);
             HashSet<EtcdKey> left = [.. found.Items.Select(item => item.Key)];
             done = left.Count < places || await ShrinksAsync(left, found.Header, cancellation).ConfigureAwait(false);
         }
     }
+
+    private ValueTask<EtcdRangeResult> ReadOlderAsync(long revision, CancellationToken cancellation) =>
+        client.Kv.GetRangeAsync(before, new EtcdRangeOptions { MaxCreateRevision = revision - 1, KeysOnly = true }, cancellation);
 
     /// <returns>False if the history that would show it was compacted.</returns>
     private async ValueTask<bool> ShrinksAsync(HashSet<EtcdKey> left, EtcdHeader seen, CancellationToken cancellation)

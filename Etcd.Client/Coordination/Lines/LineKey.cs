@@ -66,7 +66,14 @@ internal sealed class LineKey(EtcdSession session, EtcdKey key, IDisposable? hol
     }
 
     /// <summary>Makes <see cref="LostToken"/> follow the created key, not only the session.</summary>
-    public void Monitor() => _monitor ??= new KeyMonitor(session, this);
+    public void Monitor() => _monitor ??= new KeyMonitor(session, this, heldIn: null);
+
+    /// <summary>Makes <see cref="LostToken"/> follow the key and its place at the front of the line.</summary>
+    public void MonitorAsHolder(Line line)
+    {
+        _monitor?.Dispose();
+        _monitor = new KeyMonitor(session, this, line);
+    }
 
     /// <summary>Whether a stored key is still this one. Its value may have changed.</summary>
     public bool Matches(EtcdKeyValue? stored) => stored?.CreateRevision == Revision && stored.Lease == session.LeaseId;

@@ -11,10 +11,10 @@ public sealed class EtcdLock : IAsyncDisposable
     private readonly LineKey _key;
     private int _released;
 
-    internal EtcdLock(LineKey key)
+    internal EtcdLock(LineKey key, Line line)
     {
         _key = key;
-        key.Monitor();
+        key.MonitorAsHolder(line);
         Telemetry.LocksHeldChanged(1);
     }
 

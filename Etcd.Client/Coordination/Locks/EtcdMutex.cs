@@ -61,7 +61,7 @@ public sealed class EtcdMutex
             LineLook look = await own.CreateAsync(EtcdCompare.NotExists(_key), default, _line.Look(), cancellation).ConfigureAwait(false);
             if (!_line.IsFront(look.Others, own.Revision))
                 await own.WaitAsync(_line, cancellation).ConfigureAwait(false);
-            return new EtcdLock(own);
+            return new EtcdLock(own, _line);
         }
         catch
         {
@@ -81,9 +81,9 @@ public sealed class EtcdMutex
             EtcdCompare nobody = EtcdCompare.CreateRevision(_range).EqualTo(0);
             LineLook look = await own.CreateAsync(nobody, default, _line.Look(), cancellation).ConfigureAwait(false);
             if (own.Revision != 0 && _line.IsFront(look.Others, own.Revision))
-                return new EtcdLock(own);
+                return new EtcdLock(own, _line);
             if (look.Others.Items is [{ } first] && !_line.Contains(first.Key) && await TryJoinAsync(own, cancellation).ConfigureAwait(false))
-                return new EtcdLock(own);
+                return new EtcdLock(own, _line);
         }
         catch
         {
@@ -99,7 +99,7 @@ public sealed class EtcdMutex
     private async ValueTask<bool> TryJoinAsync(LineKey own, CancellationToken cancellation)
     {
         await own.CreateAsync(EtcdCompare.NotExists(_key), default, _line.Look(), cancellation).ConfigureAwait(false);
-        if (await _line.FindLastAsync(own.Revision, cancellation).ConfigureAwait(false) is not null)
+        if (!await _line.IsFrontAsync(own.Revision, cancellation).ConfigureAwait(false))
             return false;
         await own.RequireAsync(cancellation).ConfigureAwait(false);
         return true;

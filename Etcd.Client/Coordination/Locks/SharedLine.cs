@@ -18,11 +18,11 @@ internal sealed class SharedLine(EtcdSession session, EtcdKey folder, Line line)
         {
             LineLook look = await own.CreateAsync(EtcdCompare.NotExists(key), default, line.Look(), cancellation).ConfigureAwait(false);
             if (line.IsFront(look.Others, own.Revision))
-                return new EtcdLock(own);
+                return new EtcdLock(own, line);
             if (wait)
             {
                 await own.WaitAsync(line, cancellation).ConfigureAwait(false);
-                return new EtcdLock(own);
+                return new EtcdLock(own, line);
             }
         }
         catch
