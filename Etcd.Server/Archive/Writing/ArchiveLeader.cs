@@ -158,9 +158,6 @@ internal sealed class ArchiveLeader(ArchiveParts parts, ArchiveView view, Retent
             return false;
         }
 
-        if (TagNames.LineageIn(own.Last.Tags) is null)
-            Tag(own.Last.Name, TagNames.Lineage(own.Lineage.Id));
-
         var copy = new LogCopy(parts, own.Last);
         _timeline = new TimelineWriter(parts, view, copy, own.Lineage, own.Last);
         ArchiveLog.Continued(parts.Logger, own.Last.Name.ToString(), copy.Last.Next.Value);

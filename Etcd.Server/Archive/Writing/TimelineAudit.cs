@@ -9,8 +9,9 @@ namespace Etcd.Server.Archive.Writing;
 /// <param name="parts">The member.</param>
 /// <param name="view">The archive.</param>
 /// <param name="copy">The copy of the log.</param>
+/// <param name="lineage">The timeline's lineage.</param>
 /// <param name="inherited">The pieces that the timeline had when this member took it over.</param>
-internal sealed class TimelineAudit(ArchiveParts parts, ArchiveView view, LogCopy copy, IEnumerable<PieceName> inherited)
+internal sealed class TimelineAudit(ArchiveParts parts, ArchiveView view, LogCopy copy, TimelineName lineage, IEnumerable<PieceName> inherited)
 {
     // A follower needs up to two audit intervals to notice a new timeline.
     private const double GraceIntervals = 2.5;
@@ -41,6 +42,10 @@ internal sealed class TimelineAudit(ArchiveParts parts, ArchiveView view, LogCop
             ArchiveLog.Lost(parts.Logger, $"timeline {timeline.Name} was {(timeline.Conflict is null ? "deleted" : "written by two clusters")}");
             return false;
         }
+
+        // An older version began the timeline, or the tag was deleted.
+        if (TagNames.LineageIn(timeline.Tags) is null)
+            parts.Target.Write($"{timeline.Name}/{TagNames.Lineage(lineage)}", default);
 
         // A deposed leader may have finished a newer one.
         if (timeline.States is [.., var newest] && newest.Index > state.Index)

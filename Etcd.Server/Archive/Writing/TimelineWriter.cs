@@ -29,7 +29,7 @@ internal sealed class TimelineWriter : IDisposable
     {
         (_parts, _copy, LineageId, _state) = (parts, copy, lineage.Id, existing?.States[^1]);
         _marks = new MarkWriter(parts, copy.Timeline, lineage.Age, existing?.Marks is [.., var mark] ? mark : null);
-        _audit = new TimelineAudit(parts, view, copy, existing?.Pieces ?? []);
+        _audit = new TimelineAudit(parts, view, copy, lineage.Id, existing?.Pieces ?? []);
         _copiedAt = parts.Clock.GetTimestamp();
     }
 
