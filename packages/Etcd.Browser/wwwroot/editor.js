@@ -1,10 +1,12 @@
-// Blazor sends an editor's whole text with every input event, so the events of a long text are throttled. The first one passes at once,
+// Blazor sends an editor's whole text with every event, so the events of a long text are throttled. The first input passes at once,
 // because it tells the server that there is an edit to protect. The last one is delivered before anything can save the text.
 const longText = 32 * 1024;
 const pauseMs = 500;
 
 let pause = 0;
 let unsent = null;
+
+const isLongEditor = element => element.matches("textarea.editor") && element.value.length > longText;
 
 function flush() {
     const editor = unsent;
@@ -25,7 +27,7 @@ function finishEdit() {
 
 // These capture on the window, so they run before Blazor's listeners.
 addEventListener("input", e => {
-    if (!e.target.matches("textarea.editor") || e.target.value.length <= longText) {
+    if (!isLongEditor(e.target)) {
         return;
     }
 
@@ -41,5 +43,7 @@ addEventListener("pointerdown", finishEdit, true);
 addEventListener("keydown", e => {
     if (e.key === "Enter" && (e.ctrlKey || e.metaKey)) {
         finishEdit();
+    } else if (isLongEditor(e.target)) {
+        e.stopPropagation();
     }
 }, true);
