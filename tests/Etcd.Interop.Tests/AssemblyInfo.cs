@@ -1,5 +1,5 @@
 using Etcd.Interop.Tests;
 
 // See Alone.
-[assembly: CollectionBehavior(MaxParallelThreads = 4)]
+[assembly: CollectionBehavior(MaxParallelThreads = 5)]
 [assembly: TestCollectionOrderer(typeof(ClustersFirst))]

@@ -9,7 +9,11 @@ namespace Etcd.Interop.Tests;
 public sealed class ClustersInTurn
 {
     public const string Name = "clusters in turn";
+
+    /// <summary>A second queue beside the first, for transcripts: they mostly wait, and start over after an unexpected election.</summary>
+    public const string Transcripts = "cluster transcripts";
 }
 
 /// <summary>See <see cref="LongestFirst"/>.</summary>
-public sealed class ClustersFirst() : LongestFirst(ClustersInTurn.Name, nameof(Comparison.OwnTranscriptTests), nameof(Comparison.OwnDocumentedTranscriptTests));
+public sealed class ClustersFirst() : LongestFirst(
+    ClustersInTurn.Name, ClustersInTurn.Transcripts, nameof(Comparison.OwnTranscriptTests), nameof(Comparison.OwnDocumentedTranscriptTests));

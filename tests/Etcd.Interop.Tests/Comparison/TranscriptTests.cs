@@ -109,7 +109,7 @@ public sealed class OwnDocumentedTranscriptTests : TranscriptTests
 
 /// <summary>Clusters of this project's server.</summary>
 [Trait("Category", "CI")]
-[Collection(ClustersInTurn.Name)]
+[Collection(ClustersInTurn.Transcripts)]
 public sealed class OwnClusterTranscriptTests : TranscriptTests
 {
     public static TheoryData<string> OfClusters => [.. Transcript.Names.Where(n => Transcript.Read(n).Members > 1)];
@@ -132,7 +132,7 @@ public sealed class OwnEtcdctlTranscriptTests : TranscriptTests
 
 /// <summary>This project's etcdctl, which asks clusters of this project's server.</summary>
 [Trait("Category", "CI")]
-[Collection(ClustersInTurn.Name)]
+[Collection(ClustersInTurn.Transcripts)]
 public sealed class OwnEtcdctlClusterTranscriptTests : TranscriptTests
 {
     [Theory]
@@ -170,7 +170,7 @@ public sealed class OwnEtcdctlOfOriginalTranscriptTests : TranscriptTests
 
 /// <summary>This project's etcdctl, which asks clusters of the original.</summary>
 [Trait("Category", "CI")]
-[Collection(ClustersInTurn.Name)]
+[Collection(ClustersInTurn.Transcripts)]
 public sealed class OwnEtcdctlOfOriginalClusterTranscriptTests : TranscriptTests
 {
     public static IEnumerable<TheoryDataRow<string>> OfClusters => OwnEtcdctlOfOriginalTranscriptTests.Rows(static t => t.Members > 1);
