@@ -17,6 +17,7 @@ internal sealed class LogEnd : IDisposable
     private const int Bytes = 20;
     private readonly byte[] _buffer = new byte[Bytes];
     private IDataFile? _file;
+    private LogIndex _noted;
 
     private LogEnd(IDataFile? file) => _file = file;
 
@@ -49,9 +50,10 @@ internal sealed class LogEnd : IDisposable
     public static LogEnd Open(IFileSystem files, string folder)
     {
         string path = Path.Combine(folder, FileName);
+        LogIndex noted = Read(files, folder);
         try
         {
-            return new LogEnd(files.Open(path, files.FileExists(path) ? FileOpenMode.ReadWrite : FileOpenMode.CreateNew));
+            return new LogEnd(files.Open(path, files.FileExists(path) ? FileOpenMode.ReadWrite : FileOpenMode.CreateNew)) { _noted = noted };
         }
         catch (FileSystemException)
         {
@@ -64,6 +66,17 @@ internal sealed class LogEnd : IDisposable
     /// <param name="index">The last entry that is committed and durable in the log.</param>
     public void Note(LogIndex index)
     {
+        // After a crash, a member starts from the log's commit index, which may be behind this record.
+        if (index > _noted)
+            Write(index);
+    }
+
+    /// <summary>Withdraws the record, before the end of the log is rewritten.</summary>
+    public void Clear() => Write(default);
+
+    private void Write(LogIndex index)
+    {
+        _noted = index;
         Magic.CopyTo(_buffer);
         BinaryPrimitives.WriteUInt64LittleEndian(_buffer.AsSpan(8), index.Value);
         BinaryPrimitives.WriteUInt32LittleEndian(_buffer.AsSpan(16), Crc32C.Append(0, _buffer.AsSpan(0, 16)));

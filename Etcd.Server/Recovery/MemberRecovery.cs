@@ -223,7 +223,7 @@ internal static class MemberRecovery
     private static RecoveredMember Force(RecoveredMember member)
     {
         // The log may now end earlier than before.
-        member.End.Note(default);
+        member.End.Clear();
         (RecoveredLog log, ForcedCluster what) = ForcedCluster.Rewrite(member.Wal, member.Id, member.Log);
         return member with { Log = log, Forced = what };
     }

@@ -55,6 +55,10 @@ public sealed class UncommittedTests : IDisposable
     public async Task A_write_that_the_member_knew_to_be_committed_needs_no_choice()
     {
         CrashAfter(Put, isNoted: true);
+        // A restart without a quorum gets only as far as the log's commit index.
+        using (var end = LogEnd.Open(OsFileSystem.Instance, Path.Combine(Data, "member", "store")))
+            end.Note(new LogIndex(3));
+
         await Utl.SucceedAsync(Save);
         Assert.Equal("2", await SavedRevisionAsync());
     }
