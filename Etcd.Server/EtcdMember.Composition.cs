@@ -47,7 +47,7 @@ internal sealed partial class EtcdMember
         _recovered = recovered;
         _starts = bootstrap.Starts ?? new FirstStarts(host.Files, settings.Folders.Member, !_options.UnsafeNoFsync);
         _starts.TakePart();
-        NameIfRestored();
+        NameNewHistory(bootstrap.Self);
         _cluster = new ClusterState(recovered.ClusterId);
         Ids = new RequestIds(recovered.Id, _clock.GetUtcNow());
         Leases = new LeaseManager(_clock, settings.Leases);
@@ -71,7 +71,8 @@ internal sealed partial class EtcdMember
         _peers = host.Connect(
             new PeerIdentity(recovered.Id, recovered.ClusterId, [.. _options.InitialAdvertisePeerUrls.Select(u => u.Text)], _options.ClaimedVersion)
             {
-                Incarnations = new Incarnations(recovered.Id, _starts, _cluster, StopAsOutsider, _log),
+                Incarnations = new Incarnations(
+                    recovered.Id, _starts, _cluster, [.. bootstrap.KnownPeers.Select(static p => p.Member)], StopAsOutsider, _log),
             },
             () => _removed.TrySetResult());
         StoreException? damage = recovered.InstallInto(_machine);
@@ -182,13 +183,14 @@ internal sealed partial class EtcdMember
         _recovered = recovered with { Log = recovered.Log with { Entries = [] } };
     }
 
-    /// <summary>A restored snapshot begins a new history, usually under the old IDs. Its term is 1 until the first election.</summary>
-    private void NameIfRestored()
+    /// <summary>Names the first starts that are announced to nobody. They too begin a new history, usually under the old IDs.</summary>
+    private void NameNewHistory(MemberBootstrap self)
     {
-        if (_recovered.Log is { HardState.Term.Value: 1, Snapshot.Configuration.Voters.Count: > 1 }
-            && _starts.Incarnations().Count == 0 && _starts.Announced().Count == 0)
-        {
+        bool isSoleFounder = _recovered.IsNew && self.InitialMembers.Count == 1;
+        // The term of a restored snapshot is 1 until the first election.
+        bool isRestored = _recovered.Log is { HardState.Term.Value: 1, Snapshot.Configuration.Voters.Count: > 0 }
+            && _starts.Incarnations().Count == 0 && _starts.Announced().Count == 0;
+        if (isSoleFounder || isRestored)
             _starts.Remember([new(_recovered.Id, $"{_clock.GetUtcNow().UtcTicks:x}")]);
-        }
     }
 }

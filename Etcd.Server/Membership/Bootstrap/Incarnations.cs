@@ -20,10 +20,10 @@ internal sealed class Incarnations : IIncarnations
     private readonly MemberId _self;
     private readonly FirstStarts _starts;
     private readonly ClusterState _cluster;
+    private readonly IReadOnlyList<MemberId> _joined;
     private readonly Action<ClusterStartException> _stop;
     private readonly ILogger _logger;
     private readonly ConcurrentDictionary<MemberId, string> _known;
-    private readonly Dictionary<MemberId, string> _announced;
     private readonly HashSet<MemberId> _refused = [];
     private readonly Lock _gate = new();
     private int _hasNews;
@@ -32,18 +32,21 @@ internal sealed class Incarnations : IIncarnations
     /// <param name="self">This member.</param>
     /// <param name="starts">Stores the incarnations.</param>
     /// <param name="cluster">The members.</param>
+    /// <param name="joined">The members that this one has just joined, which its log may not have yet.</param>
     /// <param name="stop">Is called with each refusal once the remaining voters are no quorum.</param>
     /// <param name="logger">The logger.</param>
-    public Incarnations(MemberId self, FirstStarts starts, ClusterState cluster, Action<ClusterStartException> stop, ILogger logger)
+    public Incarnations(
+        MemberId self, FirstStarts starts, ClusterState cluster, IReadOnlyList<MemberId> joined, Action<ClusterStartException> stop,
+        ILogger logger)
     {
         _self = self;
         _starts = starts;
         _cluster = cluster;
+        _joined = joined;
         _stop = stop;
         _logger = logger;
         _known = new(starts.Incarnations().Where(static known => IsValid(known.Value)));
-        // Older releases recorded only announcements.
-        _announced = _known.GetOrAdd(self, Unnamed) == Unnamed ? starts.Announced() : [];
+        _known.TryAdd(self, Unnamed);
     }
 
     /// <inheritdoc/>
@@ -58,6 +61,9 @@ internal sealed class Incarnations : IIncarnations
         if (Parse(header) is not [{ Member: var peer }, ..] claims)
             return true;
 
+        // After --force-new-cluster, a removed ID may live on in another cluster. Having heard of it does not make a peer part of that one.
+        ClusterState.Snapshot now = _cluster.Current;
+        claims.RemoveAll(claim => claim.Member != peer && now.Removed.Contains(claim.Member));
         lock (_gate)
         {
             if (claims.Find(claim => Contradicts(claim, peer)) is { } conflict)
@@ -67,9 +73,13 @@ internal sealed class Incarnations : IIncarnations
             }
 
             _refused.Remove(peer);
+            // Only members are believed: another cluster may still dial this URL.
+            if (now.Removed.Contains(peer) || (now.Find(peer) is null && !_joined.Contains(peer)))
+                return true;
+
             foreach (Claim claim in claims)
             {
-                if (_known.TryAdd(claim.Member, _announced.GetValueOrDefault(claim.Member, claim.Name)))
+                if (_known.TryAdd(claim.Member, claim.Name))
                     _hasNews = 1;
             }
         }
@@ -97,7 +107,7 @@ internal sealed class Incarnations : IIncarnations
 
     private bool Contradicts(Claim claim, MemberId peer)
     {
-        string? known = _known.GetValueOrDefault(claim.Member) ?? _announced.GetValueOrDefault(claim.Member);
+        string? known = _known.GetValueOrDefault(claim.Member);
         if (known is null || claim.Name == Unnamed)
             return false;
 

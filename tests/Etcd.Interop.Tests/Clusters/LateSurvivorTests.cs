@@ -70,14 +70,39 @@ public sealed class LateSurvivorTests : IAsyncLifetime
         string backup = Survivor.DataFolder + ".db";
         await Survivor.TerminateAsync(Token);
         await UtlAsync("snapshot", "save", backup, "--data-dir", Survivor.DataFolder, "--uncommitted=include");
-        await RecreateAsync(400, member => UtlAsync(
-            "snapshot", "restore", backup, "--data-dir", member.DataFolder, "--name", member.Name, "--initial-cluster", member.InitialCluster,
-            "--initial-cluster-token=test", "--initial-advertise-peer-urls", member.Place.PeerUrl));
+        await RecreateAsync(400, member => RestoreAsync(backup, member));
         await _cluster.MakeLeaderAsync(Lost[0], Token);
         await _cluster.MakeLeaderAsync(Lost[1], Token);
         await Survivor.LaunchAsync();
         await RequireStopAsync();
     }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_survivor_recognizes_a_sole_founder_that_was_wiped_or_restored(bool isRestored)
+    {
+        ClusterMember founder = Lost[0];
+        string backup = founder.DataFolder + ".db";
+        await Task.WhenAll(_cluster.Members.Select(m => m.KillAsync(Token)));
+        founder.Wipe();
+        founder.InitialCluster = $"{founder.Name}={founder.Place.PeerUrl}";
+        await founder.StartAsync(Token);
+        await AddAgainAsync(Survivor, [founder]);
+
+        await founder.KillAsync(Token);
+        await UtlAsync("snapshot", "save", backup, "--data-dir", founder.DataFolder, "--uncommitted=include");
+        founder.Wipe();
+        if (isRestored)
+            await RestoreAsync(backup, founder);
+
+        await founder.StartAsync(Token);
+        Assert.Contains("once with --force-new-cluster", (await Survivor.Process.WaitForExitAsync(Token)).Output, StringComparison.Ordinal);
+    }
+
+    private static Task<string> RestoreAsync(string backup, ClusterMember member) => UtlAsync(
+        "snapshot", "restore", backup, "--data-dir", member.DataFolder, "--name", member.Name, "--initial-cluster", member.InitialCluster,
+        "--initial-cluster-token=test", "--initial-advertise-peer-urls", member.Place.PeerUrl);
 
     private static async Task<string> UtlAsync(params string[] words)
     {

@@ -24,6 +24,8 @@ public sealed class IncarnationsTests
     [InlineData("2=a", "2=-", true)] // Migrated to etcd and back.
     [InlineData("2=-", "3=c,2=a", true)]
     [InlineData("2=a", "2=a,1=x", true)]
+    [InlineData("4=d,2=b", "2=a", true)] // A stranger is not believed.
+    [InlineData("5=e,2=b", "2=a", false)] // A member that the log does not have yet is.
     [InlineData("2=a", "a later format", true)]
     public void A_peer_is_refused_if_it_contradicts_an_earlier_one(string earlier, string later, bool isAdmitted)
     {
@@ -31,19 +33,22 @@ public sealed class IncarnationsTests
         Assert.Equal(isAdmitted, Start().Admits(later));
     }
 
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public void Announcements_count_only_in_a_directory_of_an_older_release(bool isOlder)
+    [Fact]
+    public void An_announced_start_is_no_incarnation()
     {
-        Starts.Answer(new FirstStartQuestion(new MemberId(2), "a"), isEmpty: true, isKnown: false);
-        if (!isOlder)
-        {
-            Starts.Begin(new MemberId(1), "own");
-            Starts.TakePart();
-        }
+        Starts.Answer(new FirstStartQuestion(new MemberId(2), "abandoned"), isEmpty: true, isKnown: false);
+        Assert.True(Start().Admits("2=b"));
+        Assert.Equal("1=-,2=b", Start().Header);
+    }
 
-        Assert.Equal(!isOlder, Start().Admits("2=b"));
+    [Fact]
+    public void A_removed_member_is_refused_only_for_its_own_claim_and_is_not_believed()
+    {
+        Start().Admits("5=e");
+        Incarnations member = Start(new MemberId(5));
+        Assert.False(member.Admits("5=other"));
+        member.Admits("5=e,2=b");
+        Assert.True(member.Admits("2=a,5=other"));
     }
 
     [Fact]
@@ -58,10 +63,10 @@ public sealed class IncarnationsTests
         Assert.Equal("1=-,2=a", Start().Header);
     }
 
-    private Incarnations Start()
+    private Incarnations Start(params MemberId[] removed)
     {
         var cluster = new ClusterState(7);
-        cluster.Replace([.. Enumerable.Range(1, 3).Select(i => new Member(new MemberId((ulong)i), [], false, "", []))], [], null, null);
-        return new Incarnations(new MemberId(1), Starts, cluster, _ => _isStopped = true, NullLogger.Instance);
+        cluster.Replace([.. Enumerable.Range(1, 3).Select(i => new Member(new MemberId((ulong)i), [], false, "", []))], [.. removed], null, null);
+        return new Incarnations(new MemberId(1), Starts, cluster, [new MemberId(5)], _ => _isStopped = true, NullLogger.Instance);
     }
 }
