@@ -22,7 +22,10 @@ internal sealed record Differences(IReadOnlyList<Difference> Keys, bool IsWhole)
 /// Finds the keys that differ between a revision and now. A short history is replayed, which is cheap however many keys there are. For a
 /// long one, the two states are compared: part of a history proves nothing, because the rest may undo it.
 /// </summary>
-internal sealed class DifferenceReader(EtcdClient client, KeyRanges readable)
+/// <param name="client">The client.</param>
+/// <param name="readable">The keys that the user may read.</param>
+/// <param name="comparedBytesMax">How much of the two states of a readable range is read before the comparison gives up.</param>
+internal sealed class DifferenceReader(EtcdClient client, KeyRanges readable, long comparedBytesMax = 256 * 1024 * 1024)
 {
     public const int KeysMax = 1000;
 
@@ -35,24 +38,32 @@ internal sealed class DifferenceReader(EtcdClient client, KeyRanges readable)
         var found = new List<Difference>();
         foreach (EtcdRange part in readable.Within(range))
         {
-            found.AddRange(await ReplayAsync(part, revision, cancellationToken) ?? await CompareAsync(part, revision, cancellationToken));
-            if (found.Count > KeysMax)
-                return new(found[..KeysMax], IsWhole: false);
+            Differences some = await ReplayAsync(part, revision, cancellationToken) is { } replayed
+                ? new(replayed, IsWhole: true)
+                : await CompareAsync(part, revision, cancellationToken);
+            found.AddRange(some.Keys);
+            if (!some.IsWhole || found.Count > KeysMax)
+                return new([.. found.Take(KeysMax)], IsWhole: false);
         }
 
         return new(found, IsWhole: true);
     }
 
-    /// <summary>Stops once there are more differences than are shown.</summary>
-    private async Task<List<Difference>> CompareAsync(EtcdRange range, long revision, CancellationToken cancellationToken)
+    private static int BytesOf(EtcdKeyValue? item) => item is null ? 0 : item.Key.Length + item.Value.Length;
+
+    /// <summary>Stops once there are more differences than are shown, or the byte budget is spent.</summary>
+    private async Task<Differences> CompareAsync(EtcdRange range, long revision, CancellationToken cancellationToken)
     {
         await using IAsyncEnumerator<EtcdKeyValue> past = List(revision), present = List(0);
         (bool hasPast, bool hasPresent) = (await past.MoveNextAsync(), await present.MoveNextAsync());
         var found = new List<Difference>();
-        while ((hasPast || hasPresent) && found.Count <= KeysMax)
+        long bytes = 0;
+        while ((hasPast || hasPresent) && found.Count <= KeysMax && bytes < comparedBytesMax)
         {
             int order = !hasPresent ? -1 : !hasPast ? 1 : past.Current.Key.CompareTo(present.Current.Key);
-            if (Difference.Between(order <= 0 ? past.Current : null, order >= 0 ? present.Current : null) is { } difference)
+            (EtcdKeyValue? then, EtcdKeyValue? now) = (order <= 0 ? past.Current : null, order >= 0 ? present.Current : null);
+            bytes += BytesOf(then) + BytesOf(now);
+            if (Difference.Between(then, now) is { } difference)
                 found.Add(difference);
 
             if (order <= 0)
@@ -62,7 +73,7 @@ internal sealed class DifferenceReader(EtcdClient client, KeyRanges readable)
                 hasPresent = await present.MoveNextAsync();
         }
 
-        return found;
+        return new(found, IsWhole: !hasPast && !hasPresent);
 
         IAsyncEnumerator<EtcdKeyValue> List(long at) =>
             client.Kv.ListAsync(range, new() { Revision = at }, cancellationToken).GetAsyncEnumerator(cancellationToken);

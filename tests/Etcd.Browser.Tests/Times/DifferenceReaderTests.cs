@@ -27,6 +27,9 @@ public sealed class DifferenceReaderTests
         Assert.True(left.IsWhole);
         Assert.Equal([new("0", "deleted"), new("5", "changed"), new Difference("z", "new")], left.Keys);
 
+        Differences first = await new DifferenceReader(client, KeyRanges.All, comparedBytesMax: 100).ReadAsync(EtcdRange.All, then, Cancel);
+        Assert.Equal((new Difference("0", "deleted"), false), (Assert.Single(first.Keys), first.IsWhole));
+
         async Task<long> PutAllAsync()
         {
             long revision = 0;
