@@ -176,7 +176,10 @@ internal sealed partial class EtcdMember
     private async Task CatchUpAsync()
     {
         if (Leader.IsNone || _peers.ActiveFor(Leader) is null)
+        {
+            LeadershipLog.NotCaughtUp(_log, MemberId.ToString(), "no leader is connected");
             return;
+        }
 
         try
         {
@@ -186,6 +189,7 @@ internal sealed partial class EtcdMember
         catch (Exception e) when (e is EtcdErrorException or OperationCanceledException)
         {
             // The others may be stopping too. Offline tools report the entries that remain uncommitted.
+            LeadershipLog.NotCaughtUp(_log, MemberId.ToString(), e is EtcdErrorException ? e.Message : "timed out");
         }
     }
 

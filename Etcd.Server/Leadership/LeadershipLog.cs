@@ -29,6 +29,9 @@ internal static partial class LeadershipLog
     [LoggerMessage(1033, LogLevel.Information, "leadership transfer finished")]
     public static partial void TransferFinished(ILogger log, string localMemberId, string oldLeaderMemberId, string newLeaderMemberId);
 
+    [LoggerMessage(1117, LogLevel.Warning, "failed to catch up before stopping; an offline backup of this member may lack acknowledged writes")]
+    public static partial void NotCaughtUp(ILogger log, string localMemberId, string reason);
+
     [LoggerMessage(1034, LogLevel.Information, "skipped leadership transfer")]
     public static partial void TransferSkipped(ILogger log, string localMemberId, string currentLeaderMemberId, string reason);
 

@@ -11,7 +11,7 @@ namespace Etcd.Server.Io.Os;
 /// </summary>
 internal static class DiskSync
 {
-    private const int EINTR = 4, EACCES = 13, EINVAL = 22, ENOTTY = 25, ENotSupportedMac = 45;
+    private const int EINTR = 4, EACCES = 13, EINVAL = 22, ENOTTY = 25, ENotSupportedMac = 45, ENotSupportedLinux = 95;
     private const int FullSyncMac = 51;
     private const int ReadOnlyCloseOnExecLinux = 0x80000, ReadOnlyCloseOnExecMac = 0x1000000;
 
@@ -49,7 +49,7 @@ internal static class DiskSync
         if (directory is not null)
             errno = Sync(directory);
 
-        if (errno is not (0 or EACCES or EINVAL))
+        if (errno is not (0 or EACCES or EINVAL) && errno != (OperatingSystem.IsLinux() ? ENotSupportedLinux : ENotSupportedMac))
             throw Failure(errno);
     }
 
@@ -69,6 +69,15 @@ internal static class DiskSync
     }
 
     private static int Sync(SafeFileHandle file)
+    {
+        int errno = SyncOnce(file);
+        while (errno == EINTR)
+            errno = SyncOnce(file);
+
+        return errno;
+    }
+
+    private static int SyncOnce(SafeFileHandle file)
     {
         // On macOS, only F_FULLFSYNC flushes the drive's cache, but not every file system supports it.
         if (OperatingSystem.IsMacOS() && ErrnoOf(Fcntl(file, FullSyncMac)) is not (EINVAL or ENOTTY or ENotSupportedMac) and int errno)

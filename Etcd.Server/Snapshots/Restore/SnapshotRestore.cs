@@ -136,8 +136,8 @@ internal static class SnapshotRestore
             throw new IOException($"wal-dir \"{options.EffectiveWalDir}\" exists");
     }
 
-    /// <summary>Whether a file of this size ends with a hash. A database that was copied from a data directory does not.</summary>
-    public static bool HasHash(long fileBytes) => fileBytes % SectorBytes == HashBytes;
+    /// <summary>Whether a file of this size has anything after its last page: a hash, or a damaged one.</summary>
+    public static bool HasTail(long fileBytes) => fileBytes % SectorBytes != 0;
 
     /// <summary>Compares a snapshot with the hash at its end.</summary>
     /// <param name="file">The snapshot.</param>
@@ -146,7 +146,7 @@ internal static class SnapshotRestore
     /// <exception cref="InvalidDataException">The hash is missing or another one.</exception>
     public static long CheckHash(IDataFile file, bool skip)
     {
-        bool hasHash = HasHash(file.Length);
+        bool hasHash = file.Length % SectorBytes == HashBytes;
         long length = hasHash ? file.Length - HashBytes : file.Length;
         if (skip)
             return length;

@@ -28,6 +28,7 @@ internal static class StateSalvage
     /// <param name="includes">Is given the entries after the commit index, if there are any, and decides whether to apply them.</param>
     /// <returns>The last entry included in the state.</returns>
     /// <exception cref="WalException">The member is running.</exception>
+    /// <exception cref="IOException">The log is that of another member.</exception>
     public static CheckpointMark Collect(
         IFileSystem files, MemberFolders folders, StateMachine state, Func<bool, StoreImport> newImport, Action published,
         Action<string> tell, Func<IReadOnlyList<Entry>, bool> includes)
@@ -36,7 +37,8 @@ internal static class StateSalvage
         if (hasLog)
             WriteAheadLog.RequireFree(files, folders.Wal);
 
-        CheckpointMark start = LoadState(files, folders, state, tell);
+        StoreFolder? store = OpenStore(files, folders, tell);
+        CheckpointMark start = LoadState(files, folders, store, state, tell);
         state.Prepared = new StoredStates(new PreparedFiles(files, folders.Snapshots), newImport);
         if (!hasLog)
         {
@@ -46,6 +48,7 @@ internal static class StateSalvage
 
         WalContent log = WriteAheadLog.ReadSound(
             files, folders.Wal, new WalSnapshotMark(start.Index, start.Term, null), out WalException? damage, out LogIndex origin);
+        MemberId self = RequireOwner(log, store, folders);
         if (start.Index < origin && log.Entries.Count > 0)
             tell($"the state at index {origin}, from which the log continues");
 
@@ -55,7 +58,6 @@ internal static class StateSalvage
             tell($"the log after index {end}{(end < known ? $", which had reached at least {known}" : "")}{(damage is null ? "" : ": " + damage.Message)}");
 
         LogIndex commit = known > log.HardState.Commit ? known : log.HardState.Commit;
-        MemberId self = log.Entries.Count > 0 ? MemberMetadata.Decode(log.Metadata.Span).Member : MemberId.None;
         CheckpointMark last = start;
         for (int i = 0; i < log.Entries.Count; i++)
         {
@@ -84,11 +86,11 @@ internal static class StateSalvage
         return last;
     }
 
-    private static CheckpointMark LoadState(IFileSystem files, MemberFolders folders, StateMachine state, Action<string> tell)
+    private static CheckpointMark LoadState(IFileSystem files, MemberFolders folders, StoreFolder? store, StateMachine state, Action<string> tell)
     {
         var snapshots = new SnapshotDirectory(files, folders.Snapshots);
         Snapshot? snapshot = snapshots.FindNewest();
-        if (OpenStore(files, folders, tell) is { Mark: { } mark } store && !(snapshot?.Index > mark.Index))
+        if (store is { Mark: { } mark } && !(snapshot?.Index > mark.Index))
         {
             state.LoadSound(store, tell);
             return mark;
@@ -113,6 +115,18 @@ internal static class StateSalvage
             state.Install(from, index, term);
             return new CheckpointMark(index, term);
         }
+    }
+
+    /// <summary>Returns the log's member; none if its metadata is lost.</summary>
+    private static MemberId RequireOwner(WalContent log, StoreFolder? store, MemberFolders folders)
+    {
+        if (log.Metadata.IsEmpty)
+            return MemberId.None;
+
+        var owner = MemberMetadata.Decode(log.Metadata.Span);
+        return store?.Owner is { } stored && stored != (owner.ClusterId, owner.Member)
+            ? throw new IOException($"the log in {folders.Wal} belongs to another member or cluster than {folders.Store}: check --wal-dir")
+            : owner.Member;
     }
 
     private static StoreFolder? OpenStore(IFileSystem files, MemberFolders folders, Action<string> tell)

@@ -65,7 +65,7 @@ internal sealed class EtcdDatabase : IDatabase
         EtcdDatabase database = Open(path, wait);
         try
         {
-            if (SnapshotRestore.HasHash(database._file.Length))
+            if (SnapshotRestore.HasTail(database._file.Length))
                 RequireHash(path);
 
             return database;

@@ -64,6 +64,7 @@ internal sealed class SnapshotSaveCommand : ConsoleCommand
 
         long total = state.Bytes;
         to.Write(state.Export.Pieces(), withHash: true, written => progress.Tell(written, total, "bytes"));
+        call.Terminal.Error.WriteLine($"Saved revision {state.Revision}");
     }
 
     private void SaveSound(Invocation call, string file)

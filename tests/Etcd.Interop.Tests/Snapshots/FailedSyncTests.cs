@@ -49,15 +49,27 @@ public sealed class FailedSyncTests : IAsyncLifetime
         Assert.Empty(Directory.GetFiles(_server.Folder, "backup*"));
     }
 
+    [Theory]
+    [InlineData("EINTR:when=1")]
+    [InlineData("EOPNOTSUPP")]
+    public async Task An_interrupted_or_unsupported_sync_of_the_directory_is_no_failure(string error)
+    {
+        CommandResult result = await InjectAsync(error, _server.Folder, [.. Ctl, "snapshot", "save", Backup]);
+        Assert.True(result.ExitCode == 0, result.ToString());
+    }
+
     private static void AssertFailed(string message, CommandResult result)
     {
         Assert.True(result.ExitCode != 0 && result.Stderr.Contains(message, StringComparison.Ordinal), result.ToString());
         Assert.DoesNotContain("saved", result.Stdout, StringComparison.Ordinal);
     }
 
-    private static Task<CommandResult> FailSyncAsync(string path, string[] program, params string[] words) => CapturedProcess.RunAsync(
+    private static Task<CommandResult> FailSyncAsync(string path, string[] program, params string[] words) =>
+        InjectAsync("EIO", path, [.. program, .. words]);
+
+    private static Task<CommandResult> InjectAsync(string error, string path, string[] command) => CapturedProcess.RunAsync(
         "strace",
-        ["-f", "--seccomp-bpf", "-o", "/dev/null", "-P", path, "-e", "trace=fsync", "-e", "inject=fsync:error=EIO", .. program, .. words],
+        ["-f", "--seccomp-bpf", "-o", "/dev/null", "-P", path, "-e", "trace=fsync", "-e", "inject=fsync:error=" + error, .. command],
         cancellation: Token);
 
     private Task<CommandResult> CtlAsync(params string[] words) => CtlProgram.Own.RunAsync(["--endpoints", _server.Endpoint, .. words], "", Token);

@@ -19,7 +19,9 @@ public sealed class DatabaseTests
     {
         using var folder = new LeftFolder(name);
         using var database = EtcdDatabase.Open(folder.Database, LockWait.Default);
-        Assert.Equal(new DatabaseStatus(hash, revision, keys, size, version), DatabaseStatus.Of(database));
+        var status = DatabaseStatus.Of(database);
+        Assert.Equal((hash, revision, keys, size, version), (status.Hash, status.Revision, status.TotalKey, status.TotalSize, status.Version));
+        Assert.Null(status.Time);
     }
 
     [Theory]

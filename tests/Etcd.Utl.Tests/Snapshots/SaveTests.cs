@@ -128,7 +128,24 @@ public sealed class SaveTests
             log.Sync();
         }
 
-        await Utl.FailAsync(1, "another member", "snapshot", "save", folder.Beside("backup.db"), "--data-dir", folder.DataDir, "--wal-dir", other);
+        string[] save = ["snapshot", "save", folder.Beside("backup.db"), "--data-dir", folder.DataDir, "--wal-dir", other];
+        await Utl.FailAsync(1, "another member", save);
+        await Utl.FailAsync(1, "another member", [.. save, "--skip-damaged"]);
+    }
+
+    [Theory]
+    [InlineData(-1)]
+    [InlineData(1)]
+    public async Task A_snapshot_with_a_cut_or_padded_tail_does_not_pass_as_sound(int bytes)
+    {
+        using var folder = new LeftFolder("etcd-restored-then-used");
+        string file = folder.Beside("backup.db");
+        CommandResult saved = await Utl.RunAsync(["snapshot", "save", file, "--data-dir", folder.DataDir]);
+        Assert.Equal("Saved revision 46\n", saved.Stderr);
+        await using (FileStream stream = File.OpenWrite(file))
+            stream.SetLength(stream.Length + bytes);
+
+        await Utl.FailAsync(1, "is damaged", "snapshot", "status", file);
     }
 
     private static Task<CommandResult[]> RunTogetherAsync(IReadOnlyList<string[]> commands)

@@ -5,6 +5,7 @@ using Etcd.CommandLine;
 using Etcd.CommandLine.Commands;
 using Etcd.CommandLine.Output;
 using Etcd.Ctl.Connection;
+using Etcd.Protocol.Errors;
 using Etcd.Protocol.Etcdserverpb;
 using Etcd.Server.Io.Os;
 using Google.Protobuf;
@@ -44,18 +45,20 @@ internal sealed class SnapshotSaveCommand() : ClientCommand("save <filename>", "
         string path = call.Arguments[0];
         // A large store takes its time, so there is a limit only if the user sets one.
         var options = new EtcdCallOptions { Timeout = call.Has(GlobalFlags.Of(call).CommandTimeout) ? server.Settings.Options.Timeout : null };
-        bool isCurrent = await CatchUpAsync(server, endpoint, cancellation);
+        EtcdException? unconfirmed = await CatchUpAsync(server, endpoint, options.Timeout, cancellation);
+        // These refusals say nothing about the member's state.
+        bool mayReplace = unconfirmed is null or { ErrorId: EtcdErrorId.NotSupportedForLearner or EtcdErrorId.PermissionDenied };
         string version;
         try
         {
-            version = await SaveAsync(server.Client, endpoint, options, path, call, cancellation);
+            version = await SaveAsync(server.Client, endpoint, options, path, mayReplace, call, cancellation);
         }
         catch (EtcdException e)
         {
             throw Failures.Of(e, ExitCodes.Interrupted);
         }
 
-        if (!isCurrent)
+        if (unconfirmed is not null)
         {
             call.Terminal.Error.WriteLine(
                 $"Warning: {endpoint} could not confirm that it is up to date, so the snapshot may lack acknowledged writes. "
@@ -71,23 +74,26 @@ internal sealed class SnapshotSaveCommand() : ClientCommand("save <filename>", "
     /// After a linearizable read, the member has all acknowledged writes. A failure does not end the command: saving a member that has lost
     /// its quorum is how a cluster is recovered.
     /// </summary>
-    private static async Task<bool> CatchUpAsync(ServerConnection server, string endpoint, CancellationToken cancellation)
+    /// <returns>The failure, if any.</returns>
+    private static async Task<EtcdException?> CatchUpAsync(
+        ServerConnection server, string endpoint, TimeSpan? timeout, CancellationToken cancellation)
     {
         try
         {
             var request = new RangeRequest { Key = ByteString.CopyFrom(0), CountOnly = true };
             await new KV.KVClient(server.Client.CreateCallInvoker(server.Settings.AddressOf(endpoint))).RangeAsync(
-                request, deadline: DateTime.UtcNow + CatchUpTimeout, cancellationToken: cancellation);
-            return true;
+                request, deadline: DateTime.UtcNow + (timeout > CatchUpTimeout ? timeout : CatchUpTimeout), cancellationToken: cancellation);
+            return null;
         }
-        catch (EtcdException)
+        catch (EtcdException e)
         {
-            return false;
+            return e;
         }
     }
 
     private static async Task<string> SaveAsync(
-        EtcdClient client, string endpoint, EtcdCallOptions options, string path, Invocation call, CancellationToken cancellation)
+        EtcdClient client, string endpoint, EtcdCallOptions options, string path, bool mayReplace, Invocation call,
+        CancellationToken cancellation)
     {
         ByteOutput log = call.Terminal.Error;
         string part = path + PartExtension;
@@ -103,6 +109,13 @@ internal sealed class SnapshotSaveCommand() : ClientCommand("save <filename>", "
             ToolLog.Write(log, "info", "created temporary db file", json => json.Text("path", part));
             long started = Stopwatch.GetTimestamp();
             await using EtcdSnapshotStream snapshot = await client.Maintenance.SnapshotAsync(null, options, cancellation);
+            // Checked only now, so that a failure to connect or to authenticate is reported as such.
+            if (!mayReplace && File.Exists(path))
+            {
+                throw Refuse(
+                    $"{endpoint} could not confirm that it is up to date, so {path} was not replaced. Save from another member, or to a new file");
+            }
+
             ToolLog.Write(log, "info", "opened snapshot stream; downloading", _ => { }, "client");
             ToolLog.Write(log, "info", "fetching snapshot", json => json.Text("endpoint", endpoint));
             await CopyAsync(snapshot, file, Progress.Of(call), cancellation);
@@ -115,7 +128,7 @@ internal sealed class SnapshotSaveCommand() : ClientCommand("save <filename>", "
                 json.Text("took", GoText.Duration(Stopwatch.GetElapsedTime(started)));
                 json.Text("etcd-version", snapshot.Version, always: true);
             });
-            Rename(part, path);
+            Rename(part, path, mayReplace);
             isSaved = true;
             DiskSync.SyncParentDirectory(path);
             DeleteLeftParts(path);
@@ -201,11 +214,11 @@ internal sealed class SnapshotSaveCommand() : ClientCommand("save <filename>", "
         }
     }
 
-    private static void Rename(string part, string path)
+    private static void Rename(string part, string path, bool overwrite)
     {
         try
         {
-            File.Move(part, path, overwrite: true);
+            File.Move(part, path, overwrite);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
