@@ -20,9 +20,6 @@ internal readonly record struct DatabaseStatus(uint Hash, long Revision, long To
     /// <summary>When the last revision was written, to the second; null if the database does not say so, as that of etcd.</summary>
     public DateTimeOffset? Time { get; private init; }
 
-    /// <summary><see cref="TotalKey"/> without the unnamed key that marks a raised revision.</summary>
-    public long VisibleKeys { get; private init; }
-
     /// <summary>Reads and checks a whole database.</summary>
     /// <param name="database">The database.</param>
     /// <exception cref="InvalidDataException">It is damaged, or not etcd's.</exception>
@@ -84,7 +81,7 @@ internal readonly record struct DatabaseStatus(uint Hash, long Revision, long To
             }
         }
 
-        return new DatabaseStatus(hash, revision, keys.LiveKeys, database.Bytes, version) { Time = TimeOf(times, revision), VisibleKeys = keys.NamedKeys };
+        return new DatabaseStatus(hash, revision, keys.LiveKeys, database.Bytes, version) { Time = TimeOf(times, revision) };
     }
 
     private static DateTimeOffset? TimeOf(TimeRecords times, long revision) =>

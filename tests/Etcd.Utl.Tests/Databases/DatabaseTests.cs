@@ -19,9 +19,7 @@ public sealed class DatabaseTests
     {
         using var folder = new LeftFolder(name);
         using var database = EtcdDatabase.Open(folder.Database, LockWait.Default);
-        var status = DatabaseStatus.Of(database);
-        Assert.Equal((hash, revision, keys, size, version), (status.Hash, status.Revision, status.TotalKey, status.TotalSize, status.Version));
-        Assert.Null(status.Time);
+        Assert.Equal(new DatabaseStatus(hash, revision, keys, size, version), DatabaseStatus.Of(database));
     }
 
     [Theory]

@@ -21,7 +21,7 @@ internal static class RestoreOutput
         Simple = output =>
         {
             output.WriteLine(
-                $"would replace revision {GoText.Number(presentRevision)} by revision {GoText.Number(target.Revision)}{(target.Time is { } time ? $" of {TimeText(time)}" : "")}, with {CountText(target.VisibleKeys)}");
+                $"would replace revision {GoText.Number(presentRevision)} by revision {GoText.Number(target.Revision)}{(target.Time is { } time ? $" of {TimeText(time)}" : "")}, with {CountText(target.TotalKey)}");
             output.WriteLine(isExact
                 ? "leases and their keys, such as locks, would be replaced too"
                 : "live leases and their keys would be kept, and the snapshot's leased keys would not be revived (see --exact)");
@@ -31,7 +31,7 @@ internal static class RestoreOutput
         {
             json.Number("revision", target.Revision, always: true);
             json.Text("time", target.Time is { } time ? TimeText(time) : "");
-            json.Number("keys", target.VisibleKeys, always: true);
+            json.Number("keys", target.TotalKey, always: true);
             json.Number("revision_before", presentRevision);
             json.Bool("exact", isExact, always: true);
             WriteSource(json, source);
@@ -40,7 +40,7 @@ internal static class RestoreOutput
             ["revision", "time", "keys", "present revision", "exact"],
             [
                 [
-                    GoText.Number(target.Revision), target.Time is { } time ? TimeText(time) : "", GoText.Number(target.VisibleKeys),
+                    GoText.Number(target.Revision), target.Time is { } time ? TimeText(time) : "", GoText.Number(target.TotalKey),
                     GoText.Number(presentRevision), GoText.Bool(isExact),
                 ],
             ]),
