@@ -32,7 +32,7 @@ public sealed class ArchiveInteropTests
             await using CapturedProcess ctl = CtlProgram.Own.StartReading(
                 ["--endpoints", server.Endpoint, "restore", "--archive", Place, "--s3-endpoint", endpoint, "--to", $"{lived.Revision}", "--dry-run"], S3Store.Credentials);
             ctl.EndInput();
-            Assert.StartsWith($"would replace revision {lived.Revision} by revision {lived.Revision} ", (await ctl.WaitForExitAsync(Token)).Stdout, StringComparison.Ordinal);
+            Assert.Contains($"\nwould replace revision {lived.Revision} by revision {lived.Revision} ", (await ctl.WaitForExitAsync(Token)).Stdout, StringComparison.Ordinal);
             await server.KillAsync(Token);
         }
 
