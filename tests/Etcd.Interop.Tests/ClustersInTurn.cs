@@ -12,8 +12,12 @@ public sealed class ClustersInTurn
 
     /// <summary>A second queue beside the first, for transcripts: they mostly wait, and start over after an unexpected election.</summary>
     public const string Transcripts = "cluster transcripts";
+
+    /// <summary>A third queue, for tests that mostly wait for members to stop and start.</summary>
+    public const string Restarts = "cluster restarts";
 }
 
 /// <summary>See <see cref="LongestFirst"/>.</summary>
 public sealed class ClustersFirst() : LongestFirst(
-    ClustersInTurn.Name, ClustersInTurn.Transcripts, nameof(Comparison.OwnTranscriptTests), nameof(Comparison.OwnDocumentedTranscriptTests));
+    ClustersInTurn.Name, ClustersInTurn.Restarts, ClustersInTurn.Transcripts,
+    nameof(Comparison.OwnEtcdctlTranscriptTests), nameof(Comparison.OwnTranscriptTests), nameof(Comparison.OwnDocumentedTranscriptTests));

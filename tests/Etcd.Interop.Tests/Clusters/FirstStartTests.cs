@@ -8,7 +8,7 @@ using Grpc.Core;
 namespace Etcd.Interop.Tests.Clusters;
 
 /// <summary>Goal: the members of a new cluster can be started in every way that works with etcd. Method: processes.</summary>
-[Collection(ClustersInTurn.Name)]
+[Collection(ClustersInTurn.Restarts)]
 [Trait("Category", "CI")]
 public sealed class FirstStartTests
 {

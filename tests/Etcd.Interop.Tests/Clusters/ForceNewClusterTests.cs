@@ -11,7 +11,7 @@ namespace Etcd.Interop.Tests.Clusters;
 /// Goal: from the data of one member that is left, --force-new-cluster makes a cluster that has all that was acknowledged and no
 /// member but that one, and that can grow again (etcd 3.6.11: its learners stayed). Method: processes, and the real etcdctl.
 /// </summary>
-[Collection(ClustersInTurn.Name)]
+[Collection(ClustersInTurn.Restarts)]
 [Trait("Category", "CI")]
 public sealed class ForceNewClusterTests
 {

@@ -8,7 +8,7 @@ namespace Etcd.Interop.Tests.Clusters;
 /// Goal: if two members of three lose their disks and form a new cluster with the old IDs, the third takes nothing from it, stops, and
 /// names remedies that work. Method: processes; the survivor's log and state are compared before and after.
 /// </summary>
-[Collection(ClustersInTurn.Name)]
+[Collection(ClustersInTurn.Restarts)]
 [Trait("Category", "CI")]
 public sealed class LateSurvivorTests : IAsyncLifetime
 {
@@ -78,7 +78,7 @@ public sealed class LateSurvivorTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData(false)]
+    [InlineData(false, Traits = ["Category", "Slow"])]
     [InlineData(true)]
     public async Task A_survivor_recognizes_a_sole_founder_that_was_wiped_or_restored(bool isRestored)
     {

@@ -7,7 +7,7 @@ namespace Etcd.Interop.Tests.Clusters;
 /// Goal: a member whose folder was deleted comes back by itself, with all that was acknowledged, although all members start together. Method: processes
 /// that trust each other's certificates only, and users that must sign in; the real etcdctl.
 /// </summary>
-[Collection(ClustersInTurn.Name)]
+[Collection(ClustersInTurn.Restarts)]
 [Trait("Category", "CI")]
 [Needs("etcd")]
 public sealed class LostDiskTests : IDisposable

@@ -11,7 +11,7 @@ namespace Etcd.Interop.Tests.Migration;
 /// Goal: whoever tried this server can go back to etcd with everything. Method: members of this server are stopped, <c>etcdutl migrate</c> makes
 /// folders of theirs, and etcd 3.5.16 is started on them; it must say the same as they did.
 /// </summary>
-[Collection(ClustersInTurn.Name)]
+[Collection(ClustersInTurn.Restarts)]
 [Trait("Category", "CI")]
 [Needs("etcd")]
 public sealed class MoveToEtcdTests
@@ -19,7 +19,7 @@ public sealed class MoveToEtcdTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Theory]
-    [InlineData(false)]
+    [InlineData(false, Traits = ["Category", "Slow"])]
     [InlineData(true)]
     public async Task Etcd_goes_on_where_a_member_ended(bool isKilled)
     {
@@ -62,6 +62,7 @@ public sealed class MoveToEtcdTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task A_cluster_is_stopped_and_goes_on_as_etcds()
     {
         await using ServerCluster cluster = await ServerCluster.StartAsync(ServerProgram.Ours, 3, Token);

@@ -5,7 +5,7 @@ using Etcd.TestKit.Processes.Clusters;
 namespace Etcd.Interop.Tests.Snapshots;
 
 /// <summary>Goal: a member without a quorum can be backed up, but the snapshot does not pass as current.</summary>
-[Collection(ClustersInTurn.Name)]
+[Collection(ClustersInTurn.Restarts)]
 [Trait("Category", "CI")]
 public sealed class StaleSnapshotTests
 {

@@ -23,6 +23,7 @@ public sealed class FolderTests : IDisposable
     public void Dispose() => _folder.Delete(recursive: true);
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task A_database_that_is_larger_than_the_memory_is_taken_over()
     {
         await using ServerProcess etcd = await ServerProcess.StartAsync(ServerProgram.Real, [], Token);
