@@ -55,8 +55,8 @@ internal sealed class ServerConnection : IAsyncDisposable
     /// <summary>Requests for users and roles.</summary>
     public Auth.AuthClient Auth => new(Invoker);
 
-    /// <summary>This server's own service for revision times and the archive.</summary>
-    public Protocol.Historypb.History.HistoryClient History => new(Invoker);
+    /// <summary>This server's own service for revision times and the archive. Failures are not logged: other servers lack it.</summary>
+    public Protocol.Historypb.History.HistoryClient History => new(Client.CreateCallInvoker());
 
     private CallInvoker Invoker => _invoker ??= Client.CreateCallInvoker().Intercept(_log);
 
