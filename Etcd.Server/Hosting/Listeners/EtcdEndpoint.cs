@@ -32,6 +32,8 @@ internal sealed record EtcdEndpoint
     /// <summary>Whether this is a unix domain socket, with its path in <see cref="Host"/>.</summary>
     public bool IsUnixSocket => Scheme is "unix" or "unixs";
 
+    public bool IsLocalhost => !IsUnixSocket && Host.Equals("localhost", StringComparison.OrdinalIgnoreCase);
+
     /// <summary>Parses a listen URL.</summary>
     /// <exception cref="FormatException">The URL is invalid; the message is etcd's.</exception>
     public static EtcdEndpoint Parse(string url)
@@ -63,14 +65,14 @@ internal sealed record EtcdEndpoint
 
     /// <summary>
     /// The address to bind. As with Go's listeners, the unspecified address of either family means all addresses of both, and <c>localhost</c> means
-    /// IPv4 loopback.
+    /// IPv4 loopback; see also <see cref="SocketPlan.AddsIPv6Loopback"/>.
     /// </summary>
     internal EndPoint ToSocketAddress()
     {
         if (IsUnixSocket)
             return new UnixDomainSocketEndPoint(Host);
 
-        if (Host.Equals("localhost", StringComparison.OrdinalIgnoreCase))
+        if (IsLocalhost)
             return new IPEndPoint(IPAddress.Loopback, Port);
 
         var address = IPAddress.Parse(Host);

@@ -75,8 +75,10 @@ internal sealed class EtcdListenerFactory : IConnectionListenerFactory, IConnect
 
     private SharedListener Open(SocketPlan plan)
     {
-        var shared = new SharedListener(plan, Bind(plan), _options, _time, _logger);
-        int port = shared.Address is IPEndPoint ip ? ip.Port : 0;
+        SocketListener first = Bind(plan);
+        int port = first.EndPoint is IPEndPoint ip ? ip.Port : 0;
+        IConnectionListener[] sockets = plan.AddsIPv6Loopback && TryBindIPv6Loopback(port) is { } second ? [first, second] : [first];
+        var shared = new SharedListener(plan, sockets, _options, _time, _logger);
         lock (_lock)
             _bound.AddRange(plan.Endpoints.Select(e => e.WithPort(port)));
 
@@ -93,7 +95,7 @@ internal sealed class EtcdListenerFactory : IConnectionListenerFactory, IConnect
 
         try
         {
-            return new SocketListener(_sockets.CreateBoundListenSocket(plan.Address), _sockets, _options, _limit, _time, _loggers);
+            return Listen(plan.Address);
         }
         catch (SocketException inUse) when (inUse.SocketErrorCode == SocketError.AddressAlreadyInUse)
         {
@@ -102,6 +104,38 @@ internal sealed class EtcdListenerFactory : IConnectionListenerFactory, IConnect
         catch (SocketException failure)
         {
             throw new IOException($"{Describe(plan)}: bind: {failure.Message}", failure);
+        }
+    }
+
+    /// <summary>etcd does not bind this address, so a failure must not prevent the start.</summary>
+    private SocketListener? TryBindIPv6Loopback(int port)
+    {
+        var address = new IPEndPoint(IPAddress.IPv6Loopback, port);
+        try
+        {
+            return Listen(address);
+        }
+        catch (SocketException failure)
+        {
+            // Other errors mean that this machine has no IPv6.
+            if (failure.SocketErrorCode is SocketError.AddressAlreadyInUse or SocketError.AccessDenied)
+                ListenerLog.IPv6LoopbackTaken(_logger, address.ToString(), failure.Message);
+
+            return null;
+        }
+    }
+
+    private SocketListener Listen(EndPoint address)
+    {
+        Socket socket = _sockets.CreateBoundListenSocket(address);
+        try
+        {
+            return new SocketListener(socket, _sockets, _options, _limit, _time, _loggers);
+        }
+        catch
+        {
+            socket.Dispose();
+            throw;
         }
     }
 

@@ -22,6 +22,9 @@ internal static partial class ListenerLog
     [LoggerMessage(9103, LogLevel.Warning, "rejected connection on peer endpoint")]
     public static partial void PeerRejected(ILogger logger, string remoteAddr, string serverName, string error);
 
+    [LoggerMessage(9117, LogLevel.Warning, "failed to listen on the IPv6 loopback address; clients of localhost may reach another program")]
+    public static partial void IPv6LoopbackTaken(ILogger logger, string address, string error);
+
     [LoggerMessage(9101, LogLevel.Debug, "connection on {Endpoint} failed before its protocol was known")]
     public static partial void ConnectionFailed(ILogger logger, string endpoint, Exception failure);
 

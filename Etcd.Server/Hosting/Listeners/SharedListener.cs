@@ -7,7 +7,7 @@ namespace Etcd.Server.Hosting.Listeners;
 
 /// <summary>
 /// A listening socket that distributes its connections to one queue per protocol, with all bytes unread. Thread-safe. The first <see cref="Attach"/>
-/// starts it, and the socket closes when the last logical listener unbinds.
+/// starts it, and the socket closes when the last logical listener unbinds. For <c>localhost</c> it has a socket on each loopback address.
 /// </summary>
 internal sealed class SharedListener : IAsyncDisposable
 {
@@ -17,7 +17,7 @@ internal sealed class SharedListener : IAsyncDisposable
     private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(50);
 
     private readonly SocketPlan _plan;
-    private readonly IConnectionListener _socket;
+    private readonly IConnectionListener[] _sockets;
     private readonly SilentConnections _silent;
     private readonly LiveConnections _live;
     private readonly TimeProvider _time;
@@ -27,10 +27,10 @@ internal sealed class SharedListener : IAsyncDisposable
     private readonly Task _acceptLoop;
     private int _bound;
 
-    public SharedListener(SocketPlan plan, IConnectionListener socket, EtcdListenerOptions options, TimeProvider time, ILogger logger)
+    public SharedListener(SocketPlan plan, IConnectionListener[] sockets, EtcdListenerOptions options, TimeProvider time, ILogger logger)
     {
         _plan = plan;
-        _socket = socket;
+        _sockets = sockets;
         _time = time;
         _logger = logger;
         _silent = new SilentConnections(options, time);
@@ -42,11 +42,11 @@ internal sealed class SharedListener : IAsyncDisposable
                 new BoundedChannelOptions(QueuedConnectionsMax) { FullMode = BoundedChannelFullMode.Wait, SingleReader = true }));
         }
 
-        _acceptLoop = AcceptLoopAsync();
+        _acceptLoop = Task.WhenAll(sockets.Select(AcceptLoopAsync));
     }
 
     /// <summary>The bound address, with the actual port in place of 0.</summary>
-    public EndPoint Address => _socket.EndPoint;
+    public EndPoint Address => _sockets[0].EndPoint;
 
     public IConnectionListener Attach(WireProtocol protocol) => new LogicalListener(this, protocol, _queues[protocol].Reader);
 
@@ -59,7 +59,9 @@ internal sealed class SharedListener : IAsyncDisposable
         _live.BeginDrain();
         if (Interlocked.Decrement(ref _bound) == 0)
         {
-            await _socket.UnbindAsync(cancellationToken);
+            foreach (IConnectionListener socket in _sockets)
+                await socket.UnbindAsync(cancellationToken);
+
             await _acceptLoop;
             await _silent.CloseAllAsync();
             _unbound.TrySetResult();
@@ -76,10 +78,11 @@ internal sealed class SharedListener : IAsyncDisposable
         }
 
         _live.Dispose();
-        await _socket.DisposeAsync();
+        foreach (IConnectionListener socket in _sockets)
+            await socket.DisposeAsync();
     }
 
-    private async Task AcceptLoopAsync()
+    private async Task AcceptLoopAsync(IConnectionListener socket)
     {
         // Let the constructor return before accepting connections.
         await Task.Yield();
@@ -87,7 +90,7 @@ internal sealed class SharedListener : IAsyncDisposable
         {
             try
             {
-                if (await _socket.AcceptAsync() is not { } connection)
+                if (await socket.AcceptAsync() is not { } connection)
                     return;
 
                 _ = RouteAsync(connection);

@@ -37,6 +37,7 @@ internal sealed class SocketListener : IConnectionListener
     public SocketListener(
         Socket socket, SocketTransportOptions transport, EtcdListenerOptions options, ConnectionLimit? limit, TimeProvider time, ILoggerFactory loggers)
     {
+        socket.Listen(transport.Backlog);
         _socket = socket;
         _noDelay = transport.NoDelay && socket.LocalEndPoint is IPEndPoint;
         _limit = limit;
@@ -47,7 +48,6 @@ internal sealed class SocketListener : IConnectionListener
         _connections = new SocketConnectionContextFactory(Settings(transport), loggers.CreateLogger("Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets"));
         options.PrepareConnections?.Invoke(_connections);
         EndPoint = socket.LocalEndPoint!;
-        socket.Listen(transport.Backlog);
     }
 
     public EndPoint EndPoint { get; }
@@ -128,6 +128,10 @@ internal sealed class SocketListener : IConnectionListener
             // The server stops, or the client disconnected while it was queued.
             return;
         }
+
+        // macOS rejects options on a connection that has been reset (setsockopt(2), EINVAL).
+        if (OperatingSystem.IsMacOS() && failure is SocketException { SocketErrorCode: SocketError.InvalidArgument })
+            return;
 
         if (_line.IsDue())
             ListenerLog.AcceptFailed(_logger, EndPoint.ToString()!, failure.Message);

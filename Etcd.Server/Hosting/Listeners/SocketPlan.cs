@@ -12,6 +12,9 @@ internal sealed class SocketPlan(EndPoint address, IReadOnlyList<EtcdEndpoint> e
 
     public IReadOnlyList<WireProtocol> Protocols { get; } = ProtocolsOf(endpoints);
 
+    /// <summary>Whether to listen on ::1 too, where Windows and macOS look for <c>localhost</c> first. False if ::1 has its own URL.</summary>
+    public bool AddsIPv6Loopback { get; private init; }
+
     /// <summary>Groups URLs by socket. Each port 0 gets its own socket.</summary>
     public static IReadOnlyList<SocketPlan> Group(IReadOnlyList<EtcdEndpoint> endpoints)
     {
@@ -30,7 +33,11 @@ internal sealed class SocketPlan(EndPoint address, IReadOnlyList<EtcdEndpoint> e
             }
         }
 
-        return sockets.ConvertAll(s => new SocketPlan(s.Address, s.Endpoints));
+        return sockets.ConvertAll(s => new SocketPlan(s.Address, s.Endpoints)
+        {
+            AddsIPv6Loopback = s.Endpoints.Find(e => e.IsLocalhost) is { } local
+                && (local.Port == 0 || !sockets.Exists(other => other.Address.Equals(new IPEndPoint(IPAddress.IPv6Loopback, local.Port)))),
+        });
     }
 
     public override string ToString() => Endpoints[0].ToString();

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.NetworkInformation;
 using System.Net.Sockets;
 
 namespace Aspire.Hosting.Start;
@@ -38,7 +39,26 @@ internal static class PortClaim
     }
 
     /// <summary>Whether somebody listens on the port.</summary>
-    public static bool IsListenedTo(int port) => !CanListen(IPAddress.Loopback, port) || (Socket.OSSupportsIPv6 && !CanListen(IPAddress.IPv6Loopback, port));
+    public static bool IsListenedTo(int port) =>
+        !CanListen(IPAddress.Loopback, port) || (Socket.OSSupportsIPv6 && !CanListen(IPAddress.IPv6Loopback, port))
+        || (!OperatingSystem.IsLinux() && HasWildcardListener(port));
+
+    /// <summary>
+    /// Windows and macOS allow binding loopback beside a listener on all addresses, such as a container's published port, which then loses its local
+    /// clients. Listening on all addresses to find out would make the firewall prompt.
+    /// </summary>
+    private static bool HasWildcardListener(int port)
+    {
+        try
+        {
+            return IPGlobalProperties.GetIPGlobalProperties().GetActiveTcpListeners()
+                .Any(listener => listener.Port == port && (listener.Address.Equals(IPAddress.Any) || listener.Address.Equals(IPAddress.IPv6Any)));
+        }
+        catch (NetworkInformationException)
+        {
+            return false;
+        }
+    }
 
     private static bool CanListen(IPAddress address, int port)
     {
