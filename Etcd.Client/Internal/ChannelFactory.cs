@@ -1,8 +1,8 @@
-using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Runtime.CompilerServices;
 using System.Security.Authentication;
+using Etcd.Server.Primitives;
 using Grpc.Net.Client;
 using Microsoft.Extensions.Logging;
 
@@ -62,7 +62,7 @@ internal sealed class ChannelFactory(EtcdClientOptions options, ILogger log)
 
     private async ValueTask<Stream> ConnectAsync(EndpointAddress address, SocketsHttpConnectionContext context, CancellationToken cancellation)
     {
-        Stream stream = await OpenSocketAsync(address, context.DnsEndPoint, cancellation).ConfigureAwait(false);
+        Stream stream = await OpenSocketAsync(address, context, cancellation).ConfigureAwait(false);
         if (!address.IsTls)
             return stream;
         // The handler accepts a stream that is already encrypted, so each handshake can use the latest certificates.
@@ -85,15 +85,15 @@ internal sealed class ChannelFactory(EtcdClientOptions options, ILogger log)
         }
     }
 
-    private static async ValueTask<Stream> OpenSocketAsync(EndpointAddress address, DnsEndPoint host, CancellationToken cancellation)
+    private static async ValueTask<Stream> OpenSocketAsync(EndpointAddress address, SocketsHttpConnectionContext context, CancellationToken cancellation)
     {
-        Socket socket = address.SocketPath is null
-            ? new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true }
-            : new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+        if (address.SocketPath is null)
+            return await TcpDialer.OpenAsync(context, cancellation).ConfigureAwait(false);
+
+        var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
         try
         {
-            EndPoint target = address.SocketPath is null ? host : new UnixDomainSocketEndPoint(address.SocketPath);
-            await socket.ConnectAsync(target, cancellation).ConfigureAwait(false);
+            await socket.ConnectAsync(new UnixDomainSocketEndPoint(address.SocketPath), cancellation).ConfigureAwait(false);
             return new NetworkStream(socket, ownsSocket: true);
         }
         catch

@@ -1,5 +1,6 @@
 using Amazon.Runtime;
 using Amazon.S3;
+using Etcd.Server.Primitives;
 
 namespace Etcd.Server.Archive;
 
@@ -25,6 +26,7 @@ internal sealed class S3Session : HttpClientFactory, IDisposable
         {
             // The SDK follows redirects itself, because it has to sign them.
             AllowAutoRedirect = false,
+            ConnectCallback = TcpDialer.OpenAsync,
             PlaintextStreamFilter = (context, _) => new(new ProgressStream(context.PlaintextStream, () => _progressed?.Invoke(), closed)),
         };
         _http = new HttpClient(handler) { Timeout = Timeout.InfiniteTimeSpan };

@@ -84,6 +84,10 @@ internal static class Cause
     /// <summary>The system's text for an error. Go uses the same texts, but starts them with a lower-case letter.</summary>
     private static string OfSystem(SocketException failure)
     {
+        // The troubleshooting guide quotes these two, and Windows has other, localized texts for them.
+        if (failure.SocketErrorCode is SocketError.ConnectionRefused or SocketError.ConnectionReset)
+            return failure.SocketErrorCode == SocketError.ConnectionRefused ? "connection refused" : "connection reset by peer";
+
         // The exception's own message may include the address.
         string text = new SocketException((int)failure.SocketErrorCode).Message;
         return OperatingSystem.IsWindows() ? text : char.ToLowerInvariant(text[0]) + text[1..];

@@ -2,6 +2,7 @@ using System.Net.Security;
 using Etcd.Protocol.Etcdserverpb;
 using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Membership.Bootstrap;
+using Etcd.Server.Primitives;
 using Etcd.Server.Tls;
 using Google.Protobuf;
 using Grpc.Core;
@@ -15,12 +16,6 @@ namespace Etcd.Server.Membership.Discovery;
 internal sealed class DiscoveryConnection : IDisposable
 {
     private const string TokenHeader = "token";
-
-    // etcd disconnects clients that ping more often than every 5 s. grpc-go, which etcd's own members use, never does.
-    private static readonly TimeSpan PingIntervalMin = TimeSpan.FromSeconds(10);
-
-    // The HTTP handler throws for less.
-    private static readonly TimeSpan PingTimeoutMin = TimeSpan.FromSeconds(1);
 
     private readonly DiscoveryOptions _options;
     private readonly GrpcChannel[] _channels;
@@ -121,9 +116,10 @@ internal sealed class DiscoveryConnection : IDisposable
             HttpHandler = new SocketsHttpHandler
             {
                 UseProxy = false,
-                ConnectTimeout = _options.DialTimeout > TimeSpan.Zero ? _options.DialTimeout : Timeout.InfiniteTimeSpan,
-                KeepAlivePingDelay = _options.KeepAliveTime < PingIntervalMin ? PingIntervalMin : _options.KeepAliveTime,
-                KeepAlivePingTimeout = _options.KeepAliveTimeout < PingTimeoutMin ? PingTimeoutMin : _options.KeepAliveTimeout,
+                ConnectCallback = TcpDialer.OpenAsync,
+                ConnectTimeout = GoClientTimes.DialTimeout(_options.DialTimeout),
+                KeepAlivePingDelay = GoClientTimes.KeepAliveInterval(_options.KeepAliveTime),
+                KeepAlivePingTimeout = GoClientTimes.KeepAliveTimeout(_options.KeepAliveTimeout),
                 SslOptions = Tls(),
             },
         });

@@ -134,16 +134,16 @@ internal sealed class PeerHttp : IDisposable
     private async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, bool blocks, CancellationToken cancellation)
     {
         string host = context.DnsEndPoint.Host;
-        (EndPoint target, IPAddress[] addresses) = _unixPaths.TryGetValue(host, out string? path)
+        (EndPoint target, IPEndPoint[] addresses) = _unixPaths.TryGetValue(host, out string? path)
             ? (new UnixDomainSocketEndPoint(path), [])
             : await ResolveAsync(host, context.DnsEndPoint.Port, cancellation);
         NetworkStream connection = await DialAsync(target, addresses, blocks, cancellation);
         return context.InitialRequestMessage.RequestUri?.Scheme == Uri.UriSchemeHttps
-            ? await _tls.StartAsync(connection, host, target.ToString()!, cancellation)
+            ? await _tls.StartAsync(connection, host, (path is null ? connection.Socket.RemoteEndPoint! : target).ToString()!, cancellation)
             : connection;
     }
 
-    private async Task<(EndPoint First, IPAddress[] All)> ResolveAsync(string host, int port, CancellationToken cancellation)
+    private async Task<(EndPoint First, IPEndPoint[] All)> ResolveAsync(string host, int port, CancellationToken cancellation)
     {
         IPAddress[] addresses;
         try
@@ -155,39 +155,35 @@ internal sealed class PeerHttp : IDisposable
             throw new ConnectionFailure("dial tcp: " + Cause.OfLookUp(e, host), e);
         }
 
-        return addresses.Length > 0
-            ? (new IPEndPoint(addresses[0], port), addresses)
-            : throw new ConnectionFailure("dial tcp: " + Cause.OfLookUp(null, host));
+        if (addresses.Length == 0)
+            throw new ConnectionFailure("dial tcp: " + Cause.OfLookUp(null, host));
+
+        IPEndPoint[] targets = [.. TcpDialer.Targets(addresses, port).Where(t => _from is null || t.AddressFamily == _from.AddressFamily)];
+        return targets.Length > 0 ? (targets[0], targets) : throw new ConnectionFailure($"dial tcp: address {host}: no suitable address found");
     }
 
-    private async Task<NetworkStream> DialAsync(EndPoint target, IPAddress[] addresses, bool blocks, CancellationToken cancellation)
+    private async Task<NetworkStream> DialAsync(EndPoint target, IPEndPoint[] addresses, bool blocks, CancellationToken cancellation)
     {
-        Socket socket = target is UnixDomainSocketEndPoint ? new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified)
-            : _from is null ? new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true }
-            : new Socket(_from.AddressFamily, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+        Socket? socket = null;
         try
         {
-            if (target is not IPEndPoint ip)
+            if (target is IPEndPoint)
             {
-                // Closing a unix socket does not end its wait for room in the listener's queue.
-                socket.SendTimeout = (int)(_dialTimeout.TotalMilliseconds / 2);
-                await (blocks
-                    ? BlockingConnection.RunAsync(() => socket.Connect(target), socket, cancellation)
-                    : socket.ConnectAsync(target, cancellation).AsTask());
+                socket = await TcpDialer.DialAsync(addresses, (s, to, stop) => ConnectSocketAsync(s, to, blocks, stop), TimeProvider.System, cancellation);
                 return Connected(socket, blocks);
             }
 
-            if (_from is not null)
-                socket.Bind(new IPEndPoint(_from, 0));
-
-            await (blocks
-                ? BlockingConnection.RunAsync(() => socket.Connect(addresses, ip.Port), socket, cancellation)
-                : socket.ConnectAsync(addresses, ip.Port, cancellation).AsTask());
+            socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified)
+            {
+                // Closing a unix socket does not end its wait for room in the listener's queue.
+                SendTimeout = (int)(_dialTimeout.TotalMilliseconds / 2),
+            };
+            await ConnectSocketAsync(socket, target, blocks, cancellation);
             return Connected(socket, blocks);
         }
         catch (Exception e)
         {
-            socket.Dispose();
+            socket?.Dispose();
             throw e switch
             {
                 SocketException failure => new ConnectionFailure(Cause.OfDial(failure, target), e),
@@ -195,6 +191,14 @@ internal sealed class PeerHttp : IDisposable
                 _ => e,
             };
         }
+    }
+
+    private ValueTask ConnectSocketAsync(Socket socket, EndPoint target, bool blocks, CancellationToken cancellation)
+    {
+        if (_from is not null && target is IPEndPoint)
+            socket.Bind(new IPEndPoint(_from, 0));
+
+        return blocks ? new(BlockingConnection.RunAsync(() => socket.Connect(target), socket, cancellation)) : socket.ConnectAsync(target, cancellation);
     }
 
     private static NetworkStream Connected(Socket socket, bool blocks)
