@@ -15,6 +15,7 @@ public sealed class DelayProxyTests : IDisposable
 
     public DelayProxyTests()
     {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "The proxy uses epoll.");
         _server.Start();
         _proxy = new DelayProxy(((IPEndPoint)_server.LocalEndpoint).Port, Delay);
     }

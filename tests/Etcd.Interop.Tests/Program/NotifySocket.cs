@@ -10,12 +10,14 @@ internal sealed class NotifySocket : IDisposable
     /// <summary>The variable that names it to the service.</summary>
     public const string Variable = "NOTIFY_SOCKET";
 
-    private readonly Socket _socket = new(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified);
+    private readonly Socket _socket;
 
     /// <summary>Listens.</summary>
     /// <param name="path">The socket's file, which is created.</param>
     public NotifySocket(string path)
     {
+        Assert.SkipWhen(OperatingSystem.IsWindows(), "Windows has no unix datagram sockets.");
+        _socket = new Socket(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified);
         _socket.Bind(new UnixDomainSocketEndPoint(path));
         Environment = new Dictionary<string, string> { [Variable] = path };
     }

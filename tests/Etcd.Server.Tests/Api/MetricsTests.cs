@@ -101,7 +101,8 @@ public sealed partial class MetricsTests
     public async Task No_name_of_etcds_is_missing()
     {
         await using ApiHost host = await ApiHost.StartAsync();
-        Assert.Empty(EtcdMetricNames.Served.Except(new MetricsPage(host.Member.Api).Collect().Families));
+        string[] absent = OperatingSystem.IsLinux() ? [] : ["os_fd_limit", "os_fd_used"];
+        Assert.Empty(EtcdMetricNames.Served.Except(absent).Except(new MetricsPage(host.Member.Api).Collect().Families));
     }
 
     [Fact]
@@ -452,8 +453,12 @@ public sealed partial class MetricsTests
         await using ApiHost host = await ApiHost.StartAsync();
         Page before = await Page.ReadAsync(host);
 
-        Assert.InRange(before["os_fd_used"], 1, before["os_fd_limit"]);
-        Assert.InRange(before["process_open_fds"], 1, before["process_max_fds"]);
+        if (OperatingSystem.IsLinux())
+        {
+            Assert.InRange(before["os_fd_used"], 1, before["os_fd_limit"]);
+            Assert.InRange(before["process_open_fds"], 1, before["process_max_fds"]);
+        }
+
         Assert.True(before["process_virtual_memory_bytes"] >= before["process_resident_memory_bytes"]);
         Assert.True(before["process_cpu_seconds_total"] > 0);
         double cpu = 0;

@@ -47,6 +47,7 @@ public sealed class ApplyHeldTests
     [Fact]
     public void The_system_says_when_a_thread_was_preempted()
     {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "Only Linux counts preemptions per thread.");
         long deadline = Environment.TickCount64 + 60_000;
         int seen = 0;
         Thread[] threads = [.. Enumerable.Range(0, 2 * Environment.ProcessorCount).Select(_ => new Thread(() =>

@@ -108,7 +108,13 @@ internal sealed class CapturedProcess : IAsyncDisposable
     public void EndInput() => Feed("", keepsOpen: false);
 
     /// <summary>Sends it a signal.</summary>
-    public void Send(Signal signal) => Signals.Send(Id, signal);
+    public void Send(Signal signal)
+    {
+        if (OperatingSystem.IsWindows() && signal == Signal.Kill)
+            _process.Kill();
+        else
+            Signals.Send(Id, signal);
+    }
 
     /// <summary>Waits until it has ended and all its output was read.</summary>
     /// <exception cref="TimeoutException">It did not end in <see cref="Patience"/>.</exception>
