@@ -329,6 +329,10 @@ internal sealed partial class EtcdMember
             MemberLog.DefragmentingFirst(_log, StoreBytes, StoreBytesInUse);
             await DefragmentAsync();
         }
+        else if (_options.BootstrapDefragMegabytes > 0)
+        {
+            MemberLog.SkippingDefragmentation(_log, StoreBytes, StoreBytesInUse, _options.BootstrapDefragMegabytes << 20);
+        }
     }
 
     /// <summary>If the store was damaged at startup, the member has nothing to serve until another one has sent it the state.</summary>

@@ -212,11 +212,15 @@ internal sealed partial class EtcdMember : IMemberStatus, IReads, IWatchesAndLea
     /// <inheritdoc/>
     public async Task DefragmentAsync()
     {
+        (long began, long bytesBefore) = (_clock.GetTimestamp(), StoreBytes);
+        MemberLog.Defragmenting(_log, _options.EffectiveDataDir, bytesBefore, StoreBytesInUse);
         Task done = _machine.DefragmentAsync();
         _node.ExpectMaintenance();
         try
         {
             await done.WaitAsync(_stopping.Token);
+            (string took, long bytes) = (GoDuration.ToText(_clock.GetElapsedTime(began)), StoreBytes);
+            MemberLog.Defragmented(_log, _options.EffectiveDataDir, bytes - bytesBefore, bytes, StoreBytesInUse, took);
         }
         catch (OperationCanceledException)
         {

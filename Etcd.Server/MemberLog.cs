@@ -31,6 +31,18 @@ internal static partial class MemberLog
     [LoggerMessage(1046, LogLevel.Information, "defragmenting before serving clients")]
     public static partial void DefragmentingFirst(ILogger log, long currentDbSizeBytes, long currentDbSizeInUseBytes);
 
+    // Scripts search for the next three texts, which are etcd's.
+    [LoggerMessage(1054, LogLevel.Information, "Skipping defragmentation")]
+    public static partial void SkippingDefragmentation(
+        ILogger log, long currentDbSizeBytes, long currentDbSizeInUseBytes, long bootstrapDefragThresholdBytes);
+
+    [LoggerMessage(1055, LogLevel.Information, "defragmenting")]
+    public static partial void Defragmenting(ILogger log, string path, long currentDbSizeBytes, long currentDbSizeInUseBytes);
+
+    [LoggerMessage(1056, LogLevel.Information, "finished defragmenting directory")]
+    public static partial void Defragmented(
+        ILogger log, string path, long currentDbSizeBytesDiff, long currentDbSizeBytes, long currentDbSizeInUseBytes, string took);
+
     [LoggerMessage(1047, LogLevel.Information, "took over the data of etcd")]
     public static partial void TookOver(
         ILogger log, string database, string keptAs, string clusterVersion, long revision, long keys, int leases, int users, int members, ulong index, ulong logEnd);

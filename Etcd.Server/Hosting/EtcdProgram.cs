@@ -34,6 +34,7 @@ internal static class EtcdProgram
         if (RestoreCommand.Matches(arguments))
             return Restore(arguments);
 
+        StopSignals.StopIgnoringInterrupt();
         if (arguments.Any(a => a is "--help" or "-help" or "-h" or "--h"))
         {
             Console.Write(ServerFlags.Help());
@@ -105,6 +106,9 @@ internal static class EtcdProgram
         foreach (string warning in parsed.Warnings)
             HostingLog.FlagWarning(log, warning);
 
+        foreach (string warning in DeprecatedFlags.Warnings(parsed.Set))
+            HostingLog.FlagDeprecated(log, warning);
+
         if (options.WithoutEffect.Count > 0)
             HostingLog.WithoutEffect(log, options.WithoutEffect);
 
@@ -131,8 +135,7 @@ internal static class EtcdProgram
 
         options = SelfSigned.Provide(options, TimeProvider.System, log);
         var stop = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
-        using var onTerm = PosixSignalRegistration.Create(PosixSignal.SIGTERM, s => OnSignal(s, stop));
-        using var onInt = PosixSignalRegistration.Create(PosixSignal.SIGINT, s => OnSignal(s, stop));
+        using var signals = new StopSignals(stop.TrySetResult);
         // This can take long: other members may be down, and an etcd folder to migrate may be large. Stopping now is the same to the folder as a
         // kill: the next start begins again.
         await using var peers = new PeerPort(options, logging);
@@ -252,12 +255,6 @@ internal static class EtcdProgram
     {
         using var limit = new CancellationTokenSource(StopTimeout);
         await stop(limit.Token);
-    }
-
-    private static void OnSignal(PosixSignalContext signal, TaskCompletionSource<string> stop)
-    {
-        // A second signal keeps its default action: it ends the process at once.
-        signal.Cancel = stop.TrySetResult(signal.Signal == PosixSignal.SIGTERM ? "terminated" : "interrupt");
     }
 
     /// <summary>Completes only if the start fails. A member that has started ends in other ways.</summary>

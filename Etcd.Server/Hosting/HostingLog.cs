@@ -43,6 +43,9 @@ internal static partial class HostingLog
     [LoggerMessage(1061, LogLevel.Critical, "unhandled exception; aborting")]
     public static partial void Crashed(ILogger log, Exception? error);
 
+    [LoggerMessage(1057, LogLevel.Warning, "{Warning}")]
+    public static partial void FlagDeprecated(ILogger log, string warning);
+
     [LoggerMessage(1017, LogLevel.Warning, "flags")]
     public static partial void FlagWarning(ILogger log, string warning);
 

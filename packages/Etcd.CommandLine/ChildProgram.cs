@@ -6,7 +6,8 @@ namespace Etcd.CommandLine;
 /// <summary>Runs a program that the user names behind a command, with this process's stdout and stderr.</summary>
 public static class ChildProgram
 {
-    private const int NoPermission = 13;
+    // ERROR_ACCESS_DENIED or EACCES.
+    private static readonly int NoPermission = OperatingSystem.IsWindows() ? 5 : 13;
 
     /// <summary>Runs it to its end.</summary>
     /// <param name="command">The program and its arguments.</param>

@@ -1,4 +1,4 @@
-using System.Runtime.InteropServices;
+using Etcd.Server.Hosting;
 
 namespace Etcd.CommandLine;
 
@@ -9,16 +9,14 @@ namespace Etcd.CommandLine;
 public sealed class Interruption : IDisposable
 {
     private readonly CancellationTokenSource _source;
-    private readonly PosixSignalRegistration _interrupt;
-    private readonly PosixSignalRegistration _terminate;
+    private readonly StopSignals _signals;
 
     /// <summary>Starts to listen.</summary>
     /// <param name="cancellation">Ends the command too.</param>
     public Interruption(CancellationToken cancellation)
     {
         _source = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        _interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, OnSignal);
-        _terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, OnSignal);
+        _signals = new StopSignals(_ => Stop());
     }
 
     /// <summary>Fires when the command is to end.</summary>
@@ -27,14 +25,16 @@ public sealed class Interruption : IDisposable
     /// <inheritdoc/>
     public void Dispose()
     {
-        _interrupt.Dispose();
-        _terminate.Dispose();
+        _signals.Dispose();
         _source.Dispose();
     }
 
-    private void OnSignal(PosixSignalContext context)
+    private bool Stop()
     {
-        context.Cancel = !_source.IsCancellationRequested;
-        _source.Cancel();
+        bool isFirst = !_source.IsCancellationRequested;
+        if (isFirst)
+            _source.Cancel();
+
+        return isFirst;
     }
 }

@@ -45,8 +45,7 @@ internal static class ConfigFile
         try
         {
             using var text = new StreamReader(path);
-            var yaml = new YamlStream();
-            yaml.Load(text);
+            YamlStream yaml = Load(text);
             if (yaml.Documents.Count == 0)
                 return [];
 
@@ -64,7 +63,30 @@ internal static class ConfigFile
         }
         catch (YamlException e)
         {
-            throw new FlagException($"{path}, line {e.Start.Line}: {e.Message}");
+            // Aliases are resolved after parsing, without their positions.
+            string line = e is AnchorNotFoundException ? "" : $", line {e.Start.Line}";
+            throw new FlagException($"{path}{line}: {e.Message.TrimEnd('.')}");
+        }
+    }
+
+    private static YamlStream Load(TextReader text)
+    {
+        var scanner = new Scanner(text);
+        var yaml = new YamlStream();
+        try
+        {
+            yaml.Load(new Parser(scanner));
+            return yaml;
+        }
+        catch (SyntaxErrorException e) when (e.Message.Contains(" tab ", StringComparison.Ordinal))
+        {
+            // YamlDotNet reports a tab at the previous value, or at the start of the file.
+            throw new YamlException(scanner.CurrentPosition, scanner.CurrentPosition, e.Message);
+        }
+        catch (InvalidOperationException)
+        {
+            // YamlDotNet throws this for a key inside an unclosed list.
+            throw new YamlException(scanner.CurrentPosition, scanner.CurrentPosition, "invalid YAML; check for an unclosed bracket");
         }
     }
 

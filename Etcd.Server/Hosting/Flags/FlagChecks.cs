@@ -124,6 +124,8 @@ internal static class FlagChecks
         Require(
             options.TlsMinVersion != SslProtocols.Tls13 || options.CipherSuites.Count == 0,
             "cipher suites cannot be configured when only TLS1.3 is enabled");
+        bool generates = (options.AutoTls && options.CertFile.Length == 0) || (options.PeerAutoTls && options.PeerCertFile.Length == 0);
+        Require(!generates || options.SelfSignedCertValidityYears > 0, "selfSignedCertValidity is invalid,it should be greater than 0");
         CheckClientTls(options);
         CheckPeerTls(options);
     }

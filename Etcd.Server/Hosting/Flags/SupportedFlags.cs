@@ -8,6 +8,8 @@ namespace Etcd.Server.Hosting.Flags;
 /// <summary>The flags that have an effect here: those of current etcd, and some additional ones.</summary>
 internal static class SupportedFlags
 {
+    private static readonly ServerOptions Defaults = new();
+
     /// <summary>The flags in the order of the help text.</summary>
     public static IReadOnlyList<Flag<ServerOptions>> All { get; } =
     [
@@ -64,7 +66,7 @@ internal static class SupportedFlags
             (o, v) => o with { StrictReconfigCheck = Bool(v) }, IsBool: true),
         new("max-learners", "1", "Maximum number of learners in the cluster.", (o, v) => o with { MaxLearners = Number(v, 0, int.MaxValue) }),
         new("snapshot-catchup-entries", "5000", "Log entries to keep for slow members; a member further behind gets a snapshot.",
-            (o, v) => o with { SnapshotCatchUpEntries = NumberAtMost(v, 0, int.MaxValue) }),
+            (o, v) => o with { SnapshotCatchUpEntries = NumberAtMost(v, 0, int.MaxValue) is > 0 and var count ? count : Defaults.SnapshotCatchUpEntries }),
         new("snapshot-count", "10000", "Applied log entries after which the state is saved to disk, so that older log entries can be deleted.",
             (o, v) => o with { SnapshotCount = GoInteger.ParseAtMost(v, 0, long.MaxValue) is > 0 and var count ? count : Limits.CheckpointEntries }),
         new("max-wals", "5", "Maximum number of write-ahead log segments to keep; 0 keeps all.",
@@ -98,7 +100,7 @@ internal static class SupportedFlags
         new("socket-reuse-address", "false", "Listen on ports whose old connections are still closing (SO_REUSEADDR); always on.",
             (o, v) => Bool(v) ? o : o, IsBool: true),
         new("watch-progress-notify-interval", "10m", "Interval of progress notifications to idle watchers.",
-            (o, v) => o with { WatchProgressNotifyInterval = Wait(v) }),
+            (o, v) => o with { WatchProgressNotifyInterval = Wait(v) is { Ticks: > 0 } time ? time : Defaults.WatchProgressNotifyInterval }),
         new("quota-backend-bytes", "0", "Maximum size of the store in bytes; 0 means 2 GiB, negative means no limit.",
             (o, v) => o with { QuotaBackendBytes = GoInteger.Parse(v, long.MinValue, long.MaxValue) }),
         new("quota-auto-disarm", "false", "Disarm this member's NOSPACE alarm once less than 80 % of the quota is used.",
@@ -163,7 +165,8 @@ internal static class SupportedFlags
         new("peer-auto-tls", "false", "The same for https peer URLs; members then do not verify each other.",
             (o, v) => o with { PeerAutoTls = Bool(v) }, IsBool: true),
         new("self-signed-cert-validity", "1", "Validity of generated certificates in years; a member generates new ones when it starts.",
-            (o, v) => o with { SelfSignedCertValidityYears = Number(v, 1, 1000) }),
+            // etcd takes 0 for the default in a configuration file only.
+            (o, v) => o with { SelfSignedCertValidityYears = Math.Max(Number(v, 0, 1000), o.ConfigFile.Length > 0 ? 1 : 0) }),
         new("tls-min-version", "TLS1.2", "Minimum TLS version for clients and members: TLS1.2 or TLS1.3.",
             (o, v) => o with { TlsMinVersion = TlsVersion(v) is var version and not SslProtocols.None ? version : SslProtocols.Tls12 }),
         new("tls-max-version", "", "Maximum TLS version: TLS1.2 or TLS1.3; the latest if empty.",
@@ -193,7 +196,7 @@ internal static class SupportedFlags
         new("warning-apply-duration", "100ms", "A request that takes longer to apply is logged as slow.",
             (o, v) => o with { WarningApplyDuration = GoDuration.Parse(v) }),
         new("warning-unary-request-duration", "300ms", "A call that takes longer in total is logged as slow.",
-            (o, v) => o with { WarningUnaryRequestDuration = GoDuration.Parse(v) }),
+            (o, v) => o with { WarningUnaryRequestDuration = GoDuration.Parse(v) is { Ticks: not 0 } time ? time : Defaults.WarningUnaryRequestDuration }),
         new("log-outputs", "default", "stderr, stdout, systemd/journal or file paths, separated by commas.",
             (o, v) => o with { LogOutputs = Words(v) }),
         new("enable-log-rotation", "false", "Start a new log file when the current one is full.", (o, v) => o with { EnableLogRotation = Bool(v) }, IsBool: true),

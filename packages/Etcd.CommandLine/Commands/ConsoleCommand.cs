@@ -52,6 +52,9 @@ public abstract class ConsoleCommand : Command
     /// <summary>Whether the program's flags may come from environment variables, as they do for all that connect to a server.</summary>
     public virtual bool ReadsVariables => false;
 
+    /// <summary>Whether SIGINT reaches it even as a script's background job, as it does the commands of etcd that handle the signal.</summary>
+    public virtual bool IsInterruptibleInBackground => false;
+
     /// <summary>What a shell proposes for its arguments.</summary>
     public virtual IReadOnlyList<string> ArgumentChoices => [];
 

@@ -2,6 +2,7 @@ using Etcd.CommandLine.Completion;
 using Etcd.CommandLine.Help;
 using Etcd.CommandLine.Parsing;
 using Etcd.CommandLine.Variables;
+using Etcd.Server.Hosting;
 
 namespace Etcd.CommandLine.Commands;
 
@@ -60,6 +61,9 @@ public abstract class ProgramCommand : ConsoleCommand
             }
 
             (command, IReadOnlyList<string> rest) = CommandSearch.Find(this, input);
+            if (command.IsInterruptibleInBackground && terminal.IsOfProcess)
+                StopSignals.StopIgnoringInterrupt();
+
             await RunAsync(command, rest, terminal, cancellation).ConfigureAwait(false);
             return ExitCodes.Success;
         }

@@ -17,7 +17,8 @@ internal static class Descriptor
     /// </summary>
     public static bool OutputHasNoReader()
     {
-        var output = new PollEntry { File = StandardOutput };
+        // macOS reports nothing for a descriptor without requested events.
+        var output = new PollEntry { File = StandardOutput, Events = Room };
         return !OperatingSystem.IsWindows() && Poll(ref output, 1, 0) > 0 && (output.Found & Gone) != 0;
     }
 

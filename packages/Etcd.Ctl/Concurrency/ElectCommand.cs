@@ -20,6 +20,8 @@ internal sealed class ElectCommand : ClientCommand
     public ElectCommand()
         : base("elect <election-name> [proposal]", "Stands for an election, or shows who leads", CommandGroups.Concurrency) => Add(_listen);
 
+    public override bool IsInterruptibleInBackground => true;
+
     public override async Task RunAsync(Invocation call, CancellationToken cancellation)
     {
         if (call.Arguments.Count is not (1 or 2))

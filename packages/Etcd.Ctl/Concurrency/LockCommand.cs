@@ -31,6 +31,8 @@ internal sealed class LockCommand : ClientCommand
         If the lock is lost, the command fails. A running program is not stopped: the command warns at once, and fails when the program ends.
         """;
 
+    public override bool IsInterruptibleInBackground => true;
+
     public override async Task RunAsync(Invocation call, CancellationToken cancellation)
     {
         if (call.Arguments.Count == 0)

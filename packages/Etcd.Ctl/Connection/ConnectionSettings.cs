@@ -1,6 +1,7 @@
 using Etcd.Client;
 using Etcd.CommandLine;
 using Etcd.CommandLine.Commands;
+using Etcd.Server.Primitives;
 
 namespace Etcd.Ctl.Connection;
 
@@ -8,9 +9,6 @@ namespace Etcd.Ctl.Connection;
 internal sealed class ConnectionSettings
 {
     private const long RequestBytesDefault = 2 * 1024 * 1024;
-
-    // As in gRPC for Go: members close connections that are probed more often.
-    private static readonly TimeSpan KeepAliveMin = TimeSpan.FromSeconds(10);
 
     private readonly bool _hasTls;
 
@@ -45,16 +43,19 @@ internal sealed class ConnectionSettings
         var options = new EtcdClientOptions
         {
             Tls = tls,
-            Timeout = Positive(call.Get(flags.CommandTimeout)),
-            ConnectTimeout = Positive(call.Get(flags.DialTimeout)),
-            KeepAliveInterval = Max(call.Get(flags.KeepAliveTime), KeepAliveMin),
-            KeepAliveTimeout = Max(call.Get(flags.KeepAliveTimeout), TimeSpan.FromSeconds(1)),
+            Timeout = call.Get(flags.CommandTimeout) is { Ticks: > 0 } timeout ? timeout : ZeroTimeoutOf(call.Command),
+            KeepAliveInterval = GoClientTimes.KeepAliveInterval(call.Get(flags.KeepAliveTime)),
+            KeepAliveTimeout = GoClientTimes.KeepAliveTimeout(call.Get(flags.KeepAliveTimeout)),
             MaxSendMessageSize = null,
             MaxReceiveMessageSize = call.Get(flags.MaxReceiveBytes) is > 0 and <= int.MaxValue and var receive ? (int)receive : null,
         };
         Credentials.Apply(call, flags, options);
         IReadOnlyList<string> endpoints = ServiceRecords.Find(call, flags);
         endpoints = endpoints.Count > 0 ? endpoints : [.. call.Get(flags.Endpoints).Select(e => e.Trim())];
+        // Go dials all endpoints at once. Here, only the client's own timeout would get past a silent one.
+        if (call.Get(flags.DialTimeout) > TimeSpan.Zero || endpoints.Count == 1)
+            options.ConnectTimeout = GoClientTimes.DialTimeout(call.Get(flags.DialTimeout));
+
         var settings = new ConnectionSettings(endpoints, tls is not null, options, requestBytes > 0 ? requestBytes : RequestBytesDefault);
         return options.FindProblems() is [] ? settings : throw new CommandFailedException(ExitCodes.BadArguments, string.Join(' ', options.FindProblems()));
     }
@@ -99,7 +100,9 @@ internal sealed class ConnectionSettings
         (string file, _) => file,
     };
 
-    private static TimeSpan Positive(TimeSpan time) => Max(time, TimeSpan.FromTicks(1));
-
-    private static TimeSpan Max(TimeSpan one, TimeSpan other) => one > other ? one : other;
+    /// <summary>In etcd's etcdctl, a timeout of zero has already expired, but these commands do not apply it.</summary>
+    private static TimeSpan ZeroTimeoutOf(ConsoleCommand command) => (command.Parents.FirstOrDefault()?.Name, command.Name)
+        is (_, "lock" or "elect" or "watch" or "txn" or "make-mirror") or ("user" or "role", _) or ("lease", "list" or "timetolive" or "keep-alive")
+        ? Timeout.InfiniteTimeSpan
+        : TimeSpan.FromTicks(1);
 }

@@ -24,7 +24,8 @@ internal sealed class DefragCommand : ConsoleCommand
         {
             using DataFolder folder = _folder.Open(call);
             (long before, long after) = folder.IsEtcds ? EtcdDefragmentation.Run(folder, progress, UtlCommand.WaitOf(call)) : StoreDefragmentation.Run(folder);
-            call.Terminal.Error.WriteLine($"defragmented {call.Get(_folder.DataDir)}: {GoText.Size((ulong)before)} before, {GoText.Size((ulong)after)} now");
+            call.Terminal.Error.WriteLine(
+                $"finished defragmenting directory {call.Get(_folder.DataDir)}: {GoText.Size((ulong)before)} before, {GoText.Size((ulong)after)} now");
             return Task.CompletedTask;
         }
         catch (Exception e) when (e is IOException or InvalidDataException)

@@ -1,3 +1,5 @@
+using System.Net;
+using System.Net.Sockets;
 using Etcd.Ctl;
 using Etcd.TestKit.Members;
 using Etcd.TestKit.Processes;
@@ -19,6 +21,29 @@ public sealed class EndpointTests
         await using AskedMember member = await AskedMember.StartAsync();
         string endpoints = form.Replace("PORT", member.Endpoint.Split(':')[1], StringComparison.Ordinal);
         Assert.Equal(new CommandResult(0, "OK\n", ""), await Ctl.RunAsync("--endpoints", endpoints, "put", "a", "1"));
+    }
+
+    [Theory]
+    [InlineData("put a 1 --dial-timeout=0 --keepalive-time=0 --keepalive-timeout=0 --max-request-bytes=0 --max-recv-bytes=0", 0)]
+    [InlineData("put a 1 --command-timeout=0", 1)]
+    [InlineData("user list --command-timeout=0", 0)]
+    [InlineData("lease list --command-timeout=0", 0)]
+    public async Task Zero_means_what_it_does_in_etcd(string command, int exitCode)
+    {
+        await using AskedMember member = await AskedMember.StartAsync();
+        CommandResult result = await Ctl.RunAsync(["--endpoints", member.Endpoint, .. command.Split(' ')]);
+        Assert.True(result.ExitCode == exitCode, result.ToString());
+    }
+
+    [Fact]
+    public async Task Without_a_dial_timeout_a_silent_endpoint_is_still_passed_over()
+    {
+        using var silent = new TcpListener(IPAddress.Loopback, 0);
+        silent.Start();
+        await using AskedMember member = await AskedMember.StartAsync();
+        CommandResult result = await Ctl.RunAsync(
+            $"--endpoints={silent.LocalEndpoint},{member.Endpoint}", "--dial-timeout=0", "--command-timeout=1m", "put", "a", "1");
+        Assert.True(result.ExitCode == 0, result.ToString());
     }
 
     [Fact]

@@ -31,6 +31,18 @@ public sealed class MakeMirrorTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Without_a_limit_the_first_copy_still_fits_the_destination()
+    {
+        foreach (int[] part in Enumerable.Range(0, 200).Chunk(100))
+            await _source.Kv.CommitAsync(new EtcdTxn().Then([.. part.Select(i => EtcdOp.Put($"src/{i}", "v"))]), cancellationToken: Cancellation);
+
+        await using var mirror = new RunningCommand("make-mirror", "--endpoints", _from.Url, "--max-txn-ops=0", _to.Url);
+        await _destination.Watch.GetThenWatchAsync("src/99", null, Cancellation).FirstAsync(batch => batch.Events.Count > 0, Cancellation)
+            .AsTask().WaitAsync(TimeSpan.FromMinutes(1), Cancellation);
+        Assert.Equal(200, (await ReadAsync()).Count());
+    }
+
+    [Fact]
     public async Task Keys_and_their_changes_are_copied_in_parts()
     {
         await _destination.Kv.PutAsync("dst/own", "stays", cancellationToken: Cancellation);

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Text.Json;
+using Etcd.Interop.Tests.Comparison;
 using Etcd.TestKit.Processes;
 
 namespace Etcd.Interop.Tests.Program;
@@ -13,6 +14,25 @@ public sealed class SettingTests : IDisposable
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     public void Dispose() => _folder.Dispose();
+
+    [Fact]
+    public async Task The_log_has_the_words_that_scripts_for_etcd_wait_for()
+    {
+        await using ServerProcess server = await ServerProcess.StartAsync(
+            ServerProgram.Ours, ["--max-snapshots=3", "--v2-deprecation=gone", "--experimental-bootstrap-defrag-threshold-megabytes=1000"], Token);
+        await CtlProgram.Own.RunAsync(["--endpoints", server.Endpoint, "defrag"], "", Token);
+
+        string[] messages =
+        [
+            "--max-snapshots is deprecated in 3.6 and will be decommissioned in 3.8.",
+            "--v2-deprecation is deprecated and scheduled for removal in v3.8. The default value is enforced, ignoring user input.",
+            "--experimental-bootstrap-defrag-threshold-megabytes is deprecated in v3.6 and will be decommissioned in v3.7. "
+                + "Use '--bootstrap-defrag-threshold-megabytes' instead.",
+            "Skipping defragmentation", "defragmenting", "finished defragmenting directory",
+        ];
+        foreach (string message in messages)
+            await server.Process.WaitForLineAsync($"\"msg\":\"{message}\"", Token);
+    }
 
     [Fact]
     public async Task HTTP_may_have_ports_of_its_own()
@@ -102,7 +122,9 @@ public sealed class SettingTests : IDisposable
         string log = _folder.File("etcd.log");
         await using ServerProcess server = await ServerProcess.StartAsync(
             ServerProgram.Ours, ["--max-snapshots=3", "--enable-pprof", "--log-outputs", log, "--enable-log-rotation"], Token);
-        string[] lines = File.ReadAllLines(log);
+        // Windows lets a reader in only if it shares the file with the writer.
+        using var reader = new StreamReader(new FileStream(log, FileMode.Open, FileAccess.Read, FileShare.ReadWrite));
+        string[] lines = (await reader.ReadToEndAsync(Token)).Split('\n');
         Assert.EndsWith("\"settings\":[\"max-snapshots\",\"enable-pprof\"]}", Assert.Single(lines, l => l.Contains("no effect", StringComparison.Ordinal)), StringComparison.Ordinal);
         using var settings = JsonDocument.Parse(Assert.Single(lines, l => l.Contains("starting an etcd server", StringComparison.Ordinal)));
         Assert.Equal("1s", settings.RootElement.GetProperty("election-timeout").GetString());

@@ -12,16 +12,14 @@ namespace Etcd.Interop.Tests.Program;
 public sealed class WindowsLoopbackTests
 {
     private const string Script = """
-        server=$1 ctl=$2 i=0
-        shift 2
+        server=$1 ctl=$2 host=$3
         printf '::1 localhost\n127.0.0.1 localhost\n' >hosts
         echo 'multi on' >host.conf
         mount --bind hosts /etc/hosts
         export RESOLV_HOST_CONF=$PWD/host.conf
         ip link set lo up
         nft 'add table inet slow; add chain inet slow in { type filter hook input priority 0; }; add rule inet slow in tcp flags rst drop'
-        for host; do
-          i=$((i + 1))
+        for i in 1 2 3; do
           "$server" --name m$i --unsafe-no-fsync --log-level warn \
             --listen-client-urls "http://$host:${i}2379" --advertise-client-urls http://localhost:${i}2379 \
             --listen-peer-urls "http://$host:${i}2380" --initial-advertise-peer-urls http://localhost:${i}2380 \
@@ -32,9 +30,9 @@ public sealed class WindowsLoopbackTests
         """;
 
     [Theory]
-    [InlineData("localhost localhost localhost")] // As the AppHost starts them.
-    [InlineData("127.0.0.1 [::1] [::1]")] // Whichever address is dialed first, some member is only at the other.
-    public async Task A_cluster_forms_and_each_member_takes_writes(string listenHosts)
+    [InlineData("localhost")] // As the AppHost starts them.
+    [InlineData("[::1]")] // 127.0.0.1 is dialed first, and never answers.
+    public async Task A_cluster_forms_and_each_member_takes_writes(string listenHost)
     {
         CancellationToken token = TestContext.Current.CancellationToken;
         await MemberNetwork.RequireAsync(token);
@@ -45,7 +43,7 @@ public sealed class WindowsLoopbackTests
             "unshare",
             [
                 "--net", "--pid", "--mount-proc", "--kill-child", "sh", "-ec", Script, "sh",
-                ServerProgram.Ours.Executable, CtlProgram.Own.Executable, .. listenHosts.Split(' '),
+                ServerProgram.Ours.Executable, CtlProgram.Own.Executable, listenHost,
             ],
             folder: folder.Path,
             cancellation: token);

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Diagnostics.CodeAnalysis;
+using Etcd.Server.Hosting;
 using Xunit;
 
 namespace Etcd.TestKit.Processes;
@@ -20,7 +21,8 @@ public static class ExternalPrograms
     public static Process Start(ProcessStartInfo start)
     {
         start.FileName = Resolve(start.FileName);
-        Signals.StopIgnoringInterrupt();
+        // A test run in the background of a shell would pass its ignored SIGINT on.
+        StopSignals.StopIgnoringInterrupt();
 #pragma warning disable RS0030 // The one permitted call.
         return Process.Start(start)!;
 #pragma warning restore RS0030

@@ -1,5 +1,6 @@
 using System.ComponentModel;
 using System.Runtime.InteropServices;
+using Xunit;
 
 namespace Etcd.TestKit.Processes;
 
@@ -13,25 +14,13 @@ internal enum Signal
     Stop = 19,
 }
 
-/// <summary>Sends signals to processes, on Linux and macOS.</summary>
+/// <summary>Sends signals to processes, on Linux and macOS. On Windows, it skips the test.</summary>
 internal static class Signals
 {
-    // Background processes of a shell ignore Ctrl+C, and so do their children, which may include this test run.
-    private static readonly Lazy<bool> IgnoresInterrupt = new(static () => OperatingSystem.IsLinux() && File.ReadLines("/proc/self/status")
-        .Where(static line => line.StartsWith("SigIgn:", StringComparison.Ordinal))
-        .Any(static line => (Convert.ToUInt64(line[7..].Trim(), 16) & (1UL << ((int)Signal.Interrupt - 1))) != 0));
-
-    /// <summary>Makes <see cref="Signal.Interrupt"/> reach the processes that are started from now on.</summary>
-    public static void StopIgnoringInterrupt()
-    {
-        const nint DefaultAction = 0;
-        if (IgnoresInterrupt.Value)
-            _ = SetHandler((int)Signal.Interrupt, DefaultAction);
-    }
-
     /// <summary>Sends the signal to the process only, not to its group.</summary>
     public static void Send(int processId, Signal signal)
     {
+        Assert.SkipWhen(OperatingSystem.IsWindows(), "Windows has no signals.");
         int number = signal switch
         {
             Signal.Stop when OperatingSystem.IsMacOS() => 17,
@@ -45,8 +34,4 @@ internal static class Signals
     [DllImport("libc", EntryPoint = "kill", SetLastError = true)]
     [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
     private static extern int Kill(int process, int signal);
-
-    [DllImport("libc", EntryPoint = "signal")]
-    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
-    private static extern nint SetHandler(int signal, nint handler);
 }

@@ -20,6 +20,8 @@ internal sealed class CheckPerfCommand : ClientCommand
     public CheckPerfCommand()
         : base("perf [options]", "Writes for a minute, and shows whether the cluster keeps up") => _flags = new CheckRun.Flags(this, "/etcdctl-check-perf/");
 
+    public override bool IsInterruptibleInBackground => true;
+
     public override async Task RunAsync(Invocation call, CancellationToken cancellation)
     {
         // An interrupted check ends early, but cleans up.

@@ -17,7 +17,7 @@ internal sealed class MakeMirrorCommand : ClientCommand
 
     private readonly Flag<string> _prefix = Flag.Text("prefix", "copy only the keys that begin with this");
     private readonly Flag<long> _revision = Flag.Number("rev", "copy only what has changed since this revision (0 to copy all keys first)");
-    private readonly Flag<long> _operations = Flag.Number("max-txn-ops", "the most keys that a transaction may write; the destination has a limit", 128);
+    private readonly Flag<long> _operations = Flag.Number("max-txn-ops", "the most keys that a transaction may write (0 for no limit); the destination has a limit", 128);
     private readonly Flag<string> _destinationPrefix = Flag.Text("dest-prefix", "what the copies begin with, in the place of --prefix");
     private readonly Flag<bool> _noPrefix = Flag.Switch("no-dest-prefix", "leave --prefix out of the names of the copies");
     private readonly Flag<string> _certificate = Flag.Text("dest-cert", "file with the client's certificate for the destination");
@@ -50,8 +50,8 @@ internal sealed class MakeMirrorCommand : ClientCommand
         if (call.Get(_noPrefix) && destinationPrefix.Length > 0)
             throw Refuse("`--dest-prefix` and `--no-dest-prefix` cannot be set at the same time, choose one");
 
-        if (call.Get(_operations) is < 1 or > int.MaxValue)
-            throw Refuse("--max-txn-ops must be positive");
+        if (call.Get(_operations) is < 0 or > int.MaxValue)
+            throw Refuse("--max-txn-ops is out of range");
 
         EtcdClientOptions settings = ConnectionSettings.Of(call).Options;
         settings.Timeout = call.Has(GlobalFlags.Of(call).CommandTimeout) ? settings.Timeout : CallTimeout;

@@ -10,11 +10,14 @@ namespace Etcd.Ctl.Utility.Mirror;
 /// <param name="destination">Where they go.</param>
 /// <param name="prefix">What the keys begin with.</param>
 /// <param name="destinationPrefix">What the copies begin with instead.</param>
-/// <param name="operationsMax">How many keys a transaction may write.</param>
+/// <param name="operationsMax">How many keys a transaction may write; 0 to split a revision only by size.</param>
 internal sealed class MirrorRun(IEtcdClient source, IEtcdClient destination, EtcdKey prefix, EtcdKey destinationPrefix, int operationsMax)
 {
     // A third of what a member takes in a request by default; a value that is larger goes alone.
     private const int PartBytes = 512 * 1024;
+
+    // What a member accepts by default.
+    private const int OperationsDefault = 128;
 
     private long _copied;
 
@@ -32,7 +35,7 @@ internal sealed class MirrorRun(IEtcdClient source, IEtcdClient destination, Etc
 
         var options = new EtcdWatchOptions { StartRevision = revision };
         await foreach (EtcdWatchBatch batch in source.Watch.WatchAsync(EtcdRange.Prefix(prefix), options, cancellation))
-            await WriteAsync(batch.Events.Select(e => (e.Type == EtcdEventType.Put, e.KeyValue)), cancellation);
+            await WriteAsync(batch.Events.Select(e => (e.Type == EtcdEventType.Put, e.KeyValue)), operationsMax, cancellation);
     }
 
     private async Task<long> CopyAllAsync(CancellationToken cancellation)
@@ -41,20 +44,20 @@ internal sealed class MirrorRun(IEtcdClient source, IEtcdClient destination, Etc
         await foreach (EtcdPage page in source.Kv.ListPagesAsync(EtcdRange.Prefix(prefix), null, cancellation))
         {
             revision = page.Revision;
-            await WriteAsync(page.Items.Select(item => (true, item)), cancellation);
+            await WriteAsync(page.Items.Select(item => (true, item)), operationsMax > 0 ? operationsMax : OperationsDefault, cancellation);
         }
 
         return revision;
     }
 
-    private async Task WriteAsync(IEnumerable<(bool IsPut, EtcdKeyValue Item)> changes, CancellationToken cancellation)
+    private async Task WriteAsync(IEnumerable<(bool IsPut, EtcdKeyValue Item)> changes, int partMax, CancellationToken cancellation)
     {
         var part = new List<EtcdOp>();
         int bytes = 0;
         foreach ((bool isPut, EtcdKeyValue item) in changes)
         {
             int size = item.Key.Length + item.Value.Length;
-            if (part.Count == operationsMax || (part.Count != 0 && bytes + size > PartBytes))
+            if (part.Count != 0 && (part.Count == partMax || bytes + size > PartBytes))
             {
                 await CommitAsync(part, cancellation);
                 bytes = 0;

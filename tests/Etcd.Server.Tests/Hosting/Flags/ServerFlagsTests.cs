@@ -16,6 +16,30 @@ public sealed class ServerFlagsTests : IDisposable
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     [Fact]
+    public void Zero_turns_a_clients_pings_off_and_selects_the_default_timeout_for_them() => Assert.Equal(
+        (Timeout.InfiniteTimeSpan, TimeSpan.FromSeconds(20)), (GoClientTimes.KeepAliveInterval(default), GoClientTimes.KeepAliveTimeout(default)));
+
+    [Fact]
+    public void Zero_selects_the_default_where_it_does_in_etcd()
+    {
+        ServerOptions options = Parse(
+            "--snapshot-catchup-entries=0", "--snapshot-count=0", "--watch-progress-notify-interval=0", "--warning-unary-request-duration=0");
+        Assert.Equal((5000, 10000L), (options.SnapshotCatchUpEntries, options.SnapshotCount));
+        Assert.Equal(TimeSpan.FromMinutes(10), options.WatchProgressNotifyInterval);
+        Assert.Equal(TimeSpan.FromMilliseconds(300), options.WarningUnaryRequestDuration);
+    }
+
+    [Fact]
+    public void Zero_is_refused_only_where_etcd_cannot_start_with_it()
+    {
+        IEnumerable<string> refused = SupportedFlags.All.Concat(IgnoredFlags.All)
+            .Where(flag => flag.Default is [>= '0' and <= '9', ..] && Record.Exception(() => Parse($"--{flag.Name}=0")) is not null)
+            .Select(flag => flag.Name);
+        string[] onlyHere = ["scrub-bytes-per-second", "claimed-version"];
+        Assert.Equal(["heartbeat-interval", "election-timeout", "max-request-bytes", "compact-hash-check-time"], refused.Except(onlyHere));
+    }
+
+    [Fact]
     public void Without_flags_it_is_etcds_default_member()
     {
         ServerOptions options = Parse();
@@ -105,6 +129,13 @@ public sealed class ServerFlagsTests : IDisposable
     [InlineData("name: m1\nlisten-client-url: http://h:1\nsnapshot: 5", "has unknown settings: listen-client-url, snapshot")]
     [InlineData("- name", "has no settings")]
     [InlineData("name: [", "etcd.yml, line ")]
+    [InlineData("name: a\n\n# comment\n\n\tdata-dir: d\nwal-dir: w\n", "etcd.yml, line 5: ")]
+    [InlineData("name: a\r\n\r\n\r\n\tdata-dir: d\r\nwal-dir: w\r\n", "etcd.yml, line 4: ")]
+    [InlineData("name: a\npeer-transport-security:\n\tauto-tls: true\nwal-dir: w\n", "etcd.yml, line 3: ")]
+    [InlineData("name: a\ndata-dir: \"d\nwal-dir: w\n", "etcd.yml, line 2: ")]
+    [InlineData("name: a\nname: b\n\nwal-dir: w\n", "etcd.yml, line 2: ")]
+    [InlineData("name: a\ncors: [b\nwal-dir: w\ndata-dir: d\n", "etcd.yml, line 3: ")]
+    [InlineData("name: a\ncors: *b\nwal-dir: w\n", "etcd.yml: The anchor 'b'")]
     [InlineData("max-txn-ops: many", "invalid value \"many\" for flag -max-txn-ops")]
     [InlineData("config-file: other", "has unknown settings: config-file")]
     public void A_wrong_configuration_file_is_refused(string content, string? problem)
@@ -184,7 +215,8 @@ public sealed class ServerFlagsTests : IDisposable
             "--auto-tls", "--peer-auto-tls", "--self-signed-cert-validity=2", "--listen-client-urls=https://127.0.0.1:1", "--advertise-client-urls=https://h:1",
             "--listen-peer-urls=https://127.0.0.1:2", "--listen-metrics-urls=https://127.0.0.1:3");
         Assert.Equal((true, true, 2), (options.AutoTls, options.PeerAutoTls, options.SelfSignedCertValidityYears));
-        Assert.Throws<FlagException>(() => Parse("--self-signed-cert-validity=0"));
+        Assert.Throws<FlagException>(() => Parse("--auto-tls", "--self-signed-cert-validity=0"));
+        Assert.Equal(1, Parse("--config-file", FileOf("self-signed-cert-validity: 0")).SelfSignedCertValidityYears);
         Assert.All(["--peer-trusted-ca-file=x", "--peer-cert-allowed-cn=x", "--peer-cert-allowed-hostname=x"], other => Assert.Contains(
             "cannot be verified", Assert.Throws<FlagException>(() => Parse("--peer-auto-tls", other)).Message, StringComparison.Ordinal));
     }
