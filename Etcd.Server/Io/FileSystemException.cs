@@ -20,6 +20,9 @@ internal enum FileSystemError
     /// <summary>The process lacks permission.</summary>
     AccessDenied,
 
+    /// <summary>Another handle's lock or sharing mode forbids the operation.</summary>
+    InUse,
+
     /// <summary>An earlier sync of the file failed, so it must not be written any more.</summary>
     Poisoned,
 }

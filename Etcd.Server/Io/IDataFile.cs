@@ -44,10 +44,4 @@ internal interface IDataFile : IDisposable
 
     /// <summary>Makes content and all metadata durable (fsync).</summary>
     void FullSync();
-
-    /// <summary>
-    /// Takes the same exclusive advisory lock as etcd, without waiting. False if another open file holds it, in this process or another one.
-    /// Disposing the file or ending the process releases the lock.
-    /// </summary>
-    bool TryLock();
 }

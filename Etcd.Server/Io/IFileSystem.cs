@@ -11,8 +11,18 @@ namespace Etcd.Server.Io;
 /// </summary>
 internal interface IFileSystem
 {
+    /// <summary>On Windows, a deleted file may be listed under a random name with this extension while it is open, or after a crash.</summary>
+    const string DeletedExtension = ".deleted.tmp";
+
     /// <summary>Opens a file. Only the owner can read and write a new one.</summary>
     IDataFile Open(string path, FileOpenMode mode);
+
+    /// <summary>
+    /// Opens a file for writing and locks it against other members, tools and etcd, until it is disposed or the process ends. Readers
+    /// (<see cref="FileOpenMode.Read"/>) and the lock never block each other; whether unlocked writers do depends on the system.
+    /// </summary>
+    /// <returns>Null if the file is already locked, by this process or another one.</returns>
+    IDataFile? TryOpenLocked(string path, FileOpenMode mode);
 
     /// <summary>Whether a file (not a directory) of this name exists.</summary>
     bool FileExists(string path);
@@ -28,13 +38,14 @@ internal interface IFileSystem
 
     /// <summary>
     /// Renames a file or directory atomically: after a crash, exactly one of the two names exists. Replaces an existing file, but fails for
-    /// an existing directory.
+    /// an existing directory. On Windows, the replaced file, and all files in a renamed directory, must be closed.
     /// </summary>
     void Rename(string from, string to);
 
+    /// <summary>Deletes a file. Its name is free at once, and open handles keep working.</summary>
     void DeleteFile(string path);
 
-    /// <summary>Deletes an empty directory.</summary>
+    /// <summary>Deletes an empty directory. On Windows, the files deleted from it must be closed.</summary>
     void DeleteDirectory(string path);
 
     /// <summary>Bytes that this process can still write to a directory's disk; the maximum value if unknown.</summary>

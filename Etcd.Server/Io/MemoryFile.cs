@@ -46,9 +46,6 @@ internal sealed class MemoryFile(string path, ReadOnlyMemory<byte> content) : ID
     }
 
     /// <inheritdoc/>
-    public bool TryLock() => true;
-
-    /// <inheritdoc/>
     public void Dispose()
     {
     }

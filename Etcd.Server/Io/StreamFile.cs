@@ -52,9 +52,6 @@ internal sealed class StreamFile(Stream target) : IDataFile
     }
 
     /// <inheritdoc/>
-    public bool TryLock() => true;
-
-    /// <inheritdoc/>
     public void Dispose()
     {
     }

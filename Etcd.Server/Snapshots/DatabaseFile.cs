@@ -33,11 +33,11 @@ internal sealed class DatabaseFile : IDisposable
     {
         string part = path + PartExtension;
         // A process that was killed may have left its part. It is not truncated before it is certain that nobody else writes it.
-        IDataFile opened = files.Open(part, files.FileExists(part) ? FileOpenMode.ReadWrite : FileOpenMode.CreateNew);
+        IDataFile? opened = files.TryOpenLocked(part, files.FileExists(part) ? FileOpenMode.ReadWrite : FileOpenMode.CreateNew);
         // Whoever had it locked until now may have given it its name.
-        if (!opened.TryLock() || !files.FileExists(part))
+        if (opened is null || !files.FileExists(part))
         {
-            opened.Dispose();
+            opened?.Dispose();
             throw new IOException($"open {path}: another process is writing this file");
         }
 
@@ -86,6 +86,8 @@ internal sealed class DatabaseFile : IDisposable
         _part.FullSync();
         _files.Rename(_path + PartExtension, _path);
         _isComplete = true;
+        // On Windows and macOS, the lock would block readers that open the file as etcd's database.
+        _part.Dispose();
         _files.SyncDirectory(Path.GetDirectoryName(_path)!);
     }
 

@@ -67,13 +67,8 @@ internal static class SegmentDirectory
     private static Segment OpenOne(IFileSystem files, string directory, SegmentName name, bool forWriting)
     {
         string path = Path.Combine(directory, name.ToString());
-        IDataFile file = files.Open(path, forWriting ? FileOpenMode.ReadWrite : FileOpenMode.Read);
-        if (forWriting && !file.TryLock())
-        {
-            file.Dispose();
-            throw new WalException(WalError.Locked, "fileutil: file already locked: " + path);
-        }
-
+        IDataFile file = (forWriting ? files.TryOpenLocked(path, FileOpenMode.ReadWrite) : files.Open(path, FileOpenMode.Read))
+            ?? throw new WalException(WalError.Locked, "fileutil: file already locked: " + path);
         return new Segment(file, name, path);
     }
 }

@@ -96,10 +96,9 @@ internal sealed class SegmentPipeline : IDisposable
     {
         // Alternate names: the last one was renamed, and may reappear after a crash.
         string path = Path.Combine(_directory, (_made % 2) + WalFormat.TemporaryExtension);
-        IDataFile file = _files.Open(path, FileOpenMode.CreateOrTruncate);
+        IDataFile file = _files.OpenLocked(path, FileOpenMode.CreateOrTruncate);
         try
         {
-            Primitives.Invariant.Check(file.TryLock(), "nobody else prepares segments in this directory");
             file.Preallocate(_options.SegmentBytes);
             return new Prepared(file, path);
         }

@@ -20,11 +20,15 @@ internal static class WalPurge
         for (int i = 0; i < names.Count - segmentsMax; i++)
         {
             string path = Path.Combine(directory, names[i].ToString());
-            using IDataFile file = files.Open(path, FileOpenMode.ReadWrite);
-            if (!file.TryLock())
-                break;
+            // Closed before the sync, because Windows may defer the deletion until then.
+            using (IDataFile? file = files.TryOpenLocked(path, FileOpenMode.ReadWrite))
+            {
+                if (file is null)
+                    break;
 
-            files.DeleteFile(path);
+                files.DeleteFile(path);
+            }
+
             files.SyncDirectory(directory);
             deleted.Add(path);
         }

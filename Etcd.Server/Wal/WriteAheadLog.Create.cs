@@ -52,10 +52,9 @@ internal sealed partial class WriteAheadLog
 
     private static Segment MakeFirst(IFileSystem files, string temporary, SegmentName name, string path, WalOptions options)
     {
-        IDataFile file = files.Open(temporary, FileOpenMode.CreateNew);
+        IDataFile file = files.OpenLocked(temporary, FileOpenMode.CreateNew);
         try
         {
-            Primitives.Invariant.Check(file.TryLock(), "nobody else knows a file that was just created");
             file.Preallocate(options.SegmentBytes);
             return new Segment(file, name, path);
         }

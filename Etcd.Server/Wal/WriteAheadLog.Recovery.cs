@@ -113,12 +113,7 @@ internal sealed partial class WriteAheadLog
     public static IDataFile? TryLock(IFileSystem files, string directory)
     {
         string last = SegmentDirectory.Names(files, directory)[^1].ToString();
-        IDataFile file = files.Open(Path.Combine(directory, last), FileOpenMode.ReadWrite);
-        if (file.TryLock())
-            return file;
-
-        file.Dispose();
-        return null;
+        return files.TryOpenLocked(Path.Combine(directory, last), FileOpenMode.ReadWrite);
     }
 
     /// <summary>

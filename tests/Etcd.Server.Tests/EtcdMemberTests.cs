@@ -142,8 +142,8 @@ public sealed class EtcdMemberTests : IDisposable
 
         private static bool IsFree(string path)
         {
-            using IDataFile file = OsFileSystem.Instance.Open(path, FileOpenMode.ReadWrite);
-            return file.TryLock();
+            using IDataFile? file = OsFileSystem.Instance.TryOpenLocked(path, FileOpenMode.ReadWrite);
+            return file is not null;
         }
     }
 }

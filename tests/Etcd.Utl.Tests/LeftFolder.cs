@@ -25,7 +25,7 @@ internal sealed class LeftFolder : IDisposable
     public string Database => Path.Combine(DataDir, "member", "snap", "db");
 
     /// <summary>A path beside the data folder.</summary>
-    public string Beside(string name) => _temp.File(name);
+    public string Beside(string name) => Path.GetFullPath(_temp.File(name));
 
     public DataFolder Open() => DataFolder.Open(OsFileSystem.Instance, DataDir, "", LockWait.Default);
 

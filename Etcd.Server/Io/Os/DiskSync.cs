@@ -11,9 +11,13 @@ namespace Etcd.Server.Io.Os;
 /// </summary>
 internal static class DiskSync
 {
-    private const int EINTR = 4, EACCES = 13, EINVAL = 22, ENOTTY = 25, ENotSupportedMac = 45, ENotSupportedLinux = 95;
+    private const int EINTR = 4, EACCES = 13, EINVAL = 22, ENOTTY = 25, ENotSupportedMac = 45, ENotSupportedLinux = 95, EOpNotSupportedMac = 102;
     private const int FullSyncMac = 51;
-    private const int ReadOnlyCloseOnExecLinux = 0x80000, ReadOnlyCloseOnExecMac = 0x1000000;
+    private const int ReadWrite = 2, CloseOnExecLinux = 0x80000, CloseOnExecMac = 0x1000000;
+    private const int InvalidFunction = 1, AccessDenied = 5, SharingViolation = 32, NotSupported = 50, InvalidParameter = 87;
+
+    // FILE_FLAG_BACKUP_SEMANTICS, without which Windows opens no directory.
+    private const FileOptions BackupSemantics = (FileOptions)0x02000000;
 
     /// <summary>Writes a stream's buffer and syncs its file.</summary>
     public static void SyncFile(FileStream file)
@@ -37,15 +41,19 @@ internal static class DiskSync
     }
 
     /// <summary>
-    /// Makes the name of a new or renamed file durable. Does nothing where directories cannot be synced: on Windows, on some network
-    /// file systems, and without read permission.
+    /// Makes the name of a new or renamed file durable. Does nothing where directories cannot be synced: on some network
+    /// file systems, and without permission.
     /// </summary>
     public static void SyncParentDirectory(string file)
     {
+        string path = Path.GetDirectoryName(Path.GetFullPath(file))!;
         if (OperatingSystem.IsWindows())
+        {
+            SyncWindowsDirectory(path);
             return;
+        }
 
-        using SafeFileHandle? directory = OpenDirectory(Path.GetDirectoryName(Path.GetFullPath(file))!, out int errno);
+        using SafeFileHandle? directory = OpenExisting(path, writable: false, out int errno);
         if (directory is not null)
             errno = Sync(directory);
 
@@ -53,14 +61,33 @@ internal static class DiskSync
             throw Failure(errno);
     }
 
-    /// <summary>Opens a directory on Unix, which the runtime refuses to do. Returns null if that fails.</summary>
-    public static SafeFileHandle? OpenDirectory(string path, out int errno)
+    /// <summary>NTFS journals a change of names, but writes the journal lazily unless it is flushed.</summary>
+    public static void SyncWindowsDirectory(string path)
+    {
+        try
+        {
+            using SafeFileHandle directory = File.OpenHandle(
+                path, FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite | FileShare.Delete, BackupSemantics);
+            SyncFile(directory);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException
+            && (e.HResult & 0xffff) is InvalidFunction or AccessDenied or SharingViolation or NotSupported or InvalidParameter)
+        {
+            // Network shares may not support it, and users may create directories in C:\ but not open it for writing.
+        }
+    }
+
+    /// <summary>
+    /// Calls open(2), which unlike the runtime accepts directories and takes no lock. Returns null if that fails. It cannot create files:
+    /// the mode is a variadic argument, which P/Invoke passes incorrectly on Apple silicon.
+    /// </summary>
+    public static SafeFileHandle? OpenExisting(string path, bool writable, out int errno)
     {
         byte[] name = Encoding.UTF8.GetBytes(path + '\0');
         int descriptor;
         do
         {
-            descriptor = Open(name, OperatingSystem.IsLinux() ? ReadOnlyCloseOnExecLinux : ReadOnlyCloseOnExecMac);
+            descriptor = Open(name, (writable ? ReadWrite : 0) | (OperatingSystem.IsLinux() ? CloseOnExecLinux : CloseOnExecMac));
             errno = ErrnoOf(descriptor);
         }
         while (errno == EINTR);
@@ -68,7 +95,8 @@ internal static class DiskSync
         return errno == 0 ? new SafeFileHandle(descriptor, ownsHandle: true) : null;
     }
 
-    private static int Sync(SafeFileHandle file)
+    /// <summary>Syncs a file or directory on Unix. Returns the errno, or zero.</summary>
+    public static int Sync(SafeFileHandle file)
     {
         int errno = SyncOnce(file);
         while (errno == EINTR)
@@ -80,15 +108,18 @@ internal static class DiskSync
     private static int SyncOnce(SafeFileHandle file)
     {
         // On macOS, only F_FULLFSYNC flushes the drive's cache, but not every file system supports it.
-        if (OperatingSystem.IsMacOS() && ErrnoOf(Fcntl(file, FullSyncMac)) is not (EINVAL or ENOTTY or ENotSupportedMac) and int errno)
+        if (OperatingSystem.IsMacOS()
+            && ErrnoOf(Fcntl(file, FullSyncMac)) is not (EINVAL or ENOTTY or ENotSupportedMac or EOpNotSupportedMac) and int errno)
+        {
             return errno;
+        }
 
         return ErrnoOf(Fsync(file));
     }
 
     private static int ErrnoOf(int result) => result < 0 ? Marshal.GetLastPInvokeError() : 0;
 
-    private static IOException Failure(int errno) => new(Marshal.GetPInvokeErrorMessage(errno), errno);
+    public static IOException Failure(int errno) => new(Marshal.GetPInvokeErrorMessage(errno), errno);
 
     [DllImport("libc", EntryPoint = "open", SetLastError = true)]
     [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]

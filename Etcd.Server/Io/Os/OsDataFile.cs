@@ -6,15 +6,15 @@ namespace Etcd.Server.Io.Os;
 internal sealed class OsDataFile : IDataFile
 {
     // The stream exists only because the runtime needs it to create a file with a mode. All I/O uses its handle.
-    private readonly FileStream _stream;
+    private readonly FileStream? _stream;
     private readonly SafeFileHandle _handle;
     private SyncGuard _guard;
-    private bool _locked;
+    private LockKind? _unixLock;
 
-    private OsDataFile(FileStream stream, string path)
+    private OsDataFile(SafeFileHandle handle, string path, FileStream? stream = null)
     {
         _stream = stream;
-        _handle = stream.SafeFileHandle;
+        _handle = handle;
         Path = path;
     }
 
@@ -24,15 +24,32 @@ internal sealed class OsDataFile : IDataFile
 
     public bool IsPoisoned => _guard.IsPoisoned;
 
-    public static OsDataFile Open(string path, FileOpenMode mode)
+    public static OsDataFile Open(string path, FileOpenMode mode, LockKind locks) =>
+        locks == LockKind.Flock && mode is FileOpenMode.Read or FileOpenMode.ReadWrite
+            ? new OsDataFile(Unix.OpenWithoutFlock(path, writable: mode == FileOpenMode.ReadWrite), path)
+            : OpenShared(path, mode, FileShare.ReadWrite);
+
+    /// <inheritdoc cref="IFileSystem.TryOpenLocked"/>
+    public static OsDataFile? TryOpenLocked(string path, FileOpenMode mode, LockKind locks)
     {
+        OsDataFile? file = null;
         try
         {
-            return new OsDataFile(new FileStream(path, OptionsFor(mode)), path);
+            if (locks == LockKind.ShareMode)
+                return OpenShared(path, mode, FileShare.Read);
+
+            file = Open(path, mode, locks);
+            Unix.Lock(file._handle, path, locks);
+            file._unixLock = locks;
+            return file;
         }
-        catch (Exception e) when (OsErrors.Translate(e, "open", path) is { } translated)
+        catch (FileSystemException e)
         {
-            throw translated;
+            file?.Dispose();
+            if (e.Error != FileSystemError.InUse)
+                throw;
+
+            return null;
         }
     }
 
@@ -140,28 +157,36 @@ internal sealed class OsDataFile : IDataFile
         }
     }
 
-    public bool TryLock() =>
-        _locked |= OperatingSystem.IsWindows() ? Windows.TryLock(_handle, Path) : Unix.TryLock(_handle, Path);
-
     /// <summary>
     /// Unlocks before it closes. A process that this one is just starting holds copies of all open files until it runs its program, and closing
-    /// the file here would leave it locked until then. Windows, too, may release the lock of a closed file late.
+    /// the file here would leave it locked until then.
     /// </summary>
     public void Dispose()
     {
-        if (_locked)
+        if (_unixLock is { } kind)
         {
-            _locked = false;
-            if (OperatingSystem.IsWindows())
-                Windows.Unlock(_handle);
-            else
-                Unix.Unlock(_handle);
+            _unixLock = null;
+            Unix.Unlock(_handle, kind);
         }
 
-        _stream.Dispose();
+        _stream?.Dispose();
+        _handle.Dispose();
     }
 
-    private static FileStreamOptions OptionsFor(FileOpenMode mode)
+    private static OsDataFile OpenShared(string path, FileOpenMode mode, FileShare share)
+    {
+        try
+        {
+            var stream = new FileStream(path, OptionsFor(mode, share));
+            return new OsDataFile(stream.SafeFileHandle, path, stream);
+        }
+        catch (Exception e) when (OsErrors.Translate(e, "open", path) is { } translated)
+        {
+            throw translated;
+        }
+    }
+
+    private static FileStreamOptions OptionsFor(FileOpenMode mode, FileShare share)
     {
         FileStreamOptions options = new()
         {
@@ -172,7 +197,7 @@ internal sealed class OsDataFile : IDataFile
                 _ => FileMode.Open,
             },
             Access = mode == FileOpenMode.Read ? FileAccess.Read : FileAccess.ReadWrite,
-            Share = FileShare.ReadWrite | FileShare.Delete,
+            Share = share | FileShare.Delete,
             BufferSize = 0,
         };
         if (!OperatingSystem.IsWindows() && options.Mode != FileMode.Open)

@@ -4,11 +4,14 @@ namespace Etcd.Server.Io.Os;
 internal static class OsErrors
 {
     // These errno values are the same on Linux and macOS; the two below differ.
-    private const int EPERM = 1, ENOENT = 2, EACCES = 13, EEXIST = 17, ENOSPC = 28, EROFS = 30;
+    private const int EPERM = 1, ENOENT = 2, EACCES = 13, EEXIST = 17, ENOTDIR = 20, ENOSPC = 28, EROFS = 30;
     private const int ENotEmptyLinux = 39, EDQuotLinux = 122, ENotEmptyMac = 66, EDQuotMac = 69;
 
     // The Win32 codes in HRESULTs 0x8007xxxx.
-    private const int HandleDiskFull = 39, DiskFull = 112, DiskQuotaExceeded = 1295;
+    private const int SharingViolation = 32, LockViolation = 33, HandleDiskFull = 39, DiskFull = 112, DiskQuotaExceeded = 1295;
+
+    /// <summary>EWOULDBLOCK, which is also EAGAIN.</summary>
+    public static int WouldBlock => OperatingSystem.IsLinux() ? 11 : 35;
 
     public static void Run(string operation, string path, Action<string> action)
     {
@@ -36,8 +39,11 @@ internal static class OsErrors
         return error is { } kind ? new FileSystemException(kind, operation, path, e.Message, e) : null;
     }
 
-    public static FileSystemException FromErrno(int errno, string operation, string path) =>
-        new(OfErrno(errno), operation, path, System.Runtime.InteropServices.Marshal.GetPInvokeErrorMessage(errno));
+    public static FileSystemException FromErrno(int errno, string operation, string path)
+    {
+        IOException failure = DiskSync.Failure(errno);
+        return new FileSystemException(OfErrno(errno), operation, path, failure.Message, failure);
+    }
 
     /// <summary>Runs a sync; see <see cref="OfSync"/>.</summary>
     public static void RunSync(string path, Action sync)
@@ -61,9 +67,10 @@ internal static class OsErrors
 
     private static FileSystemError OfErrno(int errno) => errno switch
     {
-        ENOENT => FileSystemError.NotFound,
+        ENOENT or ENOTDIR => FileSystemError.NotFound,
         EPERM or EACCES or EROFS => FileSystemError.AccessDenied,
         EEXIST => FileSystemError.AlreadyExists,
+        _ when errno == WouldBlock => FileSystemError.InUse,
         ENOSPC => FileSystemError.NoSpace,
         ENotEmptyLinux or EDQuotLinux when !OperatingSystem.IsMacOS() =>
             errno == ENotEmptyLinux ? FileSystemError.NotEmpty : FileSystemError.NoSpace,
@@ -75,6 +82,7 @@ internal static class OsErrors
     private static FileSystemError OfWin32(int code) => code switch
     {
         HandleDiskFull or DiskFull or DiskQuotaExceeded => FileSystemError.NoSpace,
+        SharingViolation or LockViolation => FileSystemError.InUse,
         80 or 183 => FileSystemError.AlreadyExists,
         145 => FileSystemError.NotEmpty,
         _ => FileSystemError.Device,

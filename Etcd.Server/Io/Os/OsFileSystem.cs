@@ -1,18 +1,19 @@
 namespace Etcd.Server.Io.Os;
 
 /// <summary>The operating system's files. Stateless.</summary>
-internal sealed class OsFileSystem : IFileSystem
+internal sealed class OsFileSystem(LockKind locks) : IFileSystem
 {
     private const UnixFileMode PrivateDirectory = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
 
-    private OsFileSystem()
-    {
-    }
-
-    public static OsFileSystem Instance { get; } = new();
+    /// <summary>Uses this system's kind of lock. Only tests replace it, to run with macOS's locks on Linux.</summary>
+    public static OsFileSystem Instance { get; set; } = new(
+        OperatingSystem.IsWindows() ? LockKind.ShareMode : OperatingSystem.IsLinux() ? LockKind.OpenFileDescription : LockKind.Flock);
 
     /// <inheritdoc/>
-    public IDataFile Open(string path, FileOpenMode mode) => OsDataFile.Open(path, mode);
+    public IDataFile Open(string path, FileOpenMode mode) => OsDataFile.Open(path, mode, locks);
+
+    /// <inheritdoc/>
+    public IDataFile? TryOpenLocked(string path, FileOpenMode mode) => OsDataFile.TryOpenLocked(path, mode, locks);
 
     /// <inheritdoc/>
     public bool FileExists(string path) => File.Exists(path);
@@ -57,7 +58,7 @@ internal sealed class OsFileSystem : IFileSystem
     }
 
     /// <inheritdoc/>
-    public void Rename(string from, string to) => OsErrors.Run("rename", from, path =>
+    public void Rename(string from, string to) => ChangeName("rename", from, path =>
     {
         if (!Directory.Exists(path))
         {
@@ -79,7 +80,10 @@ internal sealed class OsFileSystem : IFileSystem
         if (!File.Exists(path))
             throw new FileSystemException(FileSystemError.NotFound, "delete", path, "no such file");
 
-        OsErrors.Run("delete", path, File.Delete);
+        if (OperatingSystem.IsWindows())
+            Windows.DeleteFile(path);
+        else
+            OsErrors.Run("delete", path, File.Delete);
     }
 
     /// <inheritdoc/>
@@ -88,7 +92,7 @@ internal sealed class OsFileSystem : IFileSystem
         if (Directory.Exists(path) && Directory.EnumerateFileSystemEntries(path).Any())
             throw new FileSystemException(FileSystemError.NotEmpty, "delete directory", path, "directory not empty");
 
-        OsErrors.Run("delete directory", path, Directory.Delete);
+        ChangeName("delete directory", path, Directory.Delete);
     }
 
     /// <inheritdoc/>
@@ -96,20 +100,28 @@ internal sealed class OsFileSystem : IFileSystem
     {
         try
         {
-            return new DriveInfo(Path.GetFullPath(directory)).AvailableFreeSpace;
+            return OperatingSystem.IsWindows() ? Windows.FreeBytes(directory) : new DriveInfo(Path.GetFullPath(directory)).AvailableFreeSpace;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
         {
-            // Windows network shares, for example, have no drive letter.
             return long.MaxValue;
         }
     }
 
     /// <inheritdoc/>
-    /// <remarks>Does nothing on Windows: NTFS journals its directories and has no such call.</remarks>
     public void SyncDirectory(string path)
     {
-        if (!OperatingSystem.IsWindows())
+        if (OperatingSystem.IsWindows())
+            OsErrors.RunSync(path, () => DiskSync.SyncWindowsDirectory(path));
+        else
             Unix.SyncDirectory(path);
+    }
+
+    private static void ChangeName(string operation, string path, Action<string> action)
+    {
+        if (OperatingSystem.IsWindows())
+            Windows.RetryWhileInUse(operation, path, action);
+        else
+            OsErrors.Run(operation, path, action);
     }
 }

@@ -3,11 +3,10 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Etcd.Server.Io.Os;
 
-/// <summary>POSIX calls that the runtime does not offer. Each is retried on EINTR, except for syncs and reads from the cache: these count as failed.</summary>
+/// <summary>POSIX calls that the runtime does not offer. Each is retried on EINTR, except for fdatasync and reads from the cache: these count as failed.</summary>
 internal static partial class Unix
 {
-    private const int EINTR = 4, EAGAIN = 11, EACCES = 13, EINVAL = 22, EOPNOTSUPP = 95;
-    private const int EAgainMac = 35;
+    private const int EINTR = 4, EACCES = 13, EINVAL = 22, EOPNOTSUPP = 95;
     private const int OfdSetLock = 37;
     private const int SetStatusFlags = 4, Append = 0x400;
     private const int FlockExclusiveNonBlocking = 2 | 4, FlockUnlock = 8;
@@ -45,10 +44,20 @@ internal static partial class Unix
 
     public static void SyncDirectory(string path)
     {
-        using SafeFileHandle directory = DiskSync.OpenDirectory(path, out int errno)
+        using SafeFileHandle directory = DiskSync.OpenExisting(path, writable: false, out int errno)
             ?? throw OsErrors.FromErrno(errno, "open directory", path);
-        if (fsync(directory) != 0)
-            throw OsErrors.OfSync("fsync directory", path, Marshal.GetPInvokeErrorMessage(Marshal.GetLastPInvokeError()));
+        if (DiskSync.Sync(directory) is not 0 and int failure)
+            throw OsErrors.OfSync("fsync directory", path, Marshal.GetPInvokeErrorMessage(failure));
+    }
+
+    /// <summary>Opens an existing file without the runtime's shared flock (see <see cref="LockKind.Flock"/>).</summary>
+    public static SafeFileHandle OpenWithoutFlock(string path, bool writable)
+    {
+        if (Directory.Exists(path))
+            throw new FileSystemException(FileSystemError.AccessDenied, "open", path, "is a directory");
+
+        // The runtime resolves ".." before symbolic links, and all calls must agree on which file a path names.
+        return DiskSync.OpenExisting(Path.GetFullPath(path), writable, out int errno) ?? throw OsErrors.FromErrno(errno, "open", path);
     }
 
     /// <summary>Reserves disk space. False if the file system cannot, which is not an error (etcd ignores it too).</summary>
@@ -70,27 +79,20 @@ internal static partial class Unix
         return true;
     }
 
-    /// <summary>
-    /// Locks the whole file as etcd does. On Linux this is an open-file-description lock, which excludes other processes and also other open
-    /// files of this one; elsewhere it is flock.
-    /// </summary>
-    public static bool TryLock(SafeFileHandle file, string path)
+    /// <summary>Locks the whole file without waiting, or throws <see cref="FileSystemError.InUse"/>.</summary>
+    public static void Lock(SafeFileHandle file, string path, LockKind kind)
     {
-        while (LockCall(file, WriteLock, FlockExclusiveNonBlocking) != 0)
+        while (LockCall(file, kind, WriteLock, FlockExclusiveNonBlocking) != 0)
         {
+            // POSIX allows either EACCES or EAGAIN for a conflict.
             int errno = Marshal.GetLastPInvokeError();
-            if (errno is EAGAIN or EACCES or EAgainMac)
-                return false;
-
             if (errno != EINTR)
-                throw OsErrors.FromErrno(errno, "lock", path);
+                throw OsErrors.FromErrno(errno == EACCES ? OsErrors.WouldBlock : errno, "lock", path);
         }
-
-        return true;
     }
 
     /// <summary>Releases the lock for all copies of this open file. Closing the file releases it in any case, so errors are ignored.</summary>
-    public static void Unlock(SafeFileHandle file) => _ = LockCall(file, NoLock, FlockUnlock);
+    public static void Unlock(SafeFileHandle file, LockKind kind) => _ = LockCall(file, kind, NoLock, FlockUnlock);
 
     /// <summary>
     /// Gives the calling thread a tenth of the processor time of other threads when there is not enough for all. The runtime's own priorities have no
@@ -109,9 +111,9 @@ internal static partial class Unix
             _ = fcntl(file, SetStatusFlags, Append);
     }
 
-    private static int LockCall(SafeFileHandle file, short type, int flockOperation)
+    private static int LockCall(SafeFileHandle file, LockKind kind, short type, int flockOperation)
     {
-        if (!OperatingSystem.IsLinux())
+        if (kind == LockKind.Flock)
             return flock(file, flockOperation);
 
         FileLock wholeFile = new() { Type = type };
@@ -123,9 +125,6 @@ internal static partial class Unix
 
     [LibraryImport("libc", SetLastError = true)]
     private static partial int fdatasync(SafeFileHandle fd);
-
-    [LibraryImport("libc", SetLastError = true)]
-    private static partial int fsync(SafeFileHandle fd);
 
     [LibraryImport("libc", SetLastError = true)]
     private static partial int fallocate(SafeFileHandle fd, int mode, long offset, long length);

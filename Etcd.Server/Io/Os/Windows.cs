@@ -1,41 +1,46 @@
 using System.Runtime.InteropServices;
 using System.Runtime.Versioning;
-using Microsoft.Win32.SafeHandles;
 
 namespace Etcd.Server.Io.Os;
 
-/// <summary>Win32 calls that the runtime does not offer.</summary>
+/// <summary>File operations for which Windows needs more than the runtime's call.</summary>
 [SupportedOSPlatform("windows")]
 internal static partial class Windows
 {
-    private const uint FailImmediately = 1, Exclusive = 2;
-    private const int ErrorLockViolation = 33, ErrorIoPending = 997;
+    private const int PauseMillisecondsMax = 512;
 
-    /// <summary>Locks the first byte, as etcd does. Windows enforces the lock: other handles cannot read that byte.</summary>
-    public static unsafe bool TryLock(SafeFileHandle file, string path)
+    /// <summary>Runs a rename or deletion, retrying for a second: virus scanners and indexers briefly open files that have changed.</summary>
+    public static void RetryWhileInUse(string operation, string path, Action<string> action)
     {
-        NativeOverlapped atStart = default;
-        if (LockFileEx(file, FailImmediately | Exclusive, 0, 1, 0, &atStart) != 0)
-            return true;
-
-        int code = Marshal.GetLastPInvokeError();
-        return code is ErrorLockViolation or ErrorIoPending
-            ? false
-            : throw new FileSystemException(FileSystemError.Device, "lock", path, Marshal.GetPInvokeErrorMessage(code));
+        for (int pause = 1; ; pause *= 2)
+        {
+            try
+            {
+                OsErrors.Run(operation, path, action);
+                return;
+            }
+            catch (FileSystemException e) when (e.Error is FileSystemError.InUse or FileSystemError.AccessDenied && pause <= PauseMillisecondsMax)
+            {
+                Thread.Sleep(pause);
+            }
+        }
     }
 
-    /// <summary>Releases the lock. Closing the file releases it in any case, so errors are ignored.</summary>
-    public static unsafe void Unlock(SafeFileHandle file)
+    /// <summary>
+    /// Renames a file, then deletes it. Except on recent NTFS, a deleted file keeps its name until its last reader closes it, and that name
+    /// can be neither opened, deleted nor reused.
+    /// </summary>
+    public static void DeleteFile(string path)
     {
-        NativeOverlapped atStart = default;
-        _ = UnlockFileEx(file, 0, 1, 0, &atStart);
+        string aside = Path.Join(Path.GetDirectoryName(path), Path.GetRandomFileName() + IFileSystem.DeletedExtension);
+        RetryWhileInUse("delete", path, from => File.Move(from, aside));
+        RetryWhileInUse("delete", aside, File.Delete);
     }
 
-    [LibraryImport("kernel32", SetLastError = true)]
-    private static unsafe partial int LockFileEx(
-        SafeFileHandle file, uint flags, uint reserved, uint lengthLow, uint lengthHigh, NativeOverlapped* overlapped);
+    /// <summary>Unlike <see cref="DriveInfo"/>, this also covers network shares and volumes mounted in a directory.</summary>
+    public static long FreeBytes(string directory) =>
+        GetDiskFreeSpaceExW(Path.GetFullPath(directory + '\\'), out long available, 0, 0) != 0 ? available : long.MaxValue;
 
-    [LibraryImport("kernel32", SetLastError = true)]
-    private static unsafe partial int UnlockFileEx(
-        SafeFileHandle file, uint reserved, uint lengthLow, uint lengthHigh, NativeOverlapped* overlapped);
+    [LibraryImport("kernel32", StringMarshalling = StringMarshalling.Utf16)]
+    private static partial int GetDiskFreeSpaceExW(string directory, out long available, nint total, nint free);
 }

@@ -206,14 +206,9 @@ internal sealed class StoreFolder : IDisposable
 
     private void TakeLock()
     {
-        IDataFile file = _files.Open(StoreFormat.Lock, _files.Exists(StoreFormat.Lock) ? FileOpenMode.ReadWrite : FileOpenMode.CreateNew);
-        if (!file.TryLock())
-        {
-            file.Dispose();
-            throw new StoreException(StoreError.Locked, "store: another process has the folder", FolderPath);
-        }
-
-        _lock = file;
+        FileOpenMode mode = _files.Exists(StoreFormat.Lock) ? FileOpenMode.ReadWrite : FileOpenMode.CreateNew;
+        _lock = _files.FileSystem.TryOpenLocked(_files.PathOf(StoreFormat.Lock), mode)
+            ?? throw new StoreException(StoreError.Locked, "store: another process has the folder", FolderPath);
     }
 
     private void DeleteLeftovers()
@@ -225,7 +220,8 @@ internal sealed class StoreFolder : IDisposable
             if (isFile)
                 _lastFile = Math.Max(_lastFile, id);
 
-            if (name == StoreFormat.ManifestTemporary || (isFile && !named.Contains(id)))
+            bool isTemporary = name == StoreFormat.ManifestTemporary || name.EndsWith(IFileSystem.DeletedExtension, StringComparison.Ordinal);
+            if (isTemporary || (isFile && !named.Contains(id)))
                 _files.Delete(name);
             else if (isFile)
                 _unopened.Add(id);

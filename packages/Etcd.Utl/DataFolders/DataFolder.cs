@@ -11,8 +11,8 @@ namespace Etcd.Utl.DataFolders;
 /// </summary>
 internal sealed class DataFolder : IDisposable
 {
-    // EROFS of Linux and macOS.
-    private const int ReadOnlyFileSystem = 30;
+    // EROFS of Linux and macOS, and Windows' ERROR_WRITE_PROTECT.
+    private const int ReadOnlyFileSystem = 30, WriteProtected = unchecked((int)0x80070013);
 
     private readonly IDataFile? _lock;
 
@@ -65,7 +65,7 @@ internal sealed class DataFolder : IDisposable
         {
             return wait.Open(path, () => WriteAheadLog.TryLock(files, log));
         }
-        catch (FileSystemException e) when (e.InnerException?.HResult == ReadOnlyFileSystem)
+        catch (FileSystemException e) when (e.InnerException?.HResult is ReadOnlyFileSystem or WriteProtected)
         {
             // Such as a mounted snapshot of a volume. No member can run there.
             return null;

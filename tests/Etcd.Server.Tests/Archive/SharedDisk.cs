@@ -12,7 +12,7 @@ namespace Etcd.Server.Tests.Archive;
 /// <summary>A simulated disk with an archive that several members use, and whose power can fail.</summary>
 internal sealed class SharedDisk
 {
-    public const string Folder = "/archive";
+    public static readonly string Folder = Path.GetFullPath("/archive");
     private const string Snapshot = "/restored.db";
 
     public SimDisk Disk { get; set; } = new();
@@ -42,7 +42,9 @@ internal sealed class SharedDisk
     }
 
     /// <summary>The full paths of all objects, in ordinal order.</summary>
-    public IEnumerable<string> Objects(string path = Folder) =>
+    public IEnumerable<string> Objects() => Objects(Folder);
+
+    private IEnumerable<string> Objects(string path) =>
         Disk.DirectoryExists(path) ? Disk.List(path).SelectMany(name => Objects($"{path}/{name}")) : Disk.FileExists(path) ? [path] : [];
 
     /// <summary>Deletes everything but the root.</summary>

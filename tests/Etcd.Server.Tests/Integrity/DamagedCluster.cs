@@ -108,7 +108,7 @@ internal static class DamagedCluster
     {
         foreach (string name in Segments(member))
         {
-            string path = TestMember.Folders.Store + "/" + name;
+            string path = Path.Combine(TestMember.Folders.Store, name);
             byte[] bytes = member.Disk.ReadAll(path);
             for (int at = bytes.AsSpan().IndexOf("cold7"u8); at >= 0 && at + 60 < bytes.Length;)
             {
@@ -124,7 +124,7 @@ internal static class DamagedCluster
         // A file that had lost its name may be back.
         foreach (string name in Segments(member))
         {
-            string path = TestMember.Folders.Store + "/" + name;
+            string path = Path.Combine(TestMember.Folders.Store, name);
             switch (damage)
             {
                 case "index":

@@ -16,7 +16,7 @@ public sealed class DamagedStateTests
     public void Work_on_files_fails_when_nothing_can_be_applied_any_more()
     {
         TestCluster cluster = Start(out TestMember damaged);
-        Task again = damaged.Machine.WriteAgainAsync(TestMember.Folders.Store + "/" + Segments(damaged)[0]);
+        Task again = damaged.Machine.WriteAgainAsync(Path.Combine(TestMember.Folders.Store, Segments(damaged)[0]));
         damaged.Node.ExpectMaintenance();
         damaged.Node.RunApplyOnce();
         Assert.True(damaged.Store.IsWriting);

@@ -36,7 +36,7 @@ public sealed class RepairAlarmTests
         TestMember leader = cluster.Elect();
         cluster.Tick(2);
         TestMember damaged = cluster.Members.Values.First(m => m != leader);
-        string file = TestMember.Folders.Store + "/0000000000000001.seg";
+        string file = Path.Combine(TestMember.Folders.Store, "0000000000000001.seg");
         damaged.Store.ReportDamage(new StoreException(StoreError.Corrupt, "store: lost", file, 30));
         IPeerCalls calls = DispatchProxy.Create<IPeerCalls, Refusals>();
         var refusals = (Refusals)(object)calls;
@@ -75,7 +75,7 @@ public sealed class RepairAlarmTests
         var cluster = new TestCluster(1);
         TestMember member = cluster.Elect();
         // A note about a file that is gone is what a repair leaves.
-        member.Recovered.Store.NoteDamage(new StoreDamage(TestMember.Folders.Store + "/00000000000000ff.seg", 30, "lost", IsLost: true));
+        member.Recovered.Store.NoteDamage(new StoreDamage(Path.Combine(TestMember.Folders.Store, "00000000000000ff.seg"), 30, "lost", IsLost: true));
         member.Crash();
         member.Boot();
         Assert.True(member.Recovered.Store.WasRepaired);

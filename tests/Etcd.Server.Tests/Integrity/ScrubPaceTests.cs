@@ -12,7 +12,7 @@ namespace Etcd.Server.Tests.Integrity;
 /// </summary>
 public sealed class ScrubPaceTests
 {
-    private const string File = DiskRig.Folder + "/0000000000000001.seg";
+    private static readonly string File = Path.Combine(DiskRig.Folder, "0000000000000001.seg");
 
     private readonly SimDisk _disk = new();
 

@@ -1,4 +1,7 @@
 using Etcd.Server.Io;
+using Etcd.Server.Primitives;
+using Etcd.Server.Raft;
+using Etcd.Server.Wal;
 
 namespace Etcd.Server.Tests.Io;
 
@@ -95,33 +98,81 @@ public abstract class FileSystemContract
     [Fact]
     public void A_lock_excludes_another_open_file_until_it_is_closed()
     {
-        using IDataFile second = CreateAndReopen(out IDataFile first);
-        Assert.True(first.TryLock());
-        Assert.False(second.TryLock());
-        first.Dispose();
-        Assert.True(second.TryLock());
+        using (Files.OpenLocked(At("a"), FileOpenMode.CreateNew))
+        {
+            Assert.Null(Files.TryOpenLocked(At("a"), FileOpenMode.ReadWrite));
+            Assert.Null(Files.TryOpenLocked(At("a"), FileOpenMode.CreateOrTruncate));
+        }
+
+        Files.OpenLocked(At("a"), FileOpenMode.ReadWrite).Dispose();
+        Assert.Equal(FileSystemError.NotFound, Fails(() => Files.TryOpenLocked(At("b"), FileOpenMode.ReadWrite)));
     }
 
     [Fact]
     public void A_lock_stays_with_the_file_when_it_is_renamed()
     {
-        using IDataFile first = Files.Open(At("a"), FileOpenMode.CreateNew);
-        Assert.True(first.TryLock());
+        using IDataFile first = Files.OpenLocked(At("a"), FileOpenMode.CreateNew);
         Files.Rename(At("a"), At("b"));
-        using IDataFile second = Files.Open(At("b"), FileOpenMode.ReadWrite);
-        Assert.False(second.TryLock());
-        first.WriteAt([1], 0);
-        Assert.Equal([1], Content(second));
+        Assert.Null(Files.TryOpenLocked(At("b"), FileOpenMode.ReadWrite));
+    }
+
+    [Fact]
+    public void Readers_and_a_lock_do_not_block_each_other()
+    {
+        Create("a", 1);
+        using IDataFile earlier = Files.Open(At("a"), FileOpenMode.Read);
+        using IDataFile locked = Files.OpenLocked(At("a"), FileOpenMode.ReadWrite);
+        locked.WriteAt([2, 3], 0);
+        using (IDataFile later = Files.Open(At("a"), FileOpenMode.Read))
+            Assert.Equal([2, 3], Content(later));
+
+        Assert.Equal([2, 3], Content(earlier));
+        Assert.Null(Files.TryOpenLocked(At("a"), FileOpenMode.ReadWrite));
+    }
+
+    [Fact]
+    public void A_deleted_file_frees_its_name_while_it_is_still_read()
+    {
+        Create("a", 1);
+        using IDataFile reader = Files.Open(At("a"), FileOpenMode.Read);
+        Files.DeleteFile(At("a"));
+        Assert.DoesNotContain("a", Files.List(Root));
+        Create("a", 2);
+        Assert.Equal([1], Content(reader));
+    }
+
+    /// <summary>What --archive, etcdutl, --max-wals 1 and a second member do to a locked log.</summary>
+    [Fact]
+    public void A_locked_log_can_be_followed_read_and_purged_but_not_taken()
+    {
+        using var log = WriteAheadLog.Create(Files, Root, new byte[] { 1 }, new WalOptions { SegmentBytes = 8192, BufferBytes = 4096 });
+        using var tail = new LogTail(Files, Root, new LogIndex(1));
+        using var stalled = new LogTail(Files, Root, new LogIndex(1));
+        for (var index = new LogIndex(1); index.Value <= 6; index = index.Next)
+        {
+            log.Append(new HardState(new Term(1), MemberId.None, index), [new Entry(new Term(1), index, EntryType.Normal, new byte[5000])]);
+            log.Sync();
+        }
+
+        tail.Read(log.LastIndex, int.MaxValue);
+        Assert.Equal(log.LastIndex, tail.Final);
+        Assert.Equal(6, WriteAheadLog.Read(Files, Root, WalSnapshotMark.Beginning).Entries.Count);
+        Assert.Equal(WalError.Locked, Assert.Throws<WalException>(() => WriteAheadLog.RequireFree(Files, Root)).Error);
+
+        Assert.Empty(WalPurge.RunOnce(Files, Root, 1));
+        log.ReleaseLockTo(log.LastIndex);
+        Assert.NotEmpty(WalPurge.RunOnce(Files, Root, 1));
+        Assert.Empty(WalPurge.RunOnce(Files, Root, 1));
     }
 
     [Fact]
     public void Names_are_listed_in_ordinal_order()
     {
-        foreach (string name in new[] { "b", "a", "B", "10", "9" })
+        foreach (string name in new[] { "b", "a", "D", "10", "9" })
             Files.Open(At(name), FileOpenMode.CreateNew).Dispose();
 
-        Files.CreateDirectory(At("A"));
-        Assert.Equal(["10", "9", "A", "B", "a", "b"], Files.List(Root));
+        Files.CreateDirectory(At("C"));
+        Assert.Equal(["10", "9", "C", "D", "a", "b"], Files.List(Root));
         Assert.Equal(FileSystemError.NotFound, Fails(() => Files.List(At("none"))));
     }
 
@@ -186,17 +237,11 @@ public abstract class FileSystemContract
         return content;
     }
 
-    protected string At(string name) => Root + "/" + name;
+    protected string At(string name) => Path.Combine(Root, name);
 
     protected void Create(string name, byte content)
     {
         using IDataFile file = Files.Open(At(name), FileOpenMode.CreateNew);
         file.WriteAt([content], 0);
-    }
-
-    private IDataFile CreateAndReopen(out IDataFile first)
-    {
-        first = Files.Open(At("a"), FileOpenMode.CreateNew);
-        return Files.Open(At("a"), FileOpenMode.ReadWrite);
     }
 }

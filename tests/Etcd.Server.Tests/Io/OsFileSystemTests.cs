@@ -2,19 +2,54 @@ using System.Globalization;
 using System.Runtime.InteropServices;
 using Etcd.Server.Io;
 using Etcd.Server.Io.Os;
+using Etcd.Server.Snapshots;
 using Microsoft.Win32.SafeHandles;
 
 namespace Etcd.Server.Tests.Io;
 
-public sealed partial class OsFileSystemTests : FileSystemContract, IDisposable
+public sealed class OsFileSystemTests : OsFileSystemContract
+{
+    private protected override IFileSystem Files => OsFileSystem.Instance;
+}
+
+/// <summary>Runs macOS's locking code. Linux has the same flock, and .NET uses it in the same way.</summary>
+public sealed class FlockFileSystemTests : OsFileSystemContract
+{
+    private protected override IFileSystem Files { get; } = OperatingSystem.IsWindows() ? OsFileSystem.Instance : new OsFileSystem(LockKind.Flock);
+
+    /// <summary>On macOS they take an exclusive flock, as FileShare.None does. On Windows they share everything.</summary>
+    [Fact]
+    public void A_lock_excludes_etcd_and_earlier_releases_and_is_excluded_by_them()
+    {
+        FileShare share = OperatingSystem.IsWindows() ? FileShare.ReadWrite | FileShare.Delete : FileShare.None;
+        using (Files.OpenLocked(At("a"), FileOpenMode.CreateNew))
+            Assert.Throws<IOException>(() => File.Open(At("a"), FileMode.Open, FileAccess.ReadWrite, share));
+
+        using (File.Open(At("a"), FileMode.Open, FileAccess.ReadWrite, share))
+            Assert.Null(Files.TryOpenLocked(At("a"), FileOpenMode.ReadWrite));
+    }
+
+    /// <summary>etcdctl restore --archive reads the snapshot before it disposes of the writer.</summary>
+    [Fact]
+    public void A_database_is_unlocked_as_soon_as_it_is_complete()
+    {
+        using var database = DatabaseFile.Begin(Files, At("db"), replaces: false);
+        database.Write([new byte[] { 1 }], withHash: false);
+        Assert.Equal([1], File.ReadAllBytes(At("db")));
+    }
+}
+
+public abstract partial class OsFileSystemContract : FileSystemContract, IDisposable
 {
     private readonly DirectoryInfo _root = Directory.CreateTempSubdirectory("io-");
 
-    private protected override IFileSystem Files => OsFileSystem.Instance;
-
     protected override string Root => _root.FullName;
 
-    public void Dispose() => _root.Delete(recursive: true);
+    public void Dispose()
+    {
+        _root.Delete(recursive: true);
+        GC.SuppressFinalize(this);
+    }
 
     [Fact]
     public void Files_and_directories_are_private_to_their_owner()
@@ -51,7 +86,7 @@ public sealed partial class OsFileSystemTests : FileSystemContract, IDisposable
     [Fact]
     public void A_full_disk_is_told_apart_from_a_broken_one()
     {
-        Assert.SkipUnless(File.Exists("/dev/full"), "no /dev/full here");
+        Assert.SkipUnless(OperatingSystem.IsLinux() && File.Exists("/dev/full"), "no /dev/full here");
         using IDataFile full = Files.Open("/dev/full", FileOpenMode.ReadWrite);
         Assert.Equal(FileSystemError.NoSpace, Fails(() => full.WriteAt([1], 0)));
     }
@@ -74,8 +109,7 @@ public sealed partial class OsFileSystemTests : FileSystemContract, IDisposable
     public void A_lock_ends_with_the_file_though_a_copy_of_it_is_still_open()
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "finds the file's number in /proc");
-        IDataFile first = Files.Open(At("a"), FileOpenMode.CreateNew);
-        Assert.True(first.TryLock());
+        IDataFile first = Files.OpenLocked(At("a"), FileOpenMode.CreateNew);
         int number = Directory.GetFiles("/proc/self/fd")
             .Where(link => TargetOf(link) == At("a"))
             .Select(link => int.Parse(Path.GetFileName(link), CultureInfo.InvariantCulture))
@@ -85,8 +119,8 @@ public sealed partial class OsFileSystemTests : FileSystemContract, IDisposable
 
         first.Dispose();
 
-        using IDataFile second = Files.Open(At("a"), FileOpenMode.ReadWrite);
-        Assert.True(second.TryLock());
+        using IDataFile? second = Files.TryOpenLocked(At("a"), FileOpenMode.ReadWrite);
+        Assert.NotNull(second);
     }
 
     /// <summary>Null if another test closed that file meanwhile.</summary>

@@ -17,6 +17,36 @@ public sealed class SimDiskTests : FileSystemContract
 
     protected override string Root => "/root";
 
+    [Theory]
+    [InlineData(DiskRules.Linux, "")]
+    [InlineData(DiskRules.MacOS, "truncate lock")]
+    [InlineData(DiskRules.Windows, "truncate lock write replace move rmdir")]
+    public void Open_files_forbid_what_they_do_on_each_system(DiskRules rules, string forbidden)
+    {
+        (string Name, Action<SimDisk> Run)[] attempts =
+        [
+            ("read", static disk => disk.Open("/d/e/locked", FileOpenMode.Read)),
+            ("rename", static disk => disk.Rename("/d/e/locked", "/d/e/other")),
+            ("delete", static disk => disk.DeleteFile("/d/e/locked")),
+            ("truncate", static disk => disk.Open("/d/e/locked", FileOpenMode.CreateOrTruncate)),
+            ("lock", static disk => disk.OpenLocked("/created", FileOpenMode.ReadWrite)),
+            ("write", static disk => disk.Open("/d/e/locked", FileOpenMode.ReadWrite)),
+            ("replace", static disk => disk.Rename("/d/e/locked", "/created")),
+            ("move", static disk => disk.Rename("/d", "/f")),
+            ("rmdir", static disk => disk.DeleteTree("/d")),
+        ];
+        Assert.Equal(forbidden, string.Join(' ', attempts.Where(attempt => IsRefused(attempt.Run)).Select(static attempt => attempt.Name)));
+
+        bool IsRefused(Action<SimDisk> run)
+        {
+            var disk = new SimDisk(new SimDiskOptions { Rules = rules });
+            disk.CreateDirectoryDurably("/d/e");
+            using IDataFile locked = disk.OpenLocked("/d/e/locked", FileOpenMode.CreateNew);
+            using IDataFile created = disk.Open("/created", FileOpenMode.CreateNew);
+            return Record.Exception(() => run(disk)) is not null;
+        }
+    }
+
     [Fact]
     public void A_power_failure_may_lose_all_that_was_not_synced()
     {
@@ -82,14 +112,12 @@ public sealed class SimDiskTests : FileSystemContract
     [Fact]
     public void The_end_of_the_process_loses_nothing_and_gives_up_the_locks()
     {
-        IDataFile file = _disk.Open("/root/a", FileOpenMode.CreateNew);
-        Assert.True(file.TryLock());
+        IDataFile file = _disk.OpenLocked("/root/a", FileOpenMode.CreateNew);
         file.WriteAt([1], 0);
         _disk.KillProcess();
         Assert.Throws<ObjectDisposedException>(() => file.WriteAt([2], 0));
 
-        using IDataFile again = _disk.Open("/root/a", FileOpenMode.ReadWrite);
-        Assert.True(again.TryLock());
+        using IDataFile again = _disk.OpenLocked("/root/a", FileOpenMode.ReadWrite);
         Assert.Equal([1], Content(again));
     }
 

@@ -169,6 +169,8 @@ public sealed class MemberStoreTests
     {
         public IDataFile Open(string path, FileOpenMode mode) => mode == FileOpenMode.Read ? inner.Open(path, mode) : throw Refuse("open", path);
 
+        public IDataFile? TryOpenLocked(string path, FileOpenMode mode) => throw Refuse("open", path);
+
         public bool FileExists(string path) => inner.FileExists(path);
 
         public bool DirectoryExists(string path) => inner.DirectoryExists(path);

@@ -210,7 +210,7 @@ public sealed class DamageTests : WalTest
             }
 
             foreach (string name in disk.List(Dir).Where(name => name.EndsWith(".wal", StringComparison.Ordinal)))
-                Files.Add(Dir + "/" + name, disk.ReadAll(Dir + "/" + name));
+                Files.Add(Path.Combine(Dir, name), disk.ReadAll(Path.Combine(Dir, name)));
 
             wal.Close();
             Scan(disk);

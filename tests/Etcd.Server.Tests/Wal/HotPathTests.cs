@@ -125,6 +125,8 @@ public sealed class HotPathTests : WalTest
     {
         public IDataFile Open(string path, FileOpenMode mode) => new NullFile(path);
 
+        public IDataFile? TryOpenLocked(string path, FileOpenMode mode) => Open(path, mode);
+
         public bool FileExists(string path) => false;
 
         public bool DirectoryExists(string path) => false;
@@ -179,8 +181,6 @@ public sealed class HotPathTests : WalTest
         public void FullSync()
         {
         }
-
-        public bool TryLock() => true;
 
         public void Dispose()
         {

@@ -10,7 +10,7 @@ namespace Etcd.Server.Tests.Wal;
 public abstract class WalTest
 {
     protected const string Dir = "/member/wal";
-    protected const string FirstSegment = Dir + "/0000000000000000-0000000000000000.wal";
+    protected static readonly string FirstSegment = Path.Combine(Dir, "0000000000000000-0000000000000000.wal");
 
     /// <summary>As large as a real member's, so that a misread record is as conspicuous as it would be there.</summary>
     protected const ulong Member = 0x8e9e05c52164694d;

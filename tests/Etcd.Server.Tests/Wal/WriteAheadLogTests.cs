@@ -307,7 +307,7 @@ public sealed class WriteAheadLogTests : WalTest
         _disk.Place(Dir + "/" + next, _disk.ReadAll("/other/wal/0000000000000000-0000000000000000.wal"));
         WalException refused = Assert.Throws<WalException>(() => Open(_disk));
         Assert.Equal(WalError.CrcMismatch, refused.Error);
-        Assert.Equal((Dir + "/" + next, 0L), (refused.File, refused.Offset));
+        Assert.Equal((Path.Combine(Dir, next), 0L), (refused.File, refused.Offset));
     }
 
     [Fact]

@@ -77,24 +77,10 @@ internal sealed class SimDataFile(SimDisk disk, SimInode inode, string path, boo
 
     public void FullSync() => Sync("fsync");
 
-    public bool TryLock()
-    {
-        CheckUsable();
-        if (inode.LockHolder is not null && !ReferenceEquals(inode.LockHolder, this))
-            return false;
-
-        inode.LockHolder = this;
-        return true;
-    }
-
     public void Dispose()
     {
-        if (!_disposed)
-            disk.Closed(epoch);
-
         _disposed = true;
-        if (ReferenceEquals(inode.LockHolder, this))
-            inode.LockHolder = null;
+        disk.Closed(this);
     }
 
     private void Extend(long length, string operation)

@@ -6,7 +6,7 @@ namespace Etcd.TestKit.Disk;
 /// An in-memory disk that fails in every way that <see cref="IFileSystem"/> allows, reproducibly from a seed. A power failure (<see cref="Crash"/>,
 /// or at a chosen operation) keeps or loses each unsynced sector and name independently. Syncs fail and space runs out on demand. Killing only the
 /// process (<see cref="KillProcess"/>) loses nothing.
-/// <para>Not thread-safe. Paths are absolute and separated by '/'.</para>
+/// <para>Not thread-safe. Paths are absolute, with the host's separators; a drive letter is ignored.</para>
 /// </summary>
 internal sealed class SimDisk : IFileSystem
 {
@@ -14,6 +14,7 @@ internal sealed class SimDisk : IFileSystem
     public const int SectorBytes = 512;
 
     private readonly SimDirectory _root;
+    private readonly SimHandles _handles;
     private int _epoch;
 
     public SimDisk(SimDiskOptions? options = null)
@@ -24,6 +25,7 @@ internal sealed class SimDisk : IFileSystem
     private SimDisk(SimDirectory root, SimDiskOptions options)
     {
         _root = root;
+        _handles = new SimHandles(options.Rules);
         Options = options;
         Random = options.Random ?? new Random(options.Seed);
         CrashAtOperation = options.CrashAtOperation;
@@ -77,18 +79,17 @@ internal sealed class SimDisk : IFileSystem
 
             return kept;
         });
-        return new SimDisk(survivor, options ?? new SimDiskOptions { Seed = Options.Seed, Random = Options.Random });
+        return new SimDisk(survivor, options ?? new SimDiskOptions { Seed = Options.Seed, Random = Options.Random, Rules = Options.Rules });
     }
 
     /// <summary>How many files the process has open.</summary>
-    public int OpenFiles { get; private set; }
+    public int OpenFiles => _handles.Count;
 
     /// <summary>Ends the process: closes and unlocks its files. Everything it wrote stays visible.</summary>
     public void KillProcess()
     {
         _epoch++;
-        OpenFiles = 0;
-        Unlock(_root);
+        _handles.Clear();
     }
 
     /// <summary>Flips bits of one byte, durably and for all readers.</summary>
@@ -108,7 +109,11 @@ internal sealed class SimDisk : IFileSystem
         parent.Sync();
     }
 
-    public IDataFile Open(string path, FileOpenMode mode)
+    public IDataFile Open(string path, FileOpenMode mode) => TryOpen(path, mode, locks: false) ?? throw Error(FileSystemError.InUse, "open", path);
+
+    public IDataFile? TryOpenLocked(string path, FileOpenMode mode) => TryOpen(path, mode, locks: true);
+
+    private SimDataFile? TryOpen(string path, FileOpenMode mode, bool locks)
     {
         CheckAlive(_epoch);
         (SimDirectory parent, string name) = ParentOf(path);
@@ -120,6 +125,9 @@ internal sealed class SimDisk : IFileSystem
             throw Error(FileSystemError.NotFound, "open", path);
 
         SimInode inode = node as SimInode ?? new SimInode();
+        if (_handles.ForbidOpening(inode, mode, locks))
+            return null;
+
         if (!exists)
         {
             using Operation operation = Begin("create", path);
@@ -131,11 +139,13 @@ internal sealed class SimDisk : IFileSystem
             inode.SetLength(0);
         }
 
-        OpenFiles++;
-        return new SimDataFile(this, inode, path, mode != FileOpenMode.Read, _epoch);
+        var file = new SimDataFile(this, inode, path, mode != FileOpenMode.Read, _epoch);
+        inode.Directory = parent;
+        _handles.Add(file, inode, mode, locks);
+        return file;
     }
 
-    internal void Closed(int epoch) => OpenFiles -= epoch == _epoch ? 1 : 0;
+    internal void Closed(SimDataFile file) => _handles.Remove(file);
 
     public bool FileExists(string path) => Find(path) is SimInode;
 
@@ -170,7 +180,16 @@ internal sealed class SimDisk : IFileSystem
         if (taken && (node is SimDirectory || there is SimDirectory))
             throw Error(FileSystemError.AlreadyExists, "rename", to);
 
+        if (there is SimInode replaced && there != node && _handles.ForbidReplacing(replaced))
+            throw Error(FileSystemError.AccessDenied, "rename", to);
+
+        if (node is SimDirectory directory && _handles.ForbidRenamingOrDeleting(directory))
+            throw Error(FileSystemError.AccessDenied, "rename", from);
+
         using Operation operation = Begin("rename", from);
+        if (node is SimInode moved)
+            moved.Directory = newParent;
+
         NameChange change = new(oldParent, oldName, newParent, newName, node);
         oldParent.Change(change);
         if (!ReferenceEquals(oldParent, newParent))
@@ -191,7 +210,8 @@ internal sealed class SimDisk : IFileSystem
     public void DeleteDirectory(string path)
     {
         CheckAlive(_epoch);
-        if (FindDirectory(path, "delete directory").Names.Count > 0)
+        SimDirectory directory = FindDirectory(path, "delete directory");
+        if (directory.Names.Count > 0 || _handles.ForbidRenamingOrDeleting(directory))
             throw Error(FileSystemError.NotEmpty, "delete directory", path);
 
         (SimDirectory parent, string name) = ParentOf(path);
@@ -254,21 +274,6 @@ internal sealed class SimDisk : IFileSystem
     private static long Used(SimDirectory directory) =>
         directory.Names.Values.Sum(static node => node is SimInode file ? file.Length : Used((SimDirectory)node));
 
-    private static void Unlock(SimDirectory directory)
-    {
-        foreach (object node in directory.Names.Values)
-        {
-            if (node is SimInode file)
-            {
-                file.LockHolder = null;
-            }
-            else
-            {
-                Unlock((SimDirectory)node);
-            }
-        }
-    }
-
     private static FileSystemException Error(FileSystemError error, string operation, string path) =>
         new(error, operation, path, error.ToString());
 
@@ -294,7 +299,8 @@ internal sealed class SimDisk : IFileSystem
         return (FindDirectory(parent, "open"), parts[^1]);
     }
 
-    private static string[] Parts(string path) => path.Split('/', StringSplitOptions.RemoveEmptyEntries);
+    private static string[] Parts(string path) =>
+        path[Path.GetPathRoot(path.AsSpan()).Length..].Split(['/', Path.DirectorySeparatorChar], StringSplitOptions.RemoveEmptyEntries);
 
     internal readonly struct Operation(SimDisk disk, string verb, string path, bool crashes) : IDisposable
     {

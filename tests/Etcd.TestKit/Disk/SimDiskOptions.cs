@@ -3,6 +3,13 @@ namespace Etcd.TestKit.Disk;
 /// <summary>The faults that a <see cref="SimDisk"/> injects. Operations count from 1, without reads.</summary>
 internal sealed record SimDiskOptions
 {
+    /// <summary>The rules that ETCD_TEST_DISK names, or else the strictest: code that passes under those passes under all.</summary>
+    public static DiskRules DefaultRules { get; } = Environment.GetEnvironmentVariable("ETCD_TEST_DISK") is { Length: > 0 } name
+        ? Enum.Parse<DiskRules>(name, ignoreCase: true)
+        : DiskRules.Windows;
+
+    public DiskRules Rules { get; init; } = DefaultRules;
+
     /// <summary>Decides which unsynced data survives a crash.</summary>
     public int Seed { get; init; }
 

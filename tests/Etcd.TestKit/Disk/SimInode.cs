@@ -18,7 +18,8 @@ internal sealed class SimInode
 
     public byte[] Content { get; private set; } = [];
 
-    public object? LockHolder { get; set; }
+    /// <summary>The directory in which it was last opened, or to which it was moved since.</summary>
+    public SimDirectory? Directory { get; set; }
 
     public long Length => Content.Length;
 

@@ -166,8 +166,7 @@ public sealed class TakeOverTests
     public void A_running_etcd_is_left_alone()
     {
         SimDisk disk = LeftFolder.Load("etcd-restored");
-        using IDataFile held = disk.Open(Segment, FileOpenMode.ReadWrite);
-        Assert.True(held.TryLock());
+        using IDataFile held = disk.OpenLocked(Segment, FileOpenMode.ReadWrite);
         Assert.Equal(WalError.Locked, Assert.Throws<WalException>(() => LeftFolder.Open(disk)).Error);
     }
 

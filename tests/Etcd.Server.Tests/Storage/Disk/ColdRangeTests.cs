@@ -192,7 +192,7 @@ public sealed class ColdRangeTests
 
     private static RangeQuery All() => new() { Key = "\0"u8, RangeEnd = "\0"u8 };
 
-    private string FirstFile() => DiskRig.Folder + "/" + _disk.List(DiskRig.Folder).First(n => n.EndsWith(".seg", StringComparison.Ordinal));
+    private string FirstFile() => Path.Combine(DiskRig.Folder, _disk.List(DiskRig.Folder).First(n => n.EndsWith(".seg", StringComparison.Ordinal)));
 
     private static void Put(DiskRig rig, Random random, Dictionary<string, string> into, Func<IEnumerable<int>, IEnumerable<int>>? choose = null)
     {

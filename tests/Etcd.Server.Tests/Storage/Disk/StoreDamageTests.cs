@@ -33,7 +33,7 @@ public sealed class StoreDamageTests
     {
         foreach (string name in _disk.List(DiskRig.Folder).Where(n => n != "LOCK"))
         {
-            string path = DiskRig.Folder + "/" + name;
+            string path = Path.Combine(DiskRig.Folder, name);
             int length = _disk.ReadAll(path).Length;
             for (int at = 0; at < length; at += at is < 64 or > 29_000 ? 1 : 61)
             {
@@ -123,7 +123,7 @@ public sealed class StoreDamageTests
     [InlineData(-1)]
     public void What_memory_has_is_written_again(int at)
     {
-        string path = DiskRig.Folder + "/0000000000000001.seg";
+        string path = Path.Combine(DiskRig.Folder, "0000000000000001.seg");
         using (var rig = new DiskRig(_disk))
         {
             uint before = Hash(rig);
@@ -153,7 +153,7 @@ public sealed class StoreDamageTests
         rig.Store.Defragment();
         rig.Applied = 2;
         rig.Checkpoint();
-        string path = DiskRig.Folder + "/" + _disk.List(DiskRig.Folder).Last(n => n.EndsWith(".seg", StringComparison.Ordinal));
+        string path = Path.Combine(DiskRig.Folder, _disk.List(DiskRig.Folder).Last(n => n.EndsWith(".seg", StringComparison.Ordinal)));
         byte[] bytes = _disk.ReadAll(path);
         _disk.FlipBits(path, bytes.AsSpan().LastIndexOf("nnnnnnnn"u8), 1);
         rig.Scrub();
@@ -176,7 +176,7 @@ public sealed class StoreDamageTests
         _disk.FlipBits(DiskRig.Folder + "/" + name, 40, 1);
         rig.Scrub();
         StoreDamage found = Assert.Single(rig.Damages);
-        Assert.Equal((DiskRig.Folder + "/" + name, false), (found.File, found.IsLost));
+        Assert.Equal((Path.Combine(DiskRig.Folder, name), false), (found.File, found.IsLost));
         rig.Store.WriteAgain(found.File);
         rig.Finish();
         rig.Scrub();
@@ -220,7 +220,7 @@ public sealed class StoreDamageTests
     [Fact]
     public void A_file_that_is_missing_is_not_waited_for_when_its_state_was_replaced()
     {
-        string path = DiskRig.Folder + "/0000000000000001.seg";
+        string path = Path.Combine(DiskRig.Folder, "0000000000000001.seg");
         _disk.DeleteFile(path);
         using (var rig = new DiskRig(_disk, loads: false))
             rig.Taken.NoteDamage(new StoreDamage(path, null, "missing", IsLost: true));
@@ -250,7 +250,7 @@ public sealed class StoreDamageTests
         }
 
         string path = Assert.Single(_disk.List(DiskRig.Folder), n => n.EndsWith(".seg", StringComparison.Ordinal));
-        rig.Store.CheckFirst(new StoreDamage(DiskRig.Folder + "/" + path, offset, "input/output error", IsLost: true));
+        rig.Store.CheckFirst(new StoreDamage(Path.Combine(DiskRig.Folder, path), offset, "input/output error", IsLost: true));
         rig.Scrub();
         Assert.Empty(rig.Damages);
     }
@@ -445,6 +445,8 @@ public sealed class StoreDamageTests
 
         public IDataFile Open(string path, FileOpenMode mode) => new UnreadableFile(this, inner.Open(path, mode));
 
+        public IDataFile? TryOpenLocked(string path, FileOpenMode mode) => inner.TryOpenLocked(path, mode);
+
         public bool FileExists(string path) => inner.FileExists(path);
 
         public bool DirectoryExists(string path) => inner.DirectoryExists(path);
@@ -487,8 +489,6 @@ public sealed class StoreDamageTests
         public void DataSync() => inner.DataSync();
 
         public void FullSync() => inner.FullSync();
-
-        public bool TryLock() => inner.TryLock();
 
         public void Dispose() => inner.Dispose();
     }

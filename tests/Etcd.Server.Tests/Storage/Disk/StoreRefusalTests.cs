@@ -28,7 +28,7 @@ public sealed class StoreRefusalTests
         const int Step = 4;
         foreach (string name in _disk.List(DiskRig.Folder).Where(n => n != "LOCK"))
         {
-            string path = DiskRig.Folder + "/" + name;
+            string path = Path.Combine(DiskRig.Folder, name);
             long length = _disk.ReadAll(path).Length;
             for (long at = random.Next(Step); at < length; at += Step)
             {
@@ -57,7 +57,7 @@ public sealed class StoreRefusalTests
     [Fact]
     public void A_damaged_or_lost_manifest_is_replaced_by_its_copy()
     {
-        string path = DiskRig.Folder + "/MANIFEST";
+        string path = Path.Combine(DiskRig.Folder, "MANIFEST");
         byte[] whole = _disk.ReadAll(path);
         for (int at = 0; at <= whole.Length; at++)
         {
@@ -87,14 +87,14 @@ public sealed class StoreRefusalTests
         _disk.FlipBits(DiskRig.Folder + "/MANIFEST.copy", 30, 1);
         string before = Picture();
         StoreException found = Assert.Throws<StoreException>(ReadEverything);
-        Assert.Equal((StoreError.Corrupt, DiskRig.Folder + "/MANIFEST", 0L), (found.Error, found.File, found.Offset));
+        Assert.Equal((StoreError.Corrupt, Path.Combine(DiskRig.Folder, "MANIFEST"), 0L), (found.Error, found.File, found.Offset));
         Assert.Equal(before, Picture());
     }
 
     [Fact]
     public void A_damaged_record_is_named_with_file_and_offset()
     {
-        string path = DiskRig.Folder + "/" + _disk.List(DiskRig.Folder).Single(n => n.EndsWith(".seg", StringComparison.Ordinal));
+        string path = Path.Combine(DiskRig.Folder, _disk.List(DiskRig.Folder).Single(n => n.EndsWith(".seg", StringComparison.Ordinal)));
         _disk.FlipBits(path, 5000, 1);
         StoreException found = Assert.Throws<StoreException>(ReadEverything);
         Assert.Equal((StoreError.Corrupt, path), (found.Error, found.File));
@@ -113,7 +113,7 @@ public sealed class StoreRefusalTests
     [Fact]
     public void Another_version_in_a_file_whose_manifest_is_known_is_damage()
     {
-        string path = DiskRig.Folder + "/0000000000000001.seg";
+        string path = Path.Combine(DiskRig.Folder, "0000000000000001.seg");
         _disk.FlipBits(path, 8, 4);
         StoreException found = Assert.Throws<StoreException>(ReadEverything);
         Assert.Equal((StoreError.Corrupt, path), (found.Error, found.File));
@@ -122,7 +122,7 @@ public sealed class StoreRefusalTests
     [Fact]
     public void An_unknown_version_is_refused_and_nothing_is_written()
     {
-        string path = DiskRig.Folder + "/MANIFEST";
+        string path = Path.Combine(DiskRig.Folder, "MANIFEST");
         byte[] bytes = _disk.ReadAll(path);
         BinaryPrimitives.WriteUInt32LittleEndian(bytes.AsSpan(8), 2);
         _disk.Place(path, bytes);

@@ -266,6 +266,8 @@ public sealed class StoreReplacementTests
 
         public IDataFile Open(string path, FileOpenMode mode) => inner.Open(path, mode);
 
+        public IDataFile? TryOpenLocked(string path, FileOpenMode mode) => inner.TryOpenLocked(path, mode);
+
         public bool FileExists(string path) => inner.FileExists(path);
 
         public bool DirectoryExists(string path) => inner.DirectoryExists(path);
