@@ -257,7 +257,7 @@ public sealed class RestoreCommandTests : IAsyncLifetime
     {
         string[] inFolder = [.. words.Select(word => word.EndsWith(".db", StringComparison.Ordinal) || word is "archive" or "none" ? _temp.File(word) : word)];
         CommandResult result = await RunAsync(["restore", .. inFolder]);
-        Assert.Equal(new CommandResult(exitCode, "", $"Error: {cause.Replace("FOLDER", _temp.Path, StringComparison.Ordinal)}\n"), result);
+        Assert.Equal(new CommandResult(exitCode, "", $"Error: {cause.Replace("FOLDER/", _temp.Path + Path.DirectorySeparatorChar, StringComparison.Ordinal)}\n"), result);
         Assert.Equal(New, await KeysAsync());
     }
 
