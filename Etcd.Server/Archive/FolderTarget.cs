@@ -105,7 +105,12 @@ internal sealed class FolderTarget(IFileSystem files, string folder, string writ
             return;
 
         foreach (string name in files.List(directory))
-            DeleteIfEmpty(Path.Combine(directory, name));
+        {
+            if (name.EndsWith(IFileSystem.DeletedExtension, StringComparison.Ordinal))
+                files.DeleteFile(Path.Combine(directory, name));
+            else
+                DeleteIfEmpty(Path.Combine(directory, name));
+        }
 
         if (files.List(directory).Count > 0)
             return;

@@ -3,9 +3,9 @@ namespace Etcd.Server.Io;
 /// <summary>Operations built on the primitive calls, the same for every file system.</summary>
 internal static class FileSystemExtensions
 {
-    /// <summary>Like <see cref="IFileSystem.TryOpenLocked"/>, but throws if the file is already locked.</summary>
-    public static IDataFile OpenLocked(this IFileSystem files, string path, FileOpenMode mode) =>
-        files.TryOpenLocked(path, mode) ?? throw new FileSystemException(FileSystemError.InUse, "lock", path, "file already locked");
+    /// <summary>Locks a file, and creates it if it is missing. Returns null if it is already locked.</summary>
+    public static IDataFile? TryLockOrCreate(this IFileSystem files, string path) =>
+        files.TryOpenLocked(path, files.FileExists(path) ? FileOpenMode.ReadWrite : FileOpenMode.CreateNew);
 
     /// <summary>Creates a directory and its missing parents, each durable before the next is created.</summary>
     public static void CreateDirectoryDurably(this IFileSystem files, string path)

@@ -20,6 +20,7 @@ internal interface IFileSystem
     /// <summary>
     /// Opens a file for writing and locks it against other members, tools and etcd, until it is disposed or the process ends. Readers
     /// (<see cref="FileOpenMode.Read"/>) and the lock never block each other; whether unlocked writers do depends on the system.
+    /// Do not pass <see cref="FileOpenMode.CreateOrTruncate"/>, which may truncate before it finds the file locked.
     /// </summary>
     /// <returns>Null if the file is already locked, by this process or another one.</returns>
     IDataFile? TryOpenLocked(string path, FileOpenMode mode);

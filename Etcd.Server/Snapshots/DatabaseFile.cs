@@ -33,7 +33,7 @@ internal sealed class DatabaseFile : IDisposable
     {
         string part = path + PartExtension;
         // A process that was killed may have left its part. It is not truncated before it is certain that nobody else writes it.
-        IDataFile? opened = files.TryOpenLocked(part, files.FileExists(part) ? FileOpenMode.ReadWrite : FileOpenMode.CreateNew);
+        IDataFile? opened = files.TryLockOrCreate(part);
         // Whoever had it locked until now may have given it its name.
         if (opened is null || !files.FileExists(part))
         {

@@ -96,9 +96,12 @@ internal sealed class SegmentPipeline : IDisposable
     {
         // Alternate names: the last one was renamed, and may reappear after a crash.
         string path = Path.Combine(_directory, (_made % 2) + WalFormat.TemporaryExtension);
-        IDataFile file = _files.OpenLocked(path, FileOpenMode.CreateOrTruncate);
+        IDataFile file = _files.TryLockOrCreate(path) ?? throw new FileSystemException(FileSystemError.InUse, "lock", path, "file already locked");
         try
         {
+            if (file.Length > 0)
+                file.SetLength(0);
+
             file.Preallocate(_options.SegmentBytes);
             return new Prepared(file, path);
         }

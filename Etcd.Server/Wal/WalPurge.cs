@@ -20,19 +20,31 @@ internal static class WalPurge
         for (int i = 0; i < names.Count - segmentsMax; i++)
         {
             string path = Path.Combine(directory, names[i].ToString());
-            // Closed before the sync, because Windows may defer the deletion until then.
-            using (IDataFile? file = files.TryOpenLocked(path, FileOpenMode.ReadWrite))
-            {
-                if (file is null)
-                    break;
-
-                files.DeleteFile(path);
-            }
+            if (!TryDelete(files, path))
+                break;
 
             files.SyncDirectory(directory);
             deleted.Add(path);
         }
 
         return deleted;
+    }
+
+    private static bool TryDelete(IFileSystem files, string path)
+    {
+        using IDataFile? file = files.TryOpenLocked(path, FileOpenMode.ReadWrite);
+        if (file is null)
+            return false;
+
+        try
+        {
+            files.DeleteFile(path);
+            return true;
+        }
+        catch (FileSystemException e) when (e.Error == FileSystemError.InUse)
+        {
+            // On Windows, a backup program may be reading it. The next purge tries again.
+            return false;
+        }
     }
 }

@@ -20,16 +20,11 @@ internal sealed partial class WriteAheadLog
     /// <param name="options">Options for writing.</param>
     public static WriteAheadLog Create(IFileSystem files, string directory, ReadOnlyMemory<byte> metadata, WalOptions options)
     {
-        if (Exists(files, directory))
-            throw new WalException(WalError.AlreadyExists, "wal: a log already exists in " + directory);
-
+        RequireNone(files, directory);
         files.CreateDirectoryDurably(directory);
         SegmentName name = new(0, 0);
         string path = Path.Combine(directory, name.ToString());
         string temporary = path + WalFormat.TemporaryExtension;
-        if (files.FileExists(temporary))
-            files.DeleteFile(temporary);
-
         Segment first = MakeFirst(files, temporary, name, path, options);
         RecordWriter writer = new(first.File, 0, 0, options.BufferBytes);
         WriteAheadLog wal = new(files, directory, options, metadata, [first], writer);
@@ -50,11 +45,23 @@ internal sealed partial class WriteAheadLog
         }
     }
 
+    private static void RequireNone(IFileSystem files, string directory)
+    {
+        if (Exists(files, directory))
+            throw new WalException(WalError.AlreadyExists, "wal: a log already exists in " + directory);
+    }
+
     private static Segment MakeFirst(IFileSystem files, string temporary, SegmentName name, string path, WalOptions options)
     {
-        IDataFile file = files.OpenLocked(temporary, FileOpenMode.CreateNew);
+        IDataFile file = files.TryLockOrCreate(temporary)
+            ?? throw new WalException(WalError.Locked, "fileutil: file already locked: " + temporary);
         try
         {
+            // Another process may have created the log since the first check; the rename would replace its segment.
+            RequireNone(files, Path.GetDirectoryName(path)!);
+            if (file.Length > 0)
+                file.SetLength(0);
+
             file.Preallocate(options.SegmentBytes);
             return new Segment(file, name, path);
         }

@@ -25,7 +25,7 @@ internal sealed class OsDataFile : IDataFile
     public bool IsPoisoned => _guard.IsPoisoned;
 
     public static OsDataFile Open(string path, FileOpenMode mode, LockKind locks) =>
-        locks == LockKind.Flock && mode is FileOpenMode.Read or FileOpenMode.ReadWrite
+        locks == LockKind.Flock && mode is (FileOpenMode.Read or FileOpenMode.ReadWrite)
             ? new OsDataFile(Unix.OpenWithoutFlock(path, writable: mode == FileOpenMode.ReadWrite), path)
             : OpenShared(path, mode, FileShare.ReadWrite);
 

@@ -19,7 +19,7 @@ internal static partial class Windows
                 OsErrors.Run(operation, path, action);
                 return;
             }
-            catch (FileSystemException e) when (e.Error is FileSystemError.InUse or FileSystemError.AccessDenied && pause <= PauseMillisecondsMax)
+            catch (FileSystemException e) when (e.Error is (FileSystemError.InUse or FileSystemError.AccessDenied) && pause <= PauseMillisecondsMax)
             {
                 Thread.Sleep(pause);
             }
@@ -32,9 +32,21 @@ internal static partial class Windows
     /// </summary>
     public static void DeleteFile(string path)
     {
-        string aside = Path.Join(Path.GetDirectoryName(path), Path.GetRandomFileName() + IFileSystem.DeletedExtension);
-        RetryWhileInUse("delete", path, from => File.Move(from, aside));
-        RetryWhileInUse("delete", aside, File.Delete);
+        string aside = path;
+        if (!path.EndsWith(IFileSystem.DeletedExtension, StringComparison.Ordinal))
+        {
+            aside = Path.Join(Path.GetDirectoryName(path), Path.GetRandomFileName() + IFileSystem.DeletedExtension);
+            RetryWhileInUse("delete", path, from => File.Move(from, aside));
+        }
+
+        try
+        {
+            File.Delete(aside);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // The name is free. Either the deletion is already pending, or the next start removes the leftover.
+        }
     }
 
     /// <summary>Unlike <see cref="DriveInfo"/>, this also covers network shares and volumes mounted in a directory.</summary>

@@ -204,12 +204,8 @@ internal sealed class StoreFolder : IDisposable
     /// <returns>The number of bytes read.</returns>
     internal int CheckManifests(DamageReports reports) => _manifests.Check(reports);
 
-    private void TakeLock()
-    {
-        FileOpenMode mode = _files.Exists(StoreFormat.Lock) ? FileOpenMode.ReadWrite : FileOpenMode.CreateNew;
-        _lock = _files.FileSystem.TryOpenLocked(_files.PathOf(StoreFormat.Lock), mode)
-            ?? throw new StoreException(StoreError.Locked, "store: another process has the folder", FolderPath);
-    }
+    private void TakeLock() => _lock = _files.FileSystem.TryLockOrCreate(_files.PathOf(StoreFormat.Lock))
+        ?? throw new StoreException(StoreError.Locked, "store: another process has the folder", FolderPath);
 
     private void DeleteLeftovers()
     {

@@ -2,6 +2,7 @@ using Etcd.Server.Io;
 using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
 using Etcd.Server.Wal;
+using Etcd.TestKit.Disk;
 
 namespace Etcd.Server.Tests.Io;
 
@@ -99,10 +100,7 @@ public abstract class FileSystemContract
     public void A_lock_excludes_another_open_file_until_it_is_closed()
     {
         using (Files.OpenLocked(At("a"), FileOpenMode.CreateNew))
-        {
-            Assert.Null(Files.TryOpenLocked(At("a"), FileOpenMode.ReadWrite));
-            Assert.Null(Files.TryOpenLocked(At("a"), FileOpenMode.CreateOrTruncate));
-        }
+            Assert.Null(Files.TryLockOrCreate(At("a")));
 
         Files.OpenLocked(At("a"), FileOpenMode.ReadWrite).Dispose();
         Assert.Equal(FileSystemError.NotFound, Fails(() => Files.TryOpenLocked(At("b"), FileOpenMode.ReadWrite)));

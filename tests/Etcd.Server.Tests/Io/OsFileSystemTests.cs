@@ -3,6 +3,7 @@ using System.Runtime.InteropServices;
 using Etcd.Server.Io;
 using Etcd.Server.Io.Os;
 using Etcd.Server.Snapshots;
+using Etcd.TestKit.Disk;
 using Microsoft.Win32.SafeHandles;
 
 namespace Etcd.Server.Tests.Io;

@@ -174,6 +174,7 @@ public sealed class StoreRefusalTests
     {
         _disk.Place(DiskRig.Folder + "/00000000000000ff.seg", [1]);
         _disk.Place(DiskRig.Folder + "/MANIFEST.tmp", [1]);
+        _disk.Place(DiskRig.Folder + "/a.deleted.tmp", [1]);
         using var rig = new DiskRig(_disk);
         Assert.Equal(["0000000000000001.seg", "LOCK", "MANIFEST", "MANIFEST.copy"], _disk.List(DiskRig.Folder));
     }
