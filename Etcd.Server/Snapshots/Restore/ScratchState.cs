@@ -105,6 +105,7 @@ internal sealed class ScratchState : IDisposable
     /// <inheritdoc/>
     public void Dispose()
     {
+        _store.CloseFiles();
         _store.Dispose();
         _files.DeleteTree(_folder);
         _file.Dispose();

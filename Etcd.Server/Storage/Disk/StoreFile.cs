@@ -36,6 +36,8 @@ internal sealed class StoreFile
     /// <summary>Whether the file is held for longer than a single read.</summary>
     public bool IsPinned => Volatile.Read(ref _pins) > 0;
 
+    public bool IsClosed { get; private set; }
+
     public static StoreFile Create(IFileSystem files, string path, ulong id)
     {
         IDataFile file = files.Open(path, FileOpenMode.CreateNew);
@@ -162,7 +164,11 @@ internal sealed class StoreFile
     public void Unpin() => Interlocked.Decrement(ref _pins);
 
     /// <summary>Closes the file. It must have no readers left.</summary>
-    public void Close() => _file.Dispose();
+    public void Close()
+    {
+        IsClosed = true;
+        _file.Dispose();
+    }
 
     private static byte[] Head(ulong id)
     {

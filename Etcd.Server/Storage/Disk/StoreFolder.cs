@@ -16,6 +16,7 @@ internal sealed class StoreFolder : IDisposable
     private readonly ManifestFiles _manifests;
     private readonly DamageNote _damage;
     private readonly HashSet<ulong> _unopened = [];
+    private readonly List<StoreFile> _opened = [];
     private IDataFile? _lock;
     private ulong _clusterId;
     private MemberId _member;
@@ -114,6 +115,13 @@ internal sealed class StoreFolder : IDisposable
         _lock = null;
     }
 
+    /// <summary>Closes the segment files, which <see cref="Dispose"/> leaves to late readers. The store must have none.</summary>
+    public void CloseFiles()
+    {
+        lock (_opened)
+            _opened.ForEach(static file => file.Close());
+    }
+
     /// <summary>Writes down a loss for the next start, if the disk allows it. Any thread.</summary>
     /// <param name="damage">The loss.</param>
     public void NoteDamage(StoreDamage damage) => _damage.Write(damage);
@@ -130,8 +138,7 @@ internal sealed class StoreFolder : IDisposable
         Invariant.Check(_lock is not null, "the folder is taken before anything is written to it");
         ulong id = Interlocked.Increment(ref _lastFile);
         var file = StoreFile.Create(_files.FileSystem, _files.PathOf(StoreFormat.FileName(id)), id);
-        Count(file.Length);
-        return file;
+        return Track(file);
     }
 
     /// <summary>Opens a file that the manifest names.</summary>
@@ -139,8 +146,7 @@ internal sealed class StoreFolder : IDisposable
     {
         var file = StoreFile.Open(_files.FileSystem, _files.PathOf(StoreFormat.FileName(id)), id);
         _unopened.Remove(id);
-        Count(file.Length);
-        return file;
+        return Track(file);
     }
 
     /// <summary>Opens a file that the manifest names for reading only, without checking its head.</summary>
@@ -203,6 +209,18 @@ internal sealed class StoreFolder : IDisposable
     /// <param name="reports">Receives any damage.</param>
     /// <returns>The number of bytes read.</returns>
     internal int CheckManifests(DamageReports reports) => _manifests.Check(reports);
+
+    private StoreFile Track(StoreFile file)
+    {
+        Count(file.Length);
+        lock (_opened)
+        {
+            _opened.RemoveAll(static other => other.IsClosed);
+            _opened.Add(file);
+        }
+
+        return file;
+    }
 
     private void TakeLock() => _lock = _files.FileSystem.TryLockOrCreate(_files.PathOf(StoreFormat.Lock))
         ?? throw new StoreException(StoreError.Locked, "store: another process has the folder", FolderPath);

@@ -153,8 +153,9 @@ public sealed class SnapshotDirectoryTests
             Assert.NotNull(newest);
             Assert.True(!whole || newest.Index.Value == 2, "what was promised is there");
             Assert.DoesNotContain(disk.List(Folder), f => f.EndsWith(".broken", StringComparison.Ordinal));
-            using Stream content = after.OpenDatabase(newest.Index);
-            Assert.Equal(3, content.Length);
+            using (Stream content = after.OpenDatabase(newest.Index))
+                Assert.Equal(3, content.Length);
+
             after.DeleteUnfinished(newest.Index);
             Receive(disk, after, At(2, 1));
             Same(At(2, 1), after.LoadNewest(static _ => true));
