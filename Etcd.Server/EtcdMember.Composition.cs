@@ -23,6 +23,7 @@ using Etcd.Server.Snapshots;
 using Etcd.Server.Snapshots.Prepared;
 using Etcd.Server.Storage;
 using Etcd.Server.Storage.Disk;
+using Etcd.Server.Tls;
 using Etcd.Server.Upkeep;
 using Etcd.Server.Wal;
 using Etcd.Server.Watch;
@@ -115,6 +116,7 @@ internal sealed partial class EtcdMember
             Progress = () => _node.LastProgress(),
             Quota = Quota,
             Features = FeatureGates.Metrics(_options),
+            CertificateExpiry = new CertificateExpiry(_options).Read,
             ArchiveLag = () => _archive?.Status.Lag,
             ArchiveRestorableAge = () => _archive?.Status.RestorableAge,
         };

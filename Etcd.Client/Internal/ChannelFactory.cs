@@ -66,13 +66,12 @@ internal sealed class ChannelFactory(EtcdClientOptions options, ILogger log)
         if (!address.IsTls)
             return stream;
         // The handler accepts a stream that is already encrypted, so each handshake can use the latest certificates.
-        SslClientAuthenticationOptions tls = _tls.CreateOptions(address.Uri.IdnHost);
-        tls.ApplicationProtocols = [SslApplicationProtocol.Http2];
         string? distrust = null;
-        tls.RemoteCertificateValidationCallback ??= (_, _, chain, errors) => (distrust = TlsMaterial.Describe(errors, chain, tls.TargetHost)) is null;
         var secured = new SslStream(stream);
         try
         {
+            SslClientAuthenticationOptions tls = _tls.CreateOptions(address.Uri.IdnHost, reason => distrust = reason);
+            tls.ApplicationProtocols = [SslApplicationProtocol.Http2];
             await secured.AuthenticateAsClientAsync(tls, cancellation).ConfigureAwait(false);
             return secured;
         }

@@ -17,7 +17,7 @@ namespace Etcd.Client;
 /// </example>
 public sealed class EtcdTlsOptions
 {
-    /// <summary>A file with the certificate authorities to trust; null (the default) for the system's.</summary>
+    /// <summary>A file with the certificates to trust (roots, intermediates or the servers' own); null (the default) for the system's.</summary>
     public string? CaFile { get; set; }
 
     /// <summary>A file with the client's certificate, followed by any intermediates. Requires <see cref="KeyFile"/>.</summary>
@@ -26,7 +26,7 @@ public sealed class EtcdTlsOptions
     /// <summary>A file with the private key of <see cref="CertFile"/>, unencrypted.</summary>
     public string? KeyFile { get; set; }
 
-    /// <summary>The client's certificate with its private key, instead of files.</summary>
+    /// <summary>The client's certificate with its private key, instead of files. On Windows, the key must not be ephemeral.</summary>
     public X509Certificate2? ClientCertificate { get; set; }
 
     /// <summary>The host name to expect in the servers' certificates; null (the default) for each endpoint's host.</summary>

@@ -10,6 +10,7 @@ using Etcd.Server.Peers.Http;
 using Etcd.Server.Primitives;
 using Etcd.Server.Snapshots.Restore;
 using Etcd.Server.Tls;
+using Etcd.Server.Tls.Trust;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting.Systemd;
@@ -59,6 +60,9 @@ internal static class EtcdProgram
             Console.WriteLine($"OS/Arch: {RuntimeInformation.RuntimeIdentifier}");
             return 0;
         }
+
+        if (SystemRootUse.CanSkip(parsed.Options, EnvironmentVariables()))
+            SystemRoots.Skip();
 
         ZapLoggerProvider provider;
         try
@@ -133,7 +137,7 @@ internal static class EtcdProgram
         if (!options.SocketReusePort)
             ListenCheck.EnsureFree([.. options.ListenPeerUrls, .. options.ListenClientUrls, .. options.ListenClientHttpUrls, .. options.ListenMetricsUrls]);
 
-        options = SelfSigned.Provide(options, TimeProvider.System, log);
+        options = SelfSigned.Provide(options, TimeProvider.System, log) with { TlsFiles = new TlsFiles(log) };
         var stop = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
         using var signals = new StopSignals(stop.TrySetResult);
         // This can take long: other members may be down, and an etcd folder to migrate may be large. Stopping now is the same to the folder as a

@@ -1,15 +1,20 @@
 using System.Net.Security;
 using System.Security.Authentication;
+using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Etcd.Server.Diagnostics.Causes;
+using Etcd.Server.Tls.Trust;
 
 namespace Etcd.Server.Tls;
 
 /// <summary>TLS to other members, with the certificate that is current when a connection begins. Any thread.</summary>
-/// <param name="tls">Protocols, ciphers and trust. Never modified.</param>
+/// <param name="tls">Protocols and ciphers. Never modified.</param>
 /// <param name="own">The certificate to present; null for none.</param>
-internal sealed class PeerClientTls(SslClientAuthenticationOptions tls, CertificateFiles? own)
+internal sealed class PeerClientTls(SslClientAuthenticationOptions tls, Reloaded<SslStreamCertificateContext>? own)
 {
+    /// <summary>Verifies the other members' certificates.</summary>
+    public Reloaded<TrustAnchors> Anchors { get; init; } = PemFiles.Anchors(null);
+
     /// <summary>
     /// Further rules for the other members' certificates: they apply to the members that this one calls as well as to those that call it.
     /// </summary>
@@ -37,20 +42,16 @@ internal sealed class PeerClientTls(SslClientAuthenticationOptions tls, Certific
         var secure = new MemberStream(connection);
         try
         {
-            await secure.AuthenticateAsClientAsync(
-                new SslClientAuthenticationOptions
-                {
-                    TargetHost = name,
-                    EnabledSslProtocols = tls.EnabledSslProtocols,
-                    CipherSuitesPolicy = tls.CipherSuitesPolicy,
-                    CertificateChainPolicy = tls.CertificateChainPolicy,
-                    ClientCertificateContext = Shown,
-                    RemoteCertificateValidationCallback = (_, shown, chain, errors) => (refusal = Refuse(shown as X509Certificate2, chain, errors, name)) is null,
-                },
-                cancellation);
+            SslClientAuthenticationOptions options =
+                Anchors.Current.ForClient(name, AreSelfSigned, (shown, distrust) => (refusal = Refuse(shown, distrust)) is null);
+            options.EnabledSslProtocols = tls.EnabledSslProtocols;
+            options.CipherSuitesPolicy = tls.CipherSuitesPolicy;
+            options.ClientCertificateContext = Shown;
+            await secure.AuthenticateAsClientAsync(options, cancellation);
             return secure;
         }
-        catch (Exception e) when (e is AuthenticationException or IOException or OperationCanceledException)
+        catch (Exception e) when (e is AuthenticationException or IOException or OperationCanceledException
+            or CryptographicException or UnauthorizedAccessException)
         {
             await secure.DisposeAsync();
             throw new ConnectionFailure(
@@ -58,10 +59,8 @@ internal sealed class PeerClientTls(SslClientAuthenticationOptions tls, Certific
         }
     }
 
-    private string? Refuse(X509Certificate2? shown, X509Chain? chain, SslPolicyErrors errors, string name) =>
-        shown is null || chain is null ? "tls: server didn't provide a certificate"
-        : errors != SslPolicyErrors.None && !AreSelfSigned
-            ? CertificateCause.Of(chain, errors.HasFlag(SslPolicyErrors.RemoteCertificateNameMismatch) ? name : null, TimeProvider.System.GetUtcNow())
+    private string? Refuse(X509Certificate2 shown, Distrust? distrust) =>
+        distrust is not null ? CertificateCause.Prefix + distrust.Cause
         : Rules.AllowName(shown) ? null
         : CertificateCause.NameNotAllowed;
 }

@@ -1,7 +1,11 @@
 using System.Net;
+using System.Net.NetworkInformation;
 using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
+using DnsClient;
 using Etcd.Server.Diagnostics.Causes;
+using Etcd.Server.Membership.Discovery;
+using Etcd.Server.Tls.Trust;
 
 namespace Etcd.Server.Tls;
 
@@ -14,6 +18,8 @@ namespace Etcd.Server.Tls;
 internal sealed class PeerSanCheck(
     Func<IPAddress, CancellationToken, Task<IReadOnlyList<string>>> namesOf, Func<string, CancellationToken, Task<IPAddress[]>> addressesOf)
 {
+    private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(10);
+
     /// <summary>Uses the system's resolver.</summary>
     public static PeerSanCheck OfSystem { get; } = new(
         static async (address, stop) =>
@@ -21,7 +27,13 @@ internal sealed class PeerSanCheck(
             IPHostEntry entry = await Dns.GetHostEntryAsync(address.ToString(), stop);
             return [entry.HostName, .. entry.Aliases];
         },
-        static (name, stop) => Dns.GetHostAddressesAsync(name, stop));
+        static (name, stop) => Dns.GetHostAddressesAsync(name, stop))
+    {
+        OpenDns = NameServers.OfSystem,
+    };
+
+    /// <summary>Creates a DNS client with an empty cache; returns null if there are no DNS servers.</summary>
+    public Func<IDnsQuery?> OpenDns { get; init; } = static () => null;
 
     /// <summary>Why the connection is refused; null if it is not.</summary>
     /// <param name="certificate">The member's certificate.</param>
@@ -55,8 +67,7 @@ internal sealed class PeerSanCheck(
         string? failure = null;
         try
         {
-            IEnumerable<string> theirs = (await namesOf(from, cancellation)).Select(n => n.TrimEnd('.'));
-            if (theirs.Any(n => names.Contains(n, StringComparer.Ordinal) || wildcards.Any(w => n.EndsWith(w, StringComparison.Ordinal))))
+            if (Match(await namesOf(from, cancellation)))
                 return (true, null);
         }
         catch (SocketException e)
@@ -64,19 +75,52 @@ internal sealed class PeerSanCheck(
             failure = Cause.OfLookUp(e, from.ToString());
         }
 
-        foreach (string name in names)
+        // Concurrently, so that a slow lookup does not delay one that matches.
+        await foreach (Task<bool> lookup in Task.WhenEach(ResolvesAsync(), HasRecordAsync()))
         {
-            try
-            {
-                if ((await addressesOf(name, cancellation)).Contains(from))
-                    return (true, null);
-            }
-            catch (Exception e) when (e is SocketException or ArgumentException)
-            {
-                failure = Cause.OfLookUp(e, name);
-            }
+            if (await lookup)
+                return (true, null);
         }
 
         return (false, failure);
+
+        async Task<bool> ResolvesAsync()
+        {
+            foreach (string name in names)
+            {
+                try
+                {
+                    if ((await addressesOf(name, cancellation)).Contains(from))
+                        return true;
+                }
+                catch (Exception e) when (e is SocketException or ArgumentException)
+                {
+                    failure = Cause.OfLookUp(e, name);
+                }
+            }
+
+            return false;
+        }
+
+        async Task<bool> HasRecordAsync() => Match(await QueryNamesAsync(from, cancellation));
+
+        bool Match(IEnumerable<string> theirs) => theirs.Select(n => n.TrimEnd('.'))
+            .Any(n => names.Contains(n, StringComparer.Ordinal) || wildcards.Any(w => n.EndsWith(w, StringComparison.Ordinal)));
+    }
+
+    /// <summary>All PTR records of an address. The system's resolver returns only one, but a pod has one for each of its Services.</summary>
+    private async Task<IEnumerable<string>> QueryNamesAsync(IPAddress from, CancellationToken cancellation)
+    {
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        limit.CancelAfter(QueryTimeout);
+        try
+        {
+            return OpenDns() is { } dns ? (await dns.QueryReverseAsync(from, limit.Token)).Answers.PtrRecords().Select(r => r.PtrDomainName.Value) : [];
+        }
+        catch (Exception e) when (e is DnsResponseException or OperationCanceledException or IOException or UnauthorizedAccessException
+            or NetworkInformationException or AggregateException or InvalidOperationException)
+        {
+            return [];
+        }
     }
 }

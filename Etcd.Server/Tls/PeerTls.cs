@@ -3,6 +3,7 @@ using System.Security.Cryptography;
 using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Hosting.Listeners;
 using Etcd.Server.Io;
+using Etcd.Server.Tls.Trust;
 using Etcd.Server.Wal;
 
 namespace Etcd.Server.Tls;
@@ -14,8 +15,8 @@ internal static class PeerTls
     /// <exception cref="CryptographicException">A file holds no certificate or key.</exception>
     public static TlsPort? ForServer(ServerOptions options) => options.ListenPeerUrls.Any(u => u.IsTls)
         ? new TlsPort(ClientTls.For(
-            new CertificateFiles(options.PeerCertFile, options.PeerKeyFile),
-            ClientTls.Asked(options.PeerClientCertAuth, options.PeerTrustedCaFile),
+            TlsFiles.Of(options).Identity(options.PeerCertFile, options.PeerKeyFile).Checked(),
+            ClientTls.Asked(options, options.PeerClientCertAuth, options.PeerTrustedCaFile),
             Rules(options),
             TlsRules.Of(options)))
         {
@@ -31,15 +32,17 @@ internal static class PeerTls
         (string certFile, string keyFile) = options.PeerClientCertFile.Length > 0
             ? (options.PeerClientCertFile, options.PeerClientKeyFile)
             : (options.PeerCertFile, options.PeerKeyFile);
+        Reloaded<TrustAnchors> anchors = TlsFiles.Of(options).Anchors(options.PeerTrustedCaFile);
         return new PeerClientTls(
             new SslClientAuthenticationOptions
             {
                 EnabledSslProtocols = rules.Protocols,
                 CipherSuitesPolicy = rules.Ciphers,
-                CertificateChainPolicy = ClientTls.Trust(options.PeerTrustedCaFile),
             },
-            certFile.Length > 0 ? new CertificateFiles(certFile, keyFile) : null)
+            certFile.Length > 0 ? TlsFiles.Of(options).Identity(certFile, keyFile).Checked() : null)
         {
+            // A member without peer TLS may have a placeholder for its CA file.
+            Anchors = certFile.Length > 0 ? anchors.Checked() : anchors,
             Rules = Rules(options),
             ServerName = options.PeerServerName,
             AreSelfSigned = options.PeersAreSelfSigned,

@@ -10,4 +10,7 @@ internal static partial class TlsLog
 
     [LoggerMessage(1094, LogLevel.Warning, "automatically generate certificates")]
     public static partial void CertificateMade(ILogger log, string path, string certificateValidityBoundNotAfter);
+
+    [LoggerMessage(1193, LogLevel.Warning, "failed to reload TLS files; the previous certificates stay in use")]
+    public static partial void NotReloaded(ILogger log, string path, string error);
 }

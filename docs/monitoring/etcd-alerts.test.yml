@@ -224,3 +224,21 @@ tests:
               summary: The archive of etcd has no recent restorable point
               description: >-
                 The archive is unreachable or has lost objects. The leader's log names the cause. Save a snapshot now.
+
+  - name: certificates
+    interval: 1m
+    input_series:
+      # 13 days; 15 days, with a scrape in the middle of a renewal.
+      - series: etcd_server_certificate_expiry_timestamp_seconds{job="etcd", instance="a", flag="cert-file"}
+        values: 1123200x20
+      - series: etcd_server_certificate_expiry_timestamp_seconds{job="etcd", instance="b", flag="cert-file"}
+        values: 1296000x18 0 0
+    alert_rule_test:
+      - alertname: EtcdCertificateExpiring
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: etcd, instance: a, flag: cert-file}
+            exp_annotations:
+              summary: A certificate in --cert-file of a expires soon or is unusable
+              description: >-
+                Renew the certificate, or remove a retired CA from the bundle. If the metric is 0, the file is unreadable or does not match its key.

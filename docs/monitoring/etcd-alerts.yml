@@ -102,3 +102,14 @@ groups:
           summary: "The archive of {{ $labels.job }} has no recent restorable point"
           description: >-
             The archive is unreachable or has lost objects. The leader's log names the cause. Save a snapshot now.
+
+      # Lower the threshold if your certificates are short-lived.
+      - alert: EtcdCertificateExpiring
+        expr: etcd_server_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A certificate in --{{ $labels.flag }} of {{ $labels.instance }} expires soon or is unusable"
+          description: >-
+            Renew the certificate, or remove a retired CA from the bundle. If the metric is 0, the file is unreadable or does not match its key.

@@ -44,5 +44,8 @@ internal sealed class EtcdctlCommand : ProgramCommand
     /// <summary>The flags of all commands.</summary>
     public GlobalFlags Global { get; }
 
+    /// <summary>Whether the process runs only this command, which may then change process-wide settings.</summary>
+    public bool OwnsProcess { get; init; }
+
     protected override CommandFailedException? Explain(Exception exception) => Failures.Explain(exception);
 }

@@ -1,4 +1,5 @@
 using Etcd.CommandLine;
 using Etcd.Ctl;
 
-return await new EtcdctlCommand().RunAsync(RawText.Arguments(args), Terminal.OfProcess(), CancellationToken.None).ConfigureAwait(false);
+return await new EtcdctlCommand { OwnsProcess = true }
+    .RunAsync(RawText.Arguments(args), Terminal.OfProcess(), CancellationToken.None).ConfigureAwait(false);

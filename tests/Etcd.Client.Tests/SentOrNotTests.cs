@@ -2,8 +2,8 @@ using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
-using System.Security.Cryptography.X509Certificates;
 using Etcd.Client.Tests.Suites;
+using Etcd.TestKit.Certificates;
 using Etcd.TestKit.Network;
 using Etcd.TestKit.Processes;
 using Grpc.Core;
@@ -213,19 +213,14 @@ public sealed class SentOrNotTests(OurMember member) : ClientSuite, IClassFixtur
         }
     }
 
-    private SslServerAuthenticationOptions Tls(bool askForCertificate)
+    private static SslServerAuthenticationOptions Tls(bool askForCertificate) => new()
     {
-        using var stranger = new TestAuthority();
-        TestCertificate issued = stranger.Issue("localhost", [IPAddress.Loopback.ToString()], ["localhost"]);
-        return new SslServerAuthenticationOptions
-        {
-            ServerCertificate = X509Certificate2.CreateFromPemFile(issued.File, issued.Key),
-            ApplicationProtocols = [SslApplicationProtocol.Http2],
-            EnabledSslProtocols = SslProtocols.Tls13,
-            ClientCertificateRequired = askForCertificate,
-            RemoteCertificateValidationCallback = (_, shown, _, _) => !askForCertificate || shown is not null,
-        };
-    }
+        ServerCertificateContext = CertificateShapes.Under(CertificateShapes.Ca(null)).Identity,
+        ApplicationProtocols = [SslApplicationProtocol.Http2],
+        EnabledSslProtocols = OperatingSystem.IsLinux() ? SslProtocols.Tls13 : SslProtocols.None,
+        ClientCertificateRequired = askForCertificate,
+        RemoteCertificateValidationCallback = (_, shown, _, _) => !askForCertificate || shown is not null,
+    };
 
     private sealed class Closing(IDisposable disposable) : IAsyncDisposable
     {

@@ -4,6 +4,7 @@ using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
 using Etcd.Client.Tests.Suites;
+using Etcd.TestKit.Certificates;
 using Etcd.TestKit.Members;
 using Etcd.TestKit.Processes;
 
@@ -84,11 +85,51 @@ public sealed class TlsTests : ClientSuite
         Assert.False(refused.OutcomeUnknown);
     }
 
-    [Fact]
-    public async Task New_connections_use_the_certificate_that_is_in_the_file_now()
+    [Theory]
+    [InlineData("root: common name only", "use SANs instead")]
+    [InlineData("intermediate: expired anchor", "has expired")]
+    public async Task A_refusal_names_its_cause(string shape, string expected) =>
+        Assert.Contains(expected, await FailAsync(CertificateShapes.All[shape], skipsVerification: false), StringComparison.Ordinal);
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_missing_intermediate_is_not_downloaded(bool skipsVerification)
     {
-        EtcdTlsOptions tls = Issue("first");
-        using var server = X509Certificate2.CreateFromPemFile(_folder.File("server.pem"), _folder.File("server.key"));
+        using var issuer = new TcpListener(IPAddress.Loopback, 0);
+        issuer.Start();
+        Issued root = CertificateShapes.Ca(null);
+        var access = new X509AuthorityInformationAccessExtension(null, [$"http://{issuer.LocalEndpoint}/ca.crt"]);
+
+        string error = await FailAsync(new([root], [CertificateShapes.Leaf(CertificateShapes.Ca(root), access)]), skipsVerification);
+
+        Assert.Equal(!skipsVerification, error.Contains("not downloaded", StringComparison.Ordinal));
+        Assert.False(issuer.Pending());
+    }
+
+    [Fact]
+    public async Task A_replaced_CA_file_applies_to_the_next_connection()
+    {
+        EtcdTlsOptions tls = Issue("client");
+        InProcessMember member = await StartAsync(tls);
+        tls.CaFile = _folder.Write("ca.pem", CertificateShapes.Ca(null).Pem);
+        EtcdClient client = NewClient(member.Url, options => options.Tls = tls);
+        await Assert.ThrowsAsync<EtcdUnavailableException>(async () => await client.Kv.GetAsync("k", cancellationToken: Token));
+
+        File.Copy(_authority.File, tls.CaFile, overwrite: true);
+
+        Assert.Null(await client.Kv.GetAsync("k", cancellationToken: Token));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task New_connections_use_the_certificate_that_is_in_the_file_now(bool isSecret)
+    {
+        Assert.SkipWhen(isSecret && OperatingSystem.IsWindows(), "Symbolic links need a privilege on Windows.");
+        Func<string, EtcdTlsOptions> issue = isSecret ? MountSecret : Issue;
+        EtcdTlsOptions tls = issue("first");
+        X509Certificate2 server = _authority.Issue("server", ["127.0.0.1"]).Certificate;
         using var listener = new TcpListener(IPAddress.Loopback, 0);
         listener.Start();
         EtcdClient client = NewClient($"https://127.0.0.1:{((IPEndPoint)listener.LocalEndpoint).Port}", options =>
@@ -100,8 +141,7 @@ public sealed class TlsTests : ClientSuite
         Task calling = client.Kv.GetAsync("k", cancellationToken: stopped.Token).AsTask();
 
         string first = await ShownAsync(listener, server);
-        Issue("second", tls.CertFile!, tls.KeyFile!);
-        File.SetLastWriteTimeUtc(tls.CertFile!, DateTime.UtcNow.AddMinutes(1));
+        issue("second");
         var shown = new HashSet<string> { first };
         await UntilAsync(async () =>
         {
@@ -146,6 +186,36 @@ public sealed class TlsTests : ClientSuite
             },
             Token);
         return stream.RemoteCertificate!.Subject;
+    }
+
+    /// <summary>The error of a call to a server that only performs the handshake.</summary>
+    private async Task<string> FailAsync(CertificateShape server, bool skipsVerification)
+    {
+        using var listener = new TcpListener(IPAddress.Loopback, 0);
+        listener.Start();
+        EtcdClient client = NewClient($"https://{listener.LocalEndpoint}", options =>
+        {
+            string ca = _folder.Write("ca.pem", server.TrustedPem);
+            options.Tls = new EtcdTlsOptions { CaFile = ca, ServerName = "localhost", SkipServerVerification = skipsVerification };
+            options.Retry.MaxRetries = 0;
+        });
+        Task call = client.Kv.GetAsync("k", cancellationToken: Token).AsTask();
+        Assert.Equal(skipsVerification, await server.ServeAsync(listener, Token));
+        listener.Stop();
+        return (await Assert.ThrowsAsync<EtcdUnavailableException>(() => call)).Message;
+    }
+
+    /// <summary>As Kubernetes mounts a Secret: the files are links through "..data", and only that link changes.</summary>
+    private EtcdTlsOptions MountSecret(string client)
+    {
+        Directory.CreateDirectory(_folder.File(client));
+        Issue(client, _folder.File($"{client}/tls.crt"), _folder.File($"{client}/tls.key"));
+        File.Delete(_folder.File("..data"));
+        Directory.CreateSymbolicLink(_folder.File("..data"), client);
+        return new EtcdTlsOptions { CaFile = _authority.File, CertFile = Link("tls.crt"), KeyFile = Link("tls.key") };
+
+        string Link(string name) =>
+            File.Exists(_folder.File(name)) ? _folder.File(name) : File.CreateSymbolicLink(_folder.File(name), $"..data/{name}").FullName;
     }
 
     private EtcdTlsOptions Issue(string client)

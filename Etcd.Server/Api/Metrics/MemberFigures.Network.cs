@@ -32,6 +32,11 @@ internal sealed partial class MemberFigures
             "The total number of receive failures from peers.",
             () => PerPeer("From", c => c.ReceivedFailures).Where(static s => s.Value != 0)
                 .Concat(_metrics.Peers.ReceiveFailuresByAddress.Select(static f => new Sample(f.Value, ("From", f.Key))))),
+        Gauge(
+            "etcd_server_certificate_expiry_timestamp_seconds",
+            "The earliest expiry of the certificates in the flag's file, in Unix time; 0 if the file or its key is unusable.",
+            () => _metrics.CertificateExpiry().Select(static c => new Sample(c.UnixSeconds, ("flag", c.Flag))))
+            .As("etcd.server.certificate.expiry", "s"),
         .. Connections(),
         .. SnapshotsToPeers(),
         .. SnapshotsFromPeers(),

@@ -50,6 +50,9 @@ internal sealed record MemberMetrics
     /// <summary>Returns the age in seconds of the archive's newest restorable point; null unless this member writes an archive.</summary>
     public Func<double?> ArchiveRestorableAge { get; init; } = static () => null;
 
+    /// <summary>Returns the earliest expiry in each certificate file.</summary>
+    public Func<IEnumerable<(string Flag, double UnixSeconds)>> CertificateExpiry { get; init; } = static () => [];
+
     /// <summary>Damage to the store, and repairs.</summary>
     public IntegrityMetrics Integrity { get; } = new();
 

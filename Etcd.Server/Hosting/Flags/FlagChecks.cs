@@ -126,6 +126,8 @@ internal static class FlagChecks
             "cipher suites cannot be configured when only TLS1.3 is enabled");
         bool generates = (options.AutoTls && options.CertFile.Length == 0) || (options.PeerAutoTls && options.PeerCertFile.Length == 0);
         Require(!generates || options.SelfSignedCertValidityYears > 0, "selfSignedCertValidity is invalid,it should be greater than 0");
+        // Otherwise every handshake would fail (dotnet/runtime#1979).
+        Require(options.TlsMinVersion != SslProtocols.Tls13 || !OperatingSystem.IsMacOS(), "--tls-min-version: .NET cannot serve TLS1.3 on macOS");
         CheckClientTls(options);
         CheckPeerTls(options);
     }

@@ -7,6 +7,7 @@ using Etcd.Server.Archive.Writing;
 using Etcd.Server.Compaction;
 using Etcd.Server.Diagnostics;
 using Etcd.Server.Primitives;
+using Etcd.Server.Tls;
 using Microsoft.Extensions.Logging;
 
 namespace Etcd.Server.Hosting.Flags;
@@ -281,6 +282,9 @@ internal sealed record ServerOptions
 
     /// <summary>Whether the other members' certificates are generated ones, which cannot be verified.</summary>
     internal bool PeersAreSelfSigned { get; init; }
+
+    /// <summary>No flag: the loaded certificate files; null if each part loads its own.</summary>
+    public TlsFiles? TlsFiles { get; init; }
 
     /// <summary>The name required in all peers' certificates; if empty, the host of each URL.</summary>
     internal string PeerServerName { get; init; } = "";

@@ -3,7 +3,7 @@ using Etcd.Protocol.Etcdserverpb;
 using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Membership.Bootstrap;
 using Etcd.Server.Primitives;
-using Etcd.Server.Tls;
+using Etcd.Server.Tls.Trust;
 using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Net.Client;
@@ -120,20 +120,17 @@ internal sealed class DiscoveryConnection : IDisposable
                 ConnectTimeout = GoClientTimes.DialTimeout(_options.DialTimeout),
                 KeepAlivePingDelay = GoClientTimes.KeepAliveInterval(_options.KeepAliveTime),
                 KeepAlivePingTimeout = GoClientTimes.KeepAliveTimeout(_options.KeepAliveTimeout),
-                SslOptions = Tls(),
+                SslOptions = uri.Scheme == "https" ? Tls(uri.IdnHost) : new(),
             },
         });
     }
 
-    private SslClientAuthenticationOptions Tls()
+    private SslClientAuthenticationOptions Tls(string host)
     {
-        var tls = new SslClientAuthenticationOptions
-        {
-            CertificateChainPolicy = ClientTls.Trust(_options.CaFile),
-            RemoteCertificateValidationCallback = (_, _, _, errors) => errors == SslPolicyErrors.None || _options.InsecureSkipVerify,
-        };
+        TrustAnchors anchors = PemFiles.Anchors(_options.InsecureSkipVerify ? null : _options.CaFile).Current;
+        SslClientAuthenticationOptions tls = anchors.ForClient(host, _options.InsecureSkipVerify);
         if (_options.CertFile.Length > 0)
-            tls.ClientCertificateContext = new CertificateFiles(_options.CertFile, _options.KeyFile).Current;
+            tls.ClientCertificateContext = PemFiles.Identity(_options.CertFile, _options.KeyFile).Current;
 
         return tls;
     }

@@ -1,7 +1,10 @@
 using Etcd.Client;
 using Etcd.CommandLine;
 using Etcd.CommandLine.Commands;
+using Etcd.Ctl.Cluster.Restores;
+using Etcd.Ctl.Utility.Mirror;
 using Etcd.Server.Primitives;
+using Etcd.Server.Tls.Trust;
 
 namespace Etcd.Ctl.Connection;
 
@@ -39,6 +42,14 @@ internal sealed class ConnectionSettings
             throw new CommandFailedException(ExitCodes.BadFeature, "unsupported output format");
 
         EtcdTlsOptions? tls = TlsOf(call, flags);
+        // restore may also connect to S3, and make-mirror to a cluster without a named CA.
+        if (tls is { CaFile: not null } or { SkipServerVerification: true }
+            && call.Get(flags.Endpoints).Any(e => !e.StartsWith("http://", StringComparison.Ordinal))
+            && call is { Program: EtcdctlCommand { OwnsProcess: true }, Command: not (RestoreCommand or MakeMirrorCommand) })
+        {
+            SystemRoots.Skip();
+        }
+
         long requestBytes = call.Get(flags.MaxRequestBytes);
         var options = new EtcdClientOptions
         {

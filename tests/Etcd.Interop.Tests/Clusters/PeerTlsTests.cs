@@ -1,5 +1,4 @@
 using System.Net.Security;
-using System.Security.Cryptography.X509Certificates;
 using Etcd.TestKit.Processes;
 using Etcd.TestKit.Processes.Clusters;
 
@@ -124,12 +123,11 @@ public sealed class PeerTlsTests : IDisposable
     /// <summary>Whether the peer port answers one who shows that certificate.</summary>
     private static async Task<bool> IsLetInAsync(ServerProcess server, TestCertificate member, TestCertificate shown)
     {
-        using X509Certificate2 certificate = X509CertificateLoader.LoadPkcs12(shown.Certificate.Export(X509ContentType.Pkcs12), null);
         using var handler = new SocketsHttpHandler
         {
             SslOptions = new SslClientAuthenticationOptions
             {
-                ClientCertificateContext = SslStreamCertificateContext.Create(certificate, null, offline: true),
+                ClientCertificateContext = SslStreamCertificateContext.Create(shown.Certificate, null, offline: true),
                 RemoteCertificateValidationCallback = (_, theirs, _, _) => theirs!.GetCertHashString() == member.Certificate.Thumbprint,
             },
         };

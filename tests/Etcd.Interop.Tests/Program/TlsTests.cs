@@ -48,7 +48,7 @@ public sealed class TlsTests
         await CtlInVainAsync(server, [.. certificates.Trust, .. certificates.Stranger], "put", "k", "w");
         CommandResult get = await CtlAsync(server, [.. certificates.Trust, .. certificates.Client], "get", "k");
 
-        Assert.Equal("OK\n", known.Stdout);
+        Assert.True(known.Stdout == "OK\n", known.ToString());
         Assert.Equal("k\nv\n", get.Stdout);
     }
 

@@ -120,7 +120,11 @@ public sealed partial class MetricsTests
         Assert.True(asked.Length > 25);
         Assert.Empty(asked.Except(served));
         // etcd lacks these, so their alerts never fire for it.
-        string[] only = ["etcd_server_archive_lag_seconds", "etcd_server_archive_restorable_age_seconds", "etcd_server_unavailable"];
+        string[] only =
+        [
+            "etcd_server_archive_lag_seconds", "etcd_server_archive_restorable_age_seconds", "etcd_server_unavailable",
+            "etcd_server_certificate_expiry_timestamp_seconds",
+        ];
         Assert.Empty(asked.Where(name => name.StartsWith("etcd_", StringComparison.Ordinal)).Except(EtcdMetricNames.Served).Except(only));
     }
 

@@ -41,6 +41,8 @@ public sealed class RoomTests
             // The node ticks it, and it proposes to the node.
             "Lease.Expiry",
         ],
+        // The SDK and etcdctl compile it too.
+        ["Tls.Trust"] = [],
     };
 
     /// <summary>What a running member does besides requests: these stand on the core, and on each other.</summary>

@@ -1,4 +1,7 @@
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
 using Etcd.Server.Tls;
+using Etcd.TestKit.Certificates;
 using Etcd.TestKit.Processes;
 
 namespace Etcd.Server.Tests.Tls;
@@ -49,6 +52,34 @@ public sealed class CertificateRulesTests : IDisposable
         File.Delete(list);
         Assert.NotNull(rules.FindRevoked([revoked.Certificate]));
         Assert.Null(new CertificateRules([], [], "").FindRevoked([revoked.Certificate]));
+    }
+
+    [Fact]
+    public void Every_list_of_a_PEM_file_applies_and_a_truncated_one_refuses_everyone()
+    {
+        TestCertificate[] all = [_authority.Issue("first"), _authority.Issue("second"), _authority.Issue("good")];
+        string pem = string.Concat(all[..2].Select(c => PemEncoding.WriteString("X509 CRL", File.ReadAllBytes(_authority.Revoke(c))) + "\r\n"));
+        using var folder = new TempFolder();
+        var rules = new CertificateRules([], [], folder.Write("crl", pem));
+
+        Assert.Equal([false, false, true], all.Select(c => rules.FindRevoked([c.Certificate]) is null));
+        folder.Write("crl", pem[..^40]);
+        Assert.NotNull(rules.FindRevoked([all[2].Certificate]));
+    }
+
+    [Fact]
+    public void An_intermediate_that_was_not_sent_is_revoked_only_by_its_own_issuer()
+    {
+        Issued root = CertificateShapes.Ca(null);
+        (Issued revoked, Issued sameSerial) = (CertificateShapes.Ca(root), CertificateShapes.Ca(null));
+        var list = new CertificateRevocationListBuilder();
+        list.AddEntry(revoked.Certificate);
+        byte[] der = list.Build(root.Certificate.CopyWithPrivateKey(root.Key), 1, root.Certificate.NotAfter, HashAlgorithmName.SHA256);
+        using var folder = new TempFolder();
+        var rules = new CertificateRules([], [], folder.Write("crl", PemEncoding.WriteString("X509 CRL", der)));
+
+        Assert.NotNull(rules.FindRevoked([], revoked.Certificate));
+        Assert.Null(rules.FindRevoked([], sameSerial.Certificate));
     }
 
     private static string[] Words(string text) => text.Split(',', StringSplitOptions.RemoveEmptyEntries);

@@ -7,6 +7,7 @@ using System.Security.Cryptography.X509Certificates;
 using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Primitives;
 using Etcd.Server.Tls;
+using Etcd.Server.Tls.Trust;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
 
@@ -148,8 +149,15 @@ public sealed class ClientTlsTests : IDisposable
     [InlineData(SslProtocols.Tls12 | SslProtocols.Tls13)]
     [InlineData(SslProtocols.Tls13, "--tls-min-version=TLS1.3")]
     [InlineData(SslProtocols.Tls12, "--tls-max-version=TLS1.2")]
-    public void Versions_are_those_of_the_flags(SslProtocols expected, params string[] flags) =>
-        Assert.Equal(expected, TlsRules.Of(ServerFlags.Parse(flags, new Dictionary<string, string>()).Options).Protocols);
+    public void Versions_are_those_of_the_flags(SslProtocols expected, params string[] flags)
+    {
+        if (OperatingSystem.IsMacOS() && expected == SslProtocols.Tls13)
+            Assert.Throws<FlagException>(Parse);
+        else
+            Assert.Equal(expected, TlsRules.Of(Parse()).Protocols);
+
+        ServerOptions Parse() => ServerFlags.Parse(flags, new Dictionary<string, string>()).Options;
+    }
 
     /// <summary>Nobody can choose among those of TLS 1.3, in Go.</summary>
     [Fact]
@@ -188,7 +196,7 @@ public sealed class ClientTlsTests : IDisposable
     }
 
     private static SslStreamCertificateContext Shown(X509Certificate2 client, params X509Certificate2[] sentWithIt) =>
-        SslStreamCertificateContext.Create(client, [.. sentWithIt], offline: true);
+        SslStreamCertificateContext.Create(PemFiles.ForTls(new X509Certificate2(client)), [.. sentWithIt], offline: true);
 
     private Task<bool> IsLetInAsync(X509Certificate2 client, params X509Certificate2[] sentWithIt) =>
         IsLetInAsync(Settings(trusted: true, clientCertAuth: true), Shown(client, sentWithIt));

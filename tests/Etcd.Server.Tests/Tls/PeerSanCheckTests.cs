@@ -1,5 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
+using DnsClient;
+using Etcd.Server.Tests.Membership.Discovery;
 using Etcd.Server.Tls;
 using Etcd.TestKit.Processes;
 
@@ -35,6 +37,24 @@ public sealed class PeerSanCheckTests : IDisposable
     {
         TestCertificate certificate = _authority.Issue("member", addresses.Length > 0 ? [addresses] : null, hosts.Length > 0 ? [hosts] : null);
         string? refusal = await Check.RefuseAsync(certificate.Certificate, new IPEndPoint(IPAddress.Parse(from), 1), TestContext.Current.CancellationToken);
+        Assert.Equal(expected, refusal is null);
+    }
+
+    [Theory]
+    [InlineData("*.peers.test", true)]
+    [InlineData("pod.peers.test", true)]
+    [InlineData("*.other.test", false)]
+    public async Task Any_PTR_record_may_match_although_the_system_returns_only_the_first(string host, bool expected)
+    {
+        using var dns = new DnsServer(new() { ["2.0.0.10.in-addr.arpa"] = [("pod.clients.test", 0), ("pod.peers.test", 0)] });
+        var check = new PeerSanCheck((_, _) => Task.FromResult<IReadOnlyList<string>>(["pod.clients.test"]), (_, _) => Task.FromResult<IPAddress[]>([]))
+        {
+            OpenDns = () => new LookupClient(dns.Address),
+        };
+
+        string? refusal = await check.RefuseAsync(
+            _authority.Issue("member", null, [host]).Certificate, IPEndPoint.Parse("10.0.0.2:1"), TestContext.Current.CancellationToken);
+
         Assert.Equal(expected, refusal is null);
     }
 

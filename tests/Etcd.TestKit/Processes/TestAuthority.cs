@@ -2,6 +2,7 @@ using System.Net;
 using System.Numerics;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Etcd.Server.Tls.Trust;
 
 namespace Etcd.TestKit.Processes;
 
@@ -36,7 +37,7 @@ internal sealed class TestAuthority : IDisposable
         request.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.KeyCertSign | X509KeyUsageFlags.CrlSign, critical: true));
         request.CertificateExtensions.Add(new X509SubjectKeyIdentifierExtension(request.PublicKey, critical: false));
         _authority = request.CreateSelfSigned(_now.AddDays(-2), _now.AddDays(2));
-        File = Write("authority.pem", _authority.ExportCertificatePem());
+        File = _folder.Write("authority.pem", _authority.ExportCertificatePem());
     }
 
     /// <summary>The authority's certificate, PEM.</summary>
@@ -70,10 +71,10 @@ internal sealed class TestAuthority : IDisposable
         byte[] serial = RandomNumberGenerator.GetBytes(8);
         serial[0] |= 0x80;
         using X509Certificate2 signed = request.Create(_authority, _now.AddHours(fromHours), _now.AddHours(toHours), [0, .. serial]);
-        X509Certificate2 certificate = signed.CopyWithPrivateKey(key);
+        X509Certificate2 certificate = PemFiles.ForTls(signed.CopyWithPrivateKey(key));
         _owned.Add(certificate);
         return new TestCertificate(
-            Write(name + ".pem", certificate.ExportCertificatePem()), Write(name + ".key", key.ExportPkcs8PrivateKeyPem()), certificate);
+            _folder.Write(name + ".pem", certificate.ExportCertificatePem()), _folder.Write(name + ".key", key.ExportPkcs8PrivateKeyPem()), certificate);
     }
 
     /// <summary>Creates a revocation list, DER, and returns its path.</summary>
@@ -93,12 +94,5 @@ internal sealed class TestAuthority : IDisposable
         _owned.ForEach(o => o.Dispose());
         _authority.Dispose();
         _folder.Dispose();
-    }
-
-    private string Write(string name, string text)
-    {
-        string path = _folder.File(name);
-        System.IO.File.WriteAllText(path, text);
-        return path;
     }
 }

@@ -20,7 +20,7 @@ internal sealed class CheckDatascaleCommand : ClientCommand
     public override async Task RunAsync(Invocation call, CancellationToken cancellation)
     {
         await using CheckRun run = await CheckRun.StartAsync(call, _flags, "", cancellation);
-        using var metric = new MemoryMetric(run.Settings);
+        var metric = new MemoryMetric(run.Settings);
         double before = await ReadMemoryAsync(run, metric, "before");
         run.Tell(
             $"Start data scale check for work load [{run.Load.Keys} key-value pairs, {KeyBytes + ValueBytes} bytes per key-value, {run.Load.Clients} concurrent clients].");

@@ -1,18 +1,17 @@
 using System.Globalization;
 using System.Net.Security;
-using System.Security.Cryptography.X509Certificates;
+using System.Security.Cryptography;
 using Etcd.Client;
 using Etcd.Ctl.Connection;
+using Etcd.Server.Tls.Trust;
 
 namespace Etcd.Ctl.Utility.Checks;
 
 /// <summary>The memory of the first endpoint's process, which its metrics tell.</summary>
 /// <param name="settings">The endpoint, and the certificates of the connection.</param>
-internal sealed class MemoryMetric(ConnectionSettings settings) : IDisposable
+internal sealed class MemoryMetric(ConnectionSettings settings)
 {
     private const string Name = "process_resident_memory_bytes";
-
-    private readonly HttpClient _http = new(new SocketsHttpHandler { SslOptions = OptionsOf(settings.Options.Tls) });
 
     /// <summary>Reads it.</summary>
     /// <returns>The bytes; null with the reason if they cannot be read.</returns>
@@ -23,9 +22,12 @@ internal sealed class MemoryMetric(ConnectionSettings settings) : IDisposable
         string metrics;
         try
         {
-            metrics = await _http.GetStringAsync(new Uri(url));
+            var uri = new Uri(url);
+            using var http = new HttpClient(new SocketsHttpHandler { SslOptions = OptionsOf(settings.Options.Tls ?? new(), uri.IdnHost) });
+            metrics = await http.GetStringAsync(uri);
         }
-        catch (Exception e) when (e is HttpRequestException or TaskCanceledException or UriFormatException or NotSupportedException)
+        catch (Exception e) when (e is HttpRequestException or TaskCanceledException or UriFormatException or NotSupportedException
+            or CryptographicException or IOException)
         {
             return (null, $"fetch error: {e.Message}");
         }
@@ -38,26 +40,11 @@ internal sealed class MemoryMetric(ConnectionSettings settings) : IDisposable
             : (null, $"parse error: {line}");
     }
 
-    public void Dispose() => _http.Dispose();
-
-    private static SslClientAuthenticationOptions OptionsOf(EtcdTlsOptions? tls)
+    private static SslClientAuthenticationOptions OptionsOf(EtcdTlsOptions tls, string host)
     {
-        var options = new SslClientAuthenticationOptions();
-        if (tls?.CertFile is not null)
-            options.ClientCertificates = [X509Certificate2.CreateFromPemFile(tls.CertFile, tls.KeyFile)];
-
-        if (tls?.CaFile is not null)
-        {
-            options.CertificateChainPolicy = new X509ChainPolicy { TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck };
-            options.CertificateChainPolicy.CustomTrustStore.ImportFromPemFile(tls.CaFile);
-        }
-
-        if (tls is { SkipServerVerification: true })
-        {
-#pragma warning disable CA5359 // The user asked for this with --insecure-skip-tls-verify.
-            options.RemoteCertificateValidationCallback = (_, _, _, _) => true;
-#pragma warning restore CA5359
-        }
+        SslClientAuthenticationOptions options = PemFiles.Anchors(tls.CaFile).Current.ForClient(tls.ServerName ?? host, tls.SkipServerVerification);
+        if (tls is { CertFile: { } certFile, KeyFile: { } keyFile })
+            options.ClientCertificateContext = PemFiles.Identity(certFile, keyFile).Current;
 
         return options;
     }

@@ -38,6 +38,8 @@ public sealed partial class CauseTests : IDisposable
     [MemberData(nameof(Knocks))]
     public async Task Who_is_turned_away_is_logged_with_the_cause(string flaw)
     {
+        Assert.SkipWhen(
+            !OperatingSystem.IsLinux() && flaw is "another protocol" or "no common cipher" or "a distrustful client", "Only OpenSSL's errors are translated.");
         using var knocks = new TlsKnocks(_authority);
         await using LoopbackRig rig = Rig();
         await using IPeerSide member = await rig.StartAsync(1, 7, null);

@@ -5,10 +5,11 @@ using System.Text;
 
 namespace Etcd.Server.Tests.Membership.Discovery;
 
-/// <summary>Answers questions for SRV records on a loopback port (RFC 1035, RFC 2782); for all others it has no records.</summary>
+/// <summary>Answers questions for SRV and PTR records on a loopback port (RFC 1035, RFC 2782); for all others it has no records.</summary>
 internal sealed class DnsServer : IDisposable
 {
     private const int HeaderBytes = 12;
+    private const ushort Ptr = 12;
     private const ushort Srv = 33;
     private const ushort Internet = 1;
     private const ushort NoSuchName = 3;
@@ -58,7 +59,8 @@ internal sealed class DnsServer : IDisposable
         }
 
         int end = at + 5; // the root label, the type, the class
-        (string Host, ushort Port)[] found = BinaryPrimitives.ReadUInt16BigEndian(question.AsSpan(at + 1)) == Srv
+        ushort type = BinaryPrimitives.ReadUInt16BigEndian(question.AsSpan(at + 1));
+        (string Host, ushort Port)[] found = type is Srv or Ptr
             ? _records.GetValueOrDefault(string.Join('.', labels), [])
             : [];
         var answer = new List<byte>(question[..end]);
@@ -69,8 +71,8 @@ internal sealed class DnsServer : IDisposable
         foreach ((string host, ushort port) in found)
         {
             byte[] target = [.. host.Split('.').SelectMany(l => (byte[])[(byte)l.Length, .. Encoding.ASCII.GetBytes(l)]), 0];
-            answer.AddRange([0xC0, HeaderBytes, .. Number(Srv), .. Number(Internet), 0, 0, 0, 60, .. Number((ushort)(6 + target.Length))]);
-            answer.AddRange([.. Number(0), .. Number(0), .. Number(port), .. target]);
+            byte[] data = type == Ptr ? target : [.. Number(0), .. Number(0), .. Number(port), .. target];
+            answer.AddRange([0xC0, HeaderBytes, .. Number(type), .. Number(Internet), 0, 0, 0, 60, .. Number((ushort)data.Length), .. data]);
         }
 
         return [.. answer];

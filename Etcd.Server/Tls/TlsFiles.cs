@@ -1,0 +1,24 @@
+using System.Collections.Concurrent;
+using System.Net.Security;
+using Etcd.Server.Hosting.Flags;
+using Etcd.Server.Tls.Trust;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace Etcd.Server.Tls;
+
+/// <summary>A member's certificate files. Its ports, its dialer and its metrics share them, so each is parsed once. Thread-safe.</summary>
+/// <param name="log">Gets a warning when a reload fails.</param>
+internal sealed class TlsFiles(ILogger log)
+{
+    private readonly ConcurrentDictionary<(string Cert, string Key), Reloaded<SslStreamCertificateContext>> _identities = new();
+    private readonly ConcurrentDictionary<string, Reloaded<TrustAnchors>> _anchors = new();
+
+    public static TlsFiles Of(ServerOptions options) => options.TlsFiles ?? new TlsFiles(NullLogger.Instance);
+
+    public Reloaded<SslStreamCertificateContext> Identity(string certFile, string keyFile) =>
+        _identities.GetOrAdd((certFile, keyFile), _ => PemFiles.Identity(certFile, keyFile, e => TlsLog.NotReloaded(log, certFile, e.Message)));
+
+    public Reloaded<TrustAnchors> Anchors(string caFile) =>
+        _anchors.GetOrAdd(caFile, _ => PemFiles.Anchors(caFile, e => TlsLog.NotReloaded(log, caFile, e.Message)));
+}
