@@ -64,7 +64,8 @@ public sealed class RestoreCommandTests : IAsyncLifetime
                 "all members have revision 2 with 1 key",
                 $"saved the present state, revision 4, in {saved}",
                 "restored: revision 6 has the keys of revision 2",
-                $"to go back: etcdctl --endpoints={_member.Url} restore '{saved.Replace("'", @"'\''", StringComparison.Ordinal)}'",
+                $"to go back: etcdctl --endpoints={_member.Url} restore "
+                    + (OperatingSystem.IsWindows() ? $"\"{saved}\"" : $"'{saved.Replace("'", @"'\''", StringComparison.Ordinal)}'"),
                 "",
             ],
             steps);
@@ -185,7 +186,7 @@ public sealed class RestoreCommandTests : IAsyncLifetime
                 "all members have revision 2 with 1 key",
                 "the archive has the present state, revision 4",
                 "restored: revision 6 has the keys of revision 2",
-                $"to go back: etcdctl --endpoints={_member.Url} restore --archive {Archive} --to 4",
+                $"to go back: etcdctl --endpoints={_member.Url} restore --archive {(OperatingSystem.IsWindows() ? $"\"{Archive}\"" : Archive)} --to 4",
                 "",
             ],
             steps[1..]);
