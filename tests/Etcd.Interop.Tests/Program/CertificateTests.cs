@@ -29,6 +29,7 @@ public sealed class CertificateTests : IDisposable
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Category", "Slow")]
     public async Task The_client_and_peer_ports_verify_each_shape(bool isOurs)
     {
         string bundle = _folder.Write("ca", string.Concat(CertificateShapes.All.Values.SelectMany(s => s.Trusted).Select(c => c.Pem).Distinct()));
@@ -55,6 +56,7 @@ public sealed class CertificateTests : IDisposable
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Category", "Slow")]
     public async Task Clients_verify_each_shape(bool isOurs)
     {
         foreach ((string name, CertificateShape shape) in CertificateShapes.All)

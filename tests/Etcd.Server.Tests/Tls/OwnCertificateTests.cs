@@ -32,6 +32,18 @@ public sealed class OwnCertificateTests : IDisposable
     }
 
     [Fact]
+    public async Task A_replaced_CA_file_applies_to_the_next_client()
+    {
+        await using InProcessMember member = await StartAsync("https", CertificateShapes.Leaf(_ca));
+        (CertificateShape old, CertificateShape next) = (CertificateShapes.Under(_ca), CertificateShapes.All["pinned"]);
+        Assert.Equal((true, false), (await old.CallAsync(member.Url, Cancel), await next.CallAsync(member.Url, Cancel)));
+
+        _folder.Write("ca", next.TrustedPem);
+
+        Assert.Equal((false, true), (await old.CallAsync(member.Url, Cancel), await next.CallAsync(member.Url, Cancel)));
+    }
+
+    [Fact]
     public async Task The_expiry_metric_follows_renewals_and_shows_a_failed_one()
     {
         (Issued first, Issued next) = (Issued.By(_ca, [], fromDays: 0), Issued.By(_ca, [], fromDays: 5));
