@@ -1,6 +1,5 @@
 using System.Runtime.CompilerServices;
 using Etcd.Server.Io.Os;
-using Etcd.TestKit.Disk;
 
 namespace Etcd.Tests;
 
@@ -10,7 +9,8 @@ internal static class FlockOnLinux
     [ModuleInitializer]
     internal static void Apply()
     {
-        if (OperatingSystem.IsLinux() && SimDiskOptions.DefaultRules == DiskRules.MacOS)
+        // Not through Etcd.TestKit: a server that loads this assembly as a startup hook cannot find it.
+        if (OperatingSystem.IsLinux() && "macos".Equals(Environment.GetEnvironmentVariable("ETCD_TEST_DISK"), StringComparison.OrdinalIgnoreCase))
             OsFileSystem.Instance = new OsFileSystem(LockKind.Flock);
     }
 }

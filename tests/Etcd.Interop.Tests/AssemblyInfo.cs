@@ -1,5 +1,5 @@
 using Etcd.Interop.Tests;
 
 // See Alone.
-[assembly: CollectionBehavior(MaxParallelThreads = 6)]
+[assembly: CollectionBehavior(MaxParallelThreads = 4)]
 [assembly: TestCollectionOrderer(typeof(ClustersFirst))]

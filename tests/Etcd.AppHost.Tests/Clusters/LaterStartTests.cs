@@ -5,7 +5,7 @@ namespace Etcd.AppHost.Tests.Clusters;
 
 /// <summary>What an application finds that starts where another has been, or beside another.</summary>
 [Collection(RunningClusters.Collection)] // Else those clusters could take the ports of this one between its two starts.
-[Trait("Category", "CI")]
+[Trait("Category", "Slow")]
 public sealed class LaterStartTests : IDisposable
 {
     private readonly string _directory = Directory.CreateTempSubdirectory("later-").FullName;

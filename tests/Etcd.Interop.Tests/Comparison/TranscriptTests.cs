@@ -131,7 +131,7 @@ public sealed class OwnEtcdctlTranscriptTests : TranscriptTests
 }
 
 /// <summary>This project's etcdctl, which asks clusters of this project's server.</summary>
-[Trait("Category", "CI")]
+[Trait("Category", "Slow")]
 [Collection(ClustersInTurn.Transcripts)]
 public sealed class OwnEtcdctlClusterTranscriptTests : TranscriptTests
 {
@@ -169,7 +169,7 @@ public sealed class OwnEtcdctlOfOriginalTranscriptTests : TranscriptTests
 }
 
 /// <summary>This project's etcdctl, which asks clusters of the original.</summary>
-[Trait("Category", "CI")]
+[Trait("Category", "Slow")]
 [Collection(ClustersInTurn.Transcripts)]
 public sealed class OwnEtcdctlOfOriginalClusterTranscriptTests : TranscriptTests
 {

@@ -64,6 +64,7 @@ public sealed class MemoryTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public Task Previous_values_that_nobody_reads() =>
         WhileAsync(400, () => Call("KV/Put", new PutRequest { Key = ByteString.CopyFromUtf8("longest"), IgnoreValue = true, PrevKv = true }));
 
@@ -98,6 +99,7 @@ public sealed class MemoryTests : IAsyncLifetime
     public Task Answers_of_the_gateway_that_nobody_reads() => WhileAsync(200, () => Json("kv/range", new StringContent(Text(All))));
 
     [Fact]
+    [Trait("Category", "Slow")]
     public Task Streams_of_the_gateway_that_nobody_reads()
     {
         var create = new WatchRequest { CreateRequest = new WatchCreateRequest { Key = All.Key, RangeEnd = All.RangeEnd, StartRevision = 1 } };

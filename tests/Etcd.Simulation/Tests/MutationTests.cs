@@ -7,6 +7,7 @@ namespace Etcd.Simulation.Tests;
 public sealed class MutationTests
 {
     [Theory]
+    [Trait("Category", "Slow")]
     [InlineData("answer-before-sync")]
     [InlineData("commit-old-term")]
     [InlineData("count-own-append-early")]

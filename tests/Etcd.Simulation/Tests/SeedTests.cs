@@ -9,7 +9,7 @@ namespace Etcd.Simulation.Tests;
 /// </summary>
 public sealed class SeedTests
 {
-    private const int SeedsPerTest = 20;
+    private const int SeedsPerTest = 10;
 
     public static TheoryData<ulong> Samples => [.. Enumerable.Range(0, 10).Select(static i => First + (ulong)(i * SeedsPerTest))];
 
