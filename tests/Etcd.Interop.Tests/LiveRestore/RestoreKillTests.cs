@@ -27,6 +27,8 @@ public sealed class RestoreKillTests
         var random = new Random(1);
         await using ServerCluster cluster = await ServerCluster.StartAsync(ServerProgram.Ours, 3, Token);
         await PutAllAsync(cluster, "saved");
+        // The Snapshot RPC returns what this member has applied, which may lack a put that another acknowledged.
+        await MemberContents.RequireEqualAsync(cluster, Token);
         byte[] snapshot = await RestoreClient.SaveAsync(cluster.Members[0], Token);
         int restored = 0;
         for (int round = 0; round < Rounds; round++)
