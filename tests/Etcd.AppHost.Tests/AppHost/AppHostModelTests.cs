@@ -2,7 +2,10 @@ using Aspire.Hosting.Testing;
 
 namespace Etcd.AppHost.Tests.AppHost;
 
-/// <summary>What the AppHost's own Program builds, seen by a test that runs its entry point up to the build. Nothing starts.</summary>
+/// <summary>
+/// The model that the AppHost's own Program declares. The tests must not call BuildAsync: that resumes the entry point, whose start hooks
+/// change the model on another thread.
+/// </summary>
 public sealed class AppHostModelTests
 {
     private readonly string _cluster = $"model-{Guid.NewGuid():N}";
@@ -15,7 +18,6 @@ public sealed class AppHostModelTests
     public async Task Members_run_the_built_server_below_the_cluster(int count, params string[] args)
     {
         await using IDistributedApplicationTestingBuilder builder = await CreateAsync(["--no-samples", .. args]);
-        await using DistributedApplication application = await builder.BuildAsync(Cancel);
 
         EtcdClusterResource cluster = Assert.Single(builder.Resources.OfType<EtcdClusterResource>());
         Assert.Equal(["etcd", .. Enumerable.Range(0, count).Select(i => $"etcd-{i}")], [cluster.Name, .. cluster.Members.Select(m => m.Name)]);
@@ -31,7 +33,6 @@ public sealed class AppHostModelTests
     public async Task The_page_of_keys_listens_on_this_machine_alone()
     {
         await using IDistributedApplicationTestingBuilder builder = await CreateAsync(["--no-samples"]);
-        await using DistributedApplication application = await builder.BuildAsync(Cancel);
 
         EtcdBrowserResource page = Assert.Single(builder.Resources.OfType<EtcdBrowserResource>());
         Assert.Equal(("etcd-browser", "etcd"), (page.Name, page.Parent.Name));
@@ -43,7 +44,6 @@ public sealed class AppHostModelTests
     public async Task Samples_wait_for_the_cluster_and_not_for_each_of_its_members()
     {
         await using IDistributedApplicationTestingBuilder builder = await CreateAsync([]);
-        await using DistributedApplication application = await builder.BuildAsync(Cancel);
 
         ProjectResource[] samples = builder.Resources.OfType<ProjectResource>().ToArray();
         Assert.Equal(["shop", "orders-0", "scheduler-0", "orders-1", "scheduler-1"], samples.Select(s => s.Name));
