@@ -132,6 +132,9 @@ internal sealed class TimelineWriter : IDisposable
             while (CopyLog())
             {
             }
+
+            // Counted from the end of the pass, or the log would starve the state on a slow archive.
+            _copiedAt = _parts.Clock.GetTimestamp();
         }
     }
 
