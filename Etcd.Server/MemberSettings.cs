@@ -69,6 +69,7 @@ internal sealed record MemberSettings(ServerOptions Options)
         Id = id,
         ElectionTicks = Options.ElectionMilliseconds / Options.HeartbeatMilliseconds,
         PreVote = Options.PreVote,
+        Extensions = true,
         CatchUpEntries = Options.SnapshotCatchUpEntries,
         CatchUpBytesMax = Math.Min(Limits.CatchUpBytesMax, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 8),
 #pragma warning disable RS0030 // With a fixed seed, two members whose votes split after one start would do so after each. The simulator brings its own.

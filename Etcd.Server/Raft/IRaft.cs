@@ -18,6 +18,12 @@ internal interface IRaft
     /// <summary>The known leader of the current term; none during an election.</summary>
     MemberId Leader { get; }
 
+    /// <summary>
+    /// Whether this member and the leader of the current term both have <see cref="RaftOptions.Extensions"/>. Leadership never survives
+    /// a restart, so this holds for the rest of the term, even if <see cref="Leader"/> is forgotten.
+    /// </summary>
+    bool LeaderHasExtensions { get; }
+
     /// <summary>This member's current role.</summary>
     RaftRole Role { get; }
 

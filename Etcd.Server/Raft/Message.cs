@@ -66,6 +66,11 @@ internal enum MessageType
 /// <summary>One input of the state machine, from a peer or this member (raftpb.Message). Only the fields that the type needs are set.</summary>
 internal readonly record struct Message()
 {
+    /// <summary>
+    /// Announces <see cref="RaftOptions.Extensions"/> in the <see cref="RejectHint"/> of a heartbeat or append, where etcd ignores it.
+    /// </summary>
+    public static LogIndex ExtensionsMark => new(1);
+
     public required MessageType Type { get; init; }
 
     /// <summary>The receiver.</summary>

@@ -11,6 +11,8 @@ internal sealed partial class RaftNode
         {
             _electionElapsed = 0;
             Leader = message.From;
+            if (message.RejectHint == Message.ExtensionsMark)
+                _extendedTerm = Term;
         }
 
         switch (message.Type)

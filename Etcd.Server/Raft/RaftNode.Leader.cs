@@ -11,6 +11,8 @@ internal sealed partial class RaftNode
     private LogIndex _termBegan;
     private long _uncommittedBytes;
 
+    private LogIndex Announcement => _options.Extensions ? Message.ExtensionsMark : default;
+
     private StepResult StepLeader(in Message message)
     {
         if (_members.Find(message.From) is not { } from)
@@ -131,6 +133,8 @@ internal sealed partial class RaftNode
             LogTerm = _log.TermOrZero(previous),
             Entries = entries,
             Commit = _log.Committed,
+            // Each term begins with a probe. Later appends may use the compact encoding, which lacks this field.
+            RejectHint = to.State == ProgressState.Probe ? Announcement : default,
         });
         to.Sent(entries.Length, payload);
         to.SentCommit = _log.Committed;
@@ -174,7 +178,7 @@ internal sealed partial class RaftNode
 
             // Do not exceed the follower's known match index: its log may differ after that.
             LogIndex commit = to.Match < _log.Committed ? to.Match : _log.Committed;
-            Send(new Message { Type = MessageType.Heartbeat, To = to.Id, Commit = commit, Context = mark });
+            Send(new Message { Type = MessageType.Heartbeat, To = to.Id, Commit = commit, Context = mark, RejectHint = Announcement });
             to.SentCommit = commit;
         }
     }

@@ -23,6 +23,7 @@ internal sealed partial class RaftNode : IRaft
     private readonly List<Message> _messagesAfterAppend = [];
     private readonly List<ReadState> _readStates = [];
     private MemberId _vote;
+    private Term? _extendedTerm;
     private HardState _takenHardState;
     private ConfState _appliedConfiguration;
     private int _electionElapsed;
@@ -66,6 +67,9 @@ internal sealed partial class RaftNode : IRaft
 
     /// <inheritdoc/>
     public MemberId Leader { get; private set; }
+
+    /// <inheritdoc/>
+    public bool LeaderHasExtensions => _options.Extensions && (Role == RaftRole.Leader || _extendedTerm == Term);
 
     /// <inheritdoc/>
     public RaftRole Role { get; private set; }

@@ -23,6 +23,12 @@ internal sealed record RaftOptions
     /// </summary>
     public bool CheckQuorum { get; init; } = true;
 
+    /// <summary>
+    /// Whether this member has the failover extensions (docs/internals/failover.md), and announces them as leader. Without them it behaves
+    /// like etcd.
+    /// </summary>
+    public bool Extensions { get; init; }
+
     /// <summary>The most bytes of entries in one append message (etcd: 1 MiB). A single larger entry is still sent.</summary>
     public int MessageBytesMax { get; init; } = 1024 * 1024;
 

@@ -12,6 +12,8 @@ internal abstract class WrappedRaft(RaftNode inner) : IRaft
 
     public MemberId Leader => inner.Leader;
 
+    public virtual bool LeaderHasExtensions => inner.LeaderHasExtensions;
+
     public RaftRole Role => inner.Role;
 
     public virtual LogIndex Committed => inner.Committed;
