@@ -88,6 +88,7 @@ internal sealed partial class EtcdMember
             Log = new WalLogStore(recovered.Wal),
             Snapshots = new SnapshotStore(recovered.Snapshots),
             Machine = _machine,
+            Revision = () => Revision,
             State = _machine,
             Cluster = _cluster,
             Leases = Leases,

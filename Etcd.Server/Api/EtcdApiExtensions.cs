@@ -34,11 +34,14 @@ internal static class EtcdApiExtensions
         services.AddSingleton(api.Metrics.Grpc);
         services.AddSingleton<CallPipeline>();
         services.AddSingleton<KvService>();
+        services.AddSingleton<RetryableWrites>();
         services.AddSingleton<WatchService>();
         services.ServeWithoutScope<KvService>();
+        services.ServeWithoutScope<RetryableWrites>();
         services.ServeWithoutScope<WatchService>();
         services.AddSingleton<ServingState>();
         services.TryAddEnumerable(ServiceDescriptor.Singleton<IServiceMethodProvider<KvService>, KvMethods>());
+        services.TryAddEnumerable(ServiceDescriptor.Singleton<IServiceMethodProvider<RetryableWrites>, RetryableWriteMethods>());
         services.TryAddEnumerable(ServiceDescriptor.Singleton<IServiceMethodProvider<WatchService>, WatchMethods>());
         services.AddGrpc(grpc =>
         {
@@ -70,6 +73,7 @@ internal static class EtcdApiExtensions
         ArgumentNullException.ThrowIfNull(api);
         GrpcMetrics metrics = api.Metrics.Grpc;
         app.MapGrpcService<KvService>().Counted(metrics);
+        app.MapGrpcService<RetryableWrites>();
         app.MapGrpcService<WatchService>().Counted(metrics);
         app.MapGrpcService<Metered<AuthService>>().Counted(metrics);
         app.MapGrpcService<Metered<LeaseService>>().Counted(metrics);

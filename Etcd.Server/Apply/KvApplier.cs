@@ -53,18 +53,18 @@ internal sealed class KvApplier(MvccStore store, ILeaseAttachments leases, int a
 
     /// <summary>Applies a delete.</summary>
     /// <param name="payload">An encoded etcdserverpb.DeleteRangeRequest.</param>
-    /// <param name="isAwaited">Whether a client of this member waits for the previous key-values.</param>
+    /// <param name="responseBytesMax">The longest response that is needed; with zero, no previous key-values are read.</param>
     /// <returns>The outcome.</returns>
-    public ApplyOutcome DeleteRange(ReadOnlyMemory<byte> payload, bool isAwaited = true)
+    public ApplyOutcome DeleteRange(ReadOnlyMemory<byte> payload, int responseBytesMax = int.MaxValue)
     {
         var request = new DeleteRangeRequestView(payload.Span);
         WriteTxn txn = store.Begin();
-        if (request.PrevKv && isAwaited)
-            txn.Range(new RangeQuery { Key = request.Key, RangeEnd = request.RangeEnd }, _found);
+        _buffer.Clear(responseBytesMax);
+        if (request.PrevKv && responseBytesMax > 0)
+            _buffer.Read(txn, new RangeQuery { Key = request.Key, RangeEnd = request.RangeEnd }, _found);
 
         long deleted = _writer.DeleteRange(txn, request.Key, request.RangeEnd);
         long revision = txn.End();
-        _buffer.Clear();
         ResponseFields.DeleteRange(_buffer, deleted, _found);
         _found.Clear();
         return Answer(revision);
@@ -72,9 +72,9 @@ internal sealed class KvApplier(MvccStore store, ILeaseAttachments leases, int a
 
     /// <summary>Applies a transaction.</summary>
     /// <param name="payload">An encoded etcdserverpb.TxnRequest.</param>
-    /// <param name="isAwaited">Whether a client of this member waits for the keys in the response.</param>
+    /// <param name="responseBytesMax">The longest response that is needed; with zero, no keys are read for it.</param>
     /// <returns>The outcome; a refused transaction changes nothing.</returns>
-    public ApplyOutcome Txn(ReadOnlyMemory<byte> payload, bool isAwaited = true)
+    public ApplyOutcome Txn(ReadOnlyMemory<byte> payload, int responseBytesMax = int.MaxValue)
     {
         var request = TxnRequestTree.Read(payload);
         WriteTxn txn = store.Begin();
@@ -85,8 +85,8 @@ internal sealed class KvApplier(MvccStore store, ILeaseAttachments leases, int a
             return Refused(error);
         }
 
-        _buffer.Clear();
-        new TxnExecution(_plan, _buffer, _writer, Metrics, isAwaited).Run(txn, txn, request);
+        _buffer.Clear(responseBytesMax == 0 ? int.MaxValue : responseBytesMax);
+        new TxnExecution(_plan, _buffer, _writer, Metrics, isAwaited: responseBytesMax > 0).Run(txn, txn, request);
         long revision = txn.End();
         return Answer(revision);
     }
@@ -124,8 +124,7 @@ internal sealed class KvApplier(MvccStore store, ILeaseAttachments leases, int a
         return revision;
     }
 
-    // The keys have changed, but the response exceeds a message and cannot be sent: a timeout leaves the outcome open.
-    private ApplyOutcome Answer(long revision) => _buffer.IsTooLong ? new(EtcdErrors.Timeout, revision) : new(revision, _buffer.ToArray());
+    private ApplyOutcome Answer(long revision) => _buffer.IsTooLong ? ApplyOutcome.WithoutResponse(revision) : new(revision, _buffer.ToArray());
 
     private ApplyOutcome Refused(EtcdError error) => new(error, store.WorkingRevision);
 }

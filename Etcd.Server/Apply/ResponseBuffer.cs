@@ -1,4 +1,5 @@
 using Etcd.Protocol.Wire;
+using Etcd.Server.Storage;
 
 namespace Etcd.Server.Apply;
 
@@ -18,6 +19,7 @@ internal sealed class ResponseBuffer(IResponseBudget? memory = null, int bytesMa
     private byte[] _bytes = new byte[1024];
     private int _length;
     private long _held;
+    private int _limit = int.MaxValue;
 
     /// <summary>The written bytes without a copy: valid until the buffer is reused.</summary>
     public ReadOnlyMemory<byte> Written => _bytes.AsMemory(0, _length);
@@ -26,8 +28,10 @@ internal sealed class ResponseBuffer(IResponseBudget? memory = null, int bytesMa
     public bool IsTooLong { get; private set; }
 
     /// <summary>Starts a new response.</summary>
-    public void Clear()
+    /// <param name="limit">A lower size limit for this one.</param>
+    public void Clear(int limit = int.MaxValue)
     {
+        _limit = limit;
         IsTooLong = false;
         _length = 0;
         if (_bytes.Length > KeptBytesMax)
@@ -42,6 +46,27 @@ internal sealed class ResponseBuffer(IResponseBudget? memory = null, int bytesMa
             memory!.GiveBack(_held);
             _held = 0;
         }
+    }
+
+    /// <summary>Reads keys for this response. Under a lower limit, keys that would exceed it are not loaded.</summary>
+    public ReadStatus Read<TReads>(scoped in TReads reads, in RangeQuery query, RangeResult found)
+        where TReads : IStoreReads, allows ref struct
+    {
+        bool isLimited = _limit != int.MaxValue;
+        found.BytesMax = isLimited ? _limit : long.MaxValue;
+        if (isLimited && !IsTooLong && query.SortTarget == RangeSortTarget.Value)
+        {
+            // Sorting by value loads the whole range, so measure that first.
+            reads.Range(query with { SortTarget = RangeSortTarget.Key, SortOrder = RangeSortOrder.None, Limit = 0, KeysOnly = false }, found);
+            IsTooLong = found.Pinned is not null;
+        }
+
+        ReadStatus status = IsTooLong ? ReadStatus.Ok : reads.Range(query, found);
+        IsTooLong |= found.Pinned is not null;
+        if (IsTooLong)
+            found.Clear();
+
+        return status;
     }
 
     public byte[] ToArray() => _length == 0 ? [] : _bytes.AsSpan(0, _length).ToArray();
@@ -60,7 +85,7 @@ internal sealed class ResponseBuffer(IResponseBudget? memory = null, int bytesMa
     public void Bytes(int field, ReadOnlySpan<byte> value)
     {
         int size = ProtoWriter.BytesFieldSize(field, value.Length);
-        IsTooLong |= size > bytesMax - _length;
+        IsTooLong |= size > Math.Min(bytesMax, _limit) - _length;
         if (!IsTooLong)
             _length += ProtoWriter.WriteBytesField(Room(size), field, value);
     }

@@ -172,6 +172,10 @@ internal sealed partial class StateMachine : IStateMachine
         return fits || outcome is not { Error: null } ? outcome : ApplyOutcome.BeyondQuota(outcome.Revision);
     }
 
+    // The retry of a write may come to any member.
+    private int ResponseBytesMax(in CommandReader command) =>
+        IsAwaited(command.RequestId) ? int.MaxValue : command.Retryable is null ? 0 : Limits.RememberedResponseBytesMax;
+
     private ApplyOutcome? Apply(in CommandReader command)
     {
         switch (command.Field)
@@ -179,9 +183,9 @@ internal sealed partial class StateMachine : IStateMachine
             case CommandFields.Put:
                 return _kv.Put(command.Payload);
             case CommandFields.DeleteRange:
-                return _kv.DeleteRange(command.Payload, IsAwaited(command.RequestId));
+                return _kv.DeleteRange(command.Payload, ResponseBytesMax(command));
             case CommandFields.Txn:
-                return _kv.Txn(command.Payload, IsAwaited(command.RequestId));
+                return _kv.Txn(command.Payload, ResponseBytesMax(command));
             case CommandFields.Compaction:
                 NeedsMaintenance = true;
                 return _kv.Compact(command.Payload);

@@ -4,7 +4,7 @@ namespace Etcd.Server.Commands;
 
 /// <summary>
 /// The outcome of one committed command. It is the same on every member, except for <see cref="BeyondQuota"/> and for returned keys, which
-/// are included only where a client waits for them. Only the member that received the request turns it into a response.
+/// are included only where a client may ask for them.
 /// </summary>
 internal sealed class ApplyOutcome
 {
@@ -36,6 +36,19 @@ internal sealed class ApplyOutcome
     /// </summary>
     /// <param name="revision">The store's revision.</param>
     public static ApplyOutcome BeyondQuota(long revision) => new(EtcdErrors.NoSpace, revision) { IsBeyondQuota = true };
+
+    /// <summary>The command was applied, but its response is not available. A timeout tells etcd's clients no more than that.</summary>
+    /// <param name="revision">The store's revision.</param>
+    public static ApplyOutcome WithoutResponse(long revision) => new(EtcdErrors.Timeout, revision);
+
+    /// <summary>An attempt of a <see cref="RetryableWrite"/> has no effect, because earlier attempts cannot be ruled out.</summary>
+    public static ApplyOutcome Stale { get; } = new(EtcdErrors.Timeout, 0);
+
+    /// <summary>An attempt of a <see cref="RetryableWrite"/> has no effect, because the leader would not recognize duplicates.</summary>
+    public static ApplyOutcome Unsupported { get; } = new(EtcdErrors.Timeout, 0);
+
+    /// <summary>Whether this is the result of a log entry, rather than a refusal or a timeout on the way there.</summary>
+    public bool IsFromLog => Revision > 0;
 
     public bool IsBeyondQuota { get; private init; }
 

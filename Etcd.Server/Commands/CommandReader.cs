@@ -29,6 +29,9 @@ internal readonly record struct CommandReader(ulong RequestId, int Field, ReadOn
     /// <summary>When the request was proposed, in seconds of Unix time; zero if a member of etcd or of an older version proposed it.</summary>
     public long Second { get; init; }
 
+    /// <summary>Set if the client may retry the request.</summary>
+    public RetryableWrite? Retryable { get; init; }
+
     /// <summary>Reads an entry's data. Skips unknown fields.</summary>
     /// <param name="data">The entry's data.</param>
     /// <exception cref="ProtoFormatException">The data is malformed, so the log is damaged.</exception>
@@ -72,6 +75,19 @@ internal readonly record struct CommandReader(ulong RequestId, int Field, ReadOn
             : new CommandReader(requestId, field, payload).WithHeader(header);
     }
 
+    /// <summary>As <see cref="Read"/>, for callers that do not decide whether the entry can be applied: malformed data reads as empty.</summary>
+    public static CommandReader Peek(ReadOnlyMemory<byte> data)
+    {
+        try
+        {
+            return Read(data);
+        }
+        catch (ProtoFormatException)
+        {
+            return default;
+        }
+    }
+
     /// <summary>Reads only the field number of an entry's command, for metrics. Zero if there is none.</summary>
     /// <param name="data">The entry's data.</param>
     public static int PeekField(ReadOnlySpan<byte> data)
@@ -103,6 +119,7 @@ internal readonly record struct CommandReader(ulong RequestId, int Field, ReadOn
         ReadOnlyMemory<byte> user = default;
         ulong revision = 0;
         long second = 0;
+        RetryableWrite? retryable = null;
         var reader = new ProtoReader(header.Span);
         while (!reader.IsAtEnd)
         {
@@ -124,6 +141,10 @@ internal readonly record struct CommandReader(ulong RequestId, int Field, ReadOn
             {
                 second = Math.Max(0, reader.ReadInt64());
             }
+            else if (tag == ProtoWriter.Tag(RetryableWrite.HeaderField, ProtoWireType.LengthDelimited))
+            {
+                retryable = RetryableWrite.Read(reader.ReadBytes());
+            }
             else
             {
                 reader.Skip(tag);
@@ -131,6 +152,6 @@ internal readonly record struct CommandReader(ulong RequestId, int Field, ReadOn
         }
 
         // Entries from before the header existed have their id outside it.
-        return this with { RequestId = id == 0 ? RequestId : id, User = user, AuthRevision = revision, Second = second };
+        return this with { RequestId = id == 0 ? RequestId : id, User = user, AuthRevision = revision, Second = second, Retryable = retryable };
     }
 }

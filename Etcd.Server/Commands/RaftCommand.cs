@@ -110,7 +110,7 @@ internal enum RaftCommandKind
 /// A client's request on its way into the log. The request's bytes are copied once, into the buffer that becomes the log entry: <c>[tag and
 /// length of the kind's field][request bytes][tag 100, length, RequestHeader{ID, username, auth_revision, time}]</c>. Room for the header is
 /// reserved after the request, and filled when the request gets its id. One thread creates the command, then passes it on. The bytes never
-/// change after <see cref="Seal"/>. The time is this server's own field, which etcd and older versions skip.
+/// change after <see cref="Seal"/>. The time and <see cref="Retryable"/> are this server's own fields, which etcd skips.
 /// </summary>
 internal sealed class RaftCommand
 {
@@ -151,6 +151,15 @@ internal sealed class RaftCommand
 
     /// <summary>The request's id; zero until sealed.</summary>
     public ulong Id { get; private set; }
+
+    /// <summary>Set, before <see cref="Seal"/>, if the client may retry the request.</summary>
+    public RetryableWrite? Retryable { get; set; }
+
+    /// <summary>Cancelled when the client gives up. The command is then not proposed a second time.</summary>
+    public CancellationToken Cancellation { get; set; }
+
+    /// <summary>The name of the command's user; empty if there is none.</summary>
+    public string User => _who.Username;
 
     /// <summary>The log entry's data; available once sealed.</summary>
     public ReadOnlyMemory<byte> Data
@@ -200,7 +209,8 @@ internal sealed class RaftCommand
         int headerLength = ProtoWriter.VarintFieldSize(IdField, id)
             + (nameLength == 0 ? 0 : ProtoWriter.BytesFieldSize(UserField, nameLength))
             + (_who.Revision == 0 ? 0 : ProtoWriter.VarintFieldSize(AuthRevisionField, _who.Revision))
-            + (second <= 0 ? 0 : ProtoWriter.VarintFieldSize(TimeField, (ulong)second));
+            + (second <= 0 ? 0 : ProtoWriter.VarintFieldSize(TimeField, (ulong)second))
+            + (Retryable is null ? 0 : RetryableWrite.FieldBytes);
         int at = _payloadStart + _payloadLength;
         int length = at + ProtoWriter.BytesFieldSize(HeaderField, headerLength);
         if (length > _buffer.Length)
@@ -219,6 +229,12 @@ internal sealed class RaftCommand
 
         if (second > 0)
             at += ProtoWriter.WriteVarintField(_buffer.AsSpan(at), TimeField, (ulong)second);
+
+        if (Retryable is { } write)
+        {
+            at += ProtoWriter.WriteLengthPrefix(_buffer.AsSpan(at), RetryableWrite.HeaderField, RetryableWrite.EncodedBytes);
+            at += write.Write(_buffer.AsSpan(at));
+        }
 
         _length = at;
     }

@@ -166,6 +166,12 @@ internal sealed class MemberNode : IProposals, IPeerInbox
     /// <inheritdoc/>
     public Task<ApplyOutcome> ProposeAsync(RaftCommand command) => _proposals.ProposeAsync(command);
 
+    /// <inheritdoc/>
+    public bool TakesRetryableWrites => !_shared.Status.LeaderLacksExtensions;
+
+    /// <inheritdoc/>
+    public ApplyOutcome? Recall(in RetryableWrite write, string user) => _shared.Writes.Find(write, user);
+
     /// <summary>
     /// Proposes a membership change and completes when this member has applied it and raft knows of it. The caller must check first
     /// that the change is safe (a quorum remains, a learner has caught up); whether it is possible is checked when it is applied.

@@ -28,6 +28,9 @@ internal sealed record MemberParts
     /// <summary>Applies committed entries.</summary>
     public required IStateMachine Machine { get; init; }
 
+    /// <summary>Returns the revision that readers see.</summary>
+    public Func<long> Revision { get; init; } = static () => 0;
+
     /// <summary>Exports and installs the whole state.</summary>
     public required IStateSnapshots State { get; init; }
 

@@ -13,6 +13,7 @@ internal sealed class NodeMetrics(IMemberEvents? events = null)
     private long _leaderChanges;
     private long _handovers;
     private long _proposalsFailed;
+    private long _proposalsRepeated;
     private long _heartbeatsLate;
     private long _slowReadIndexes;
     private long _readIndexesFailed;
@@ -29,6 +30,9 @@ internal sealed class NodeMetrics(IMemberEvents? events = null)
 
     /// <summary>etcd_server_proposals_failed_total: timed out, or could not be proposed.</summary>
     public long ProposalsFailed => Volatile.Read(ref _proposalsFailed);
+
+    /// <summary>etcd_server_proposals_repeated_total.</summary>
+    public long ProposalsRepeated => Volatile.Read(ref _proposalsRepeated);
 
     /// <summary>etcd_server_heartbeat_send_failures_total.</summary>
     public long HeartbeatsLate => Volatile.Read(ref _heartbeatsLate);
@@ -68,6 +72,8 @@ internal sealed class NodeMetrics(IMemberEvents? events = null)
     internal void CountHandover() => Interlocked.Increment(ref _handovers);
 
     internal void CountFailedProposals(int count) => Interlocked.Add(ref _proposalsFailed, count);
+
+    internal void CountRepeatedProposal() => Interlocked.Increment(ref _proposalsRepeated);
 
     internal void CountSlowReadIndex() => Interlocked.Increment(ref _slowReadIndexes);
 

@@ -32,6 +32,12 @@ internal sealed record NodeOptions
     /// <summary>Pending requests that fit into the lock-free ring; a power of two.</summary>
     public int PendingRequestSlots { get; init; } = 1 << 16;
 
+    /// <summary>How many retryable writes a member remembers, at about 70 bytes each.</summary>
+    public int RememberedWrites { get; init; } = 1 << 18;
+
+    /// <summary>How long it remembers them.</summary>
+    public TimeSpan RememberWritesFor { get; init; } = TimeSpan.FromMinutes(1);
+
     internal long RequestTimeoutTimestamps(TimeProvider clock) => Timestamps(RequestTimeout, clock);
 
     internal static long Timestamps(TimeSpan duration, TimeProvider clock) => (long)(duration.TotalSeconds * clock.TimestampFrequency);

@@ -12,6 +12,7 @@ internal sealed class NodeStatus
     private long _committed;
     private long _leadsIn;
     private bool _readsAreLocal;
+    private bool _leaderLacksExtensions;
 
     public Term Term => new((ulong)Volatile.Read(ref _term));
 
@@ -28,6 +29,9 @@ internal sealed class NodeStatus
     /// <summary>Whether this member, as a sole voter, knows the read index without asking anyone.</summary>
     public bool ReadsAreLocal => Volatile.Read(ref _readsAreLocal);
 
+    /// <summary>Whether there is a leader, and it is etcd or an older release.</summary>
+    public bool LeaderLacksExtensions => Volatile.Read(ref _leaderLacksExtensions);
+
     /// <summary>Why this member cannot serve; null if it can.</summary>
     public Outage? Outage
     {
@@ -42,6 +46,7 @@ internal sealed class NodeStatus
         Volatile.Write(ref _leadsIn, (long)(raft.Role == RaftRole.Leader ? raft.Term.Value : 0));
         Volatile.Write(ref _committed, (long)raft.Committed.Value);
         Volatile.Write(ref _readsAreLocal, raft.LocalReadIndex is not null);
+        Volatile.Write(ref _leaderLacksExtensions, !raft.Leader.IsNone && !raft.LeaderHasExtensions);
         if (!raft.Leader.IsNone)
             Volatile.Write(ref _lastLeader, (long)raft.Leader.Value);
     }

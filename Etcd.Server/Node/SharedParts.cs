@@ -20,11 +20,12 @@ internal sealed class SharedParts
         RecoveredThrough = parts.Raft.Committed;
         Metrics = new NodeMetrics(parts.Events);
         Pending = new PendingRequests(parts.Options.PendingRequestSlots);
+        Writes = new WriteResults(parts, Pending);
         Traces = new WriteTraces(Pending, parts.Clock);
         Waiters = new AppliedWaiters(parts.Completions);
         Reads = new ReadInbox(parts.Completions);
         Log = new LogQueue(parts.Events);
-        Progress = new ApplyProgress(parts);
+        Progress = new ApplyProgress(parts, Writes);
         Reports = new ApplyReports(Progress, parts.Completions);
         Maintenance = new StoreMaintenance(parts.Machine);
         Exports = new ExportRequests(Progress, End, parts.Events);
@@ -50,6 +51,9 @@ internal sealed class SharedParts
 
     /// <summary>Those of them whose way is being traced.</summary>
     public WriteTraces Traces { get; }
+
+    /// <summary>The results of retryable writes, and the attempts that wait for one.</summary>
+    public WriteResults Writes { get; }
 
     /// <summary>Reads that wait for an index to be applied.</summary>
     public AppliedWaiters Waiters { get; }

@@ -119,7 +119,8 @@ internal static class PeerAdmission
     public static bool IsForTheNetwork(MessageType type) => type is
         MessageType.Prop or MessageType.App or MessageType.AppResp or MessageType.Vote or MessageType.VoteResp or MessageType.Snap
         or MessageType.Heartbeat or MessageType.HeartbeatResp or MessageType.TransferLeader or MessageType.TimeoutNow
-        or MessageType.ReadIndex or MessageType.ReadIndexResp or MessageType.PreVote or MessageType.PreVoteResp;
+        or MessageType.ReadIndex or MessageType.ReadIndexResp or MessageType.PreVote or MessageType.PreVoteResp
+        or MessageType.BoundProp or MessageType.StaleProp;
 
     private static string OrOldest(string? version) => string.IsNullOrEmpty(version) ? OldestVersion : version;
 }

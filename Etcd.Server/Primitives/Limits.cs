@@ -98,6 +98,12 @@ internal static partial class Limits
     /// <summary>Bytes of entries in one batch for the log. Beyond: the rest goes into the next batch.</summary>
     public const int ProposalBatchBytesMax = 8 * 1024 * 1024;
 
+    /// <summary>The longest response that members keep for a retry. It holds the previous value of any put of the default size limit.</summary>
+    public const int RememberedResponseBytesMax = 2 << 20;
+
+    /// <summary>Memory for all responses that a member keeps for retries.</summary>
+    public const int RememberedResponsesBytesMax = 16 << 20;
+
     /// <summary>Bytes of requests waiting to be proposed. Beyond: "too many requests". (etcd has no such limit.)</summary>
     public const long ProposalQueueBytesMax = 256L * 1024 * 1024;
 

@@ -117,4 +117,10 @@ internal interface IRaft
     /// <summary>Drops applied entries from memory that no other member may get: a follower that needs one of them gets a snapshot.</summary>
     /// <param name="index">The last entry to drop; not above <see cref="Applied"/>.</param>
     void Forget(LogIndex index);
+
+    /// <summary>
+    /// One or more consecutive entries of the log, valid until the next step. Empty if <paramref name="from"/> is after
+    /// <see cref="LastIndex"/>; it must be after <see cref="ForgottenIndex"/>.
+    /// </summary>
+    ReadOnlySpan<Entry> EntriesFrom(LogIndex from);
 }

@@ -61,6 +61,15 @@ internal enum MessageType
 
     /// <summary>The answer to <see cref="PreVote"/>.</summary>
     PreVoteResp = 18,
+
+    /// <summary>
+    /// Proposals that only the leader of <see cref="Message.LogTerm"/> may append, and that nobody forwards. Not etcd's: it and older
+    /// releases drop the message. The node handles it, not raft.
+    /// </summary>
+    BoundProp = 1000,
+
+    /// <summary>Refuses the retryable write of a <see cref="BoundProp"/> whose request id is in the context. Not etcd's.</summary>
+    StaleProp = 1001,
 }
 
 /// <summary>One input of the state machine, from a peer or this member (raftpb.Message). Only the fields that the type needs are set.</summary>

@@ -189,6 +189,9 @@ internal sealed partial class RaftNode : IRaft
     public void Forget(LogIndex index) => _log.Forget(index);
 
     /// <inheritdoc/>
+    public ReadOnlySpan<Entry> EntriesFrom(LogIndex from) => _log.Slice(from, _options.MessageBytesMax, out _, out _).Span;
+
+    /// <inheritdoc/>
     public void Tick()
     {
         _electionElapsed++;

@@ -15,6 +15,10 @@ internal static class ShortCalls
         or "/etcdserverpb.KV/Put"
         or "/etcdserverpb.KV/DeleteRange"
         or "/etcdserverpb.KV/Txn"
+        or "/oncepb.KV/Put"
+        or "/oncepb.KV/DeleteRange"
+        or "/oncepb.KV/Txn"
+        or "/oncepb.KV/Position"
         or "/etcdserverpb.Lease/LeaseKeepAlive"
         && CallAnswer.IsCall(request) && !IsCompressed(request);
 

@@ -58,8 +58,12 @@ internal sealed class LocalKeys(ApiContext api)
             throw EtcdErrors.EmptyKey.ToException();
 
         byte[] delete = new DeleteRangeRequest { Key = key }.ToByteArray();
-        ApplyOutcome outcome = await api.ProposeAsync(
-            RaftCommand.Create(RaftCommandKind.DeleteRange, delete, api.Auth.UserRoom), call);
+        var command = RaftCommand.Create(RaftCommandKind.DeleteRange, delete, api.Auth.UserRoom);
+
+        // A waiter that has given up removes its key after its call was cancelled.
+        ApplyOutcome outcome = await (call.CancellationToken.IsCancellationRequested
+            ? api.ProposeCleanupAsync(command, call)
+            : api.ProposeAsync(command, call));
         return ResponseHeader.Message(api.Status, outcome.Revision);
     }
 

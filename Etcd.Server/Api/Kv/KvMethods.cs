@@ -14,7 +14,7 @@ namespace Etcd.Server.Api.Kv;
 /// </summary>
 internal sealed class KvMethods(ApiContext api, KvService service) : IServiceMethodProvider<KvService>
 {
-    private const string Service = "etcdserverpb.KV";
+    public const string Service = "etcdserverpb.KV";
     private const byte RangeResponseTag = (1 << 3) | 2;
 
     private readonly RangeStreamer _streamer = new(api);
@@ -83,7 +83,7 @@ internal sealed class KvMethods(ApiContext api, KvService service) : IServiceMet
             }),
         outcome);
 
-    private static Marshaller<T> Responses<T>(Action<T, SerializationContext> write) =>
+    public static Marshaller<T> Responses<T>(Action<T, SerializationContext> write) =>
         new(write, static _ => throw new NotSupportedException("a server does not read responses"));
 
     private RangeExchange ReadRange(DeserializationContext payload)

@@ -101,7 +101,7 @@ internal sealed class KvService(ApiContext api)
     public Task<ApplyOutcome> Compact(RaftCommand command, ServerCallContext context)
     {
         (long revision, bool physical) = ReadCompaction(command.Payload.Span);
-        Task<ApplyOutcome> compacted = api.Auth.IsEnabled ? CompactAsRootAsync(command, context) : api.Proposals.ProposeAsync(command);
+        Task<ApplyOutcome> compacted = api.Auth.IsEnabled ? CompactAsRootAsync(command, context) : api.ProposeAsync(command, context);
         return physical ? WhenFinishedAsync(compacted, revision, context.CancellationToken) : compacted;
     }
 

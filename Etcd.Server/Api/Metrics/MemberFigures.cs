@@ -57,6 +57,10 @@ internal sealed partial class MemberFigures(ApiContext api)
                 "The total number of leadership transfers that this member began because it was stalled or its disk was slow.",
                 () => node.Handovers).As("etcd.server.leader_handovers", "{transfer}"),
             Counter(
+                "etcd_server_proposals_repeated_total",
+                "The total number of proposals that were lost with a leader and proposed again.",
+                () => node.ProposalsRepeated).As("etcd.server.proposals.repeated", "{proposal}"),
+            Counter(
                 "etcd_server_heartbeat_send_failures_total",
                 "The total number of leader heartbeat send failures (likely overloaded from slow disk).",
                 () => node.HeartbeatsLate),

@@ -81,7 +81,7 @@ internal sealed class TxnExecution(TxnPlan plan, ResponseBuffer buffer, KvWriter
     private void Range<TReads>(scoped in TReads reads, in TxnOp op)
         where TReads : IStoreReads, allows ref struct
     {
-        ReadStatus status = reads.Range(RangeRequestReader.Read(op.Payload.Span), _found);
+        ReadStatus status = buffer.Read(reads, RangeRequestReader.Read(op.Payload.Span), _found);
         Invariant.Check(status == ReadStatus.Ok, "a range in a transaction was checked before the first write");
         ResponseFields.InnerHeader(buffer, _found.Revision);
         ResponseFields.Range(buffer, _found);
@@ -101,7 +101,7 @@ internal sealed class TxnExecution(TxnPlan plan, ResponseBuffer buffer, KvWriter
     {
         _found.Clear();
         if (delete.PrevKv && isAwaited)
-            write.Range(new RangeQuery { Key = delete.Key, RangeEnd = delete.RangeEnd }, _found);
+            buffer.Read(write, new RangeQuery { Key = delete.Key, RangeEnd = delete.RangeEnd }, _found);
 
         long deleted = writer!.DeleteRange(write, delete.Key, delete.RangeEnd);
         ResponseFields.InnerHeader(buffer, write.Revision);

@@ -1,13 +1,16 @@
+using Etcd.Server.Node.Requests;
 using Etcd.Server.Primitives;
 
 namespace Etcd.Server.Node.Apply;
 
 /// <summary>How far the state machine has come. Any thread may read it; only the thread inside <see cref="ApplyLoop"/> changes it.</summary>
-internal sealed class ApplyProgress(MemberParts parts)
+internal sealed class ApplyProgress(MemberParts parts, WriteResults writes)
 {
     private long _applied = (long)parts.Raft.Applied.Value;
     private long _revision;
     private long _skippedThrough;
+    private ulong _missedThrough;
+    private ulong _appliedTerm = parts.AppliedTerm.Value;
     private volatile bool _isDamaged = parts.Damage is not null;
 
     /// <summary>The last index that readers can see.</summary>
@@ -24,21 +27,35 @@ internal sealed class ApplyProgress(MemberParts parts)
     /// <summary>Whether nothing can be applied because the store is damaged.</summary>
     public bool IsDamaged => _isDamaged;
 
-    /// <summary>The term of the entry at <see cref="Applied"/>. Only for the thread inside <see cref="ApplyLoop"/>.</summary>
-    public Term AppliedTerm { get; private set; } = parts.AppliedTerm;
+    /// <summary>The term of the entry at <see cref="Applied"/>. Other threads may see it a moment earlier.</summary>
+    public Term AppliedTerm => new(Volatile.Read(ref _appliedTerm));
+
+    /// <summary>The last index that was skipped, or arrived as part of a whole state.</summary>
+    public LogIndex MissedThrough => new(Volatile.Read(ref _missedThrough));
 
     /// <param name="index">The last entry that readers can see.</param>
     /// <param name="term">Its term.</param>
     /// <param name="revision">The store's revision; 0 if unknown.</param>
     public void Advance(LogIndex index, Term term, long revision = 0)
     {
-        AppliedTerm = term;
+        Volatile.Write(ref _appliedTerm, term.Value);
         Volatile.Write(ref _applied, (long)index.Value);
         if (revision != 0)
             Volatile.Write(ref _revision, revision);
     }
 
-    public void Skip(LogIndex index) => Volatile.Write(ref _skippedThrough, (long)index.Value);
+    public void Skip(LogIndex index)
+    {
+        Miss(index);
+        Volatile.Write(ref _skippedThrough, (long)index.Value);
+    }
+
+    /// <summary>Notes that this member cannot tell which requests the log has up to an index. Call it before advancing there.</summary>
+    public void Miss(LogIndex index)
+    {
+        writes.Miss(index);
+        Volatile.Write(ref _missedThrough, index.Value);
+    }
 
     public void MarkDamaged() => _isDamaged = true;
 

@@ -11,9 +11,11 @@ internal sealed class ApplyReports(ApplyProgress progress, ICompletions completi
     private readonly CountedQueue<ApplyNews> _news = new();
     private long _awaited = long.MaxValue;
     private ulong _toForget;
+    private ulong _termTaken = progress.AppliedTerm.Value;
 
     /// <summary>Whether the owner should look at what was applied now, rather than at its next step.</summary>
-    public bool HasNews => !_news.IsEmpty || (long)progress.Applied.Value >= Volatile.Read(ref _awaited);
+    public bool HasNews => !_news.IsEmpty || (long)progress.Applied.Value >= Volatile.Read(ref _awaited)
+        || progress.AppliedTerm.Value != Volatile.Read(ref _termTaken);
 
     /// <summary>Applying thread only.</summary>
     public void Add(in ApplyNews news) => _news.Enqueue(news);
@@ -31,6 +33,17 @@ internal sealed class ApplyReports(ApplyProgress progress, ICompletions completi
     /// <summary>Takes the next news for raft, if its index is applied. Owner only.</summary>
     public bool TryTake(LogIndex applied, out ApplyNews news) =>
         _news.TryPeek(out news) && news.Index <= applied && _news.TryDequeue(out news);
+
+    /// <summary>Takes the term of the last applied entry, if it has changed. Owner only.</summary>
+    public bool TryTakeNewTerm(out Term term)
+    {
+        term = progress.AppliedTerm;
+        if (term.Value == _termTaken)
+            return false;
+
+        Volatile.Write(ref _termTaken, term.Value);
+        return true;
+    }
 
     /// <summary>Makes <see cref="HasNews"/> true once this index is applied. Owner only.</summary>
     public void Await(LogIndex index) => Volatile.Write(ref _awaited, (long)index.Value);

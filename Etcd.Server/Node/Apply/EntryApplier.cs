@@ -1,3 +1,4 @@
+using System.Text;
 using Etcd.Protocol.Errors;
 using Etcd.Server.Apply;
 using Etcd.Server.Commands;
@@ -35,6 +36,8 @@ internal sealed class EntryApplier(SharedParts shared, NoSpaceAlarm noSpace)
     private readonly PendingRequests _pending = shared.Pending;
     private readonly NodeMetrics _metrics = shared.Metrics;
     private readonly List<Proposal> _done = new(BatchMax);
+    private readonly List<AppliedWrite> _retryable = [];
+    private string _lastUser = "";
 
     /// <summary>Applies and publishes one batch.</summary>
     /// <returns>Whether there was any.</returns>
@@ -62,6 +65,7 @@ internal sealed class EntryApplier(SharedParts shared, NoSpaceAlarm noSpace)
 
                 revision = outcome?.Revision ?? revision;
                 Count(entry, outcome, ref time);
+                NoteRetryable(entry, outcome);
                 Proposal? proposal = Settle(requestId, outcome);
                 if (outcome is { IsBeyondQuota: true })
                 {
@@ -83,6 +87,12 @@ internal sealed class EntryApplier(SharedParts shared, NoSpaceAlarm noSpace)
             return false;
 
         Publish(last);
+        if (_retryable.Count > 0)
+        {
+            shared.Writes.Record(_retryable, _done);
+            _retryable.Clear();
+        }
+
         shared.Traces.Finish(_done);
         shared.Maintenance.Update();
         if (news is { } told)
@@ -149,6 +159,18 @@ internal sealed class EntryApplier(SharedParts shared, NoSpaceAlarm noSpace)
             _metrics.CountSlow(new SlowRequest(SlowRequestKind.Entry, TimeSpan.FromSeconds(took), entry.Data, outcome.Error, outcome.Body.Length));
     }
 
+    private void NoteRetryable(in Entry entry, ApplyOutcome? outcome)
+    {
+        if (outcome is null || CommandReader.Peek(entry.Data) is not { Retryable: { } write } command)
+            return;
+
+        // Consecutive writes mostly have the same user, and share its name.
+        if (!Ascii.Equals(command.User.Span, _lastUser))
+            _lastUser = Encoding.UTF8.GetString(command.User.Span);
+
+        _retryable.Add(new AppliedWrite(write.Id, entry.Index, _lastUser, outcome));
+    }
+
     private ApplyNews ApplyConfChange(in Entry entry)
     {
         Invariant.Check(entry.Type == EntryType.ConfChange, "the log holds no change of several members at once");
@@ -199,6 +221,7 @@ internal sealed class EntryApplier(SharedParts shared, NoSpaceAlarm noSpace)
             outcome = null;
             requestId = 0;
             _machine.Abandon();
+            _retryable.Clear();
             _progress.MarkDamaged();
             LeaveOpen(entry);
             _progress.Skip(entry.Index);

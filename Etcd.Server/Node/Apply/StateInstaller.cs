@@ -100,6 +100,7 @@ internal sealed class StateInstaller(SharedParts shared)
             shared.Reports.Add(new ApplyNews(index, null, null));
         }
 
+        _progress.Miss(index);
         _progress.Advance(index, term);
         shared.Waiters.Release(index);
     }

@@ -8,7 +8,7 @@ namespace Etcd.Server.Node.Owner;
 /// timeout. So they are parked until there is a leader again. A dropped proposal has had no effect, so this is only a delay in the
 /// network. Only for the thread inside <see cref="RaftOwner"/>.
 /// </summary>
-internal sealed class ForwardedProposals(MemberParts parts, GuardedProposals guard)
+internal sealed class ForwardedProposals(MemberParts parts, GuardedProposals guard, BoundProposals bound)
 {
     private readonly IRaft _raft = parts.Raft;
     private readonly Queue<(Arrival Arrival, long At)> _parked = new();
@@ -16,8 +16,11 @@ internal sealed class ForwardedProposals(MemberParts parts, GuardedProposals gua
 
     public void Step(in Arrival arrival)
     {
+        Message message = arrival.Message;
+        StepResult result = message.Type == MessageType.BoundProp ? bound.Receive(message) : guard.Step(_raft, message);
+
         // A leader that is not transferring drops proposals to shed load.
-        if (guard.Step(_raft, arrival.Message) == StepResult.Dropped && (_raft.Role != RaftRole.Leader || !_raft.TransferTarget.IsNone)
+        if (result == StepResult.Dropped && (_raft.Role != RaftRole.Leader || !_raft.TransferTarget.IsNone)
             && _bytes + arrival.Bytes <= Limits.PeerArrivingBytesMax)
         {
             _bytes += arrival.Bytes;
@@ -35,8 +38,13 @@ internal sealed class ForwardedProposals(MemberParts parts, GuardedProposals gua
                 return;
 
             _bytes -= _parked.Dequeue().Arrival.Bytes;
-            // As this member's own: raft does not forward a proposal to its sender, who may be the new leader.
-            if (!isStale)
+            if (isStale)
+                continue;
+
+            // A plain proposal goes on as this member's own: raft does not forward one to its sender, who may be the new leader.
+            if (first.Arrival.Message.Type == MessageType.BoundProp)
+                bound.Receive(first.Arrival.Message);
+            else
                 guard.Step(_raft, first.Arrival.Message with { From = _raft.Id });
         }
     }

@@ -18,6 +18,7 @@ internal sealed class OwnerStep
     private readonly StateRepair _repair;
     private readonly ReadRounds _reads;
     private readonly GuardedProposals _guard;
+    private readonly BoundProposals _bound;
     private readonly ProposalBatches _proposals;
     private readonly LeaderTransfers _transfers;
     private readonly LeadershipChanges _leadership;
@@ -39,13 +40,14 @@ internal sealed class OwnerStep
         _repair = repair;
         _reads = new ReadRounds(shared);
         _guard = new GuardedProposals(shared.Parts.Cluster);
-        _proposals = new ProposalBatches(shared.Proposals, _guard);
+        _bound = new BoundProposals(shared, _guard);
+        _proposals = new ProposalBatches(shared.Proposals, _guard, _bound);
         _transfers = new LeaderTransfers(shared.Parts);
         _leadership = new LeadershipChanges(shared, _reads, _transfers, repair);
         _ready = new ReadyHandler(shared, _reads, _leadership);
         _peers = new PeerList(shared);
         _timeouts = new RequestTimeouts(shared, _reads, _transfers, _leadership);
-        _forwarded = new ForwardedProposals(shared.Parts, _guard);
+        _forwarded = new ForwardedProposals(shared.Parts, _guard, _bound);
         _pace = new DiskPace(shared.Parts);
         _outages = new OutageDetector(shared, _pace, _reads);
         _handover = new LeaderHandover(shared, _pace);
@@ -114,9 +116,13 @@ internal sealed class OwnerStep
             {
                 _ready.TakeSnapshot(message, snapshot, arrival.File);
             }
-            else if (message.Type == MessageType.Prop)
+            else if (message.Type is MessageType.Prop or MessageType.BoundProp)
             {
                 _forwarded.Step(arrival);
+            }
+            else if (message.Type == MessageType.StaleProp)
+            {
+                _bound.OnStale(message);
             }
             else if (message.Type != MessageType.TimeoutNow || _shared.Status.Outage is not { IsStall: true })
             {
@@ -199,6 +205,7 @@ internal sealed class OwnerStep
             _raft.Forget(forgotten);
 
         _guard.Release(_raft);
+        _bound.RepeatLost();
         if (membersChanged || _peers.IsReplaying)
         {
             // At the latest when the replay ends: after a start from a snapshot, no membership change may follow.

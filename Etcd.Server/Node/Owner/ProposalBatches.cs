@@ -11,7 +11,8 @@ namespace Etcd.Server.Node.Owner;
 /// </summary>
 /// <param name="inbox">The requests.</param>
 /// <param name="guard">Passes them to raft.</param>
-internal sealed class ProposalBatches(ProposalInbox inbox, GuardedProposals guard)
+/// <param name="bound">Passes them to a leader that has the extensions; null for a raft without them.</param>
+internal sealed class ProposalBatches(ProposalInbox inbox, GuardedProposals guard, BoundProposals? bound = null)
 {
     private readonly List<Proposal> _batch = [];
     private Entry[] _entries = new Entry[256];
@@ -21,7 +22,7 @@ internal sealed class ProposalBatches(ProposalInbox inbox, GuardedProposals guar
     /// <summary>Proposes up to one batch of waiting requests.</summary>
     /// <param name="raft">Raft.</param>
     /// <param name="refused">Receives the requests that only the leader of another term, or before a restore, could have proposed.</param>
-    /// <returns>Whether raft accepted any.</returns>
+    /// <returns>Whether the batch is done.</returns>
     public bool Propose(IRaft raft, List<Proposal> refused)
     {
         if (raft.Leader.IsNone || !raft.TransferTarget.IsNone)
@@ -31,7 +32,10 @@ internal sealed class ProposalBatches(ProposalInbox inbox, GuardedProposals guar
         if (_batch.Count == 0)
             return false;
 
-        bool taken = Step(raft, _batch);
+        if (!raft.LeaderHasExtensions)
+            bound?.RefuseRetryable(_batch);
+
+        bool taken = _batch.Count == 0 || Step(raft, _batch);
         if (taken)
             _batch.Clear();
 
@@ -125,13 +129,11 @@ internal sealed class ProposalBatches(ProposalInbox inbox, GuardedProposals guar
         for (int i = 0; i < proposals.Count; i++)
             _entries[i] = new Entry(default, default, proposals[i].Type, proposals[i].Data);
 
-        StepResult result = guard.Step(raft, new Message
-        {
-            Type = MessageType.Prop,
-            From = raft.Id,
-            Entries = _entries.AsMemory(0, proposals.Count),
-        });
+        ReadOnlyMemory<Entry> entries = _entries.AsMemory(0, proposals.Count);
+        bool taken = bound is not null && raft.LeaderHasExtensions && proposals[0].Type == EntryType.Normal
+            ? bound.Propose(proposals, entries.Span)
+            : guard.Step(raft, new Message { Type = MessageType.Prop, From = raft.Id, Entries = entries }) == StepResult.Accepted;
         Array.Clear(_entries, 0, proposals.Count);
-        return result == StepResult.Accepted;
+        return taken;
     }
 }

@@ -25,6 +25,7 @@ internal sealed class RequestTimeouts(SharedParts shared, ReadRounds reads, Lead
 
         AnswerBatch.Post(_parts.Completions, expired);
         shared.Proposals.DropSettled();
+        shared.Writes.Sweep();
         reads.Expire(now, EtcdErrors.Timeout);
         shared.Waiters.Expire(now, EtcdErrors.TimeoutWaitAppliedIndex);
         transfers.EndReached();

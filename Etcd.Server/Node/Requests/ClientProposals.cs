@@ -32,7 +32,7 @@ internal sealed class ClientProposals(SharedParts shared, RaftOwner owner)
             return Task.FromException<ApplyOutcome>(EtcdErrors.TooManyRequests.ToException());
 
         command.Seal(_parts.Ids.Next(), _writeClock.GetUtcNow().ToUnixTimeSeconds());
-        if (command.Data.Length > _parts.Options.RequestBytesMax)
+        if (command.Data.Length - (command.Retryable is null ? 0 : RetryableWrite.FieldBytes) > _parts.Options.RequestBytesMax)
             return Task.FromException<ApplyOutcome>(EtcdErrors.RequestTooLarge.ToException());
 
         return Propose(command, onlyIn: default, seen: null);
@@ -77,6 +77,17 @@ internal sealed class ClientProposals(SharedParts shared, RaftOwner owner)
     private Task<ApplyOutcome> Propose(Proposal proposal)
     {
         shared.Pending.Add(proposal);
+        if (proposal.Command?.Retryable is { } write && shared.Writes.Await(proposal, write) is { } known)
+        {
+            if (shared.Pending.TryTake(proposal.Id, out _))
+            {
+                proposal.Settle(known);
+                proposal.Give();
+            }
+
+            return proposal.Task;
+        }
+
         shared.Proposals.Add(proposal);
         if (shared.End.Reason is { } stopped)
         {

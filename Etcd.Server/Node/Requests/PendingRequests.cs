@@ -53,6 +53,24 @@ internal sealed class PendingRequests(int slots = 1 << 16)
     public Proposal? Find(ulong id) =>
         Volatile.Read(ref _ring[Slot(id)]) is { } there && there.Id == id ? there : _overflow.GetValueOrDefault(id);
 
+    /// <summary>The waiting requests that match, oldest first. They stay. Not concurrently with <see cref="TakeExpired"/>.</summary>
+    public List<Proposal> FindAll(Func<Proposal, bool> matches)
+    {
+        List<Proposal> found = [.. _overflow.Values.Where(matches)];
+        for (int page = 0; page < _isUsed.Length; page++)
+        {
+            int end = Volatile.Read(ref _isUsed[page]) ? Math.Min((page + 1) * PageSlots, _ring.Length) : 0;
+            for (int i = page * PageSlots; i < end; i++)
+            {
+                if (Volatile.Read(ref _ring[i]) is { } there && matches(there))
+                    found.Add(there);
+            }
+        }
+
+        found.Sort(static (a, b) => a.Id.CompareTo(b.Id));
+        return found;
+    }
+
     public bool TryTake(ulong id, out Proposal proposal)
     {
         ref Proposal? slot = ref _ring[Slot(id)];

@@ -29,8 +29,25 @@ internal class Proposal(ulong id, EntryType type, ReadOnlyMemory<byte> data, lon
 
     public long Deadline { get; } = deadline;
 
+    /// <summary>Its command; null for a membership change.</summary>
+    public RaftCommand? Command { get; init; }
+
     /// <summary>The field number of its command; zero for a membership change.</summary>
-    public int Field { get; init; }
+    public int Field => Command is null ? 0 : (int)Command.Kind;
+
+    public bool IsRetryable => Command?.Retryable is not null;
+
+    /// <summary>Another attempt of the same write on this member. Only for <see cref="WriteResults"/>.</summary>
+    public Proposal? EarlierAttempt { get; set; }
+
+    /// <summary>The only term in which it can have entered the log; zero if it is not proposed, or not bound. Owner only.</summary>
+    public Term BoundTo { get; set; }
+
+    /// <summary>The commit index when it was bound: its entry can only be after that. Owner only.</summary>
+    public LogIndex After { get; set; }
+
+    /// <summary>Whether it may go to the next leader. A leader's own decisions and the steps of a restore are void by then.</summary>
+    public bool MayRepeat => Command is { Cancellation.IsCancellationRequested: false } && OnlyIn == default && !CommandFields.IsOwn(Field);
 
     /// <inheritdoc/>
     public bool IsShort { get; } = Trampoline.IsRunning;
@@ -65,7 +82,7 @@ internal class Proposal(ulong id, EntryType type, ReadOnlyMemory<byte> data, lon
     public virtual void Give()
     {
         ApplyOutcome outcome = _outcome!;
-        if (outcome.Error is { } error)
+        if (outcome.Error is { } error && !IsRetryable)
         {
             this.TryFail(error.ToException());
         }

@@ -50,8 +50,8 @@ internal sealed class TracedProposal : Proposal
     /// <summary>Proposes a command, traced only if somebody listens and the caller's call is sampled.</summary>
     public static Proposal Create(RaftCommand command, long began, long deadline, Term onlyIn, LogIndex? seen, WriteTraces traces) =>
         Source.HasListeners() && Activity.Current is { IsAllDataRequested: true } call
-            ? new TracedProposal(command.Id, command.Data, began, deadline, call.Context, traces) { Field = (int)command.Kind, OnlyIn = onlyIn, Seen = seen }
-            : new Proposal(command.Id, EntryType.Normal, command.Data, began, deadline) { Field = (int)command.Kind, OnlyIn = onlyIn, Seen = seen };
+            ? new TracedProposal(command.Id, command.Data, began, deadline, call.Context, traces) { Command = command, OnlyIn = onlyIn, Seen = seen }
+            : new Proposal(command.Id, EntryType.Normal, command.Data, began, deadline) { Command = command, OnlyIn = onlyIn, Seen = seen };
 
     /// <summary>Notes that a stage begins. Any thread; the first call counts, because a new leader may write the entry again.</summary>
     public void Enter(WriteStage stage, long now) => Interlocked.CompareExchange(ref _begins[(int)stage], now, 0);

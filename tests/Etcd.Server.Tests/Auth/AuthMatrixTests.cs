@@ -10,6 +10,7 @@ using Google.Protobuf.Reflection;
 using Grpc.Core;
 using static Etcd.Server.Tests.Auth.AuthHost;
 using Metadata = Grpc.Core.Metadata;
+using Once = Etcd.Protocol.Oncepb;
 
 namespace Etcd.Server.Tests.Auth;
 
@@ -43,6 +44,10 @@ public sealed class AuthMatrixTests
         new("etcdserverpb.KV/DeleteRange", new DeleteRangeRequest { Key = ByteString.CopyFromUtf8("other") }, Empty, Denied),
         new("etcdserverpb.KV/Txn", new TxnRequest { Success = { new RequestOp { RequestRange = Get("secret") } } }, Empty, Denied),
         new("etcdserverpb.KV/Txn", new TxnRequest { Success = { new RequestOp { RequestPut = Put("x") } } }, Empty, Denied),
+        new("oncepb.KV/Position", new Once.PositionRequest(), null, null),
+        new("oncepb.KV/Put", new Once.WriteRequest { Put = Put("x") }, Empty, Denied),
+        new("oncepb.KV/DeleteRange", new Once.WriteRequest { DeleteRange = new() { Key = ByteString.CopyFromUtf8("other") } }, Empty, Denied),
+        new("oncepb.KV/Txn", new Once.WriteRequest { Txn = new() { Success = { new RequestOp { RequestPut = Put("x") } } } }, Empty, Denied),
         new("etcdserverpb.KV/Compact", new CompactionRequest { Revision = 2 }, Empty, Denied),
         new("etcdserverpb.Watch/Watch", new WatchRequest { CreateRequest = new WatchCreateRequest { Key = Secret } }, Empty, Denied),
         new("etcdserverpb.Lease/LeaseGrant", new LeaseGrantRequest { TTL = 100 }, Empty, null),
@@ -110,6 +115,7 @@ public sealed class AuthMatrixTests
         FileDescriptor[] files =
         [
             RpcReflection.Descriptor, V3LockReflection.Descriptor, V3ElectionReflection.Descriptor, HistoryReflection.Descriptor, RestoreReflection.Descriptor,
+            Once.OnceReflection.Descriptor,
         ];
         IEnumerable<string> all = files.SelectMany(f => f.Services).SelectMany(s => s.Methods).Select(m => $"/{m.Service.FullName}/{m.Name}");
         Assert.Equal(all.Order(StringComparer.Ordinal), Rows.Select(r => "/" + r.Method).Distinct().Order(StringComparer.Ordinal));
@@ -127,7 +133,7 @@ public sealed class AuthMatrixTests
         foreach (Row row in Rows)
         {
             Check(row, "nobody", row.Nobody, await CallAsync(host, row, []));
-            if (row.Method is not ("etcdserverpb.Auth/Authenticate" or "etcdserverpb.Cluster/MemberAdd"))
+            if (row.Method is not ("etcdserverpb.Auth/Authenticate" or "etcdserverpb.Cluster/MemberAdd" or "oncepb.KV/Position"))
             {
                 // A wrong token is refused whatever is asked.
                 Check(row, "a stranger", EtcdErrors.InvalidAuthToken, await CallAsync(host, row, [new("token", "stranger.1")]));
@@ -160,6 +166,9 @@ public sealed class AuthMatrixTests
     /// <summary>Sends one request and waits for the first response; null if there is one, else the error.</summary>
     private static async Task<string?> CallAsync(AuthHost host, Row row, Metadata headers)
     {
+        IMessage request = row.Request is Once.WriteRequest write
+            ? new Once.WriteRequest(write) { Id = ByteString.CopyFrom(Guid.NewGuid().ToByteArray()), Since = new() { Index = 1, Revision = 1 } }
+            : row.Request;
         string[] names = row.Method.Split('/');
         var bytes = new Marshaller<byte[]>(static b => b, static b => b);
         var method = new Method<byte[], byte[]>(MethodType.DuplexStreaming, names[0], names[1], bytes, bytes);
@@ -167,7 +176,7 @@ public sealed class AuthMatrixTests
             method, null, new CallOptions(headers, DateTime.UtcNow.AddSeconds(30), Cancel));
         try
         {
-            await SendAsync(call.RequestStream, row.Request.ToByteArray());
+            await SendAsync(call.RequestStream, request.ToByteArray());
             Assert.True(await call.ResponseStream.MoveNext(Cancel), "there is a response or an error");
             if (row.Method == "etcdserverpb.Watch/Watch")
             {

@@ -263,14 +263,14 @@ public sealed class ClusterTests
         TestMember leader = cluster.Elect();
         TestMember follower = cluster.Members.Values.First(m => m != leader);
         cluster.Tick(30);
-        cluster.Drops = (_, m) => m.Type == MessageType.Prop;
+        cluster.Drops = (_, m) => m.Type == MessageType.BoundProp;
         Task<ApplyOutcome> lost = follower.Put("k");
         cluster.Tick(80);
         Assert.Equal(EtcdErrors.Timeout, (await Assert.ThrowsAsync<EtcdErrorException>(() => lost)).Error);
 
         cluster.Drops = static (_, _) => false;
         Task<ApplyOutcome> during = follower.Put("k");
-        cluster.Drops = (_, m) => m.Type is MessageType.Prop or MessageType.App;
+        cluster.Drops = (_, m) => m.Type is MessageType.BoundProp or MessageType.App;
         cluster.Run();
         leader.Crash();
         ElectAmong(cluster, leader);

@@ -124,7 +124,7 @@ public sealed class GuardedProposalsTests
 
         // Both at once: the order in the log would be wrong.
         Apply();
-        inbox.Add(new Proposal(8, EntryType.Normal, Prepare().Data, 0, long.MaxValue) { Field = CommandFields.PrepareState });
+        inbox.Add(new Proposal(8, EntryType.Normal, Prepare().Data, 0, long.MaxValue) { Command = RaftCommand.Create(RaftCommandKind.PrepareState, []) });
         inbox.Add(Seen(_raft.Applied));
         Assert.True(batches.Propose(_raft, refused));
         Assert.Equal(3, refused.Count);

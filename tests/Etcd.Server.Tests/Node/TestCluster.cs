@@ -253,6 +253,9 @@ internal sealed class TestMember(TestCluster cluster, MemberId id, MemberBootstr
     /// <summary>What may wait to be applied, from the next boot on.</summary>
     public long UnappliedBytesMax { get; set; } = Limits.UnappliedBytesMax;
 
+    /// <summary>False to behave like etcd or an older release, from the next boot on.</summary>
+    public bool Extensions { get; set; } = true;
+
     public RaftNode Raft => (RaftNode)_host.Parts.Raft;
 
     /// <summary>The clock of its machine.</summary>
@@ -294,6 +297,7 @@ internal sealed class TestMember(TestCluster cluster, MemberId id, MemberBootstr
             {
                 Id = self,
                 Random = random.Next,
+                Extensions = Extensions,
                 CatchUpEntries = TestCluster.CatchUpEntries,
                 UnappliedBytesMax = UnappliedBytesMax,
             },

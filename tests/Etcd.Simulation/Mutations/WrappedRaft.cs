@@ -55,4 +55,6 @@ internal abstract class WrappedRaft(RaftNode inner) : IRaft
     public virtual void OnApplied(LogIndex index) => inner.OnApplied(index);
 
     public void Forget(LogIndex index) => inner.Forget(index);
+
+    public virtual ReadOnlySpan<Entry> EntriesFrom(LogIndex from) => inner.EntriesFrom(from);
 }

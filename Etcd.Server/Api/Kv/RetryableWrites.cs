@@ -1,0 +1,80 @@
+using Etcd.Protocol.Errors;
+using Etcd.Protocol.Oncepb;
+using Etcd.Protocol.Wire;
+using Etcd.Server.Api.Calls;
+using Etcd.Server.Auth;
+using Etcd.Server.Commands;
+using Grpc.Core;
+
+namespace Etcd.Server.Api.Kv;
+
+/// <summary>oncepb.KV: the writes of <see cref="KvService"/>, made safe to retry. Not part of etcd's protocol.</summary>
+internal sealed class RetryableWrites(ApiContext api, KvService kv)
+{
+    /// <summary>The index is read first, so the revision is never older than it.</summary>
+    public (ulong Index, long Revision) Here => (api.Status.Applied.Value, api.Status.Revision);
+
+    public PositionResponse Position()
+    {
+        // Its position would be old, and make the client's writes stale on healthy members.
+        if (api.Status.Outage is { } outage)
+            throw outage.Refusal.ToException();
+
+        (ulong index, long revision) = Here;
+        return new PositionResponse
+        {
+            Position = new LogPosition { Index = index, Revision = revision },
+            Unsupported = !api.Proposals.TakesRetryableWrites,
+        };
+    }
+
+    /// <summary>Runs one attempt of a put, delete or transaction.</summary>
+    public async Task<ApplyOutcome> WriteAsync(RaftCommand command, ServerCallContext call)
+    {
+        RetryableWrite write = command.Retryable ?? throw new RpcException(new Status(
+            StatusCode.InvalidArgument, "etcdserver: a retryable write needs a 16-byte id, a position and the request of its method"));
+        ApplyOutcome? outcome;
+        try
+        {
+            outcome = await (command.Kind switch
+            {
+                RaftCommandKind.Put => kv.Put(command, call),
+                RaftCommandKind.DeleteRange => kv.DeleteRange(command, call),
+                _ => kv.Txn(command, call),
+            });
+        }
+        catch (ProtoFormatException malformed)
+        {
+            throw MalformedRequest.Error(malformed);
+        }
+        catch (RpcException) when (api.Proposals.Recall(write, "") is not null)
+        {
+            // A retry must get its result even if a new write would be refused, for example because the first attempt filled the quota.
+            AuthInfo who = await api.Auth.IdentifyOrAnonymousAsync(call);
+            outcome = api.Proposals.Recall(write, who.Username);
+            if (outcome is null)
+                throw;
+        }
+
+        return outcome.Error is { } error ? throw Failure(outcome, error) : outcome;
+    }
+
+    private static RpcException Failure(ApplyOutcome outcome, EtcdError error)
+    {
+        if (outcome == ApplyOutcome.Stale)
+            return Refusal(WriteTrailer.Stale, "the position of the write is older than the writes that are remembered");
+
+        if (outcome == ApplyOutcome.Unsupported)
+            return Refusal(WriteTrailer.Unsupported, "the leader does not support retryable writes");
+
+        if (!outcome.IsFromLog)
+            return error.ToException();
+
+        return error == EtcdErrors.Timeout
+            ? Refusal(WriteTrailer.Lost, "the write was applied, but this member does not have its response")
+            : new RpcException(error.ToStatus(), new Metadata { { WriteTrailer.Key, WriteTrailer.Final } });
+    }
+
+    private static RpcException Refusal(string verdict, string text) =>
+        new(new Status(StatusCode.FailedPrecondition, $"etcdserver: {text}"), new Metadata { { WriteTrailer.Key, verdict } });
+}

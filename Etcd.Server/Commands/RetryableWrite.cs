@@ -1,0 +1,34 @@
+using System.Buffers.Binary;
+using Etcd.Server.Primitives;
+
+namespace Etcd.Server.Commands;
+
+/// <summary>What all attempts of one write have in common (oncepb.KV).</summary>
+/// <param name="Id">Chosen by the client.</param>
+/// <param name="Since">An entry that was applied before the first attempt, so the write can only be after it.</param>
+internal readonly record struct RetryableWrite(UInt128 Id, LogIndex Since)
+{
+    /// <summary>Its field in an entry's header, which etcd and older releases skip: the id, then the index, both little-endian.</summary>
+    public const int HeaderField = 1001;
+
+    public const int IdBytes = 16;
+
+    public const int EncodedBytes = IdBytes + sizeof(ulong);
+
+    /// <summary>With the field's tag and length.</summary>
+    public const int FieldBytes = 3 + EncodedBytes;
+
+    /// <summary>A revision from before the first attempt. Not stored in the log.</summary>
+    public long SinceRevision { get; init; }
+
+    public static RetryableWrite? Read(ReadOnlySpan<byte> bytes) => bytes.Length == EncodedBytes
+        ? new(BinaryPrimitives.ReadUInt128LittleEndian(bytes), new LogIndex(BinaryPrimitives.ReadUInt64LittleEndian(bytes[IdBytes..])))
+        : null;
+
+    public int Write(Span<byte> to)
+    {
+        BinaryPrimitives.WriteUInt128LittleEndian(to, Id);
+        BinaryPrimitives.WriteUInt64LittleEndian(to[IdBytes..], Since.Value);
+        return EncodedBytes;
+    }
+}
