@@ -60,6 +60,8 @@ internal sealed partial class EtcdMember : IMemberEvents
 
     void IMemberEvents.OnOutageEnded(TimeSpan duration) => MemberLog.ServesAgain(_log, MemberId.ToString(), GoDuration.ToText(duration));
 
+    void IMemberEvents.OnFastElection(MemberId leader) => LeadershipLog.FastElection(_log, MemberId.ToString(), leader.ToString());
+
     void IMemberEvents.OnHandover(MemberId target, string cause) =>
         LeadershipLog.HandingOver(_log, MemberId.ToString(), target.ToString(), cause);
 

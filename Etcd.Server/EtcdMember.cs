@@ -117,7 +117,7 @@ internal sealed partial class EtcdMember : IMemberStatus, IReads, IWatchesAndLea
     public Term Term => _node.Term;
 
     /// <inheritdoc/>
-    public MemberId Leader => _node.Leader;
+    public MemberId Leader => _node.ReportedLeader;
 
     /// <inheritdoc/>
     public Outage? Outage => _node.Outage;

@@ -40,4 +40,7 @@ internal static partial class LeadershipLog
 
     [LoggerMessage(1142, LogLevel.Warning, "handing over leadership to a healthier member")]
     public static partial void HandingOver(ILogger log, string localMemberId, string transfereeMemberId, string cause);
+
+    [LoggerMessage(1146, LogLevel.Warning, "leader refuses connections; starting a fast election")]
+    public static partial void FastElection(ILogger log, string localMemberId, string leaderMemberId);
 }

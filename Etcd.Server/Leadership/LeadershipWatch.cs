@@ -39,7 +39,7 @@ internal sealed class LeadershipWatch(
         LogLateness();
         LogLeader();
         LogVersion();
-        _ticksWithoutLeader = node.Leader.IsNone ? _ticksWithoutLeader + 1 : 0;
+        _ticksWithoutLeader = node.ReportedLeader.IsNone ? _ticksWithoutLeader + 1 : 0;
         bool wasStalled = _isStalled;
         _isStalled = node.Outage is { IsStall: true };
         if ((_isStalled && !wasStalled) || (_ticksWithoutLeader > 0 && _ticksWithoutLeader % (TimeoutsWithoutLeader * electionTicks) == 0))

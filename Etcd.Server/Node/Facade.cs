@@ -19,7 +19,7 @@ internal interface IMemberStatus
 
     Term Term { get; }
 
-    /// <summary>The leader, if one is known.</summary>
+    /// <summary>The leader, if one is known; during a fast election, still the previous one.</summary>
     MemberId Leader { get; }
 
     /// <summary>Why this member refuses writes and linearizable reads; null while it serves them.</summary>

@@ -78,6 +78,11 @@ internal interface IMemberEvents : IStateEvents
     {
     }
 
+    /// <summary>The leader refuses connections, and this member does not wait for the election timeout.</summary>
+    void OnFastElection(MemberId leader)
+    {
+    }
+
     /// <summary>This member is unfit to lead, and begins to transfer leadership.</summary>
     void OnHandover(MemberId target, string cause)
     {

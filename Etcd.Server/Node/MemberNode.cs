@@ -76,6 +76,9 @@ internal sealed class MemberNode : IProposals, IPeerInbox
     /// <inheritdoc cref="NodeStatus.LastLeader"/>
     public MemberId LastLeader => _shared.Status.LastLeader;
 
+    /// <inheritdoc cref="NodeStatus.ReportedLeader"/>
+    public MemberId ReportedLeader => _shared.Status.ReportedLeader;
+
     /// <inheritdoc cref="NodeStatus.LeadsIn"/>
     public Term LeadsIn => _shared.Status.LeadsIn;
 
@@ -229,6 +232,9 @@ internal sealed class MemberNode : IProposals, IPeerInbox
 
     /// <inheritdoc/>
     public void ReportUnreachable(MemberId member) => _peers.ReportUnreachable(member);
+
+    /// <inheritdoc/>
+    public void ReportRefused(MemberId member) => _peers.ReportRefused(member);
 
     /// <inheritdoc/>
     public void ReportSnapshot(MemberId member, bool arrived) => _peers.ReportSnapshot(member, arrived);

@@ -12,6 +12,7 @@ internal sealed class NodeMetrics(IMemberEvents? events = null)
     private readonly ConcurrentDictionary<string, long> _promoteFailures = new(StringComparer.Ordinal);
     private long _leaderChanges;
     private long _handovers;
+    private long _fastElections;
     private long _proposalsFailed;
     private long _proposalsRepeated;
     private long _heartbeatsLate;
@@ -27,6 +28,9 @@ internal sealed class NodeMetrics(IMemberEvents? events = null)
 
     /// <summary>etcd_server_leader_handovers_total.</summary>
     public long Handovers => Volatile.Read(ref _handovers);
+
+    /// <summary>etcd_server_fast_elections_total.</summary>
+    public long FastElections => Volatile.Read(ref _fastElections);
 
     /// <summary>etcd_server_proposals_failed_total: timed out, or could not be proposed.</summary>
     public long ProposalsFailed => Volatile.Read(ref _proposalsFailed);
@@ -70,6 +74,8 @@ internal sealed class NodeMetrics(IMemberEvents? events = null)
     internal void CountLeaderChange() => Interlocked.Increment(ref _leaderChanges);
 
     internal void CountHandover() => Interlocked.Increment(ref _handovers);
+
+    internal void CountFastElection() => Interlocked.Increment(ref _fastElections);
 
     internal void CountFailedProposals(int count) => Interlocked.Add(ref _proposalsFailed, count);
 

@@ -21,6 +21,18 @@ internal sealed class NodeStatus
     /// <summary>The leader, or the one that was lost last.</summary>
     public MemberId LastLeader => new((ulong)Volatile.Read(ref _lastLeader));
 
+    /// <summary>
+    /// The leader as clients see it. A fast election forgets the leader early, which must not fail health checks or calls that require one.
+    /// </summary>
+    public MemberId ReportedLeader => Leader is { IsNone: false } leader ? leader : ReportsLastLeader ? LastLeader : MemberId.None;
+
+    /// <summary>Whether a fast election began less than an election timeout ago.</summary>
+    public bool ReportsLastLeader
+    {
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
+    }
+
     /// <summary>The term in which this member leads; zero if it does not.</summary>
     public Term LeadsIn => new((ulong)Volatile.Read(ref _leadsIn));
 

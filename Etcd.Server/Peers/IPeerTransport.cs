@@ -53,6 +53,9 @@ internal interface IPeerInbox
     /// <summary>Reports that messages to a member were lost.</summary>
     void ReportUnreachable(MemberId member);
 
+    /// <summary>Reports that a member's streams have ended and all its URLs refuse connections: its process is probably gone.</summary>
+    void ReportRefused(MemberId member);
+
     /// <summary>Reports that a snapshot was sent, or could not be.</summary>
     /// <param name="member">The recipient.</param>
     /// <param name="arrived">Whether the member accepted it.</param>

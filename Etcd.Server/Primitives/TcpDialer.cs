@@ -94,7 +94,7 @@ internal static class TcpDialer
         var socket = new Socket(target.AddressFamily, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
         try
         {
-            if (OperatingSystem.IsWindowsVersionAtLeast(10, 0, 16299) && IPAddress.IsLoopback(target.Address))
+            if (IPAddress.IsLoopback(target.Address))
                 DisableSynRetransmission(socket);
 
             await connect(socket, target, cancellation).ConfigureAwait(false);
@@ -114,10 +114,13 @@ internal static class TcpDialer
             attempt.Result.Dispose();
     }
 
-    /// <summary>Windows retries a refused connection for two seconds, which would delay the failover from a stopped local member.</summary>
-    private static void DisableSynRetransmission(Socket socket)
+    /// <summary>Windows retries a refused connection for two seconds, which would delay the failover from a stopped member.</summary>
+    public static void DisableSynRetransmission(Socket socket)
     {
         const int SioTcpInitialRto = unchecked((int)0x98000011);
+        if (!OperatingSystem.IsWindowsVersionAtLeast(10, 0, 16299))
+            return;
+
         try
         {
             // TCP_INITIAL_RTO_PARAMETERS (mstcpip.h): UNSPECIFIED_RTT in two bytes, NO_SYN_RETRANSMISSIONS, padding.

@@ -35,7 +35,7 @@ internal enum MessageType
     /// <summary>The answer to <see cref="Heartbeat"/>.</summary>
     HeartbeatResp = 9,
 
-    /// <summary>Local: a follower could not be reached.</summary>
+    /// <summary>Local: a member could not be reached; with <see cref="Message.Reject"/>, it refuses connections.</summary>
     Unreachable = 10,
 
     /// <summary>Local: whether sending a snapshot succeeded.</summary>

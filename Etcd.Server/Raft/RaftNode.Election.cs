@@ -83,8 +83,9 @@ internal sealed partial class RaftNode
     {
         bool isPreVote = message.Type == MessageType.PreVote;
         bool isFree = _vote == message.From || (_vote.IsNone && Leader.IsNone) || (isPreVote && message.Term > Term);
+        bool prevails = isPreVote && PrevailOver(message);
         // Learners vote too: this member may have become a voter without knowing it yet.
-        bool isGranted = isFree && _log.IsUpToDate(message.Index, message.LogTerm);
+        bool isGranted = isFree && !prevails && _log.IsUpToDate(message.Index, message.LogTerm);
         // A granted pre-vote carries the requested term, not this member's.
         Term term = isGranted ? message.Term : Term;
         Send(new Message { Type = AnswerTo(message.Type), To = message.From, Term = term, Reject = !isGranted });
@@ -122,6 +123,9 @@ internal sealed partial class RaftNode
             case VoteResult.Won:
                 BecomeLeader();
                 BroadcastAppend();
+                break;
+            case VoteResult.Pending when IsFastElectionSplit():
+                Hup();
                 break;
             case VoteResult.Lost:
                 BecomeFollower(Term, MemberId.None);

@@ -196,6 +196,7 @@ internal sealed partial class RaftNode : IRaft
     {
         _electionElapsed++;
         TrimLog();
+        TickFastElection();
         if (Role == RaftRole.Leader)
         {
             TickLeader();
@@ -264,7 +265,7 @@ internal sealed partial class RaftNode : IRaft
             case MessageType.ReadIndex:
                 return ReadIndex(message, mine);
             case MessageType.Unreachable:
-                return OnUnreachable(message.From);
+                return message.Reject ? OnRefusedBy(message.From) : OnUnreachable(message.From);
             case MessageType.SnapStatus:
                 return OnSnapshotStatus(message.From, message.Reject);
             case MessageType.Hup when mine && Role != RaftRole.Leader:

@@ -32,6 +32,6 @@ internal sealed class MemberStream(Stream connection) : SslStream(connection)
         }
 
         _hasAnswered = count > 0;
-        return _hasAnswered ? count : throw new ConnectionFailure("EOF" + Hint);
+        return _hasAnswered ? count : throw new ConnectionFailure("EOF" + Hint, new EndOfStreamException());
     }
 }

@@ -61,6 +61,10 @@ internal sealed partial class MemberFigures(ApiContext api)
                 "The total number of proposals that were lost with a leader and proposed again.",
                 () => node.ProposalsRepeated).As("etcd.server.proposals.repeated", "{proposal}"),
             Counter(
+                "etcd_server_fast_elections_total",
+                "The total number of elections that this member began early because the leader refused connections.",
+                () => node.FastElections).As("etcd.server.fast_elections", "{election}"),
+            Counter(
                 "etcd_server_heartbeat_send_failures_total",
                 "The total number of leader heartbeat send failures (likely overloaded from slow disk).",
                 () => node.HeartbeatsLate),

@@ -49,7 +49,8 @@ internal sealed class OutageDetector(SharedParts shared, DiskPace pace, ReadRoun
         _ticksWithoutApply = isWhole && canApply ? _ticksWithoutApply + 1 : 0;
         _ticksBehind = isWhole && isBehind ? _ticksBehind + 1 : 0;
         // A member may have to replay its log before it can campaign.
-        _ticksWithoutLeader = _raft.Leader.IsNone && _applied >= shared.RecoveredThrough ? _ticksWithoutLeader + 1 : 0;
+        bool lacksLeader = _raft.Leader.IsNone && !shared.Status.ReportsLastLeader && _applied >= shared.RecoveredThrough;
+        _ticksWithoutLeader = lacksLeader ? _ticksWithoutLeader + 1 : 0;
         Publish(Diagnose());
     }
 

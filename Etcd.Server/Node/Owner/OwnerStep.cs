@@ -29,6 +29,7 @@ internal sealed class OwnerStep
     private readonly DiskPace _pace;
     private readonly OutageDetector _outages;
     private readonly LeaderHandover _handover;
+    private readonly FastElections _fastElections;
     private readonly List<Proposal> _refused = [];
     private uint _ticksEver;
 
@@ -51,6 +52,7 @@ internal sealed class OwnerStep
         _pace = new DiskPace(shared.Parts);
         _outages = new OutageDetector(shared, _pace, _reads);
         _handover = new LeaderHandover(shared, _pace);
+        _fastElections = new FastElections(shared);
         shared.Status.Publish(_raft);
         _leadership.OnApplied();
     }
@@ -124,6 +126,10 @@ internal sealed class OwnerStep
             {
                 _bound.OnStale(message);
             }
+            else if (message is { Type: MessageType.Unreachable, Reject: true })
+            {
+                _fastElections.OnRefused(message);
+            }
             else if (message.Type != MessageType.TimeoutNow || _shared.Status.Outage is not { IsStall: true })
             {
                 // A stalled member declines the leadership: it would only hand it on.
@@ -164,6 +170,7 @@ internal sealed class OwnerStep
         _pace.Tick();
         _outages.Tick();
         _handover.Tick();
+        _fastElections.Tick();
         if (_shared.Status.Outage is not { } outage)
             return;
 

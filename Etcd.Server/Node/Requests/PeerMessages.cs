@@ -32,6 +32,9 @@ internal sealed class PeerMessages(SharedParts shared, RaftOwner owner) : IPeerI
     public void ReportUnreachable(MemberId member) => Take(new Message { Type = MessageType.Unreachable, From = member });
 
     /// <inheritdoc/>
+    public void ReportRefused(MemberId member) => Take(new Message { Type = MessageType.Unreachable, From = member, Reject = true });
+
+    /// <inheritdoc/>
     public void ReportSnapshot(MemberId member, bool arrived) =>
         Take(new Message { Type = MessageType.SnapStatus, From = member, Reject = !arrived });
 

@@ -43,6 +43,9 @@ internal sealed class PeerHttp : IDisposable
         _connections = NewConnections();
     }
 
+    /// <summary>Marks a request on <see cref="Streams"/> that must see a refused connection at once, on Windows too.</summary>
+    public static HttpRequestOptionsKey<bool> FailsFast { get; } = new(nameof(FailsFast));
+
     /// <summary>Sends requests for streams, each on a <see cref="BlockingConnection"/>.</summary>
     public HttpMessageInvoker Streams => Newest().Streams;
 
@@ -137,7 +140,8 @@ internal sealed class PeerHttp : IDisposable
         (EndPoint target, IPEndPoint[] addresses) = _unixPaths.TryGetValue(host, out string? path)
             ? (new UnixDomainSocketEndPoint(path), [])
             : await ResolveAsync(host, context.DnsEndPoint.Port, cancellation);
-        NetworkStream connection = await DialAsync(target, addresses, blocks, cancellation);
+        bool failsFast = context.InitialRequestMessage.Options.TryGetValue(FailsFast, out bool isSet) && isSet;
+        NetworkStream connection = await DialAsync(target, addresses, blocks, failsFast, cancellation);
         return context.InitialRequestMessage.RequestUri?.Scheme == Uri.UriSchemeHttps
             ? await _tls.StartAsync(connection, host, (path is null ? connection.Socket.RemoteEndPoint! : target).ToString()!, cancellation)
             : connection;
@@ -162,14 +166,16 @@ internal sealed class PeerHttp : IDisposable
         return targets.Length > 0 ? (targets[0], targets) : throw new ConnectionFailure($"dial tcp: address {host}: no suitable address found");
     }
 
-    private async Task<NetworkStream> DialAsync(EndPoint target, IPEndPoint[] addresses, bool blocks, CancellationToken cancellation)
+    private async Task<NetworkStream> DialAsync(
+        EndPoint target, IPEndPoint[] addresses, bool blocks, bool failsFast, CancellationToken cancellation)
     {
         Socket? socket = null;
         try
         {
             if (target is IPEndPoint)
             {
-                socket = await TcpDialer.DialAsync(addresses, (s, to, stop) => ConnectSocketAsync(s, to, blocks, stop), TimeProvider.System, cancellation);
+                socket = await TcpDialer.DialAsync(
+                    addresses, (s, to, stop) => ConnectSocketAsync(s, to, blocks, failsFast, stop), TimeProvider.System, cancellation);
                 return Connected(socket, blocks);
             }
 
@@ -178,7 +184,7 @@ internal sealed class PeerHttp : IDisposable
                 // Closing a unix socket does not end its wait for room in the listener's queue.
                 SendTimeout = (int)(_dialTimeout.TotalMilliseconds / 2),
             };
-            await ConnectSocketAsync(socket, target, blocks, cancellation);
+            await ConnectSocketAsync(socket, target, blocks, failsFast: false, cancellation);
             return Connected(socket, blocks);
         }
         catch (Exception e)
@@ -193,8 +199,11 @@ internal sealed class PeerHttp : IDisposable
         }
     }
 
-    private ValueTask ConnectSocketAsync(Socket socket, EndPoint target, bool blocks, CancellationToken cancellation)
+    private ValueTask ConnectSocketAsync(Socket socket, EndPoint target, bool blocks, bool failsFast, CancellationToken cancellation)
     {
+        if (failsFast)
+            TcpDialer.DisableSynRetransmission(socket);
+
         if (_from is not null && target is IPEndPoint)
             socket.Bind(new IPEndPoint(_from, 0));
 

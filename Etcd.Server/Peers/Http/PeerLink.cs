@@ -36,9 +36,15 @@ internal sealed class PeerLink : IAsyncDisposable
         _snapshots = new SnapshotSender(context, this, _stopping.Token);
         if (isMember)
         {
-            _readers = [new StreamReader(context, this, StreamKind.MsgApp), new StreamReader(context, this, StreamKind.Message)];
+            var refusals = new RefusalDetector(context, this);
+            _readers = [new(context, this, StreamKind.MsgApp, refusals), new(context, this, StreamKind.Message, refusals)];
             _prober = new PeerProber(context, this);
-            _loops = [.. _readers.Select(r => Task.Run(() => r.RunAsync(_stopping.Token))), Task.Run(() => _prober.RunAsync(_stopping.Token))];
+            _loops =
+            [
+                .. _readers.Select(r => Task.Run(() => r.RunAsync(_stopping.Token))),
+                Task.Run(() => _prober.RunAsync(_stopping.Token)),
+                Task.Run(() => refusals.RunAsync(_stopping.Token)),
+            ];
         }
     }
 

@@ -11,7 +11,7 @@ namespace Etcd.Server.Peers.Http;
 /// heartbeat interval allows is considered dead. Attempts that fail become rarer, until the member shows that it is back: it opens its own streams, or
 /// takes a single request, as which raft's messages travel meanwhile.
 /// </summary>
-internal sealed class StreamReader(PeerContext context, PeerLink link, StreamKind kind)
+internal sealed class StreamReader(PeerContext context, PeerLink link, StreamKind kind, RefusalDetector refusals)
 {
     private static readonly Version OldestWithStreams = new(2, 1);
 
@@ -165,8 +165,16 @@ internal sealed class StreamReader(PeerContext context, PeerLink link, StreamKin
             ? new MsgAppStreamDecoder(context.Identity.Self, link.Member)
             : new MessageStreamDecoder();
         using var buffer = new ReceiveBuffer();
-        while (ReadOnce(body, decoder, buffer))
+        refusals.OnStreamOpened();
+        try
         {
+            while (ReadOnce(body, decoder, buffer))
+            {
+            }
+        }
+        finally
+        {
+            refusals.OnStreamEnded();
         }
     }
 

@@ -36,6 +36,8 @@ public sealed partial class HealthAndMetricsComparisonTests
         "etcd_debugging_watch_apply_",
         // It lets lost proposals time out.
         "etcd_server_proposals_repeated_total",
+        // It always waits for the election timeout.
+        "etcd_server_fast_elections_total",
         // It neither steps aside nor drops log lines.
         "etcd_server_unavailable", "etcd_server_leader_handovers_total", "etcd_server_logger_dropped_lines_total",
     ];

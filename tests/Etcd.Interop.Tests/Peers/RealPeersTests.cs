@@ -323,6 +323,10 @@ public sealed class RealPeersTests
         {
         }
 
+        public void ReportRefused(MemberId member)
+        {
+        }
+
         public void ReportUnreachable(MemberId member)
         {
         }

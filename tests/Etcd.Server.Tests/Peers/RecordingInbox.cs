@@ -11,6 +11,7 @@ internal sealed class RecordingInbox : IPeerInbox
     private readonly List<Message> _messages = [];
     private readonly List<(Message Message, string File)> _snapshots = [];
     private readonly List<MemberId> _unreachable = [];
+    private readonly List<MemberId> _refused = [];
     private readonly List<(MemberId Member, bool Arrived)> _sent = [];
 
     /// <summary>Open unless a test shuts it.</summary>
@@ -21,6 +22,8 @@ internal sealed class RecordingInbox : IPeerInbox
     public IReadOnlyList<(Message Message, string File)> Snapshots => Copy(_snapshots);
 
     public IReadOnlyList<MemberId> Unreachable => Copy(_unreachable);
+
+    public IReadOnlyList<MemberId> Refused => Copy(_refused);
 
     public IReadOnlyList<(MemberId Member, bool Arrived)> SentSnapshots => Copy(_sent);
 
@@ -33,6 +36,8 @@ internal sealed class RecordingInbox : IPeerInbox
     public void DeliverSnapshot(in Message message, string file) => Add(_snapshots, (message, file));
 
     public void ReportUnreachable(MemberId member) => Add(_unreachable, member);
+
+    public void ReportRefused(MemberId member) => Add(_refused, member);
 
     public void ReportSnapshot(MemberId member, bool arrived) => Add(_sent, (member, arrived));
 
