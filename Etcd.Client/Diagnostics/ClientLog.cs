@@ -26,6 +26,12 @@ internal static partial class ClientLog
     [LoggerMessage(6, LogLevel.Information, "The cluster is available again, through {Endpoint}.")]
     public static partial void ClusterBack(ILogger log, string endpoint);
 
+    [LoggerMessage(7, LogLevel.Information, "{Endpoint} does not respond; using the other endpoints until it does.")]
+    public static partial void EndpointHung(ILogger log, string endpoint);
+
+    [LoggerMessage(8, LogLevel.Information, "{Endpoint} is in use again.")]
+    public static partial void EndpointBack(ILogger log, string endpoint);
+
     [LoggerMessage(20, LogLevel.Debug, "The watch stream to {Endpoint} broke; resuming {Watches} watches: {Reason}")]
     public static partial void WatchStreamBroke(ILogger log, string endpoint, int watches, string reason);
 

@@ -85,16 +85,18 @@ internal static class ErrorMapper
     });
 
     /// <summary>Adds to a timeout why the attempts before it failed.</summary>
-    public static EtcdException TimedOut(EtcdException timeout, EtcdException reason) => Make(new Failure
+    public static EtcdException TimedOut(EtcdException timeout, EtcdException reason) =>
+        Make(Failure.Of(timeout) with { Message = $"{timeout.Message} An attempt before failed: {reason.Message}" });
+
+    /// <summary>Creates the exception for an attempt that was cancelled because its endpoint hangs.</summary>
+    public static EtcdException Hung(string endpoint, bool changes) => Make(new Failure
     {
-        Message = $"{timeout.Message} An attempt before failed: {reason.Message}",
-        Code = timeout.Code,
-        ErrorId = timeout.ErrorId,
-        Cause = timeout.InnerException,
-        Endpoint = timeout.Endpoint,
-        Advice = timeout.Advice,
-        IsTransient = timeout.IsTransient,
-        OutcomeUnknown = timeout.OutcomeUnknown,
+        Message = $"{endpoint} does not respond.",
+        Code = StatusCode.Unavailable,
+        Endpoint = endpoint,
+        Advice = RetryAdvice.IfRepeatable,
+        IsTransient = true,
+        OutcomeUnknown = changes,
     });
 
     /// <summary>Creates the exception type that users catch.</summary>

@@ -74,4 +74,7 @@ public class EtcdException : Exception
     public string? Endpoint { get; }
 
     internal RetryAdvice Advice { get; }
+
+    /// <summary>The value of the <see cref="WriteTrailer"/>; null if the failure has none.</summary>
+    internal string? Trailer => (InnerException as RpcException)?.Trailers.GetValue(WriteTrailer.Key);
 }

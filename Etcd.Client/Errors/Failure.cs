@@ -21,4 +21,16 @@ internal readonly record struct Failure
     public bool IsTransient { get; init; }
 
     public bool OutcomeUnknown { get; init; }
+
+    public static Failure Of(EtcdException exception) => new()
+    {
+        Message = exception.Message,
+        Code = exception.Code,
+        ErrorId = exception.ErrorId,
+        Cause = exception.InnerException,
+        Endpoint = exception.Endpoint,
+        Advice = exception.Advice,
+        IsTransient = exception.IsTransient,
+        OutcomeUnknown = exception.OutcomeUnknown,
+    };
 }

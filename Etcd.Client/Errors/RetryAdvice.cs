@@ -9,7 +9,7 @@ internal enum RetryAdvice
     /// <summary>Only idempotent ones: this attempt may have been carried out.</summary>
     IfRepeatable,
 
-    /// <summary>All: this attempt was certainly not carried out.</summary>
+    /// <summary>All: this attempt was certainly not carried out, or the cluster will recognize the retry.</summary>
     Always,
 
     /// <summary>All, but only at other endpoints: this one would refuse again.</summary>

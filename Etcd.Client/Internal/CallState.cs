@@ -12,7 +12,7 @@ internal abstract class CallState(string operation, bool repeatable, DateTime de
     private const int NewTokensMax = 3;
 
     // They would refuse again.
-    private readonly List<Endpoint> _refusing = [];
+    private List<Endpoint>? _refusing;
 
     private int _newTokens;
 
@@ -22,6 +22,9 @@ internal abstract class CallState(string operation, bool repeatable, DateTime de
     public string Operation { get; } = operation;
 
     public bool Repeatable { get; } = repeatable;
+
+    /// <summary>Whether an attempt is cancelled when its endpoint hangs.</summary>
+    public virtual bool LeavesHungEndpoint => Repeatable;
 
     public DateTime Deadline { get; } = deadline;
 
@@ -36,15 +39,19 @@ internal abstract class CallState(string operation, bool repeatable, DateTime de
     /// <summary>Whether a member may have carried out an attempt that failed.</summary>
     protected bool MayHaveArrived { get; private set; }
 
+    /// <summary>Whether an endpoint has refused the call for good.</summary>
+    protected bool WasRefused => _refusing is not null;
+
     public Endpoint? LastEndpoint { get; set; }
 
     /// <summary>Notes the failure of an attempt.</summary>
     /// <returns>The failure, to which a timeout adds the reason of earlier attempts.</returns>
     public EtcdException Failed(EtcdException failure)
     {
+        failure = Interpret(failure);
         MayHaveArrived |= failure.Advice == RetryAdvice.IfRepeatable;
         if (failure.Advice == RetryAdvice.Elsewhere && LastEndpoint is not null)
-            _refusing.Add(LastEndpoint);
+            (_refusing ??= []).Add(LastEndpoint);
         if (failure is not EtcdTimeoutException)
             _reason = failure;
         else if (_reason is not null)
@@ -61,7 +68,7 @@ internal abstract class CallState(string operation, bool repeatable, DateTime de
         {
             RetryAdvice.Always => true,
             RetryAdvice.IfRepeatable => Repeatable,
-            RetryAdvice.Elsewhere => pool.HasOtherThan(_refusing),
+            RetryAdvice.Elsewhere => pool.HasOtherThan(_refusing ?? []),
             RetryAdvice.WithNewToken => MayRenew(failure, canRenewToken),
             _ => false,
         };
@@ -76,6 +83,9 @@ internal abstract class CallState(string operation, bool repeatable, DateTime de
         return end < Deadline ? end : Deadline;
     }
 
+    /// <summary>What an attempt's failure means for the whole call.</summary>
+    protected virtual EtcdException Interpret(EtcdException failure) => failure;
+
     // AuthOldRevision can also hit a client with a certificate and no token: users changed meanwhile, so repeat the same request.
     private bool MayRenew(EtcdException failure, bool canRenewToken) =>
         (canRenewToken || failure.ErrorId == Protocol.Errors.EtcdErrorId.AuthOldRevision) && ++_newTokens <= NewTokensMax;
@@ -86,7 +96,7 @@ internal abstract class CallState<TResponse>(string operation, bool repeatable, 
     : CallState(operation, repeatable, deadline)
 {
     /// <summary>Sends the request once. Throws gRPC's exceptions.</summary>
-    public abstract Task<TResponse> SendAsync(Endpoint endpoint, CallOptions options);
+    public abstract ValueTask<TResponse> SendAsync(Endpoint endpoint, CallOptions options);
 }
 
 /// <summary>A unary call.</summary>
@@ -95,6 +105,6 @@ internal sealed class UnaryState<TRequest, TResponse>(Rpc<TRequest, TResponse> r
     where TRequest : class
     where TResponse : class
 {
-    public override Task<TResponse> SendAsync(Endpoint endpoint, CallOptions options) =>
-        endpoint.Invoker.AsyncUnaryCall(rpc.Method, null, options, request).ResponseAsync;
+    public override ValueTask<TResponse> SendAsync(Endpoint endpoint, CallOptions options) =>
+        new(endpoint.Invoker.AsyncUnaryCall(rpc.Method, null, options, request).ResponseAsync);
 }

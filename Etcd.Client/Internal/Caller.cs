@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Runtime.CompilerServices;
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
 using Polly;
@@ -18,6 +19,7 @@ internal sealed class Caller
     private readonly ILogger _log;
     private readonly ClusterContact _contact;
     private readonly ResiliencePipeline _retries;
+    private readonly RecentPosition _position;
 
     public Caller(EndpointPool pool, TokenSource tokens, EtcdClientOptions options, ClusterContact contact, ILogger log)
     {
@@ -26,8 +28,11 @@ internal sealed class Caller
         _options = options;
         _contact = contact;
         _log = log;
+        _position = new RecentPosition(options.TimeProvider);
         _retries = options.Retry.MaxRetries == 0 ? ResiliencePipeline.Empty : BuildRetries(options);
     }
+
+    private bool CanFailOver => _pool.Count > 1 && _options.Retry.MaxRetries != 0;
 
     /// <summary>Runs a unary call and returns the raw response.</summary>
     /// <exception cref="EtcdException">The call failed.</exception>
@@ -69,7 +74,8 @@ internal sealed class Caller
             endpoint = _pool.Enter();
             bool several = rpc.Repeatable && _pool.Count > 1 && _options.Retry.AttemptTimeout != Timeout.InfiniteTimeSpan;
             DateTime end = several ? Earlier(deadline, DateTime.UtcNow + _options.Retry.AttemptTimeout) : deadline;
-            var callOptions = new CallOptions(headers.For(requireLeader), end, cancellation);
+            using CancellationTokenSource? attempt = rpc.Repeatable && CanFailOver ? endpoint.CancelOnHang(cancellation) : null;
+            var callOptions = new CallOptions(headers.For(requireLeader), end, attempt?.Token ?? cancellation);
             TResponse response = await endpoint.Invoker.AsyncUnaryCall(rpc.Method, null, callOptions, request).ResponseAsync.ConfigureAwait(false);
             NoteSuccess(endpoint, hasLeader: requireLeader || !rpc.Repeatable);
             Telemetry.Succeeded(rpc.Operation, endpoint, started, activity);
@@ -91,6 +97,15 @@ internal sealed class Caller
             state.Tried.Add(endpoint);
         return read(await RetryAsync(state, requireLeader, started, activity, cancellation).ConfigureAwait(false), prefixLength);
     }
+
+    /// <summary>As <see cref="CallAsync{TRequest, TResponse, TResult}"/>, for a write that the cluster may be able to deduplicate.</summary>
+    public ValueTask<TResult> WriteAsync<TRequest, TResponse, TResult>(
+        WriteMethod<TRequest, TResponse> method, TRequest request, EtcdCallOptions? options, int prefixLength,
+        Func<TResponse, int, TResult> read, CancellationToken cancellation)
+        where TRequest : class
+        where TResponse : class => _options.Retry is { ExactlyOnceWrites: true, MaxRetries: > 0 }
+        ? WriteOnceAsync(method, request, options, prefixLength, read, cancellation)
+        : CallAsync(method.Plain, request, options, prefixLength, read, cancellation);
 
     /// <summary>As <see cref="CallAsync{TRequest, TResponse}"/>, for other kinds of calls.</summary>
     public async ValueTask<TResponse> RunAsync<TResponse>(
@@ -179,6 +194,8 @@ internal sealed class Caller
     {
         RpcException { StatusCode: StatusCode.Cancelled } when cancellation.IsCancellationRequested =>
             new OperationCanceledException(exception.Message, exception, cancellation),
+        RpcException { StatusCode: StatusCode.Cancelled } when endpoint is { IsHung: true } =>
+            ErrorMapper.Hung(endpoint.Address.Text, changes && endpoint.HasConnected),
         // Without a connection, no request was sent.
         RpcException rpc => ErrorMapper.Map(rpc, endpoint?.Address.Text, changes && endpoint is not { HasConnected: false }),
         ObjectDisposedException when endpoint is not null => ErrorMapper.EndpointGone(endpoint.Address.Text, exception),
@@ -192,7 +209,7 @@ internal sealed class Caller
 
     private static bool IsOfTheMember(EtcdException failure) => failure.ErrorId switch
     {
-        null => failure.IsTransient || failure.Advice == RetryAdvice.Elsewhere,
+        null => (failure.IsTransient || failure.Advice == RetryAdvice.Elsewhere) && failure.Trailer is null,
         Protocol.Errors.EtcdErrorId.NoLeader or Protocol.Errors.EtcdErrorId.Stopped
             or Protocol.Errors.EtcdErrorId.MemberStalled or Protocol.Errors.EtcdErrorId.NotSupportedForLearner => true,
         _ => false,
@@ -205,6 +222,31 @@ internal sealed class Caller
     private static RpcException AsStatus(Exception exception) => new(new Status(StatusCode.Unavailable, exception.Message, exception));
 
     private static DateTime Earlier(DateTime a, DateTime b) => a < b ? a : b;
+
+    private async ValueTask<TResult> WriteOnceAsync<TRequest, TResponse, TResult>(
+        WriteMethod<TRequest, TResponse> method, TRequest request, EtcdCallOptions? options, int prefixLength,
+        Func<TResponse, int, TResult> read, CancellationToken cancellation)
+        where TRequest : class
+        where TResponse : class
+    {
+        cancellation.ThrowIfCancellationRequested();
+        var state = new WriteState<TRequest, TResponse>(method, request, _position, DeadlineOf(options), cancellation);
+        long started = Stopwatch.GetTimestamp();
+        using Activity? activity = Telemetry.Start(state.Operation);
+        bool requireLeader = options?.RequireLeader ?? _options.RequireLeader;
+        TResponse response;
+        try
+        {
+            response = await AttemptAsync(state, requireLeader, cancellation).ConfigureAwait(false);
+            Telemetry.Succeeded(state.Operation, state.LastEndpoint, started, activity);
+        }
+        catch (EtcdException)
+        {
+            response = await RetryAsync(state, requireLeader, started, activity, cancellation).ConfigureAwait(false);
+        }
+
+        return read(response, prefixLength);
+    }
 
     private async ValueTask<TResponse> RetryAsync<TResponse>(
         CallState<TResponse> state, bool requireLeader, long started, Activity? activity, CancellationToken cancellation)
@@ -239,6 +281,7 @@ internal sealed class Caller
         }
     }
 
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     private async ValueTask<TResponse> AttemptAsync<TResponse>(CallState<TResponse> state, bool requireLeader, CancellationToken cancellation)
     {
         if (state.LastFailure is { } last && DateTime.UtcNow >= state.Deadline)
@@ -247,14 +290,15 @@ internal sealed class Caller
         CallHeaders? headers = null;
         try
         {
-            headers = await _tokens.GetAsync(cancellation).ConfigureAwait(false);
+            headers = _tokens.Current ?? await _tokens.GetAsync(cancellation).ConfigureAwait(false);
             endpoint = _pool.Enter(state.Tried);
             state.LastEndpoint = endpoint;
             state.Tried.Add(endpoint);
             DateTime end = state.AttemptDeadline(_options.Retry.AttemptTimeout, _pool.Count);
             state.Attempts++;
+            using CancellationTokenSource? attempt = state.LeavesHungEndpoint && CanFailOver ? endpoint.CancelOnHang(cancellation) : null;
             TResponse response = await state.SendAsync(
-                endpoint, new CallOptions(headers.For(requireLeader), end, cancellation)).ConfigureAwait(false);
+                endpoint, new CallOptions(headers.For(requireLeader), end, attempt?.Token ?? cancellation)).ConfigureAwait(false);
             NoteSuccess(endpoint, hasLeader: requireLeader || !state.Repeatable);
             return response;
         }
@@ -293,7 +337,7 @@ internal sealed class Caller
     // No pause while an untried endpoint is left, and never past the call's deadline.
     private TimeSpan PauseBefore(CallState state)
     {
-        if (_pool.HasOtherThan(state.Tried))
+        if (_pool.HasUntried(state.Tried))
             return TimeSpan.Zero;
         TimeSpan pause = Backoff.Jittered(_options.Retry, state.Pauses++);
         TimeSpan left = state.Deadline - DateTime.UtcNow;

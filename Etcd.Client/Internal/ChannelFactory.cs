@@ -1,6 +1,5 @@
 using System.Net.Security;
 using System.Net.Sockets;
-using System.Runtime.CompilerServices;
 using System.Security.Authentication;
 using Etcd.Server.Primitives;
 using Grpc.Net.Client;
@@ -21,13 +20,13 @@ internal sealed class ChannelFactory(EtcdClientOptions options, ILogger log)
 
     public EndpointChannel Create(EndpointAddress address)
     {
-        var hasConnected = new StrongBox<bool>();
-        SocketsHttpHandler handler = CreateHandler(address, hasConnected);
+        var traffic = new InboundTraffic();
+        SocketsHttpHandler handler = CreateHandler(address, traffic);
         // Streams have no limit: their requests are small, and the call of a request that is too long would go on without it and never get an answer.
         return new EndpointChannel(
             Create(address, handler, ownsHandler: true, options.MaxSendMessageSize),
             Create(address, new SentOnceHandler(handler), ownsHandler: false, maxSendSize: null),
-            hasConnected);
+            traffic);
     }
 
     // No logger: gRPC would log every failed attempt as an error, even if the retry succeeds.
@@ -41,7 +40,7 @@ internal sealed class ChannelFactory(EtcdClientOptions options, ILogger log)
             MaxSendMessageSize = maxSendSize,
         });
 
-    private SocketsHttpHandler CreateHandler(EndpointAddress address, StrongBox<bool> hasConnected) => new()
+    private SocketsHttpHandler CreateHandler(EndpointAddress address, InboundTraffic traffic) => new()
     {
         EnableMultipleHttp2Connections = true,
         AllowAutoRedirect = false,
@@ -57,7 +56,7 @@ internal sealed class ChannelFactory(EtcdClientOptions options, ILogger log)
         // With a callback, the channel leaves connecting to this handler. Otherwise it would connect itself, and a call to a removed endpoint could
         // not tell whether it was sent.
         ConnectCallback = (context, cancellation) => ConnectAsync(address, context, cancellation),
-        PlaintextStreamFilter = (context, _) => new(new HandshakeStream(context.PlaintextStream, options.ConnectTimeout, hasConnected)),
+        PlaintextStreamFilter = (context, _) => new(new HandshakeStream(context.PlaintextStream, options.ConnectTimeout, traffic)),
     };
 
     private async ValueTask<Stream> ConnectAsync(EndpointAddress address, SocketsHttpConnectionContext context, CancellationToken cancellation)

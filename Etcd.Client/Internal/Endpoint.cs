@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using Grpc.Core;
 
 namespace Etcd.Client;
@@ -6,6 +7,7 @@ namespace Etcd.Client;
 /// One endpoint: its channel, and its health as seen by recent calls. Disposed of once it is out of use and its last call has ended. Safe for
 /// concurrent use.
 /// </summary>
+[SuppressMessage("Design", "CA1001:Types that own disposable fields should be disposable", Justification = "The source has no timer.")]
 internal sealed class Endpoint
 {
     private static readonly TimeSpan FirstPenalty = TimeSpan.FromMilliseconds(100);
@@ -16,6 +18,7 @@ internal sealed class Endpoint
     private long _avoidUntil;
     private int _failures;
     private int _users = 1;
+    private volatile CancellationTokenSource _hung = new();
 
     public Endpoint(EndpointAddress address, EndpointChannel channel, TimeProvider time)
     {
@@ -23,6 +26,7 @@ internal sealed class Endpoint
         _channel = channel;
         _time = time;
         ServerPort = address.SocketPath is null ? address.Uri.Port : null;
+        RetryableWrites = new WriteSupport(this, time);
     }
 
     public EndpointAddress Address { get; }
@@ -46,7 +50,17 @@ internal sealed class Endpoint
     public bool HasFailed => Volatile.Read(ref _failures) != 0;
 
     /// <summary>Whether there ever was a connection that could carry a request.</summary>
-    public bool HasConnected => _channel.HasConnected;
+    public bool HasConnected => ReceivedBytes != 0;
+
+    public long ReceivedBytes => _channel.ReceivedBytes;
+
+    /// <summary>Whether calls or streams are open. Valid while the endpoint is in the pool.</summary>
+    public bool HasCalls => Volatile.Read(ref _users) > 1;
+
+    /// <summary>Whether <see cref="HangDetector"/> has taken it out of use.</summary>
+    public bool IsHung => _hung.IsCancellationRequested;
+
+    public WriteSupport RetryableWrites { get; }
 
     /// <summary>Whether the member is known to lack RangeStream (3.6 and older).</summary>
     public bool LacksRangeStream { get; set; }
@@ -76,6 +90,22 @@ internal sealed class Endpoint
     /// <summary>Ends all running calls, for when the client is disposed of.</summary>
     public void Abort() => _channel.Dispose();
 
+    /// <summary>For a call that can move to another endpoint: a source that is also cancelled when this one hangs.</summary>
+    public CancellationTokenSource CancelOnHang(CancellationToken cancellation) =>
+        CancellationTokenSource.CreateLinkedTokenSource(cancellation, _hung.Token);
+
+    public void MarkHung()
+    {
+        Failed(isStalled: true);
+        _ = _hung.CancelAsync();
+    }
+
+    public void MarkResponsive()
+    {
+        _hung = new CancellationTokenSource();
+        Succeeded();
+    }
+
     public void Succeeded()
     {
         if (Volatile.Read(ref _failures) != 0)
@@ -98,7 +128,7 @@ internal sealed class Endpoint
 
     /// <summary>
     /// Whether a call should use this endpoint now. After a penalty, a single call tests it, as in a half-open circuit breaker:
-    /// otherwise every caller would soon wait for a member that still hangs.
+    /// otherwise every caller would soon wait for a member that is still stalled.
     /// </summary>
     public bool TryAdmit(long now)
     {

@@ -1,25 +1,31 @@
+using Microsoft.Extensions.Logging;
+
 namespace Etcd.Client;
 
 /// <summary>
-/// The endpoints in use. Calls are spread round-robin over the healthy ones. If none is healthy, calls go to the one whose penalty ends first. Safe
-/// for concurrent use.
+/// The endpoints in use. Calls are spread round-robin over the healthy ones. If none is healthy, calls go to the one whose penalty ends first.
+/// An endpoint that hangs gets none. Safe for concurrent use.
 /// </summary>
 internal sealed class EndpointPool : IDisposable
 {
     private readonly ChannelFactory _channels;
     private readonly TimeProvider _time;
+    private readonly HangDetector _hangs;
     private readonly Lock _gate = new();
     private Endpoint[] _endpoints;
     private uint _turn;
     private bool _disposed;
 
-    public EndpointPool(IEnumerable<string> endpoints, ChannelFactory channels, TimeProvider time)
+    public EndpointPool(EtcdClientOptions options, ILogger log)
     {
-        _channels = channels;
-        _time = time;
-        _endpoints = [.. endpoints.Distinct(StringComparer.Ordinal).Select(Create)];
+        _channels = new ChannelFactory(options, log);
+        _time = options.TimeProvider;
+        _hangs = new HangDetector(this, options, log);
+        _endpoints = [.. options.Endpoints.Distinct(StringComparer.Ordinal).Select(Create)];
         _turn = (uint)Random.Shared.Next(_endpoints.Length);
     }
+
+    public bool IsDisposed => Volatile.Read(ref _disposed);
 
     public int Count => Volatile.Read(ref _endpoints).Length;
 
@@ -34,21 +40,26 @@ internal sealed class EndpointPool : IDisposable
     {
         while (true)
         {
-            ObjectDisposedException.ThrowIf(Volatile.Read(ref _disposed), typeof(EtcdClient));
+            ObjectDisposedException.ThrowIf(IsDisposed, typeof(EtcdClient));
             Endpoint picked = Pick(Volatile.Read(ref _endpoints), tried);
-            if (picked.TryEnter())
-                return picked;
-            // It was removed between being picked and being entered.
+            // It may have been removed since it was picked.
+            if (!picked.TryEnter())
+                continue;
+            _hangs.Wake();
+            return picked;
         }
     }
 
     /// <summary>Whether there is an endpoint that is not among these.</summary>
     public bool HasOtherThan(List<Endpoint> these) => Array.Exists(Volatile.Read(ref _endpoints), endpoint => !these.Contains(endpoint));
 
+    /// <summary>Whether <see cref="Enter"/> would pick an endpoint that is not among these.</summary>
+    public bool HasUntried(List<Endpoint> tried) => HasUntried(Volatile.Read(ref _endpoints), tried);
+
     /// <summary>Finds an endpoint by address and enters it, or creates one for this call only.</summary>
     public Endpoint EnterAt(string address)
     {
-        ObjectDisposedException.ThrowIf(Volatile.Read(ref _disposed), typeof(EtcdClient));
+        ObjectDisposedException.ThrowIf(IsDisposed, typeof(EtcdClient));
         foreach (Endpoint endpoint in Volatile.Read(ref _endpoints))
         {
             if (endpoint.Address.Text == address && endpoint.TryEnter())
@@ -72,6 +83,7 @@ internal sealed class EndpointPool : IDisposable
         }
 
         gone.ForEach(endpoint => endpoint.Leave());
+        _hangs.Wake();
         return true;
     }
 
@@ -88,6 +100,9 @@ internal sealed class EndpointPool : IDisposable
             endpoint.Abort();
     }
 
+    private static bool HasUntried(Endpoint[] endpoints, List<Endpoint> tried) =>
+        Array.Exists(endpoints, endpoint => !endpoint.IsHung && !tried.Contains(endpoint));
+
     private IEnumerable<string> Addresses() => _endpoints.Select(endpoint => endpoint.Address.Text);
 
     private Endpoint FindOrCreate(string address) =>
@@ -103,7 +118,7 @@ internal sealed class EndpointPool : IDisposable
     {
         if (endpoints.Length == 1)
             return endpoints[0];
-        if (tried is not null && !Array.Exists(endpoints, endpoint => !tried.Contains(endpoint)))
+        if (tried is { Count: > 0 } && !HasUntried(endpoints, tried))
             tried.Clear();
         uint first = Interlocked.Increment(ref _turn);
         long now = _time.GetTimestamp();
@@ -111,7 +126,7 @@ internal sealed class EndpointPool : IDisposable
         for (uint i = 0; i < endpoints.Length; i++)
         {
             Endpoint endpoint = endpoints[(first + i) % (uint)endpoints.Length];
-            if (tried is not null && tried.Contains(endpoint))
+            if (endpoint.IsHung || (tried is not null && tried.Contains(endpoint)))
                 continue;
             if (endpoint.TryAdmit(now))
                 return endpoint;
@@ -119,6 +134,6 @@ internal sealed class EndpointPool : IDisposable
                 best = endpoint;
         }
 
-        return best!;
+        return best ?? Array.Find(endpoints, static endpoint => !endpoint.IsHung) ?? endpoints[0];
     }
 }

@@ -21,7 +21,7 @@ internal sealed class EtcdConnection : IAsyncDisposable
         options.Validate();
         Options = options.Copy();
         Log = (loggers ?? NullLoggerFactory.Instance).CreateLogger("Etcd.Client");
-        Pool = new EndpointPool(Options.Endpoints, new ChannelFactory(Options, Log), Options.TimeProvider);
+        Pool = new EndpointPool(Options, Log);
         _tokens = CreateTokens();
         var contact = new ClusterContact(Log);
         _anonymous = new Caller(Pool, new TokenSource(new CallHeaders(null), null), Options, contact, Log);

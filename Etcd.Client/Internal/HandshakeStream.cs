@@ -10,8 +10,8 @@ namespace Etcd.Client;
 /// </summary>
 /// <param name="inner">The connection, after the TLS handshake if the endpoint uses TLS.</param>
 /// <param name="patience">How long requests wait for the server's answer.</param>
-/// <param name="hasConnected">Set once the server has answered.</param>
-internal sealed class HandshakeStream(Stream inner, TimeSpan patience, StrongBox<bool> hasConnected) : Stream
+/// <param name="traffic">Counts the bytes from the server's answer on.</param>
+internal sealed class HandshakeStream(Stream inner, TimeSpan patience, InboundTraffic traffic) : Stream
 {
     private const int FrameTypeAt = 3;
     private const byte SettingsFrame = 4;
@@ -35,7 +35,7 @@ internal sealed class HandshakeStream(Stream inner, TimeSpan patience, StrongBox
     }
 
     public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
-        _answered ? inner.ReadAsync(buffer, cancellationToken) : ReadAnswerAsync(buffer, cancellationToken);
+        _answered ? ReadAndCountAsync(buffer, cancellationToken) : ReadAnswerAsync(buffer, cancellationToken);
 
     public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default) =>
         _answered ? inner.WriteAsync(buffer, cancellationToken) : WriteEarlyAsync(buffer, cancellationToken);
@@ -63,6 +63,14 @@ internal sealed class HandshakeStream(Stream inner, TimeSpan patience, StrongBox
         base.Dispose(disposing);
     }
 
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    private async ValueTask<int> ReadAndCountAsync(Memory<byte> buffer, CancellationToken cancellation)
+    {
+        int count = await inner.ReadAsync(buffer, cancellation).ConfigureAwait(false);
+        traffic.Add(count);
+        return count;
+    }
+
     private async ValueTask<int> ReadAnswerAsync(Memory<byte> buffer, CancellationToken cancellation)
     {
         int count;
@@ -81,7 +89,7 @@ internal sealed class HandshakeStream(Stream inner, TimeSpan patience, StrongBox
             throw Failed(null);
         if (count > FrameTypeAt && buffer.Span[FrameTypeAt] != SettingsFrame)
             throw new NoHandshakeException("It does not speak HTTP/2.");
-        Volatile.Write(ref hasConnected.Value, true);
+        traffic.Add(count);
         _answered = true;
         _ended.TrySetResult();
         return count;

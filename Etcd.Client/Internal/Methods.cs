@@ -1,6 +1,8 @@
 using Etcd.Protocol.Etcdserverpb;
 using Etcd.Protocol.Historypb;
+using Etcd.Protocol.Oncepb;
 using Etcd.Protocol.Restorepb;
+using Google.Protobuf.WellKnownTypes;
 using Grpc.Core;
 
 namespace Etcd.Client;
@@ -11,17 +13,31 @@ internal static class Methods
     public static readonly Rpc<RangeRequest, RangeAnswer> Range =
         Rpc.Of(Rpc.Create(MethodType.Unary, "KV", "Range", RangeRequest.Parser, RangeAnswer.Read));
 
-    public static readonly Rpc<PutRequest, PutResponse> Put =
-        Rpc.Unary("KV", "Put", PutRequest.Parser, PutResponse.Parser);
+    public static readonly WriteMethod<PutRequest, PutResponse> Put = new(
+        Rpc.Unary("KV", "Put", PutRequest.Parser, PutResponse.Parser),
+        static request => new WriteRequest { Put = request },
+        static response => response.Put);
 
-    public static readonly Rpc<DeleteRangeRequest, DeleteRangeResponse> DeleteRange =
-        Rpc.Unary("KV", "DeleteRange", DeleteRangeRequest.Parser, DeleteRangeResponse.Parser);
+    public static readonly WriteMethod<DeleteRangeRequest, DeleteRangeResponse> DeleteRange = new(
+        Rpc.Unary("KV", "DeleteRange", DeleteRangeRequest.Parser, DeleteRangeResponse.Parser),
+        static request => new WriteRequest { DeleteRange = request },
+        static response => response.DeleteRange);
 
-    public static readonly Rpc<TxnRequest, TxnResponse> Txn =
-        Rpc.Unary("KV", "Txn", TxnRequest.Parser, TxnResponse.Parser);
+    public static readonly WriteMethod<TxnRequest, TxnResponse> Txn = new(
+        Rpc.Unary("KV", "Txn", TxnRequest.Parser, TxnResponse.Parser),
+        static request => new WriteRequest { Txn = request },
+        static response => response.Txn);
 
     /// <summary>A read-only transaction.</summary>
-    public static readonly Rpc<TxnRequest, TxnResponse> ReadTxn = Txn with { Repeatable = true };
+    public static readonly Rpc<TxnRequest, TxnResponse> ReadTxn = Txn.Plain with { Repeatable = true };
+
+    /// <summary>Not etcd's: see once.proto.</summary>
+    public static readonly Method<PositionRequest, PositionResponse> Position =
+        Rpc.Create(MethodType.Unary, "oncepb.KV", "Position", PositionRequest.Parser, PositionResponse.Parser);
+
+    /// <summary>gRPC's health check, without its fields. It needs no credentials, leader or disk.</summary>
+    public static readonly Method<Empty, Empty> HealthCheck =
+        Rpc.Create(MethodType.Unary, "grpc.health.v1.Health", "Check", Empty.Parser, Empty.Parser);
 
     public static readonly Rpc<CompactionRequest, CompactionResponse> Compact =
         Rpc.Unary("KV", "Compact", CompactionRequest.Parser, CompactionResponse.Parser);

@@ -2,8 +2,8 @@ namespace Etcd.Client;
 
 /// <summary>Reads and writes keys. Safe for concurrent use.</summary>
 /// <remarks>
-/// Reads are retried after any lost connection. Writes are retried only if they were certainly not carried out; otherwise the call throws with
-/// <see cref="EtcdException.OutcomeUnknown"/> set.
+/// Reads are retried after any lost connection. Writes are never applied twice (<see cref="EtcdRetryOptions.ExactlyOnceWrites"/>); if the
+/// client cannot learn a write's result, the call throws with <see cref="EtcdException.OutcomeUnknown"/> set.
 /// </remarks>
 public interface IEtcdKv
 {

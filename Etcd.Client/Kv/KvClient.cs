@@ -30,7 +30,7 @@ internal sealed partial class KvClient(EtcdConnection connection, EtcdKey prefix
         return _caller.CallAsync(Methods.Range, request, options, 0, static (answer, _) => answer.Count, cancellationToken);
     }
 
-    public ValueTask<EtcdPutResult> PutAsync(EtcdKey key, EtcdValue value, EtcdPutOptions? options, CancellationToken cancellationToken) => _caller.CallAsync(
+    public ValueTask<EtcdPutResult> PutAsync(EtcdKey key, EtcdValue value, EtcdPutOptions? options, CancellationToken cancellationToken) => _caller.WriteAsync(
         Methods.Put,
         Requests.Put(Below(key), value, options),
         options,
@@ -38,7 +38,7 @@ internal sealed partial class KvClient(EtcdConnection connection, EtcdKey prefix
         static (response, prefixLength) => new EtcdPutResult(EtcdHeader.From(response.Header), EtcdKeyValue.From(response.PrevKv, prefixLength)),
         cancellationToken);
 
-    public ValueTask<EtcdDeleteResult> DeleteAsync(EtcdRange range, EtcdDeleteOptions? options, CancellationToken cancellationToken) => _caller.CallAsync(
+    public ValueTask<EtcdDeleteResult> DeleteAsync(EtcdRange range, EtcdDeleteOptions? options, CancellationToken cancellationToken) => _caller.WriteAsync(
         Methods.DeleteRange,
         Requests.Delete(Below(range), options),
         options,
@@ -50,9 +50,10 @@ internal sealed partial class KvClient(EtcdConnection connection, EtcdKey prefix
     public async ValueTask<EtcdTxnResult> CommitAsync(EtcdTxn transaction, EtcdCallOptions? options, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(transaction);
-        Rpc<TxnRequest, TxnResponse> rpc = transaction.OnlyReads ? Methods.ReadTxn : Methods.Txn;
         EtcdTxnPlan plan = transaction.ToPlan(prefix);
-        TxnResponse response = await _caller.CallAsync(rpc, plan.Request, options, cancellationToken).ConfigureAwait(false);
+        TxnResponse response = transaction.OnlyReads
+            ? await _caller.CallAsync(Methods.ReadTxn, plan.Request, options, cancellationToken).ConfigureAwait(false)
+            : await _caller.WriteAsync(Methods.Txn, plan.Request, options, 0, static (txn, _) => txn, cancellationToken).ConfigureAwait(false);
         return new EtcdTxnResult(plan, response, prefix.Length);
     }
 

@@ -29,6 +29,7 @@ internal sealed class RangeStreamCall : IAsyncDisposable
     private readonly RangeRequest _request;
     private readonly EtcdListOptions _options;
     private readonly CancellationTokenSource _waited = new();
+    private CancellationTokenSource? _attempt;
     private Endpoint? _endpoint;
     private AsyncServerStreamingCall<RangeAnswer>? _call;
     private CallHeaders? _headers;
@@ -84,6 +85,7 @@ internal sealed class RangeStreamCall : IAsyncDisposable
     public ValueTask DisposeAsync()
     {
         _call?.Dispose();
+        _attempt?.Dispose();
         _endpoint?.Leave();
         _waited.Dispose();
         return ValueTask.CompletedTask;
@@ -96,7 +98,8 @@ internal sealed class RangeStreamCall : IAsyncDisposable
             return false;
         bool requireLeader = _options.RequireLeader ?? _connection.Options.RequireLeader;
         (_headers, CallOptions options) = await _connection.Caller.StreamOptionsAsync(requireLeader, cancellation).ConfigureAwait(false);
-        _call = _endpoint.Invoker.AsyncServerStreamingCall(Methods.RangeStream, null, options, _request);
+        _attempt = _endpoint.CancelOnHang(cancellation);
+        _call = _endpoint.Invoker.AsyncServerStreamingCall(Methods.RangeStream, null, options.WithCancellationToken(_attempt.Token), _request);
         return true;
     }
 }

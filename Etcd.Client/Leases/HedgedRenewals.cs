@@ -5,8 +5,8 @@ namespace Etcd.Client;
 
 /// <summary>
 /// Sends late renewals to all endpoints at once. Silence does not tell whether a member hangs or waits for a leader that does, and a short
-/// TTL leaves no time to try the members in turn. Each endpoint gets one such call at a time, which bounds the extra load on a cluster that
-/// is merely slow. Guarded by the hub's lock.
+/// TTL leaves no time to try the members in turn. Unless a member hangs, each endpoint gets one such call at a time, which bounds the extra
+/// load on a cluster that is merely slow. Guarded by the hub's lock.
 /// </summary>
 /// <param name="connection">The endpoints.</param>
 /// <param name="take">Gets each lease, its response and the time of its request, on the thread pool.</param>
@@ -25,9 +25,11 @@ internal sealed class HedgedRenewals(EtcdConnection connection, Action<KeptLease
         if (connection.Pool.Count == 1)
             return;
         _running.RemoveAll(running => running.Call.IsCompleted);
+        // etcd keeps waiting for the hung leader to which it has forwarded a renewal. Only a new call reaches the next leader.
+        bool mayOverlap = connection.Pool.All.Any(endpoint => endpoint.IsHung);
         foreach (Endpoint endpoint in connection.Pool.All)
         {
-            if (!_running.Exists(running => running.Endpoint == endpoint) && endpoint.TryEnter())
+            if (!endpoint.IsHung && (mayOverlap || !_running.Exists(running => running.Endpoint == endpoint)) && endpoint.TryEnter())
                 _running.Add((endpoint, Task.Run(() => RenewAsync(endpoint, leases, now, timeout < TimeoutMax ? timeout : TimeoutMax))));
         }
     }

@@ -301,10 +301,11 @@ internal sealed class KeepAliveHub : IAsyncDisposable
             SetSession(ending);
             (headers, CallOptions options) = await _connection.Caller.StreamOptionsAsync(requireLeader: true, ending.Token).ConfigureAwait(false);
             endpoint = _connection.Pool.Enter();
+            using CancellationTokenSource attempt = endpoint.CancelOnHang(ending.Token);
             using AsyncDuplexStreamingCall<LeaseKeepAliveRequest, LeaseKeepAliveResponse> call =
-                endpoint.Streams.AsyncDuplexStreamingCall(Methods.LeaseKeepAlive, null, options);
+                endpoint.Streams.AsyncDuplexStreamingCall(Methods.LeaseKeepAlive, null, options.WithCancellationToken(attempt.Token));
             writing = call.RequestStream.WriteAllAsync(Open().Reader, ending.Token);
-            while (await call.ResponseStream.MoveNext(ending.Token).ConfigureAwait(false))
+            while (await call.ResponseStream.MoveNext(attempt.Token).ConfigureAwait(false))
             {
                 _connection.Caller.NoteSuccess(endpoint, hasLeader: true);
                 backoff.Reset();

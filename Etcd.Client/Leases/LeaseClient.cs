@@ -70,9 +70,9 @@ internal sealed class LeaseClient(EtcdConnection connection, EtcdKey prefix, IEt
 
     public async ValueTask<EtcdSession> CreateSessionAsync(TimeSpan timeToLive, CancellationToken cancellationToken)
     {
-        Moment sentAt = connection.Leases.Now;
-        EtcdLeaseGrant grant = await GrantAsync(timeToLive, null, cancellationToken).ConfigureAwait(false);
-        return NewSession(connection.Leases.Add(grant.Id, sentAt, grant.TimeToLive));
+        var state = new SessionGrantState(new LeaseGrantRequest { TTL = Seconds(timeToLive) }, connection.Time, _caller.DeadlineOf(null));
+        LeaseGrantResponse grant = await _caller.RunAsync(state, RequireLeader(null), cancellationToken).ConfigureAwait(false);
+        return NewSession(connection.Leases.Add(new EtcdLeaseId(grant.ID), state.SentAt, TimeSpan.FromSeconds(grant.TTL)));
     }
 
     public async ValueTask<EtcdSession> ResumeSessionAsync(EtcdLeaseId lease, CancellationToken cancellationToken) =>
@@ -94,11 +94,24 @@ internal sealed class LeaseClient(EtcdConnection connection, EtcdKey prefix, IEt
             .Select(key => new EtcdKey(key.Memory[prefix.Length..])),
     ];
 
+    /// <summary>Each attempt creates its own lease, so the time that earlier attempts took does not count against the TTL.</summary>
+    private sealed class SessionGrantState(LeaseGrantRequest request, TimeProvider time, DateTime deadline)
+        : CallState<LeaseGrantResponse>(Methods.LeaseGrant.Operation, repeatable: true, deadline)
+    {
+        public Moment SentAt { get; private set; }
+
+        public override ValueTask<LeaseGrantResponse> SendAsync(Endpoint endpoint, CallOptions options)
+        {
+            SentAt = Moment.Now(time);
+            return new(endpoint.Invoker.AsyncUnaryCall(Methods.LeaseGrant.Method, null, options, request).ResponseAsync);
+        }
+    }
+
     /// <summary>A revoke that may be retried: if an earlier attempt may have succeeded, "lease not found" counts as success.</summary>
     private sealed class RevokeState(LeaseRevokeRequest request, DateTime deadline)
         : CallState<LeaseRevokeResponse>(Methods.LeaseRevoke.Operation, repeatable: true, deadline)
     {
-        public override async Task<LeaseRevokeResponse> SendAsync(Endpoint endpoint, CallOptions options)
+        public override async ValueTask<LeaseRevokeResponse> SendAsync(Endpoint endpoint, CallOptions options)
         {
             try
             {
@@ -114,7 +127,7 @@ internal sealed class LeaseClient(EtcdConnection connection, EtcdKey prefix, IEt
     private sealed class KeepAliveOnceState(EtcdLeaseId lease, DateTime deadline)
         : CallState<LeaseKeepAliveResponse>("lease_keep_alive", repeatable: true, deadline)
     {
-        public override async Task<LeaseKeepAliveResponse> SendAsync(Endpoint endpoint, CallOptions options)
+        public override async ValueTask<LeaseKeepAliveResponse> SendAsync(Endpoint endpoint, CallOptions options)
         {
             using AsyncDuplexStreamingCall<LeaseKeepAliveRequest, LeaseKeepAliveResponse> call =
                 endpoint.Streams.AsyncDuplexStreamingCall(Methods.LeaseKeepAlive, null, options);

@@ -46,7 +46,7 @@ internal sealed class MaintenanceClient(EtcdConnection connection) : IEtcdMainte
                 await snapshot.OpenAsync(requireLeader, deadline, cancellationToken).ConfigureAwait(false);
                 return snapshot;
             }
-            catch (EtcdException e) when (endpoint is null && e.Advice != RetryAdvice.No && connection.Pool.HasOtherThan(tried))
+            catch (EtcdException e) when (endpoint is null && e.Advice != RetryAdvice.No && connection.Pool.HasUntried(tried))
             {
                 await snapshot.DisposeAsync().ConfigureAwait(false);
             }

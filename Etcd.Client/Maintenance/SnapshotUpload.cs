@@ -22,7 +22,7 @@ internal sealed class SnapshotUpload(Stream snapshot, DateTime deadline) : CallS
     public ExceptionDispatchInfo? Unread { get; private set; }
 
     /// <inheritdoc/>
-    public override async Task<PrepareResponse?> SendAsync(Endpoint endpoint, CallOptions options)
+    public override async ValueTask<PrepareResponse?> SendAsync(Endpoint endpoint, CallOptions options)
     {
         if (!await TryReadAsync(BeginAsync, options.CancellationToken).ConfigureAwait(false))
             return null;

@@ -21,6 +21,8 @@ internal static class ConnectionString
         ["ConnectTimeout"] = static (o, v) => o.ConnectTimeout = Time(v),
         ["KeepAliveInterval"] = static (o, v) => o.KeepAliveInterval = Time(v),
         ["KeepAliveTimeout"] = static (o, v) => o.KeepAliveTimeout = Time(v),
+        ["HangTimeout"] = static (o, v) => o.HangTimeout = Time(v),
+        ["ExactlyOnceWrites"] = static (o, v) => o.Retry.ExactlyOnceWrites = bool.Parse(v),
         ["EndpointSyncInterval"] = static (o, v) => o.EndpointSyncInterval = Time(v),
         ["RequireLeader"] = static (o, v) => o.RequireLeader = bool.Parse(v),
         ["MaxReceiveMessageSize"] = static (o, v) => o.MaxReceiveMessageSize = int.Parse(v, CultureInfo.InvariantCulture),

@@ -66,6 +66,13 @@ public sealed class EtcdClientOptions
     public TimeSpan KeepAliveTimeout { get; set; } = TimeSpan.FromSeconds(4);
 
     /// <summary>
+    /// With several endpoints: how long one with open calls may send nothing before calls, watches and renewals move to another. Halfway
+    /// through, the client sends a health check, so slow calls and quiet watches stay where they are. The default is 1.5 seconds;
+    /// <see cref="System.Threading.Timeout.InfiniteTimeSpan"/> for no health checks.
+    /// </summary>
+    public TimeSpan HangTimeout { get; set; } = TimeSpan.FromSeconds(1.5);
+
+    /// <summary>
     /// How often to replace the endpoints with the client URLs that the members advertise; null (the default) for never. The advertised URLs must be
     /// reachable from this client.
     /// </summary>
@@ -181,6 +188,8 @@ public sealed class EtcdClientOptions
             problems.Add("KeepAliveInterval must be at least a second, or infinite.");
         if (KeepAliveTimeout < TimeSpan.FromSeconds(1))
             problems.Add("KeepAliveTimeout must be at least a second.");
+        if (HangTimeout != System.Threading.Timeout.InfiniteTimeSpan && HangTimeout is { TotalMilliseconds: < 100 } or { TotalDays: > 1 })
+            problems.Add("HangTimeout must be between 100 ms and a day, or infinite.");
         if (EndpointSyncInterval is { } interval && interval < TimeSpan.FromSeconds(1))
             problems.Add("EndpointSyncInterval must be at least a second.");
     }

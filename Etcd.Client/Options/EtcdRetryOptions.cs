@@ -1,8 +1,8 @@
 namespace Etcd.Client;
 
 /// <summary>
-/// Options for retries. Reads are retried after any lost connection and while the cluster has no leader; writes only if they were certainly not
-/// carried out. The first attempt at each other endpoint follows without a delay.
+/// Options for retries. Reads are retried after any lost connection and while the cluster has no leader; writes only if that cannot
+/// apply them twice. The first attempt at each other endpoint follows without a delay.
 /// </summary>
 public sealed class EtcdRetryOptions
 {
@@ -20,6 +20,13 @@ public sealed class EtcdRetryOptions
     /// <see cref="System.Threading.Timeout.InfiniteTimeSpan"/> to wait for the first endpoint until the call times out.
     /// </summary>
     public TimeSpan AttemptTimeout { get; set; } = TimeSpan.FromSeconds(5);
+
+    /// <summary>
+    /// Whether puts, deletes and transactions carry an id, so that they can be retried after any failure and get the result of the attempt
+    /// that was applied. True by default. If false, or if the server lacks this extension, they are retried only if they certainly had no
+    /// effect.
+    /// </summary>
+    public bool ExactlyOnceWrites { get; set; } = true;
 
     internal EtcdRetryOptions Copy() => (EtcdRetryOptions)MemberwiseClone();
 

@@ -187,11 +187,12 @@ internal sealed class WatchHub(EtcdConnection connection, bool requireLeader) : 
         {
             (headers, CallOptions options) = await connection.Caller.StreamOptionsAsync(requireLeader, ending.Token).ConfigureAwait(false);
             endpoint = connection.Pool.Enter();
+            using CancellationTokenSource attempt = endpoint.CancelOnHang(ending.Token);
             using AsyncDuplexStreamingCall<WatchRequest, WatchResponseFields> call =
-                endpoint.Streams.AsyncDuplexStreamingCall(_method, null, options);
+                endpoint.Streams.AsyncDuplexStreamingCall(_method, null, options.WithCancellationToken(attempt.Token));
             WatchSession session = Open(ending);
             writing = session.WriteAsync(call.RequestStream, ending.Token);
-            while (await NextAsync(call.ResponseStream, ending.Token).ConfigureAwait(false))
+            while (await NextAsync(call.ResponseStream, attempt.Token).ConfigureAwait(false))
             {
                 connection.Caller.NoteSuccess(endpoint, hasLeader: requireLeader);
                 _refusing.Clear();

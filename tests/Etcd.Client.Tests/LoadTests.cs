@@ -26,9 +26,9 @@ public sealed class LoadTests(OurMember member) : ClientSuite, IClassFixture<Our
         Assert.InRange(proxy.Accepted, 1, Calls / 100);
     }
 
-    /// <summary>Each writer has one write under way when the endpoint dies, and that alone may fail.</summary>
+    /// <summary>Each writer has one write under way when the endpoint dies.</summary>
     [Fact]
-    public async Task An_endpoint_that_dies_costs_no_more_than_what_was_on_its_way()
+    public async Task An_endpoint_that_dies_neither_fails_nor_repeats_a_write()
     {
         const int Writers = 32;
         const int Writes = 100;
@@ -36,30 +36,22 @@ public sealed class LoadTests(OurMember member) : ClientSuite, IClassFixture<Our
         EtcdClient client = NewClient($"{dying.Url},{Url}");
         int written = 0;
 
-        Task<int>[] writers = [.. Enumerable.Range(0, Writers).Select(WriteAsync)];
+        Task[] writers = [.. Enumerable.Range(0, Writers).Select(WriteAsync)];
         await UntilAsync(() => Volatile.Read(ref written) > Writers * Writes / 4);
         await dying.RefuseAsync();
         dying.Reset();
 
-        Assert.All(await Task.WhenAll(writers), failures => Assert.InRange(failures, 0, 1));
+        await Task.WhenAll(writers);
+        EtcdRangeResult keys = await client.Kv.GetRangeAsync(EtcdRange.Prefix(Prefix), cancellationToken: Token);
+        Assert.Equal(Enumerable.Repeat((long)Writes, Writers), keys.Items.Select(key => key.Version));
 
-        async Task<int> WriteAsync(int writer)
+        async Task WriteAsync(int writer)
         {
-            int failures = 0;
             for (int i = 0; i < Writes; i++)
             {
-                try
-                {
-                    await client.Kv.PutAsync($"{Prefix}{writer}", $"{i}", cancellationToken: Token);
-                    Interlocked.Increment(ref written);
-                }
-                catch (EtcdException e) when (e.OutcomeUnknown)
-                {
-                    failures++;
-                }
+                await client.Kv.PutAsync($"{Prefix}{writer}", $"{i}", cancellationToken: Token);
+                Interlocked.Increment(ref written);
             }
-
-            return failures;
         }
     }
 }

@@ -42,6 +42,12 @@ internal sealed class RefusingMembers(EtcdError refusal, byte[] response) : IAsy
 
     private async Task AnswerAsync(HttpContext http)
     {
+        if (http.Request.Path == "/oncepb.KV/Position")
+        {
+            http.Response.StatusCode = StatusCodes.Status404NotFound;
+            return;
+        }
+
         if (http.Request.Path != "/etcdserverpb.Lease/LeaseGrant")
             _calledPorts.Enqueue(http.Connection.LocalPort);
 

@@ -40,11 +40,31 @@ public sealed class RetryTests(OurMember member) : ClientSuite, IClassFixture<Ou
     }
 
     [Fact]
-    public async Task A_write_that_may_have_been_carried_out_is_not_repeated()
+    public async Task Writes_whose_responses_are_lost_get_their_first_results()
     {
         FaultProxy proxy = NewProxy();
         EtcdClient direct = NewClient();
-        EtcdClient client = NewClient(proxy.Url);
+        EtcdClient client = await ConnectForWritesAsync(proxy);
+        long before = (await direct.Kv.PutAsync(Prefix + "old", "v", null, Token)).Header.Revision;
+        proxy.Hold(ProxyDirection.ToClient);
+
+        Task<EtcdDeleteResult> delete = client.Kv.DeleteAsync(EtcdRange.Single(Prefix + "old"), null, Token).AsTask();
+        Task<EtcdTxnResult> txn = client.Kv.CommitAsync(new EtcdTxn().Then(EtcdOp.Put(Prefix + "new", "v")), null, Token).AsTask();
+        await UntilAsync(async () => (await direct.Kv.GetRangeAsync(EtcdRange.Prefix(Prefix), null, Token)).Header.Revision == before + 2);
+        proxy.Reset();
+        proxy.Release();
+
+        Assert.Equal(1, (await delete).Deleted);
+        Assert.InRange((await txn).Header.Revision, before + 1, before + 2);
+        Assert.Equal(1, (await direct.Kv.GetAsync(Prefix + "new", null, Token))!.Version);
+    }
+
+    [Fact]
+    public async Task A_plain_write_that_may_have_been_carried_out_is_not_repeated()
+    {
+        FaultProxy proxy = NewProxy();
+        EtcdClient direct = NewClient();
+        EtcdClient client = NewPlainClient(proxy.Url);
         await client.Kv.GetAsync("connect", cancellationToken: Token);
         proxy.Hold(ProxyDirection.ToClient);
 
@@ -146,8 +166,7 @@ public sealed class RetryTests(OurMember member) : ClientSuite, IClassFixture<Ou
     public async Task A_call_ends_with_its_timeout()
     {
         FaultProxy proxy = NewProxy();
-        EtcdClient client = NewClient(proxy.Url);
-        await client.Kv.GetAsync("connect", cancellationToken: Token);
+        EtcdClient client = await ConnectForWritesAsync(proxy);
         proxy.Hold(ProxyDirection.Both);
 
         EtcdTimeoutException write = await Assert.ThrowsAsync<EtcdTimeoutException>(
@@ -322,6 +341,14 @@ public sealed class RetryTests(OurMember member) : ClientSuite, IClassFixture<Ou
         await client.Kv.PutAsync("k", "v", cancellationToken: Token);
 
         Assert.Equal("v", (await client.Kv.GetAsync("k", cancellationToken: Token))!.Value.ToString());
+    }
+
+    // The clock stands still, so the position stays recent and the next write is sent at once.
+    private async Task<EtcdClient> ConnectForWritesAsync(FaultProxy proxy)
+    {
+        EtcdClient client = NewClient(proxy.Url, options => (options.TimeProvider, options.Retry.BaseDelay) = (new FakeTimeProvider(), default));
+        await client.Kv.PutAsync("connect", "v", cancellationToken: Token);
+        return client;
     }
 
     /// <summary>Refuses reads and writes.</summary>

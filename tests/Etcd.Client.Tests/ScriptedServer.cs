@@ -1,4 +1,5 @@
 using System.Net;
+using Google.Protobuf;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Hosting.Server;
@@ -33,6 +34,14 @@ internal sealed class ScriptedServer : IAsyncDisposable
 
     public static Task<ScriptedServer> StartAsync(HttpProtocols protocols, RequestDelegate answer, CancellationToken cancellation) =>
         StartAsync(protocols, _ => { }, server => server.Run(answer), cancellation);
+
+    /// <summary>Completes a unary call with a short message.</summary>
+    public static async Task RespondAsync(HttpContext http, IMessage response)
+    {
+        http.Response.ContentType = "application/grpc";
+        await http.Response.Body.WriteAsync((byte[])[0, 0, 0, 0, checked((byte)response.CalculateSize()), .. response.ToByteArray()]);
+        http.Response.AppendTrailer("grpc-status", "0");
+    }
 
     public ValueTask DisposeAsync() => _server.DisposeAsync();
 

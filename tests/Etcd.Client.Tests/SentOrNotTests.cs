@@ -78,7 +78,7 @@ public sealed class SentOrNotTests(OurMember member) : ClientSuite, IClassFixtur
 
     [Theory]
     [MemberData(nameof(AfterSending))]
-    public async Task A_write_that_may_have_arrived_is_not_sent_again(string trouble)
+    public async Task A_plain_write_that_may_have_arrived_is_not_sent_again(string trouble)
     {
         int taken = 0;
         Http2Script bad = Keep(Http2Script.Start(async connection =>
@@ -102,7 +102,7 @@ public sealed class SentOrNotTests(OurMember member) : ClientSuite, IClassFixtur
 
             await connection.TakeRequestAsync();
         }));
-        EtcdClient client = NewClient(bad.Url, options =>
+        EtcdClient client = NewPlainClient(bad.Url, options =>
         {
             options.KeepAliveInterval = TimeSpan.FromSeconds(1);
             options.KeepAliveTimeout = TimeSpan.FromSeconds(1);
@@ -128,7 +128,7 @@ public sealed class SentOrNotTests(OurMember member) : ClientSuite, IClassFixtur
         }));
         address.Redirect(going.Url);
 
-        await NewClient(address.Url).Kv.PutAsync(Prefix + "k", "v", cancellationToken: Token);
+        await NewPlainClient(address.Url).Kv.PutAsync(Prefix + "k", "v", cancellationToken: Token);
 
         Assert.Equal((1, 2), (going.Accepted, address.Accepted));
         Assert.Equal(1, (await NewClient().Kv.GetAsync(Prefix + "k", cancellationToken: Token))!.Version);

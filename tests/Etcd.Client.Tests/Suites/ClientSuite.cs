@@ -31,6 +31,10 @@ public abstract class ClientSuite : IAsyncDisposable
         return Keep(new EtcdClient(options));
     }
 
+    /// <summary>A client whose writes are sent at once, and fail with an unknown outcome if their response is lost.</summary>
+    protected EtcdClient NewPlainClient(string url, Action<EtcdClientOptions>? configure = null) =>
+        NewClient($"Endpoints={url};ExactlyOnceWrites=false", configure);
+
     protected FaultProxy NewProxy() => Keep(FaultProxy.Start(Url));
 
     /// <summary>Disposes of it after the test. Any thread may call it.</summary>

@@ -144,7 +144,7 @@ public abstract class LockSuite : CoordinationSuite
     public async Task A_lock_whose_answer_was_lost_is_found_again()
     {
         FaultProxy proxy = NewProxy();
-        EtcdClient client = NewClient(proxy.Url);
+        EtcdClient client = NewPlainClient(proxy.Url);
         EtcdSession session = await NewSessionAsync(client);
         proxy.Hold(ProxyDirection.ToClient);
         Task<EtcdLock> locking = new EtcdMutex(session, Name).LockAsync(Token).AsTask();
@@ -185,7 +185,7 @@ public abstract class LockSuite : CoordinationSuite
         // The time of the try must not be over before its request was sent.
         var time = new FakeTimeProvider();
         FaultProxy proxy = NewProxy();
-        EtcdClient client = NewClient(proxy.Url, options => (options.Timeout, options.TimeProvider) = (Timeout.InfiniteTimeSpan, time));
+        EtcdClient client = NewPlainClient(proxy.Url, options => (options.Timeout, options.TimeProvider) = (Timeout.InfiniteTimeSpan, time));
         EtcdSession session = await NewSessionAsync(client);
         proxy.Hold(ProxyDirection.ToClient);
         Task<EtcdLock?> trying = new EtcdMutex(session, Name).TryLockAsync(TimeSpan.FromMilliseconds(300), Token).AsTask();
@@ -205,7 +205,7 @@ public abstract class LockSuite : CoordinationSuite
     {
         var time = new FakeTimeProvider();
         FaultProxy proxy = NewProxy();
-        EtcdClient client = NewClient(proxy.Url, options => options.TimeProvider = time);
+        EtcdClient client = NewPlainClient(proxy.Url, options => options.TimeProvider = time);
         EtcdSession session = await NewSessionAsync(client);
         proxy.Hold(ProxyDirection.ToClient);
         Task<EtcdLock?> trying = new EtcdMutex(session, Name).TryLockAsync(TimeSpan.FromMilliseconds(300), Token).AsTask();

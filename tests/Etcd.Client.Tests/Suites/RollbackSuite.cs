@@ -125,7 +125,7 @@ public abstract class RollbackSuite : ClientSuite
         // The first transaction only asks whether the others are allowed.
         int transactions = 0;
         FaultProxy proxy = NewProxy();
-        IEtcdClient losing = BetweenKv.Create(NewClient(proxy.Url), (name, _, go) =>
+        IEtcdClient losing = BetweenKv.Create(NewPlainClient(proxy.Url), (name, _, go) =>
             name == nameof(IEtcdKv.CommitAsync) && ++transactions == 2 ? Between.Answer(LoseAsync(go)) : go());
         EtcdRollbackResult result = await losing.RollbackAsync(EtcdRange.Prefix(Prefix), EtcdPointInTime.AtRevision(then), cancellationToken: Token);
 

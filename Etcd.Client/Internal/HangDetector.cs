@@ -1,0 +1,135 @@
+using System.Diagnostics;
+using Google.Protobuf.WellKnownTypes;
+using Grpc.Core;
+using Microsoft.Extensions.Logging;
+
+namespace Etcd.Client;
+
+/// <summary>
+/// Sets and clears <see cref="Endpoint.IsHung"/>. An endpoint hangs if it has open calls but sends no byte, not even to a probe, while
+/// another endpoint does. So neither a slow call nor a problem on the client's side counts, and a single endpoint never hangs.
+/// It counts ticks instead of time, because this process may be paused too. Runs only while there is something to observe. Safe for
+/// concurrent use.
+/// </summary>
+internal sealed class HangDetector(EndpointPool pool, EtcdClientOptions options, ILogger log)
+{
+    private const int HangTicks = 6;
+    private const int ProbeTicks = HangTicks / 2;
+
+    private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(10);
+
+    private bool _isRunning;
+
+    /// <summary>Call this after entering an endpoint or changing the pool.</summary>
+    public void Wake()
+    {
+        if (Volatile.Read(ref _isRunning) || pool.Count == 1 || options.HangTimeout == Timeout.InfiniteTimeSpan)
+            return;
+        // Unsafe: the loop must not inherit the caller's trace or logging scope.
+        if (!Interlocked.Exchange(ref _isRunning, true))
+            ThreadPool.UnsafeQueueUserWorkItem(static detector => _ = detector.RunAsync(), this, preferLocal: false);
+    }
+
+    // A call instead of an HTTP/2 ping: etcd closes connections that ping more often than every 5 seconds.
+    private static async Task ProbeAsync(Endpoint endpoint)
+    {
+        if (!endpoint.TryEnter())
+            return;
+        try
+        {
+            // Under an unsampled parent, HTTP instrumentation does not export a trace for each probe.
+            using var unsampled = new Activity("probe");
+            unsampled.Start();
+            var call = new CallOptions(deadline: DateTime.UtcNow + ProbeTimeout);
+            await endpoint.Invoker.AsyncUnaryCall(Methods.HealthCheck, null, call, new Empty()).ResponseAsync.ConfigureAwait(false);
+        }
+        catch (Exception)
+        {
+            // Only the received bytes matter, and an error response has some too.
+        }
+        finally
+        {
+            endpoint.Leave();
+        }
+    }
+
+    private async Task RunAsync()
+    {
+        Observed[] all = [];
+        do
+        {
+            Observed[] known = all;
+            all = [.. pool.All.Select(endpoint => Array.Find(known, one => one.Endpoint == endpoint) ?? new Observed(endpoint))];
+            await Task.Delay(options.HangTimeout / HangTicks, options.TimeProvider).ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+            if (pool.IsDisposed)
+                return;
+            Tick(all);
+        }
+        while (all.Length > 1 && Array.Exists(all, one => one.Endpoint.HasCalls || one.SilentTicks != 0));
+
+        Interlocked.Exchange(ref _isRunning, false);
+        if (pool.All.Any(endpoint => endpoint.HasCalls))
+            Wake();
+    }
+
+    private void Tick(Observed[] all)
+    {
+        // Possible only after the responsive endpoints were removed from the pool.
+        bool areAllHung = Array.TrueForAll(all, one => one.Endpoint.IsHung);
+        foreach (Observed one in all)
+        {
+            one.Tick();
+            if (one.Endpoint.IsHung && (one.SilentTicks == 0 || areAllHung))
+            {
+                one.Endpoint.MarkResponsive();
+                ClientLog.EndpointBack(log, one.Endpoint.Address.Text);
+            }
+        }
+
+        bool hasAlternative = Array.Exists(all, one => one.TicksSinceBytes < ProbeTicks);
+        bool needsAlternative = Array.Exists(all, one => one.SilentTicks > ProbeTicks && !one.Endpoint.IsHung);
+        foreach (Observed one in all)
+        {
+            if (one.SilentTicks >= HangTicks && hasAlternative && !one.Endpoint.IsHung)
+            {
+                one.Endpoint.MarkHung();
+                ClientLog.EndpointHung(log, one.Endpoint.Address.Text);
+            }
+
+            if (one.SilentTicks >= ProbeTicks || (needsAlternative && one.TicksSinceBytes != 0))
+                one.Probe();
+        }
+    }
+
+    /// <summary>The loop's view of one endpoint.</summary>
+    private sealed class Observed(Endpoint endpoint)
+    {
+        private long _bytes = endpoint.ReceivedBytes;
+        private long _ticksSinceProbe = ProbeTicks;
+        private Task _probe = Task.CompletedTask;
+
+        public Endpoint Endpoint { get; } = endpoint;
+
+        public long TicksSinceBytes { get; private set; } = ProbeTicks;
+
+        /// <summary>Ticks without bytes since it had an open call. Keeps counting if that call gives up.</summary>
+        public long SilentTicks { get; private set; }
+
+        public void Tick()
+        {
+            _ticksSinceProbe++;
+            TicksSinceBytes++;
+            long bytes = Endpoint.ReceivedBytes;
+            if (bytes != _bytes)
+                (_bytes, TicksSinceBytes, SilentTicks) = (bytes, 0, 0);
+            else if (SilentTicks != 0 || Endpoint.HasCalls)
+                SilentTicks++;
+        }
+
+        public void Probe()
+        {
+            if (_probe.IsCompleted && _ticksSinceProbe >= ProbeTicks)
+                (_probe, _ticksSinceProbe) = (ProbeAsync(Endpoint), 0);
+        }
+    }
+}

@@ -1,0 +1,28 @@
+using Etcd.Protocol.Oncepb;
+
+namespace Etcd.Client;
+
+/// <summary>
+/// The log position that the client received last. Not the highest: an offline restore moves positions backwards. Safe for concurrent use.
+/// </summary>
+internal sealed class RecentPosition(TimeProvider time)
+{
+    // Members remember a limited number of writes, so a position's age shortens the time for retries.
+    private static readonly TimeSpan AgeMax = TimeSpan.FromSeconds(2);
+
+    private volatile Received? _last;
+
+    /// <summary>Whether any endpoint has ever supported retryable writes.</summary>
+    public bool WasEverSet => _last is not null;
+
+    /// <summary>The position; null if it is too old for a new write.</summary>
+    public LogPosition? Value => _last is { } last && time.GetElapsedTime(last.At) < AgeMax ? last.Position : null;
+
+    public void Set(LogPosition? position)
+    {
+        if (position is not null)
+            _last = new Received(position, time.GetTimestamp());
+    }
+
+    private sealed record Received(LogPosition Position, long At);
+}

@@ -1,0 +1,76 @@
+using Etcd.Protocol.Oncepb;
+using Grpc.Core;
+
+namespace Etcd.Client;
+
+/// <summary>
+/// Whether an endpoint supports retryable writes. The client finds out with Position, never with a write: a proxy may refuse an unknown
+/// method with an error that would leave the write in doubt. Safe for concurrent use.
+/// </summary>
+internal sealed class WriteSupport(Endpoint endpoint, TimeProvider time)
+{
+    private static readonly TimeSpan EndpointRecheck = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan LeaderRecheck = TimeSpan.FromSeconds(1);
+
+    // Short at first, because a proxy may never respond to an unknown method.
+    private static readonly TimeSpan FirstQueryTimeout = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(30);
+
+    private readonly Lock _gate = new();
+    private Task<(LogPosition? Position, EtcdException? Failure)>? _query;
+    private volatile bool _isConfirmed;
+    private volatile Refusal? _refusal;
+
+    public bool IsConfirmed => _isConfirmed;
+
+    /// <summary>Whether support was missing recently. This expires, because members get upgraded and leaders change.</summary>
+    public bool IsMissing => _refusal is { } refusal && time.GetElapsedTime(refusal.At) < refusal.Recheck;
+
+    public void MissingAtEndpoint() => Missing(EndpointRecheck);
+
+    public void MissingAtLeader() => Missing(LeaderRecheck);
+
+    /// <summary>Makes the next write call Position first.</summary>
+    public void Unconfirm() => _isConfirmed = false;
+
+    /// <summary>Calls Position, or joins a running call. Returns neither a position nor a failure if support is missing.</summary>
+    public Task<(LogPosition? Position, EtcdException? Failure)> QueryAsync(RecentPosition recent, Metadata? headers)
+    {
+        lock (_gate)
+            return _query is { IsCompleted: false } ? _query : _query = SendQueryAsync(recent, headers);
+    }
+
+    private void Missing(TimeSpan recheck)
+    {
+        _refusal = new Refusal(time.GetTimestamp(), recheck);
+        _isConfirmed = false;
+    }
+
+    private async Task<(LogPosition? Position, EtcdException? Failure)> SendQueryAsync(RecentPosition recent, Metadata? headers)
+    {
+        var options = new CallOptions(headers, DateTime.UtcNow + (recent.WasEverSet ? QueryTimeout : FirstQueryTimeout));
+        try
+        {
+            PositionResponse response = await endpoint.Invoker
+                .AsyncUnaryCall(Methods.Position, null, options, new PositionRequest()).ResponseAsync.ConfigureAwait(false);
+            if (response.Unsupported || response.Position is null)
+            {
+                MissingAtLeader();
+                return default;
+            }
+
+            recent.Set(response.Position);
+            _isConfirmed = true;
+            return (response.Position, null);
+        }
+        catch (Exception e) when (Caller.Translate(e, endpoint, changes: false, CancellationToken.None) is EtcdException failure)
+        {
+            if (failure.Advice != RetryAdvice.No || failure.IsTransient)
+                return (null, failure);
+            MissingAtEndpoint();
+            return default;
+        }
+    }
+
+    private sealed record Refusal(long At, TimeSpan Recheck);
+}
