@@ -169,7 +169,7 @@ internal sealed partial class StateMachine : IStateMachine
         bool fits = _quota.HasRoomFor(command);
         _unmeasuredBytes += command.Payload.Length;
         ApplyOutcome? outcome = Apply(command);
-        return fits || outcome is not { Error: null } ? outcome : ApplyOutcome.BeyondQuota(outcome.Revision);
+        return fits || outcome is not { Error: null } ? outcome : ApplyOutcome.BeyondQuota(outcome, command.Retryable is not null);
     }
 
     // The retry of a write may come to any member.

@@ -34,8 +34,11 @@ internal sealed class ApplyOutcome
     /// The command was applied, but this member has run out of space: its client gets an error, and the member must raise its alarm. Members
     /// may differ in which commands this affects, but not in what they apply.
     /// </summary>
-    /// <param name="revision">The store's revision.</param>
-    public static ApplyOutcome BeyondQuota(long revision) => new(EtcdErrors.NoSpace, revision) { IsBeyondQuota = true };
+    /// <param name="applied">The command's successful outcome.</param>
+    /// <param name="isRetryable">A retryable write keeps its response, because its attempts must get the same result on all members.</param>
+    public static ApplyOutcome BeyondQuota(ApplyOutcome applied, bool isRetryable) => isRetryable
+        ? new(applied.Revision, applied.Body) { IsBeyondQuota = true }
+        : new(EtcdErrors.NoSpace, applied.Revision) { IsBeyondQuota = true };
 
     /// <summary>The command was applied, but its response is not available. A timeout tells etcd's clients no more than that.</summary>
     /// <param name="revision">The store's revision.</param>

@@ -76,7 +76,7 @@ internal enum MessageType
 internal readonly record struct Message()
 {
     /// <summary>
-    /// Announces <see cref="RaftOptions.Extensions"/> in the <see cref="RejectHint"/> of a heartbeat or append, where etcd ignores it.
+    /// Announces <see cref="RaftOptions.Extensions"/> in the <see cref="RejectHint"/> of a heartbeat, append or snapshot, where etcd ignores it.
     /// </summary>
     public static LogIndex ExtensionsMark => new(1);
 

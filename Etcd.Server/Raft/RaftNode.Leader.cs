@@ -133,8 +133,8 @@ internal sealed partial class RaftNode
             LogTerm = _log.TermOrZero(previous),
             Entries = entries,
             Commit = _log.Committed,
-            // Each term begins with a probe. Later appends may use the compact encoding, which lacks this field.
-            RejectHint = to.State == ProgressState.Probe ? Announcement : default,
+            // The compact encoding lacks this field, but is never used for the first append of a term or a connection.
+            RejectHint = Announcement,
         });
         to.Sent(entries.Length, payload);
         to.SentCommit = _log.Committed;
@@ -154,6 +154,7 @@ internal sealed partial class RaftNode
             Type = MessageType.Snap,
             To = to.Id,
             Snapshot = new Snapshot(_log.Applied, _log.TermOrZero(_log.Applied), _appliedConfiguration, default),
+            RejectHint = Announcement,
         });
         return true;
     }
