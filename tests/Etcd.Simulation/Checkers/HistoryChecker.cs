@@ -42,6 +42,8 @@ internal sealed class HistoryChecker(Scheduler scheduler, bool clocksAreRight, b
     /// <summary>The whole state after every entry that any member has applied.</summary>
     public ClusterModel Cluster => _model;
 
+    public FailoverChecker Failover { get; } = new();
+
     /// <summary>The restores into the running cluster.</summary>
     public RestoreModel Restores => field ??= new RestoreModel(Model, () =>
     {
@@ -99,6 +101,7 @@ internal sealed class HistoryChecker(Scheduler scheduler, bool clocksAreRight, b
         CheckNeverRan(id);
         ModelOutcome outcome;
         var envelope = CommandReader.Read(entry.Data);
+        Failover.OnFirstApply(entry, envelope);
         if (CommandFields.IsOwn(envelope.Field))
         {
             Restores.Apply(envelope, entry.Index);
@@ -112,7 +115,7 @@ internal sealed class HistoryChecker(Scheduler scheduler, bool clocksAreRight, b
         }
 
         var state = new ModelState(Model.Revision, Model.CompactRevision, _model.Rights, _model.Full, Model.Leases);
-        _applied.Add(new AppliedCommand(state, outcome, ReturnsKeys(command)));
+        _applied.Add(new AppliedCommand(state, outcome, envelope.Retryable is null && ReturnsKeys(command)));
     }
 
     /// <summary>Checks the outcome of an entry that a member applied.</summary>
@@ -180,29 +183,17 @@ internal sealed class HistoryChecker(Scheduler scheduler, bool clocksAreRight, b
     /// <param name="error">The refusal; null if there was none.</param>
     public void OnAnswer(string client, MemberId member, ulong id, ulong askedAfter, ApplyOutcome? outcome, EtcdError? error)
     {
-        if (!_places.TryGetValue(id, out ulong index))
-            throw new SimulationFailure("committed lost", $"{client}: request {id:x} was answered and is nowhere in the log that was applied");
-
-        if (index <= askedAfter)
-        {
-            throw new SimulationFailure(
-                "real time", $"{client}: a command at {index} was asked for after one at {askedAfter} had been answered");
-        }
-
-        ModelOutcome expected = _applied[(int)index].Outcome;
-        bool isBeyondQuota = expected.Error is null && _beyondQuota.Contains((member.Value, index));
-        EtcdError? refusal = isBeyondQuota ? EtcdErrors.NoSpace : expected.Error;
-        if (refusal != error)
-            throw new SimulationFailure("answer", $"{client}: entry {index} was answered with {error?.Text ?? "success"}; expected {refusal?.Text ?? "success"}");
-
-        if (outcome is not null)
-            CheckOutcome(client, index, expected, outcome);
-
+        ModelOutcome expected = CheckAnswer(client, id, askedAfter, outcome, error, IsBeyondQuota(member, id));
         Answers++;
         Puts += outcome is not null && expected.Response is PutResponse ? 1 : 0;
-        _acknowledgedIndex = Math.Max(_acknowledgedIndex, index);
-        _acknowledgedRevision = Math.Max(_acknowledgedRevision, RevisionAt(index));
     }
+
+    /// <summary>
+    /// As <see cref="OnAnswer"/>, for any attempt of a retryable write. The result is the same on every member. It may be a stored one, so
+    /// it does not count as progress.
+    /// </summary>
+    public void OnWriteResult(string client, ulong id, ulong askedAfter, ApplyOutcome? outcome, EtcdError? error) =>
+        CheckAnswer(client, id, askedAfter, outcome, error, isBeyondQuota: false);
 
     /// <summary>Checks the answer to a read of one key.</summary>
     /// <param name="client">The client's name.</param>
@@ -254,7 +245,7 @@ internal sealed class HistoryChecker(Scheduler scheduler, bool clocksAreRight, b
     /// <summary>Whether a lease exists with at most this TTL.</summary>
     public bool HasLeaseOf(long ticks) => Model.Leases.Any(lease => _granted[lease].Ticks <= ticks);
 
-    /// <summary>Whether the outcome contains keys. Only the member whose client waits reads these.</summary>
+    /// <summary>Whether the outcome contains keys. Unless the write is retryable, only the member whose client waits reads these.</summary>
     private static bool ReturnsKeys(InternalRaftRequest command) =>
         command.DeleteRange is { PrevKv: true }
         || (command.Txn is { } txn && txn.Success.Concat(txn.Failure).Any(static op =>
@@ -275,6 +266,30 @@ internal sealed class HistoryChecker(Scheduler scheduler, bool clocksAreRight, b
             throw new SimulationFailure(
                 "lease", $"lease {revoke.ID} of {granted.Ticks / Scheduler.Second} s was revoked {(scheduler.Now - granted.At) / Scheduler.Millisecond} ms after its grant or renewal");
         }
+    }
+
+    private ModelOutcome CheckAnswer(string client, ulong id, ulong askedAfter, ApplyOutcome? outcome, EtcdError? error, bool isBeyondQuota)
+    {
+        if (!_places.TryGetValue(id, out ulong index))
+            throw new SimulationFailure("committed lost", $"{client}: request {id:x} was answered and is nowhere in the log that was applied");
+
+        if (index <= askedAfter)
+        {
+            throw new SimulationFailure(
+                "real time", $"{client}: a command at {index} was asked for after one at {askedAfter} had been answered");
+        }
+
+        ModelOutcome expected = _applied[(int)index].Outcome;
+        EtcdError? refusal = expected.Error ?? (isBeyondQuota ? EtcdErrors.NoSpace : null);
+        if (refusal != error)
+            throw new SimulationFailure("answer", $"{client}: entry {index} was answered with {error?.Text ?? "success"}; expected {refusal?.Text ?? "success"}");
+
+        if (outcome is not null)
+            CheckOutcome(client, index, expected, outcome);
+
+        _acknowledgedIndex = Math.Max(_acknowledgedIndex, index);
+        _acknowledgedRevision = Math.Max(_acknowledgedRevision, RevisionAt(index));
+        return expected;
     }
 
     private void CheckNeverRan(ulong id)

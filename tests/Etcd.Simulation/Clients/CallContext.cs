@@ -3,13 +3,16 @@ using Microsoft.AspNetCore.Http;
 
 namespace Etcd.Simulation.Clients;
 
-/// <summary>The circumstances of a client's calls, which the API reads: here, only its token.</summary>
+/// <summary>The circumstances of a client's calls, which the API reads: its token and its cancellation.</summary>
+#pragma warning disable CA1001 // A cancellation source without a timer holds no resources.
 internal sealed class CallContext : ServerCallContext
+#pragma warning restore CA1001
 {
     // gRPC for ASP.NET looks for the HTTP request here if the call is not its own.
     private const string HttpContextKey = "__HttpContext";
 
     private readonly DefaultHttpContext _http = new();
+    private readonly CancellationTokenSource _cancellation = new();
 
     /// <summary>Creates the circumstances of a call.</summary>
     /// <param name="token">The token in the metadata; null for none.</param>
@@ -33,7 +36,7 @@ internal sealed class CallContext : ServerCallContext
 
     protected override Metadata RequestHeadersCore => [];
 
-    protected override CancellationToken CancellationTokenCore => CancellationToken.None;
+    protected override CancellationToken CancellationTokenCore => _cancellation.Token;
 
     protected override Metadata ResponseTrailersCore => [];
 
@@ -44,6 +47,8 @@ internal sealed class CallContext : ServerCallContext
     protected override AuthContext AuthContextCore => new(null, []);
 
     protected override IDictionary<object, object> UserStateCore { get; }
+
+    public void Cancel() => _cancellation.Cancel();
 
     protected override ContextPropagationToken CreatePropagationTokenCore(ContextPropagationOptions? options) => throw new NotSupportedException();
 

@@ -10,62 +10,45 @@ using Google.Protobuf;
 namespace Etcd.Simulation.Clients;
 
 /// <summary>A request that goes through the log: a write, or a change of users or alarms.</summary>
-internal sealed class CommandRequest(Requester client, Life life, RaftCommandKind kind, IMessage what) : ClientRequest
+internal sealed class CommandRequest(Requester client, Life life, RaftCommandKind kind, IMessage what)
+    : ProposedRequest(client, life, kind, what)
 {
     // A member tries to raise its alarm for seven seconds. All requests that do not fit meanwhile wait for that.
     private const long AlarmTime = 7 * Scheduler.Second;
 
-    // More bytes than any request needs.
-    private const int Room = 8000;
-
-    private readonly RaftCommand _command = RaftCommand.Create(kind, what.ToByteArray());
-    private readonly SimCluster _cluster = client.Cluster;
     private readonly long _asked = client.Cluster.Scheduler.Now;
-    private readonly CallContext _call = client.Call;
-    private Task<ApplyOutcome>? _answer;
     private ulong _askedAfter;
     private ulong _appliedBefore;
     private bool _isFull;
     private bool _isFirstToMissRoom;
 
-    public void Send()
+    private RaftCommandKind Kind => Command.Kind;
+
+    public override void Send()
     {
-        _appliedBefore = life.Applied;
-        _askedAfter = _cluster.History.AcknowledgedIndex;
-        SpaceQuota quota = life.Api.Member.Quota;
+        _appliedBefore = Life.Applied;
+        _askedAfter = Cluster.History.AcknowledgedIndex;
+        SpaceQuota quota = Life.Api.Member.Quota;
         _isFull = quota.UsedBytes >= quota.Bytes;
-        _isFirstToMissRoom = !_cluster.History.LackedRoom(life.Machine.Id, AlarmTime);
-        if (quota.UsedBytes + Room >= quota.Bytes)
-            _cluster.History.OnLackOfRoom(life.Machine.Id);
+        _isFirstToMissRoom = !Cluster.History.LackedRoom(Life.Machine.Id, AlarmTime);
+        if (What is LeaseRevokeRequest revoke)
+            Cluster.History.OnRevoke(revoke.ID);
 
-        if (what is LeaseRevokeRequest revoke)
-            _cluster.History.OnRevoke(revoke.ID);
-
-        _answer = life.Api.SendAsync(_command, _call);
-        _cluster.Trace.Mix(10, life.Machine.Id.Value, _command.Id, (ulong)kind);
-        if (_cluster.Trace.IsOn)
-            _cluster.Trace.Say(client.Name, $"asks {life.Machine.Name}: {kind} {what} (request {_command.Id:x})");
+        base.Send();
     }
 
-    public override bool IsOver()
+    protected override void Check(Task<ApplyOutcome> response)
     {
-        if (_answer is not { IsCompleted: true } answer)
-            return false;
-
-        if (answer.IsCompletedSuccessfully)
+        if (response.IsCompletedSuccessfully)
         {
-            OnDone(answer.Result);
+            OnDone(response.Result);
         }
         else
         {
-            Error = ErrorOf(answer, client);
+            Error = ErrorOf(response, Client);
             OnError(Error);
         }
-
-        return true;
     }
-
-    public override void Lost() => client.End(this);
 
     /// <summary>
     /// Whether the state machine decided the refusal when it applied the command. After any other error, the outcome is unknown.
@@ -81,21 +64,21 @@ internal sealed class CommandRequest(Requester client, Life life, RaftCommandKin
 
     private void OnDone(ApplyOutcome outcome)
     {
-        _cluster.History.OnAnswer(client.Name, life.Machine.Id, _command.Id, _askedAfter, outcome, null);
-        _cluster.Trace.Mix(11, _command.Id, (ulong)outcome.Revision);
-        if (_cluster.Trace.IsOn)
-            _cluster.Trace.Say(client.Name, $"request {_command.Id:x} answered: revision {outcome.Revision}");
+        Cluster.History.OnAnswer(Client.Name, Life.Machine.Id, Command.Id, _askedAfter, outcome, null);
+        Cluster.Trace.Mix(11, Command.Id, (ulong)outcome.Revision);
+        if (Cluster.Trace.IsOn)
+            Cluster.Trace.Say(Client.Name, $"request {Command.Id:x} answered: revision {outcome.Revision}");
 
-        if (_isFull && kind is RaftCommandKind.Put or RaftCommandKind.LeaseGrant)
-            throw new SimulationFailure("space", $"{client.Name}: {life.Machine.Name} had no space when it was asked for {kind}, and did it");
+        if (_isFull && Kind is RaftCommandKind.Put or RaftCommandKind.LeaseGrant)
+            throw new SimulationFailure("space", $"{Client.Name}: {Life.Machine.Name} had no space when it was asked for {Kind}, and did it");
 
-        if (kind is RaftCommandKind.Compaction or RaftCommandKind.Alarm)
-            _cluster.Api.OnAdminRequest(Where(), kind.ToString(), null);
+        if (Kind is RaftCommandKind.Compaction or RaftCommandKind.Alarm)
+            Cluster.Api.OnAdminRequest(Where(), Kind.ToString(), null);
 
-        if (kind == RaftCommandKind.Authenticate)
+        if (Kind == RaftCommandKind.Authenticate)
         {
-            client.Call = new CallContext(AuthenticateResponse.Parser.ParseFrom(outcome.Body.Span).Token);
-            client.MustSignIn = false;
+            Client.Call = new CallContext(AuthenticateResponse.Parser.ParseFrom(outcome.Body.Span).Token);
+            Client.MustSignIn = false;
         }
 
         OnAnswered();
@@ -103,29 +86,29 @@ internal sealed class CommandRequest(Requester client, Life life, RaftCommandKin
 
     private void OnError(EtcdError error)
     {
-        _cluster.Trace.Mix(12, _command.Id, (ulong)error.Id);
-        if (_cluster.Trace.IsOn)
-            _cluster.Trace.Say(client.Name, $"request {_command.Id:x} answered: {error.Text}");
+        Cluster.Trace.Mix(12, Command.Id, (ulong)error.Id);
+        if (Cluster.Trace.IsOn)
+            Cluster.Trace.Say(Client.Name, $"request {Command.Id:x} answered: {error.Text}");
 
-        _cluster.History.Count(error);
-        client.MustSignIn = error == EtcdErrors.InvalidAuthToken || error == EtcdErrors.UserEmpty;
+        Cluster.History.Count(error);
+        Client.MustSignIn = error == EtcdErrors.InvalidAuthToken || error == EtcdErrors.UserEmpty;
         if (HistoryChecker.ProvesNeverRan(error))
-            _cluster.History.OnNeverRan(_command.Id);
+            Cluster.History.OnNeverRan(Command.Id);
 
         if (!IsVerdict(error))
         {
-            client.End(this);
+            Client.End(this);
             return;
         }
 
-        if (_command.Id == 0)
+        if (Command.Id == 0)
         {
             OnRefused(error);
         }
         else
         {
-            _cluster.History.OnAnswer(client.Name, life.Machine.Id, _command.Id, _askedAfter, null, error);
-            if (_cluster.History.IsBeyondQuota(life.Machine.Id, _command.Id))
+            Cluster.History.OnAnswer(Client.Name, Life.Machine.Id, Command.Id, _askedAfter, null, error);
+            if (Cluster.History.IsBeyondQuota(Life.Machine.Id, Command.Id))
                 CheckAlarm();
         }
 
@@ -139,29 +122,29 @@ internal sealed class CommandRequest(Requester client, Life life, RaftCommandKin
         {
             CheckAlarm();
         }
-        else if (kind is RaftCommandKind.Compaction or RaftCommandKind.Alarm)
+        else if (Kind is RaftCommandKind.Compaction or RaftCommandKind.Alarm)
         {
-            _cluster.Api.OnAdminRequest(Where(), kind.ToString(), error);
+            Cluster.Api.OnAdminRequest(Where(), Kind.ToString(), error);
         }
         else
         {
-            _cluster.Api.OnUserRequestRefused(Where(), kind.ToString(), error);
+            Cluster.Api.OnUserRequestRefused(Where(), Kind.ToString(), error);
         }
     }
 
     /// <summary>The member has no space: its alarm must be raised, unless it has tried in vain for long enough.</summary>
     private void CheckAlarm()
     {
-        if (_cluster.History.ClocksAreRight && _isFirstToMissRoom && _cluster.Scheduler.Now - _asked < AlarmTime)
-            _cluster.Api.OnNoSpace(Where(), kind.ToString());
+        if (Cluster.History.ClocksAreRight && _isFirstToMissRoom && Cluster.Scheduler.Now - _asked < AlarmTime)
+            Cluster.Api.OnNoSpace(Where(), Kind.ToString());
     }
 
-    private ApiCall Where() => new(client.Name, _call.Token is null ? null : client.User, life.Machine.Id.Value, _appliedBefore, life.Applied);
+    private ApiCall Where() => new(Client.Name, Call.Token is null ? null : Client.User, Life.Machine.Id.Value, _appliedBefore, Life.Applied);
 
     private void OnAnswered()
     {
         // An answer after the client's timeout still counts, but the client never sees it.
-        client.Answered++;
-        client.End(this);
+        Client.Answered++;
+        Client.End(this);
     }
 }

@@ -58,10 +58,15 @@ internal abstract class Requester(SimCluster cluster, string name, SimRandom ran
     }
 
     /// <summary>Sends a command.</summary>
-    protected void Send(Life life, RaftCommandKind kind, IMessage what)
+    protected void Send(Life life, RaftCommandKind kind, IMessage what) => Send(new CommandRequest(this, life, kind, what));
+
+    /// <summary>Sends a command, and sometimes cancels it later.</summary>
+    protected void Send(ProposedRequest request)
     {
-        var request = new CommandRequest(this, life, kind, what);
+        Life life = request.Life;
         Begin(life, request, request.Send);
+        if (Random.Chance(Cluster.Options.CancelShare))
+            life.Machine.DoAfter(life, Random.LogUniform(Scheduler.Millisecond, 2 * Scheduler.Second), request.Cancel);
     }
 
     /// <summary>Signs in if the members want that.</summary>

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Etcd.Protocol.Etcdserverpb;
+using Etcd.Server.Commands;
 using Etcd.Simulation.Checkers;
 using Etcd.Simulation.Engine;
 using Etcd.Simulation.Members;
@@ -45,6 +46,14 @@ internal sealed class WideRequests(SimCluster cluster, SimRandom random, Func<Si
 
         return txn;
     }
+
+    /// <summary>A put, a delete or a transaction. Many return keys.</summary>
+    public (RaftCommandKind Kind, IMessage Request) Write(IReadOnlyList<long> leases) => random.Next(5) switch
+    {
+        0 => (RaftCommandKind.DeleteRange, Delete()),
+        1 or 2 => (RaftCommandKind.Txn, Txn(leases)),
+        _ => (RaftCommandKind.Put, Put(Key(), leases)),
+    };
 
     private string Key() => "k" + random.Next(cluster.Options.Keys).ToString(CultureInfo.InvariantCulture);
 

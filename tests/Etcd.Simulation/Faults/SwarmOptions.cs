@@ -157,11 +157,35 @@ internal sealed record SwarmOptions
     /// <summary>How often an operator saves the state, or brings the running cluster back to a saved one.</summary>
     public double RestoreRate { get; init; }
 
+    /// <summary>The probability, at each start, that a member lacks the failover extensions, like etcd or an older release.</summary>
+    public double OldReleaseShare { get; init; }
+
+    /// <summary>How many clients write through oncepb.KV.</summary>
+    public int RetryingClients { get; init; }
+
+    public int RememberedWrites { get; init; } = 4096;
+
+    public int RememberWritesSeconds { get; init; } = 60;
+
+    /// <summary>The share of commands that their client cancels if they take a while.</summary>
+    public double CancelShare { get; init; }
+
     /// <summary>The fault under which liveness is checked once the random faults have ended; null for none.</summary>
     public LastingFault? Lasting { get; init; }
 
     /// <summary>The same options without the load and the faults that were added after the first regression seeds were found.</summary>
-    public SwarmOptions WithFirstLoad => this with { WideShare = 0, RightsRate = 0, Watchers = 0, QuotaBytes = 0, DiskLossRate = 0, RestoreRate = 0 };
+    public SwarmOptions WithFirstLoad => this with
+    {
+        WideShare = 0,
+        RightsRate = 0,
+        Watchers = 0,
+        QuotaBytes = 0,
+        DiskLossRate = 0,
+        RestoreRate = 0,
+        OldReleaseShare = 1,
+        RetryingClients = 0,
+        CancelShare = 0,
+    };
 
     public WatchHubOptions WatchHub => new()
     {
@@ -256,6 +280,11 @@ internal sealed record SwarmOptions
             Rejoins = random.Chance(0.7),
             RestoreRate = Sometimes(0.35, 0.3, 3),
             CatchUpBytesMax = random.Chance(0.3) ? random.LogUniform(2000, 50_000) : Limits.CatchUpBytesMax,
+            OldReleaseShare = Sometimes(0.35, 0.15, 0.8),
+            RetryingClients = random.Chance(0.7) ? random.Next(1, 4) : 0,
+            RememberedWrites = random.Pick([4096, 4096, 32, 4, 1]),
+            RememberWritesSeconds = random.Pick([60, 60, 1]),
+            CancelShare = Sometimes(0.4, 0.05, 0.5),
         };
         // A member can only mend its data while others have them.
         if (drawn.MembershipRate > 0)

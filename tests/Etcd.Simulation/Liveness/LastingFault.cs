@@ -78,6 +78,7 @@ internal sealed record LastingFault(FaultKind Kind)
             FaultSeconds = options.FaultSeconds / 6,
             DownMsMax = Math.Min(options.DownMsMax, 500),
             Clients = 1,
+            RetryingClients = Math.Min(options.RetryingClients, 1),
             ThinkMsMax = 1000,
             Watchers = Math.Min(options.Watchers, 1),
             CheckpointEntries = Math.Max(options.CheckpointEntries, 100),

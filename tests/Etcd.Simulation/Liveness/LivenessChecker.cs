@@ -35,6 +35,8 @@ internal sealed class LivenessChecker(SimCluster cluster, long slowSync)
     private readonly List<Probe> _probes = [];
     private Term _term;
     private bool _wasHandover;
+    private bool _leaderHasExtensions;
+    private bool _lastLeaderHadExtensions;
     private long _changedAt = cluster.Scheduler.Now;
 
     /// <summary>The leader that all serving members follow; null during a failover.</summary>
@@ -84,12 +86,12 @@ internal sealed class LivenessChecker(SimCluster cluster, long slowSync)
             if (HealthOf(leader) == cluster.Machines.Min(HealthOf))
                 throw new SimulationFailure("stable leader", $"{Describe(leader)} lost its leadership, although no member is healthier");
 
-            (Leader, _changedAt) = (null, Now);
+            (Leader, _changedAt, _lastLeaderHadExtensions) = (null, Now, _leaderHasExtensions);
             _wasHandover = HealthOf(leader) is Health.Slow or Health.Stalled;
         }
 
         if (cluster.Machines.Find(IsAgreedLeader) is { } next)
-            (Leader, _term, _changedAt) = (next, next.Life!.Raft.Term, Now);
+            (Leader, _term, _changedAt, _leaderHasExtensions) = (next, next.Life!.Raft.Term, Now, next.Life.HasExtensions);
         else if (Now - _changedAt > FailoverMax)
             throw new SimulationFailure("failover", $"no working leader: {string.Join("; ", cluster.Machines.Select(Describe))}");
     }
@@ -117,8 +119,9 @@ internal sealed class LivenessChecker(SimCluster cluster, long slowSync)
 
     private bool IsServed(Probe probe)
     {
-        // Any failover may fail a read, but only a leader that is gone may lose a forwarded write. Keep-alives must be retried.
-        bool mustSurvive = probe.Kind == ProbeKind.KeepAlive || (probe.Kind == ProbeKind.Write && _wasHandover);
+        // Any failover may fail a read. A write may be lost only with an old release, if the leader is gone. Keep-alives must be retried.
+        bool keepsWrites = _wasHandover || (_lastLeaderHadExtensions && probe.Machine.Life is { HasExtensions: true });
+        bool mustSurvive = probe.Kind == ProbeKind.KeepAlive || (probe.Kind == ProbeKind.Write && keepsWrites);
         bool metFailover = Leader is null || probe.SentAt <= _changedAt;
         if (metFailover && (!mustSurvive || HistoryChecker.ProvesNeverRan(probe.Error)))
             return IsAnswered(probe);

@@ -48,6 +48,7 @@ internal sealed class Life : SimProcess, IMemberHost, ICompletions
         : base(machine)
     {
         _cluster = cluster;
+        HasExtensions = cluster.Options.OldReleaseShare < 1 && !random.Chance(cluster.Options.OldReleaseShare);
         _clock = new ProcessClock(this, machine.Clock);
         _peers = new SimPeers(machine, this, cluster);
         _threads = Array.ConvertAll(Enum.GetValues<MemberStep>(), step => new SimThread(this, cluster.Scheduler, step, RunStep));
@@ -56,6 +57,9 @@ internal sealed class Life : SimProcess, IMemberHost, ICompletions
     }
 
     public static MemberFolders Folders { get; } = new(Wal, Snap);
+
+    /// <summary>False if it stands for etcd or an older release, which also lack oncepb.KV.</summary>
+    public bool HasExtensions { get; }
 
     public IRaft Raft { get; private set; } = null!;
 
@@ -244,7 +248,7 @@ internal sealed class Life : SimProcess, IMemberHost, ICompletions
 
     private void OnChange(Entry entry, ConfChange change) => _cluster.OnConfigurationApplied(entry, change);
 
-    private static MemberSettings Settings(SwarmOptions options, SimRandom random)
+    private MemberSettings Settings(SwarmOptions options, SimRandom random)
     {
         var settings = new MemberSettings(new ServerOptions
         {
@@ -259,11 +263,17 @@ internal sealed class Life : SimProcess, IMemberHost, ICompletions
             Leases = new LeaseOptions { Checkpoints = true, CheckpointInterval = TimeSpan.FromSeconds(options.LeaseCheckpointSeconds) },
             Checkpoints = new CheckpointOptions { Entries = options.CheckpointEntries },
             Watches = options.WatchHub,
-            Node = new NodeOptions { PendingRequestSlots = 64 },
+            Node = new NodeOptions
+            {
+                PendingRequestSlots = 64,
+                RememberedWrites = options.RememberedWrites,
+                RememberWritesFor = TimeSpan.FromSeconds(options.RememberWritesSeconds),
+            },
             Raft = id => new RaftOptions
             {
                 Id = id,
                 PreVote = options.PreVote,
+                Extensions = HasExtensions,
                 MessageBytesMax = options.MessageBytesMax,
                 InflightMessagesMax = options.InflightMessagesMax,
                 CatchUpEntries = options.CatchUpEntries,

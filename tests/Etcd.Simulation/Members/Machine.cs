@@ -27,6 +27,7 @@ internal sealed class Machine : INetworkMember
     private bool _restarting;
     private bool _isLeaving;
     private int _starts;
+    private bool? _hadExtensions;
 
     /// <param name="cluster">The cluster.</param>
     /// <param name="id">Its member.</param>
@@ -155,7 +156,11 @@ internal sealed class Machine : INetworkMember
             SynchronizationContext.SetSynchronizationContext(outside);
         }
 
-        Say("started: " + life.Describe());
+        if (_hadExtensions == !life.HasExtensions)
+            _cluster.History.Failover.Count(FailoverPath.ReleaseChanged);
+
+        _hadExtensions = life.HasExtensions;
+        Say((life.HasExtensions ? "started: " : "started as an old release: ") + life.Describe());
         Do(life, life.Start);
     }
 
@@ -274,7 +279,7 @@ internal sealed class Machine : INetworkMember
         if (!life.Takes(message.From))
             _cluster.Machines.Find(machine => machine.Id == message.From)?.LearnRemoval();
         else
-            Do(life, () => life.Inbox.Deliver(message));
+            Do(life, () => life.Inbox.Deliver(_cluster.Mutation.Receive(life, message)));
     }
 
     /// <summary>Another member answers that this one was removed.</summary>

@@ -22,19 +22,25 @@ internal sealed class MemberApi
 {
     private readonly ApiContext _api;
     private readonly KvService _keys;
+    private readonly RetryableWrites _retryable;
 
     public MemberApi(EtcdMember member)
     {
         Member = member;
         _api = member.Api;
         _keys = new KvService(_api);
+        _retryable = new RetryableWrites(_api, _keys);
     }
 
     public EtcdMember Member { get; }
 
+    /// <summary>The position that oncepb.KV returns.</summary>
+    public (ulong Index, long Revision) Position => _retryable.Here;
+
     /// <summary>Sends a command on behalf of the caller.</summary>
     public Task<ApplyOutcome> SendAsync(RaftCommand command, ServerCallContext call) => command.Kind switch
     {
+        _ when command.Retryable is not null => _retryable.WriteAsync(command, call),
         RaftCommandKind.Put => _keys.Put(command, call),
         RaftCommandKind.DeleteRange => _keys.DeleteRange(command, call),
         RaftCommandKind.Txn => _keys.Txn(command, call),

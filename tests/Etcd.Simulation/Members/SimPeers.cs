@@ -33,6 +33,7 @@ internal sealed class SimPeers(Machine machine, Life life, SimCluster cluster) :
     {
         foreach (ref readonly Message message in messages)
         {
+            cluster.History.Failover.OnSend(message);
             if (machine.CanSend(life) && Reaches(message.To))
                 _network.Send(machine, life, message);
         }

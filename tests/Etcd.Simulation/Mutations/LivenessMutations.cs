@@ -1,5 +1,6 @@
 using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
+using Etcd.Simulation.Faults;
 using Etcd.Simulation.Members;
 
 namespace Etcd.Simulation.Mutations;
@@ -8,6 +9,9 @@ namespace Etcd.Simulation.Mutations;
 internal sealed class ProposeWhenIdle : Mutation
 {
     public override bool BreaksOnlyLiveness => true;
+
+    // With the extensions, a follower's proposals bypass its raft core.
+    public override SwarmOptions Adjust(SwarmOptions options) => options with { OldReleaseShare = 1 };
 
     public override IRaft Wrap(Machine machine, RaftNode raft) => new Raft(raft);
 

@@ -3,6 +3,7 @@ using Etcd.Server.Apply;
 using Etcd.Server.Auth;
 using Etcd.Server.Node;
 using Etcd.Server.Raft;
+using Etcd.Simulation.Faults;
 using Etcd.Simulation.Members;
 
 namespace Etcd.Simulation.Mutations;
@@ -18,6 +19,9 @@ internal class Mutation
     /// <summary>Whether only seeds with a lasting fault can find it.</summary>
     public virtual bool BreaksOnlyLiveness => false;
 
+    /// <summary>Changes the options of a run, so that it fails for this bug and for no side effect of the wrapper.</summary>
+    public virtual SwarmOptions Adjust(SwarmOptions options) => options;
+
     /// <summary>Wraps the raft core.</summary>
     public virtual IRaft Wrap(Machine machine, RaftNode raft) => raft;
 
@@ -26,6 +30,9 @@ internal class Mutation
 
     /// <summary>Wraps the state machine.</summary>
     public virtual IStateMachine Wrap(Machine machine, IStateMachine state, AuthStore auth) => state;
+
+    /// <summary>Changes a message that a member receives.</summary>
+    public virtual Message Receive(Life life, Message message) => message;
 
     /// <summary>Changes the responses of a watch stream on their way to the client.</summary>
     /// <param name="responses">The responses that wait for the client, first one first.</param>

@@ -92,7 +92,7 @@ internal sealed class SimNetwork(Scheduler scheduler, SimRandom random, Trace tr
 
         Message copy = Copied(message);
         Carry(from, life, link, copy);
-        if (message.Type != MessageType.Prop && random.Chance(Options.Doubling))
+        if (message.Type is not (MessageType.Prop or MessageType.BoundProp or MessageType.StaleProp) && random.Chance(Options.Doubling))
             Carry(from, life, link, copy);
     }
 

@@ -37,6 +37,8 @@ internal readonly record struct RunCounts(
     /// <summary>Saved states that the running cluster went back to.</summary>
     public int Restores { get; init; }
 
+    public FailoverCounts Failover { get; init; }
+
     public static RunCounts operator +(RunCounts a, RunCounts b) => new(
         a.Events + b.Events,
         a.Messages + b.Messages,
@@ -55,9 +57,11 @@ internal readonly record struct RunCounts(
         LostDisks = a.LostDisks + b.LostDisks,
         Replacements = a.Replacements + b.Replacements,
         Restores = a.Restores + b.Restores,
+        Failover = a.Failover + b.Failover,
     };
 
     public override string ToString() =>
         $"{Events} events, {Messages} messages, {Entries} entries, {Answers} commands answered, {Reads} reads, {Elections} elections, {Faults} faults, {Snapshots} snapshots, {MembershipChanges} changes of the members, "
-        + $"{WatchEvents} events watched, {WatchCompactions} watches too late, {Denials} denials, {NoSpace} times no space, {LostDisks} disks lost, {Replacements} members replaced, {Restores} restores";
+        + $"{WatchEvents} events watched, {WatchCompactions} watches too late, {Denials} denials, {NoSpace} times no space, {LostDisks} disks lost, {Replacements} members replaced, {Restores} restores"
+        + $"; {Failover}";
 }

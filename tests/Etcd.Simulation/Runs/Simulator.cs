@@ -37,7 +37,7 @@ internal sealed class Simulator
         else if (HasLastingFault(seed))
             options = LastingFault.Draw(_random.Fork()).AddTo(options);
 
-        _cluster = new SimCluster(options, _random.Fork(), trace, mutation);
+        _cluster = new SimCluster(mutation?.Adjust(options) ?? options, _random.Fork(), trace, mutation);
         _faults = new FaultInjector(_cluster, _random.Fork());
         // A separate generator, so that the other draws of older seeds stay.
         _restorer = new SimRestorer(_cluster, new SimRandom(~_seed + 2));
@@ -90,6 +90,7 @@ internal sealed class Simulator
             LostDisks = _cluster.LostDisks,
             Replacements = _cluster.Replacements,
             Restores = _cluster.History.Restores.Count,
+            Failover = _cluster.History.Failover.Counts,
         });
 
         // The runtime keeps a reference to each member's metrics, and so to the whole member.
@@ -125,6 +126,9 @@ internal sealed class Simulator
             _watchers.Add(watcher);
             watcher.Start();
         }
+
+        for (int i = 0; i < _cluster.Options.RetryingClients; i++)
+            new RetryingClient(_cluster, "r" + (i + 1), more.Fork()).Start();
 
         _restorer.Start();
         _faults.Start();

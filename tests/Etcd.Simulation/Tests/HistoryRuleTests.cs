@@ -39,6 +39,16 @@ public sealed class HistoryRuleTests
     }
 
     [Fact]
+    public void A_cancelled_request_is_not_repeated_in_a_later_term()
+    {
+        byte[] data = new InternalRaftRequest { Header = new RequestHeader { ID = 7 }, Put = new PutRequest() }.ToByteArray();
+        Entry[] entries = [new Entry(new Term(2), new LogIndex(1), EntryType.Normal, data)];
+        _checker.Failover.OnSend(new Message { Type = MessageType.BoundProp, LogTerm = new Term(1), Entries = entries });
+        _checker.Failover.OnCancelled(7, appliedTerm: 1);
+        Breaks("cancelled", () => _checker.OnFirstApply(entries[0]));
+    }
+
+    [Fact]
     public void All_members_get_the_same_outcome()
     {
         Put(7, "v");

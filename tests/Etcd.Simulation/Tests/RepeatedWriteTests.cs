@@ -1,0 +1,96 @@
+using Etcd.Server.Raft;
+using Etcd.Simulation.Checkers;
+using Etcd.Simulation.Faults;
+using Etcd.Simulation.Liveness;
+using Etcd.Simulation.Members;
+using Etcd.Simulation.Mutations;
+using Etcd.Simulation.Runs;
+
+namespace Etcd.Simulation.Tests;
+
+/// <summary>Goal: writes that members or clients send again are applied once, and get their result. Method: runs with many elections.</summary>
+public sealed class RepeatedWriteTests
+{
+    private static readonly SwarmOptions Elections = new()
+    {
+        FaultSeconds = 8,
+        TransferRate = 4,
+        NetMsMax = 50,
+        SyncMsMax = 50,
+        Reordering = 0.3,
+        ThinkMsMax = 50,
+    };
+
+    [Fact]
+    public void Clients_learn_every_outcome_while_members_keep_their_memory()
+    {
+        RunResult result = Run(1, Elections with { RetryingClients = 3, PartitionRate = 0.3, PauseRate = 0.3, CancelShare = 0.2 });
+        Assert.Null(result.Failure);
+        Assert.Equal(0, result.Counts.Failover.Of(FailoverPath.Unknown));
+        Assert.NotEqual(0, result.Counts.Failover.Of(FailoverPath.Joined));
+    }
+
+    [Fact]
+    public void A_write_that_is_forwarded_to_a_frozen_leader_succeeds()
+    {
+        SwarmOptions options = new LastingFault(FaultKind.Pause) { HitsLeader = true, Seconds = 4 }.AddTo(new SwarmOptions());
+        Assert.Null(Run(1, options).Failure);
+        Assert.Equal("serves", Run(1, options, new NeverRepeat()).Failure?.Checker);
+    }
+
+    [Fact]
+    public void A_write_that_exceeds_one_members_quota_has_the_same_result_on_all()
+    {
+        FailoverCounts sum = default;
+        for (ulong seed = 1; sum.Of(FailoverPath.BeyondQuota) == 0; seed++)
+        {
+            Assert.True(seed <= 20, sum.ToString());
+            RunResult result = Run(seed, Elections with { RetryingClients = 5, QuotaBytes = 30_000, ValueBytesMax = 600 });
+            Assert.Null(result.Failure);
+            sum += result.Counts.Failover;
+        }
+    }
+
+    /// <summary>Until it knows, it would refuse retryable writes as unsupported, and clients would fall back to plain ones.</summary>
+    [Fact]
+    public void A_restarted_follower_learns_of_the_extensions_from_the_leaders_first_append()
+    {
+        var scenario = new Scenario(1);
+        scenario.Cluster.Network.Options = scenario.Cluster.Network.Options with { ReportsLoss = 0 };
+        Machine leader = scenario.Leader();
+        Machine follower = scenario.Up.First(machine => machine != leader);
+        scenario.Run(500);
+        scenario.Cluster.Network.Filter = message => message.To != follower.Id || message.Type == MessageType.App;
+        follower.Kill();
+        follower.Start();
+        scenario.Put(leader, "k", "v");
+        scenario.RunUntil("the follower knows its leader", () => follower.Life!.Raft.Leader == leader.Id);
+        Assert.True(follower.Life!.Node.TakesRetryableWrites);
+    }
+
+    [Theory]
+    [InlineData("forward-bound", 0, "at most once")]
+    [InlineData("overlook-inherited", 5, "exactly once")]
+    public void A_duplicate_is_noticed(string mutation, int retryingClients, string rule)
+    {
+        SimulationFailure? failure = null;
+        for (ulong seed = 1; seed <= 50 && failure is null; seed++)
+            failure = Run(seed, Elections with { RetryingClients = retryingClients }, AllMutations.ByName[mutation]()).Failure;
+
+        Assert.Equal(rule, failure?.Checker);
+    }
+
+    [Fact]
+    [Trait("Category", "Slow")]
+    public void Drawn_runs_reach_every_path()
+    {
+        FailoverCounts sum = default;
+        for (ulong seed = 1; seed <= 500 && !sum.HasAll; seed++)
+            sum += new Simulator(seed).Run().Counts.Failover;
+
+        Assert.True(sum.HasAll, sum.ToString());
+    }
+
+    private static RunResult Run(ulong seed, SwarmOptions options, Mutation? mutation = null) =>
+        new Simulator(seed, mutation: mutation, change: _ => options).Run();
+}
