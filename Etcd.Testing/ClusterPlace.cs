@@ -1,4 +1,5 @@
 using System.Globalization;
+using Etcd.Testing.Faults;
 
 namespace Etcd.Testing;
 
@@ -6,7 +7,8 @@ namespace Etcd.Testing;
 /// <param name="Index">Its number.</param>
 /// <param name="PeerPorts">The members' ports for each other.</param>
 /// <param name="Token">Gives the cluster an id of its own.</param>
-internal sealed record ClusterPlace(int Index, IReadOnlyList<int> PeerPorts, string Token)
+/// <param name="Dials">The connections between the members.</param>
+internal sealed record ClusterPlace(int Index, IReadOnlyList<int> PeerPorts, string Token, PeerDials Dials)
 {
     public string Name => NameOf(Index);
 

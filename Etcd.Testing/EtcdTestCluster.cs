@@ -1,11 +1,12 @@
 using Etcd.Client;
 using Etcd.Server.Primitives;
+using Etcd.Testing.Faults;
 
 namespace Etcd.Testing;
 
 /// <summary>
-/// A real etcd cluster for tests: several members inside the test process. Each can be stopped and started again, so that a test sees how an
-/// application lives through the loss of a member or of the leader.
+/// A real etcd cluster for tests: several members inside the test process. Each can be killed, paused or partitioned, to test how an
+/// application handles the loss of a member or of the leader.
 /// </summary>
 /// <example>
 /// <code>
@@ -88,7 +89,7 @@ public sealed class EtcdTestCluster : IAsyncDisposable
     /// <summary>Deletes all keys and revokes all leases, so that tests can share a cluster.</summary>
     public Task ResetAsync(CancellationToken cancellationToken = default) => Access.ResetAsync(cancellationToken);
 
-    /// <summary>Gets the member that leads. Waits until a majority of the members follows it.</summary>
+    /// <summary>Waits until a majority follows one leader, and returns it. Paused and partitioned members do not count.</summary>
     public async Task<EtcdTestServer> GetLeaderAsync(CancellationToken cancellationToken = default)
     {
         while (true)
@@ -99,14 +100,12 @@ public sealed class EtcdTestCluster : IAsyncDisposable
         }
     }
 
-    /// <summary>
-    /// Stops the leader, as a crash would: the others notice by its silence and elect another one, which takes about a second.
-    /// </summary>
+    /// <summary>Kills the leader; see <see cref="EtcdTestServer.KillAsync"/>.</summary>
     /// <returns>The stopped member. <see cref="EtcdTestServer.RestartAsync"/> starts it again.</returns>
     public async Task<EtcdTestServer> StopLeaderAsync(CancellationToken cancellationToken = default)
     {
         EtcdTestServer leader = await GetLeaderAsync(cancellationToken).ConfigureAwait(false);
-        await leader.StopAsync().ConfigureAwait(false);
+        await leader.KillAsync().ConfigureAwait(false);
         return leader;
     }
 
@@ -126,9 +125,9 @@ public sealed class EtcdTestCluster : IAsyncDisposable
 
     private EtcdTestServer? FindLeader()
     {
-        MemberId[] followed = [.. _members.Select(member => member.Member?.Leader ?? MemberId.None)];
+        MemberId[] followed = [.. _members.Select(member => member.ReachableMember?.Leader ?? MemberId.None)];
         return Array.Find(_members, member =>
-            member.Member is { } running && followed.Count(leader => leader == running.MemberId) > _members.Length / 2);
+            member.ReachableMember is { } running && followed.Count(leader => leader == running.MemberId) > _members.Length / 2);
     }
 
     private string FolderOf(int member) => Path.Combine(_directory, $"member-{member}");
@@ -163,8 +162,9 @@ public sealed class EtcdTestCluster : IAsyncDisposable
     private async Task StartMembersAsync(int[] ports, int[] peerPorts, CancellationToken cancellation)
     {
         string token = Guid.NewGuid().ToString("N");
+        var dials = new PeerDials();
         _members = [.. ports.Select((_, i) => new EtcdTestServer(
-            _options with { DataDirectory = FolderOf(i) }, _certificates, new ClusterPlace(i, peerPorts, token)))];
+            _options with { DataDirectory = FolderOf(i) }, _certificates, new ClusterPlace(i, peerPorts, token, dials)))];
         // If one cannot start, the others would wait for it.
         using var failed = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         Task[] starts = [.. _members.Select((member, i) => member.StartOnAsync(_options.Port != 0 ? _options.Port + i : ports[i], failed.Token))];

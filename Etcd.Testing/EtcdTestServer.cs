@@ -2,6 +2,7 @@ using Etcd.Client;
 using Etcd.Server.Diagnostics;
 using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Primitives;
+using Etcd.Testing.Faults;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 
@@ -61,8 +62,10 @@ public sealed class EtcdTestServer : IAsyncDisposable
     /// <summary>Whether the server is running.</summary>
     public bool IsRunning => _running is not null;
 
-    /// <summary>The member, while the server runs.</summary>
-    internal Server.EtcdMember? Member => _running?.Member;
+    /// <summary>The member, while the server runs and is neither paused nor partitioned.</summary>
+    internal Server.EtcdMember? ReachableMember => _running is { Faults.ReachesPeers: true } running ? running.Member : null;
+
+    private MemberFaults Faults => _running?.Faults ?? throw new InvalidOperationException("The server is not running.");
 
     private ClientAccess Access => new(_options, _certificates, [Url]);
 
@@ -117,20 +120,40 @@ public sealed class EtcdTestServer : IAsyncDisposable
     /// Stops the server, like an outage: connections break and the port is closed. Keys and leases are kept. Does nothing if the server is not
     /// running.
     /// </summary>
-    public async Task StopAsync()
+    public Task StopAsync() => ShutDownAsync(kill: false);
+
+    /// <summary>
+    /// Stops the server like a killed process. Unlike with <see cref="StopAsync"/>, calls in flight get no response. Keys and leases are
+    /// kept. Does nothing if the server is not running.
+    /// </summary>
+    public Task KillAsync() => ShutDownAsync(kill: true);
+
+    /// <summary>
+    /// Makes the server hang like a suspended process: its ports and connections stay open, but it exchanges no data with clients or peers.
+    /// Lasts until <see cref="Resume"/> or a restart.
+    /// </summary>
+    /// <exception cref="InvalidOperationException">The server is not running.</exception>
+    public void Pause() => Faults.AllTraffic.Close();
+
+    /// <summary>Ends a <see cref="Pause"/>, if any. The server then handles the requests that have arrived meanwhile.</summary>
+    public void Resume() => _running?.Faults.AllTraffic.Open();
+
+    /// <summary>
+    /// Cuts this member off from all other members, like a network that drops packets. Clients still reach it. Lasts until
+    /// <see cref="Heal"/> or a restart.
+    /// </summary>
+    /// <exception cref="InvalidOperationException">The server is not running, or has no peers.</exception>
+    public void Partition()
     {
-        await _gate.WaitAsync().ConfigureAwait(false);
-        try
-        {
-            await StopCoreAsync().ConfigureAwait(false);
-        }
-        finally
-        {
-            _gate.Release();
-        }
+        if (_place is not { PeerPorts.Count: > 1 })
+            throw new InvalidOperationException($"The server has no peers. Start an {nameof(EtcdTestCluster)} with several members.");
+        Faults.PeerTraffic.Close();
     }
 
-    /// <summary>Starts the server again after <see cref="StopAsync"/>, with the same port and data.</summary>
+    /// <summary>Ends a <see cref="Partition"/>, if any.</summary>
+    public void Heal() => _running?.Faults.PeerTraffic.Open();
+
+    /// <summary>Starts the server again after <see cref="StopAsync"/> or <see cref="KillAsync"/>, with the same port and data.</summary>
     /// <exception cref="InvalidOperationException">The server is running.</exception>
     public async Task RestartAsync(CancellationToken cancellationToken = default)
     {
@@ -188,6 +211,21 @@ public sealed class EtcdTestServer : IAsyncDisposable
         }
     }
 
+    private async Task ShutDownAsync(bool kill)
+    {
+        await _gate.WaitAsync().ConfigureAwait(false);
+        try
+        {
+            if (kill)
+                _running?.Faults.AllTraffic.Close();
+            await StopCoreAsync().ConfigureAwait(false);
+        }
+        finally
+        {
+            _gate.Release();
+        }
+    }
+
     private Task StopCoreAsync()
     {
         if (_running is not { } running)
@@ -216,7 +254,7 @@ public sealed class EtcdTestServer : IAsyncDisposable
     {
         Port = port;
         _running = await RunningMember.StartAsync(
-            CreateServerOptions(), _place is not null, _options.TimeProvider, _logging, cancellation).ConfigureAwait(false);
+            CreateServerOptions(), _place?.Dials, _options.TimeProvider, _logging, cancellation).ConfigureAwait(false);
     }
 
     private ServerOptions CreateServerOptions()

@@ -4,6 +4,7 @@ using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Io.Os;
 using Etcd.Server.Membership.Bootstrap;
 using Etcd.Server.Peers.Http;
+using Etcd.Testing.Faults;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.Logging;
 
@@ -15,25 +16,31 @@ internal sealed class RunningMember : IAsyncDisposable
     private readonly WebApplication _clients;
     private readonly PeerPort? _peers;
 
-    private RunningMember(EtcdMember member, WebApplication clients, PeerPort? peers)
+    private RunningMember(EtcdMember member, WebApplication clients, PeerPort? peers, MemberFaults faults)
     {
         Member = member;
+        Faults = faults;
         _clients = clients;
         _peers = peers;
     }
 
     public EtcdMember Member { get; }
 
+    public MemberFaults Faults { get; }
+
     /// <summary>Starts a member and returns once it serves requests.</summary>
     /// <param name="options">The flags.</param>
-    /// <param name="hasPeers">Whether the member listens to others.</param>
+    /// <param name="dials">The connections between the cluster's members; null if the member does not listen to others.</param>
     /// <param name="leaseClock">The time by which leases expire and writes are timed; null for the system's.</param>
     /// <param name="logging">Creates its loggers.</param>
     /// <param name="cancellation">Cancels the start.</param>
     /// <exception cref="IOException">A port is in use.</exception>
     public static async Task<RunningMember> StartAsync(
-        ServerOptions options, bool hasPeers, TimeProvider? leaseClock, ILoggerFactory logging, CancellationToken cancellation)
+        ServerOptions options, PeerDials? dials, TimeProvider? leaseClock, ILoggerFactory logging, CancellationToken cancellation)
     {
+        bool hasPeers = dials is not null;
+        var faults = new MemberFaults(dials);
+        options = options with { Faults = faults };
         ListenCheck.EnsureFree(hasPeers ? [.. options.ListenClientUrls, .. options.ListenPeerUrls] : options.ListenClientUrls);
         ILogger log = logging.CreateLogger("Etcd.Server.EtcdMember");
         PeerPort? peers = hasPeers ? new PeerPort(options, logging) : null;
@@ -51,7 +58,7 @@ internal sealed class RunningMember : IAsyncDisposable
                 await peers.ServeAsync((PeerTransport)member.Peers, member.PeerServices, cancellation).ConfigureAwait(false);
 
             await member.Started.WaitAsync(cancellation).ConfigureAwait(false);
-            return new RunningMember(member, clients, peers);
+            return new RunningMember(member, clients, peers, faults);
         }
         catch
         {
@@ -65,13 +72,16 @@ internal sealed class RunningMember : IAsyncDisposable
         }
     }
 
-    /// <summary>Stops the member without handing over its leadership. Releases the folder and the ports whatever fails on the way.</summary>
+    /// <summary>
+    /// Stops the member without handing over its leadership. A paused member sends nothing more, like a killed process. Releases the folder
+    /// and the ports whatever fails on the way.
+    /// </summary>
     public async ValueTask DisposeAsync()
     {
         Member.BeginStop();
         try
         {
-            await _clients.StopAsync().ConfigureAwait(false);
+            await (Faults.IsPaused ? AbortAsync() : _clients.StopAsync()).ConfigureAwait(false);
         }
         finally
         {
@@ -81,5 +91,13 @@ internal sealed class RunningMember : IAsyncDisposable
             if (_peers is not null)
                 await _peers.DisposeAsync().ConfigureAwait(false);
         }
+    }
+
+    // Kestrel closes a port before it resets the connections, so a peer that redials at once is refused.
+    private Task AbortAsync()
+    {
+        var noGrace = new CancellationToken(canceled: true);
+        Member.EndRequests();
+        return Task.WhenAll(_peers?.StopAsync(noGrace) ?? Task.CompletedTask, _clients.StopAsync(noGrace));
     }
 }

@@ -117,6 +117,9 @@ internal static class ClientServer
                 KeepAliveInterval = options.GrpcKeepAliveInterval,
                 KeepAliveTimeout = options.GrpcKeepAliveTimeout,
             });
+            if (options.Faults is { } faults)
+                kestrel.ConfigureEndpointDefaults(listen => listen.Use(next => connection => faults.ServeAsync(next, connection)));
+
             kestrel.ListenAdmitting([.. urls.Select(EtcdEndpoint.From)], tls, also);
         });
         return builder;

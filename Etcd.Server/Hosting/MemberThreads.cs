@@ -48,6 +48,8 @@ internal sealed class MemberThreads : IMemberHost
     /// <inheritdoc/>
     public ICompletions Completions { get; } = new ThreadPoolCompletions();
 
+    private IFaultInjector? Faults { get; init; }
+
     /// <summary>Opens a member's folder and builds the member. Nothing runs before <see cref="EtcdMember.Start"/>.</summary>
     /// <param name="options">The flags.</param>
     /// <param name="files">The disk.</param>
@@ -72,7 +74,10 @@ internal sealed class MemberThreads : IMemberHost
             },
         };
         var host = new MemberThreads(
-            files, clock, log, (self, removed) => new PeerTransport(TransportOptions(options, settings, self, removed), files, clock, log));
+            files, clock, log, (self, removed) => new PeerTransport(TransportOptions(options, settings, self, removed), files, clock, log))
+        {
+            Faults = options.Faults,
+        };
         return new EtcdMember(settings, host, bootstrap ?? ClusterBootstrap.New(options));
     }
 
@@ -122,6 +127,7 @@ internal sealed class MemberThreads : IMemberHost
         LocalAddress = options.LocalAddress,
         Tls = PeerTls.ForClient(options),
         OnRemoved = removed,
+        OnDialed = options.Faults is { } faults ? faults.OnDialed : null,
     };
 
     /// <summary>Migration can take long without any sign of life, and systemd would abort the start after its usual timeout.</summary>
@@ -137,8 +143,11 @@ internal sealed class MemberThreads : IMemberHost
         ServiceManager.Notify(new ServiceState($"EXTEND_TIMEOUT_USEC={90_000_000 + content.Length}"), log);
     }
 
-    private static void Tick(EtcdMember member)
+    private void Tick(EtcdMember member)
     {
+        if (Faults is { IsPaused: true })
+            return;
+
         member.Tick();
         MemoryLoad.Sample();
     }

@@ -43,6 +43,14 @@ internal static class Examples
         return (await own.Kv.GetAsync("greeting"))?.Value.ToString();
     }
 
+    public static async Task PauseTheLeaderAsync(EtcdTestCluster etcd, EtcdClient client)
+    {
+        EtcdTestServer leader = await etcd.GetLeaderAsync();
+        leader.Pause();
+        await client.Kv.PutAsync("greeting", "hello");
+        leader.Resume();
+    }
+
     public static async Task<string?> SignInAsync()
     {
         await using EtcdTestServer etcd = await EtcdTestServer.StartAsync(new() { UseTls = true, RootPassword = "secret" });

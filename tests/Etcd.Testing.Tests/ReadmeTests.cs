@@ -10,7 +10,7 @@ public sealed class ReadmeTests
 
     [Fact]
     public void Every_code_block_is_an_example_that_compiles() =>
-        ReadmeExamples.AssertCompiled("Etcd.Testing/README.md", "tests/Etcd.Testing.Tests/Examples.cs", 5);
+        ReadmeExamples.AssertCompiled("Etcd.Testing/README.md", "tests/Etcd.Testing.Tests/Examples.cs", 6);
 
     [Fact]
     public async Task The_first_example_writes_to_a_real_member() => Assert.Equal("hello", await Examples.GreetAsync());
@@ -20,6 +20,17 @@ public sealed class ReadmeTests
 
     [Fact]
     public async Task A_cluster_survives_the_loss_of_its_leader() => Assert.Equal("hello", await Examples.LoseTheLeaderAsync());
+
+    [Fact]
+    public async Task A_put_is_applied_once_although_the_leader_hangs()
+    {
+        await using EtcdTestCluster etcd = await EtcdTestCluster.StartAsync(cancellationToken: Cancel);
+        await using EtcdClient client = etcd.CreateClient();
+
+        await Examples.PauseTheLeaderAsync(etcd, client);
+
+        Assert.Equal(1, (await client.Kv.GetAsync("greeting", null, Cancel))?.Version);
+    }
 
     [Fact]
     public async Task A_user_signs_in_over_TLS() => Assert.Equal("new", await Examples.SignInAsync());

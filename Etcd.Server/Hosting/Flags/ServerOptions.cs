@@ -201,6 +201,9 @@ internal sealed record ServerOptions
     /// <summary>Whether to skip syncs to disk (--unsafe-no-fsync). A machine crash then loses data.</summary>
     public bool UnsafeNoFsync { get; init; }
 
+    /// <summary>Set by Etcd.Testing only; there is no flag for it.</summary>
+    public IFaultInjector? Faults { get; init; }
+
     /// <summary>Whether a member with data starts a new cluster without the others (--force-new-cluster), if their data is lost.</summary>
     public bool ForceNewCluster { get; init; }
 

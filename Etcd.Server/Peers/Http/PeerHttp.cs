@@ -46,6 +46,9 @@ internal sealed class PeerHttp : IDisposable
     /// <summary>Marks a request on <see cref="Streams"/> that must see a refused connection at once, on Windows too.</summary>
     public static HttpRequestOptionsKey<bool> FailsFast { get; } = new(nameof(FailsFast));
 
+    /// <summary>Called for each new connection, before anything is sent on it.</summary>
+    public Action<Socket>? OnDialed { get; init; }
+
     /// <summary>Sends requests for streams, each on a <see cref="BlockingConnection"/>.</summary>
     public HttpMessageInvoker Streams => Newest().Streams;
 
@@ -142,6 +145,7 @@ internal sealed class PeerHttp : IDisposable
             : await ResolveAsync(host, context.DnsEndPoint.Port, cancellation);
         bool failsFast = context.InitialRequestMessage.Options.TryGetValue(FailsFast, out bool isSet) && isSet;
         NetworkStream connection = await DialAsync(target, addresses, blocks, failsFast, cancellation);
+        OnDialed?.Invoke(connection.Socket);
         return context.InitialRequestMessage.RequestUri?.Scheme == Uri.UriSchemeHttps
             ? await _tls.StartAsync(connection, host, (path is null ? connection.Socket.RemoteEndPoint! : target).ToString()!, cancellation)
             : connection;

@@ -41,7 +41,7 @@ internal sealed class PeerTransport : IPeerConnections, IPeerDirectory
         _options = options;
         _clock = clock;
         _log = log;
-        _http = new PeerHttp(options.DialTimeout, options.Tls, options.LocalAddress, options.LookUp);
+        _http = new PeerHttp(options.DialTimeout, options.Tls, options.LocalAddress, options.LookUp) { OnDialed = options.OnDialed };
         Snapshots = new SnapshotFolder(files, options.SnapshotFolder);
         Calls = new PeerCalls(_http, options.Identity);
     }

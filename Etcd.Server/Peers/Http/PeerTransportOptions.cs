@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Security;
+using System.Net.Sockets;
 using Etcd.Server.Primitives;
 using Etcd.Server.Tls;
 
@@ -48,6 +49,9 @@ internal sealed record PeerTransportOptions
     /// Called when another member reports that this one was removed permanently, and must stop. Any thread; may be called repeatedly.
     /// </summary>
     public Action OnRemoved { get; init; } = static () => { };
+
+    /// <inheritdoc cref="PeerHttp.OnDialed"/>
+    public Action<Socket>? OnDialed { get; init; }
 
     private TimeSpan Longer(TimeSpan given) => given > StreamTimeout ? given : StreamTimeout;
 }
