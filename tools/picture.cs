@@ -1,7 +1,8 @@
 #:package Microsoft.Playwright
 #:property PublishAot=false
 
-// Makes the README's picture, the shop's page after the leader was killed, and those of the dashboard and of the page of keys. It needs Chromium on the PATH.
+// Makes the README's picture, the shop's page after one leader was frozen and the next one killed, and those of the dashboard and of the
+// key browser. It needs Chromium on the PATH.
 //   dotnet run --project AppHost                     in one terminal, and in another one:
 //   dotnet run tools/picture.cs SHOP DASHBOARD KEYS  with the addresses that the AppHost prints
 
@@ -13,8 +14,10 @@ if (args is not [var shop, var dashboard, var keys])
     return 2;
 }
 
-var before = TimeSpan.FromSeconds(38);
-var after = TimeSpan.FromSeconds(16);
+// The chart shows one minute, so the warm-up has scrolled out of it by the end.
+var before = TimeSpan.FromSeconds(45);
+var between = TimeSpan.FromSeconds(24);
+var after = TimeSpan.FromSeconds(20);
 string chromium = Environment.GetEnvironmentVariable("PATH")!.Split(Path.PathSeparator).Select(folder => Path.Combine(folder, "chromium")).First(File.Exists);
 
 using IPlaywright playwright = await Playwright.CreateAsync();
@@ -33,9 +36,12 @@ IPage dark = await OpenAsync(shop, ColorScheme.Dark);
 
 await light.ClickAsync("#load[aria-pressed=false]");
 await Task.Delay(before);
+await light.ClickAsync("#freeze");
+await Task.Delay(between);
 await light.ClickAsync("#kill");
 await Task.Delay(after);
 await light.Mouse.MoveAsync(0, 0);
+Console.WriteLine(string.Join('\n', await light.Locator("#faults span").AllTextContentsAsync()));
 await SaveAsync(light, "shop");
 await SaveAsync(dark, "shop-dark");
 await light.ClickAsync("#load[aria-pressed=true]");

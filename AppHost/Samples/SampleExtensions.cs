@@ -17,7 +17,7 @@ internal static class SampleExtensions
             .WithIconName("BuildingShop")
             .WithServer()
             .WithUrlForEndpoint("http", url => url.DisplayText = "page")
-            .WithMemberKiller(cluster);
+            .WithMemberFaults(cluster);
         PlainUrls.Use(shop.Resource);
 
         for (int i = 0; i < Instances; i++)

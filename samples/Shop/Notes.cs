@@ -12,7 +12,6 @@ internal sealed class Notes
     private readonly Queue<Note> _notes = new();
     private string? _leader;
     private string? _scheduler;
-    private DateTimeOffset _ledUntil;
 
     /// <summary>The last few, the newest first.</summary>
     public Note[] Newest
@@ -26,16 +25,15 @@ internal sealed class Notes
 
     public void Killed(string member) => Add($"{member} was killed");
 
+    public void Frozen(string member) => Add($"{member} was frozen");
+
     /// <summary>Notes what has changed since the last call.</summary>
     public void Add(string? leader, string? scheduler)
     {
-        DateTimeOffset now = DateTimeOffset.Now;
-        if (leader is not null)
+        if (leader is not null && leader != _leader)
         {
-            if (leader != _leader)
-                Add(_leader is null ? $"{leader} leads" : $"{leader} took over from {_leader} after {(now - _ledUntil).TotalSeconds:0.0} s");
-
-            (_leader, _ledUntil) = (leader, now);
+            Add(_leader is null ? $"{leader} leads" : $"{leader} took over from {_leader}");
+            _leader = leader;
         }
 
         if (scheduler is not null && scheduler != _scheduler)

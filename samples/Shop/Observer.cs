@@ -15,7 +15,7 @@ internal sealed class Observer(
     private static readonly TimeSpan s_interval = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan s_membersInterval = TimeSpan.FromSeconds(5);
 
-    // The AppHost kills a member on request. Null without the AppHost.
+    // The AppHost kills or freezes a member on request. Null without the AppHost.
     private readonly string? _control = configuration["Cluster:Control"];
 
     private readonly Notes _notes = new();
@@ -41,15 +41,22 @@ internal sealed class Observer(
     /// <summary>Kills the process of the member that leads. Returns false if none does.</summary>
     public async Task<bool> KillLeaderAsync(CancellationToken cancellationToken)
     {
-        if (_control is null || _members.FirstOrDefault(m => m.Now.Role == Member.Leads) is not { } leader)
+        if (await InjectFaultAsync(HttpMethod.Delete, cancellationToken) is not { } leader)
             return false;
 
-        using var http = new HttpClient();
-        using HttpResponseMessage answer = await http.DeleteAsync($"{_control}/{leader.Now.Name}", cancellationToken);
-        if (answer.IsSuccessStatusCode)
-            _notes.Killed(leader.Now.Name);
+        _notes.Killed(leader.Now.Name);
+        return true;
+    }
 
-        return answer.IsSuccessStatusCode;
+    /// <summary>Suspends the leader's process for a few seconds. Returns false if there is no leader, or a member is still frozen.</summary>
+    public async Task<bool> FreezeLeaderAsync(CancellationToken cancellationToken)
+    {
+        if (await InjectFaultAsync(HttpMethod.Put, cancellationToken) is not { } leader)
+            return false;
+
+        leader.MarkFrozen();
+        _notes.Frozen(leader.Now.Name);
+        return true;
     }
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
@@ -78,6 +85,18 @@ internal sealed class Observer(
             }
         }
         while (await timer.WaitForNextTickAsync(stoppingToken));
+    }
+
+    /// <summary>Asks the AppHost for a fault of the leader. Returns the affected member, if any.</summary>
+    private async Task<Probe?> InjectFaultAsync(HttpMethod fault, CancellationToken cancellationToken)
+    {
+        if (_control is null || _members.FirstOrDefault(m => m.Now.Role == Member.Leads) is not { } leader)
+            return null;
+
+        using var http = new HttpClient();
+        using var request = new HttpRequestMessage(fault, $"{_control}/{leader.Now.Name}");
+        using HttpResponseMessage response = await http.SendAsync(request, cancellationToken);
+        return response.IsSuccessStatusCode ? leader : null;
     }
 
     private async ValueTask ListMembersAsync(CancellationToken cancellationToken)

@@ -21,6 +21,7 @@ internal sealed record Member(string Name, string Role, long Revision, string Pr
     public const string Follows = "follows";
     public const string HasNoLeader = "votes";
     public const string IsGone = "gone";
+    public const string IsFrozen = "frozen";
 }
 
 /// <param name="Placed">The number of orders since the start.</param>

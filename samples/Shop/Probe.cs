@@ -9,10 +9,15 @@ internal sealed class Probe(IEtcdClient etcd, EtcdMember member)
     private static readonly EtcdCallOptions s_patience = new() { Timeout = TimeSpan.FromSeconds(2) };
 
     private Task _asking = Task.CompletedTask;
+    private Member _last = new(member.Name, Member.HasNoLeader, 0, "");
+    private volatile bool _isFrozen;
 
     public ulong Id => member.Id;
 
-    public Member Now { get; private set; } = new(member.Name, Member.HasNoLeader, 0, "");
+    public Member Now => _isFrozen ? _last with { Role = Member.IsFrozen } : _last;
+
+    /// <summary>Shows the member as frozen until it responds again. A probe alone would only notice after its timeout.</summary>
+    public void MarkFrozen() => _isFrozen = true;
 
     /// <summary>Asks, unless it has not answered the last time yet.</summary>
     public void Ask(CancellationToken cancellationToken)
@@ -23,15 +28,20 @@ internal sealed class Probe(IEtcdClient etcd, EtcdMember member)
 
     private async Task AskAsync(CancellationToken cancellationToken)
     {
+        bool wasFrozen = _isFrozen;
         try
         {
             EtcdMemberStatus status = await etcd.Maintenance.GetStatusAsync(member.ClientUrls[0], s_patience, cancellationToken);
             string role = status.Leader == 0 ? Member.HasNoLeader : status.Leader == member.Id ? Member.Leads : Member.Follows;
-            Now = new Member(member.Name, role, status.Header.Revision, string.Join(", ", status.Errors));
+
+            // Right after a freeze, the old leader may still claim to lead.
+            _last = new Member(member.Name, wasFrozen ? Member.Follows : role, status.Header.Revision, string.Join(", ", status.Errors));
+            if (wasFrozen)
+                _isFrozen = false;
         }
         catch (EtcdException)
         {
-            Now = Now with { Role = Member.IsGone };
+            _last = _last with { Role = Member.IsGone };
         }
         catch (OperationCanceledException)
         {

@@ -49,4 +49,8 @@ app.MapDelete("/load", (Customers customers) => customers.Rest());
 app.MapDelete("/leader", async Task<IResult> (Observer observer, CancellationToken aborted) =>
     await observer.KillLeaderAsync(aborted) ? Results.NoContent() : Results.Conflict());
 
+// The AppHost suspends the process for a few seconds.
+app.MapPut("/leader/frozen", async Task<IResult> (Observer observer, CancellationToken aborted) =>
+    await observer.FreezeLeaderAsync(aborted) ? Results.NoContent() : Results.Conflict());
+
 app.Run();

@@ -47,7 +47,7 @@ internal static class MemberCommands
                     return $"{it.Name} is removed; {it.Parent.Name} has {it.Parent.Members.Count} left";
                 },
                 Buttons.IsSettled);
-        return MemberProcess.CanPause ? member.WithPauseCommands() : member;
+        return member.WithPauseCommands();
     }
 
     private static IResourceBuilder<EtcdMemberResource> WithPauseCommands(this IResourceBuilder<EtcdMemberResource> member)

@@ -1,10 +1,7 @@
-using System.Runtime.InteropServices;
-
 namespace Aspire.Hosting.Run;
 
 /// <summary>
-/// Suspends a member's process and lets it go on. A suspended process keeps its connections and answers nothing, like a machine that hangs. Windows
-/// has no signals for that.
+/// Suspends a member's process and lets it go on. A suspended process keeps its connections and answers nothing, like a machine that hangs.
 /// </summary>
 internal static class MemberProcess
 {
@@ -13,27 +10,32 @@ internal static class MemberProcess
 
     private const string PidProperty = "executable.pid";
 
-    // The numbers differ between the systems.
-    private static readonly int Stop = OperatingSystem.IsMacOS() ? 17 : 19;
-    private static readonly int Continue = OperatingSystem.IsMacOS() ? 19 : 18;
-
-    public static bool CanPause => OperatingSystem.IsLinux() || OperatingSystem.IsMacOS();
+    // A process that is suspended twice would stay so on Windows.
+    private static readonly Lock Gate = new();
 
     /// <exception cref="DistributedApplicationException">It has no process.</exception>
     public static async Task PauseAsync(EtcdMemberResource member, ResourceNotificationService notifications)
     {
-        if (!Signal(member, notifications, Stop))
-            throw new DistributedApplicationException($"{member.Name} has no process that could be paused.");
+        lock (Gate)
+        {
+            if (!member.IsPaused && !Apply(member, notifications, ProcessSuspension.TrySuspend))
+                throw new DistributedApplicationException($"{member.Name} has no process that could be paused.");
 
-        member.IsPaused = true;
+            member.IsPaused = true;
+        }
+
         await ShowAsync(member, notifications);
     }
 
     /// <summary>Lets it go on. Does nothing if its process is gone.</summary>
     public static async Task ResumeAsync(EtcdMemberResource member, ResourceNotificationService notifications)
     {
-        Signal(member, notifications, Continue);
-        member.IsPaused = false;
+        lock (Gate)
+        {
+            Apply(member, notifications, ProcessSuspension.TryResume);
+            member.IsPaused = false;
+        }
+
         await ShowAsync(member, notifications);
     }
 
@@ -51,12 +53,8 @@ internal static class MemberProcess
         !KnownResourceStates.TerminalStates.Contains(member.State?.Text)
         && member.Properties.FirstOrDefault(static p => p.Name == PidProperty)?.Value is int process and > 1 ? process : null;
 
-    private static bool Signal(EtcdMemberResource member, ResourceNotificationService notifications, int signal) =>
+    private static bool Apply(EtcdMemberResource member, ResourceNotificationService notifications, Func<int, bool> change) =>
         notifications.TryGetCurrentState(member.Name, out ResourceEvent? now)
         && IdOf(now.Snapshot) is { } process
-        && Kill(process, signal) == 0;
-
-    [DllImport("libc", EntryPoint = "kill")]
-    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
-    private static extern int Kill(int process, int signal);
+        && change(process);
 }

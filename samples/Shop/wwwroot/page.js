@@ -1,14 +1,16 @@
 const length = 120; // half seconds
 const latencyMax = 4; // 10 s, as a power of ten of milliseconds
-const roles = { leads: 'leads', follows: 'follows', votes: 'has no leader', gone: 'is down' };
+const roles = { leads: 'leads', follows: 'follows', votes: 'has no leader', gone: 'is down', frozen: 'is frozen' };
+const faultVerbs = { gone: 'dies', frozen: 'freezes' };
+const aftermath = 24; // half seconds in which a slow order is attributed to a fault
 const $ = id => document.getElementById(id);
 const format = new Intl.NumberFormat('en', { maximumFractionDigits: 0 }).format;
 
 function show(state) {
   const { orders, moments, members } = state;
   const start = length - moments.length;
-  const deaths = deathsOf(moments).map(([i, name]) => ({ x: start + i, name }));
-  const killed = `<path class="killed" d="${deaths.map(({ x }) => `M${x} 0V100`).join('')}"/>`;
+  const faults = faultsOf(moments).map(fault => ({ ...fault, x: start + fault.at }));
+  const killed = `<path class="killed" d="${faults.map(({ x }) => `M${x} 0V100`).join('')}"/>`;
 
   $('placed').textContent = format(orders.placed);
   for (const name of ['lost', 'doubled']) {
@@ -21,10 +23,12 @@ function show(state) {
   $('median').textContent = format(Math.max(1, orders.median));
   $('slowest').textContent = `99 % within ${format(Math.max(1, orders.slowest))} ms`;
   const most = Math.max(10, ...moments.map(m => m.orders));
-  $('orders').innerHTML = bars(moments, start, m => m.orders / most * 80) + killed;
-  $('deaths').replaceChildren(...deaths.map(({ x, name }) => {
+  $('orders').innerHTML = bars(moments, start, m => m.orders / most * 70) + killed;
+  $('faults').replaceChildren(...faults.map(({ x, at, text }, i) => {
+    // The probes report a fault up to a second late.
+    const affected = moments.slice(Math.max(0, at - 2), Math.min(at + aftermath, faults[i + 1]?.at ?? length));
     const label = document.createElement('span');
-    label.textContent = `${name} dies`;
+    label.textContent = `${text}\nslowest order: ${format(Math.max(...affected.map(m => m.longest)))} ms`;
     label.style = x < length * .8 ? `left: ${x / length * 100}%` : `right: ${100 - x / length * 100}%`;
     return label;
   }));
@@ -34,7 +38,7 @@ function show(state) {
     $('members').lastElementChild.remove();
   members.forEach((member, i) => {
     const row = $('members').children[i] ?? $('members').appendChild($('member').content.firstElementChild.cloneNode(true));
-    row.classList.toggle('bad', member.role === 'gone' || member.problem !== '');
+    row.classList.toggle('bad', member.role in faultVerbs || member.problem !== '');
     row.querySelector('h2').textContent = member.name;
     row.querySelector('b').textContent = roles[member.role];
     row.querySelector('small').textContent = member.problem || `revision ${format(member.revision)}`;
@@ -47,6 +51,7 @@ function show(state) {
 
   $('load').setAttribute('aria-pressed', state.isHurried);
   $('kill').disabled = !state.canKill;
+  $('freeze').disabled = !state.canKill || members.some(member => member.role === 'frozen');
   tell(state.notes[0]?.text ?? '');
   $('notes').replaceChildren(...state.notes.map(note => {
     const item = $('note').content.firstElementChild.cloneNode(true);
@@ -89,10 +94,10 @@ function lane(moments, start, role, identity = role) {
   return drawn;
 }
 
-// The moments at which a leader was gone, with its name.
-const deathsOf = moments => moments.flatMap((m, i) => Object.entries(m.roles)
-  .filter(([name, role]) => role === 'gone' && moments[i - 1]?.roles[name] === 'leads')
-  .map(([name]) => [i, name]));
+// The moments at which a leader died or froze.
+const faultsOf = moments => moments.flatMap((m, i) => Object.entries(m.roles)
+  .filter(([name, role]) => role in faultVerbs && moments[i - 1]?.roles[name] === 'leads')
+  .map(([name, role]) => ({ at: i, text: `${name} ${faultVerbs[role]}` })));
 
 // A colour's name as #rrggbb, which is all that the browser's colour field takes.
 function hex(color) {
@@ -106,6 +111,7 @@ const send = (method, address, value) =>
 
 $('load').onclick = () => send($('load').ariaPressed === 'true' ? 'DELETE' : 'PUT', 'load');
 $('kill').onclick = () => send('DELETE', 'leader');
+$('freeze').onclick = () => send('PUT', 'leader/frozen');
 $('settings').onsubmit = e => e.preventDefault();
 $('settings').onchange = e => e.target.checkValidity() && send('PUT', `settings/${e.target.name}`, e.target.value);
 

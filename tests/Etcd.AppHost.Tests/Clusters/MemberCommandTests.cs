@@ -92,7 +92,6 @@ public sealed class MemberCommandTests(RunningClusters clusters)
     [Fact]
     public async Task The_cluster_serves_while_its_leader_hangs()
     {
-        Assert.SkipWhen(OperatingSystem.IsWindows(), "Windows cannot suspend a process.");
         await RunAsync("store-0", "lead");
 
         Assert.Equal("store-0 is paused", await RunAsync("store-0", "pause"));
@@ -116,7 +115,6 @@ public sealed class MemberCommandTests(RunningClusters clusters)
     [Fact]
     public async Task A_paused_member_can_be_stopped()
     {
-        Assert.SkipWhen(OperatingSystem.IsWindows(), "Windows cannot suspend a process.");
         await RunAsync("store-2", "pause");
 
         await RunAsync("store-2", KnownResourceCommands.StopCommand);

@@ -90,6 +90,27 @@ public sealed class SampleTests
         AssertNoneLostOrDoubled(await StateAsync(shop, s => Placed(s) > shipped));
     }
 
+    [Fact]
+    [Trait("Category", "Slow")]
+    public async Task A_frozen_leader_is_replaced_and_resumes_even_without_the_shop()
+    {
+        int port = FreePorts.TakeRow(6);
+        await using var run = AppHostRun.StartWithSamples(AppHostRun.NewCluster(), port);
+        using HttpClient shop = await ShopAsync(run);
+        await StateAsync(shop, s => AllServe(s) && Leader(s) is not null && Placed(s) > 0);
+
+        Assert.Equal(HttpStatusCode.NoContent, (await shop.PutAsync("/leader/frozen", null, Cancel)).StatusCode);
+        JsonElement replaced = await StateAsync(shop, s => MemberThat("frozen", s) is not null && Leader(s) is not null);
+        Assert.Equal(HttpStatusCode.Conflict, (await shop.PutAsync("/leader/frozen", null, Cancel)).StatusCode);
+        AssertNoneLostOrDoubled(await StateAsync(shop, s => AllServe(s) && Placed(s) > Placed(replaced)));
+
+        Assert.Equal(HttpStatusCode.NoContent, (await shop.PutAsync("/leader/frozen", null, Cancel)).StatusCode);
+        string name = MemberThat("frozen", await StateAsync(shop, s => MemberThat("frozen", s) is not null))!;
+        await run.TypeAsync("stop shop");
+        await using var client = new EtcdClient($"http://localhost:{port + (2 * (name[^1] - '0'))}");
+        await client.Kv.GetAsync("shipped", new() { Timeout = CapturedProcess.Patience }, Cancel);
+    }
+
     /// <param name="dies">Whether the leader is killed, so that it cannot give the leadership up; else it is stopped.</param>
     [Theory]
     [Trait("Category", "Slow")]

@@ -11,27 +11,34 @@ using Microsoft.Extensions.Hosting;
 namespace AppHost.Samples;
 
 /// <summary>
-/// Kills the process of a member: a command in the dashboard, and a button on the shop's page. The shop asks for it at an address of this machine
-/// that nobody else is told.
+/// Kills or freezes a member's process for the buttons on the shop's page. Listens on a secret loopback URL that only the shop is given.
 /// </summary>
-internal sealed class MemberKiller : IHostedService
+internal sealed class MemberFaults : IHostedService
 {
-    public const string Command = "kill";
+    public const string KillCommand = "kill";
+
+    private static readonly TimeSpan FreezeDuration = TimeSpan.FromSeconds(8);
 
     private readonly WebApplication _server;
     private readonly string _secret = RandomNumberGenerator.GetHexString(32, lowercase: true);
+    private readonly ResourceCommandService _commands;
+    private readonly CancellationToken _stopping;
+    private bool _isFreezing;
 
-    public MemberKiller(ResourceCommandService commands)
+    public MemberFaults(ResourceCommandService commands, IHostApplicationLifetime lifetime)
     {
+        _commands = commands;
+        _stopping = lifetime.ApplicationStopping;
         WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new());
         builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel => kestrel.Listen(IPAddress.Loopback, 0));
         builder.Services.AddRoutingCore();
         _server = builder.Build();
         _server.MapDelete($"/{_secret}/{{member}}", async (string member, CancellationToken aborted) =>
-            (await commands.ExecuteCommandAsync(member, Command, aborted)).Success ? Results.NoContent() : Results.Conflict());
+            (await commands.ExecuteCommandAsync(member, KillCommand, aborted)).Success ? Results.NoContent() : Results.Conflict());
+        _server.MapPut($"/{_secret}/{{member}}", async (string member) => await FreezeAsync(member) ? Results.NoContent() : Results.Conflict());
     }
 
-    /// <summary>A DELETE of a member's name below this address kills its process.</summary>
+    /// <summary>A DELETE of a member's name below this address kills its process; a PUT freezes it for a few seconds.</summary>
     public string Address => $"{_server.Urls.Single()}/{_secret}";
 
     public Task StartAsync(CancellationToken cancellationToken) => _server.StartAsync(cancellationToken);
@@ -41,28 +48,50 @@ internal sealed class MemberKiller : IHostedService
         await _server.StopAsync(cancellationToken);
         await _server.DisposeAsync();
     }
+
+    // Not tied to the request, so that the member resumes even if the shop dies.
+    private async Task<bool> FreezeAsync(string member)
+    {
+        // A second frozen member would cost the quorum.
+        if (Interlocked.Exchange(ref _isFreezing, true))
+            return false;
+
+        bool frozen = (await _commands.ExecuteCommandAsync(member, "pause", CancellationToken.None)).Success;
+        if (frozen)
+            _ = ResumeLaterAsync(member);
+        else
+            Volatile.Write(ref _isFreezing, false);
+        return frozen;
+    }
+
+    private async Task ResumeLaterAsync(string member)
+    {
+        await Task.Delay(FreezeDuration, _stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await _commands.ExecuteCommandAsync(member, "resume", CancellationToken.None);
+        Volatile.Write(ref _isFreezing, false);
+    }
 }
 
-internal static class MemberKillerExtensions
+internal static class MemberFaultsExtensions
 {
     /// <summary>Gives the members their command, and the resource the address to ask for it.</summary>
-    public static IResourceBuilder<ProjectResource> WithMemberKiller(this IResourceBuilder<ProjectResource> resource, IResourceBuilder<EtcdClusterResource> cluster)
+    public static IResourceBuilder<ProjectResource> WithMemberFaults(this IResourceBuilder<ProjectResource> resource, IResourceBuilder<EtcdClusterResource> cluster)
     {
         IServiceCollection services = resource.ApplicationBuilder.Services;
-        services.AddSingleton<MemberKiller>();
+        services.AddSingleton<MemberFaults>();
         // In front of Aspire's orchestrator, which asks for the address when it starts the resource.
-        services.Insert(0, ServiceDescriptor.Singleton<IHostedService>(static s => s.GetRequiredService<MemberKiller>()));
+        services.Insert(0, ServiceDescriptor.Singleton<IHostedService>(static s => s.GetRequiredService<MemberFaults>()));
         foreach (EtcdMemberResource member in cluster.Resource.Members)
         {
             resource.ApplicationBuilder.CreateResourceBuilder(member).WithCommand(
-                MemberKiller.Command,
+                MemberFaults.KillCommand,
                 "Kill the process",
                 context => Task.FromResult(Kill(context)),
                 new CommandOptions { IconName = "Skull", ConfirmationMessage = "Kill the process? It is started again.", UpdateState = IfRunning });
         }
 
         return resource.WithEnvironment(static context =>
-            context.EnvironmentVariables["Cluster__Control"] = context.ExecutionContext.Services.GetRequiredService<MemberKiller>().Address);
+            context.EnvironmentVariables["Cluster__Control"] = context.ExecutionContext.Services.GetRequiredService<MemberFaults>().Address);
     }
 
     /// <summary>

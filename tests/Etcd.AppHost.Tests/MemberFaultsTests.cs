@@ -4,7 +4,7 @@ using Aspire.Hosting.Run;
 namespace Etcd.AppHost.Tests;
 
 /// <summary>Goal: the commands that kill or pause a member hit no other process.</summary>
-public sealed class MemberKillerTests
+public sealed class MemberFaultsTests
 {
     [Theory]
     [InlineData("Running", 4711, 4711)]
@@ -18,7 +18,7 @@ public sealed class MemberKillerTests
     {
         var member = new CustomResourceSnapshot { ResourceType = "Executable", State = state, Properties = [new("executable.pid", shown)] };
 
-        Assert.Equal(expected, MemberKillerExtensions.ProcessIdOf(member));
+        Assert.Equal(expected, MemberFaultsExtensions.ProcessIdOf(member));
         Assert.Equal(expected, MemberProcess.IdOf(member));
     }
 }
