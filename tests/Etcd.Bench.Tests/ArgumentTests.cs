@@ -31,7 +31,7 @@ public sealed class ArgumentTests
     public void A_comparison_has_the_workloads_of_etcds_benchmark()
     {
         Assert.Equal(
-            ["put", "range", "put-fixed", "range-fixed", "txn-put", "txn-mixed", "lease-keepalive", "stm"],
+            ["put", "range", "put-fixed", "range-fixed", "txn-put", "txn-mixed", "lease-keepalive", "stm", "sdk-put"],
             Compare("--clients", "7").Cells.Select(cell => Values.NameOf(cell.Workload) + (cell.FixedLoad ? "-fixed" : "")));
         Assert.Equal([new Cell(WorkloadKind.TxnPut, 7, false)], Compare("--clients", "7,7", "--workloads", "txn-put").Cells);
         Assert.Equal(WorkloadKind.LeaseKeepalive, LoadCommand.Read(Typed(LoadCommand.Create(), "--workload", "lease-keepalive")).Workload);

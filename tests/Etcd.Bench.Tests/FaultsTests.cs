@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Etcd.Bench.Compare;
 using Etcd.Bench.Faults;
+using Etcd.Bench.Faults.Application;
 using Etcd.Bench.Faults.Clients;
 using Etcd.Bench.Faults.Scenarios;
 
@@ -112,11 +113,31 @@ public sealed class FaultsTests
 
     [Theory]
     [InlineData("--jobs 1 --keep-logs", "RESULTS-faults.md")]
+    [InlineData("--application", "RESULTS-application.md")]
+    [InlineData("--application --kills 1", null)]
     [InlineData("--faults kill", null)]
     [InlineData("--members 3", null)]
     [InlineData("--ours-only --markdown x.md", "x.md")]
     public void A_narrowed_run_leaves_the_results_file_alone(string arguments, string? file) =>
         Assert.Equal(file, Path.GetFileName(Read(arguments).MarkdownPath));
+
+    [Theory]
+    [InlineData("--application --members 5")]
+    [InlineData("--kills 3")]
+    public void An_option_of_the_other_measurement_is_refused(string arguments) => Assert.Single(FaultsCommand.Create().Parse(arguments).Errors);
+
+    [Fact]
+    public void Harm_to_the_application_is_reported_for_both_servers_and_fails_only_ours()
+    {
+        RequestFigures hung = Quick with { Failed = 2, LongestGap = TimeSpan.FromSeconds(1) };
+        var sdk = new SdkFigures(Quick, Quick, hung, TimeSpan.Zero, TimeSpan.Zero, LostLocks: 1);
+        var etcd = new ApplicationFigures("kill", new Side("etcd", ""), sdk, [hung, Quick, hung], null);
+        ApplicationFigures ours = etcd with { Side = new Side(Side.Ours, ""), Forwarded = [Quick, Quick, hung] };
+
+        Assert.Contains("| 1000 (50 to 1000) | 50 (50 to 1000) |", ApplicationReport.Table([etcd, ours]), StringComparison.Ordinal);
+        Assert.Empty(etcd.Violations());
+        Assert.Equal(["failed SDK calls: 2", "failed puts through followers: 2", "lost locks: 1"], ours.Violations());
+    }
 
     private static long At(int seconds) => seconds * Stopwatch.Frequency;
 

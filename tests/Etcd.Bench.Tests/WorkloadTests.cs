@@ -5,6 +5,7 @@ using Etcd.Bench.Load;
 using Etcd.Protocol.Etcdserverpb;
 using Etcd.Protocol.Mvccpb;
 using Google.Protobuf;
+using Once = Etcd.Protocol.Oncepb;
 
 namespace Etcd.Bench.Tests;
 
@@ -115,6 +116,28 @@ public sealed class WorkloadTests
             Assert.Equal(("00000042", revision), (unchanged.Key.ToStringUtf8(), unchanged.ModRevision));
             Assert.Equal("00000042", Assert.Single(txn.Success).RequestPut.Key.ToStringUtf8());
             Assert.Equal(!succeeds, Answer(workload, call, new TxnResponse { Header = new() { Revision = 1 }, Succeeded = succeeds }));
+        }
+    }
+
+    [Fact]
+    public void Each_retryable_put_has_a_new_id_and_the_latest_position()
+    {
+        var workload = new RetryablePutWorkload(Options, new() { Index = 5, Revision = 3 });
+        var call = new ClientCall(null!, workload.CreateMessages()) { Answer = new ByteBuffer(64) };
+        var later = new Once.LogPosition { Index = 70_000, Revision = 300 };
+
+        Once.WriteRequest first = Next();
+        Assert.False(Answer(workload, call, new Once.WriteResponse { Position = later, Put = new() }));
+        Once.WriteRequest second = Next();
+
+        Assert.Equal((5UL, 3L), (first.Since.Index, first.Since.Revision));
+        Assert.Equal((later, 16, "00000042"), (second.Since, second.Id.Length, second.Put.Key.ToStringUtf8()));
+        Assert.NotEqual(first.Id, second.Id);
+
+        Once.WriteRequest Next()
+        {
+            workload.Begin(call, 42);
+            return Once.WriteRequest.Parser.ParseFrom(call.Message.AsSpan(5));
         }
     }
 

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using Etcd.Bench.Compare;
 using Etcd.Bench.Faults;
+using Etcd.Bench.Faults.Application;
 using Etcd.Bench.Faults.Injection;
 using Etcd.Bench.Options;
 
@@ -16,36 +17,55 @@ internal static class FaultsCommand
     private static readonly Option<int> Jobs =
         Values.Whole("--jobs", "clusters that run concurrently; CPU-heavy faults always run alone", Environment.ProcessorCount);
     private static readonly Option<bool> KeepLogs = new("--keep-logs") { Description = "keep the members' logs even if all runs pass" };
-    private static readonly Option<string> Markdown = CommandOptions.Markdown("by default tools/bench/RESULTS-faults.md if nothing is narrowed");
+    private static readonly Option<bool> Application =
+        new("--application") { Description = "instead, measure what an application sees when the leader is lost; needs no root" };
+    private static readonly Option<int> Kills = Values.Whole("--kills", "with --application: leader kills; twice as many transfers follow", 9);
+    private static readonly Option<int> PauseSeconds = Values.Whole("--pause-seconds", "with --application: how long the leader hangs", 40);
+    private static readonly Option<string> Markdown =
+        CommandOptions.Markdown("by default RESULTS-faults.md or RESULTS-application.md in tools/bench if nothing is narrowed");
 
     public static Command Create()
     {
         var command = new Command(
             "faults", "Injects disk, network and process faults, and reports latency, failures and lost leases per member. Needs root.")
         {
-            Names, Sizes, Jobs, KeepLogs, Markdown,
+            Names, Sizes, Jobs, Application, Kills, PauseSeconds, KeepLogs, Markdown,
         };
         command.AddSides();
+        command.Validators.Add(result =>
+        {
+            bool application = result.GetValue(Application);
+            Option[] unused = application ? [Names, Sizes, Jobs] : [Kills, PauseSeconds];
+            foreach (Option option in unused.Where(option => result.GetResult(option) is { Implicit: false }))
+                result.AddError($"{option.Name} {(application ? "excludes" : "needs")} --application");
+        });
         command.SetAction(RunAsync);
         return command;
     }
 
     internal static FaultOptions Read(ParseResult typed)
     {
-        bool whole = !typed.HasAny(Names, Sizes, ServerOptions.EtcdOnly, ServerOptions.OursOnly, ServerOptions.Server);
+        bool whole = !typed.HasAny(Names, Sizes, Kills, PauseSeconds, ServerOptions.EtcdOnly, ServerOptions.OursOnly, ServerOptions.Server);
+        string results = typed.GetValue(Application) ? ResultsFile.OfApplication : ResultsFile.OfFaults;
         return new FaultOptions(
             [.. FaultCatalog.All.IntersectBy(typed.GetValue(Names)!, fault => fault.Name)],
             [.. typed.GetValue(Sizes)!.Distinct().Select(size => int.Parse(size, CultureInfo.InvariantCulture))],
             typed.GetValue(Jobs),
             typed.GetValue(KeepLogs),
-            typed.GetValue(Markdown) ?? (whole ? ResultsFile.OfFaults : null),
-            typed.Command());
+            typed.GetValue(Markdown) ?? (whole ? results : null),
+            typed.Command())
+        {
+            Application = typed.GetValue(Application),
+            Kills = typed.GetValue(Kills),
+            Pause = TimeSpan.FromSeconds(typed.GetValue(PauseSeconds)),
+        };
     }
 
     private static async Task<int> RunAsync(ParseResult typed, CancellationToken cancellationToken)
     {
-        Prerequisites.Check();
         FaultOptions options = Read(typed);
+        if (!options.Application)
+            Prerequisites.Check();
         List<Side> sides = Side.Choose(
             etcd: !typed.GetValue(ServerOptions.OursOnly), ours: !typed.GetValue(ServerOptions.EtcdOnly),
             typed.GetValue(ServerOptions.Server)?.FullName, cancellationToken);
@@ -53,6 +73,24 @@ internal static class FaultsCommand
         var machine = MachineFacts.Collect(folder);
         Console.WriteLine($"Members' logs: {folder}");
 
+        (string report, List<string> violations) = options.Application
+            ? await MeasureApplicationAsync(options, machine, sides, folder, cancellationToken)
+            : await MeasureMembersAsync(options, machine, sides, folder, cancellationToken);
+        if (options.MarkdownPath is string markdown)
+        {
+            ResultsFile.Write(markdown, section: null, report);
+            Console.WriteLine($"Written: {markdown}");
+        }
+
+        violations.ForEach(Console.Error.WriteLine);
+        if (violations.Count == 0 && !options.KeepLogs)
+            Directory.Delete(folder, recursive: true);
+        return violations.Count == 0 ? 0 : 1;
+    }
+
+    private static async Task<(string Report, List<string> Violations)> MeasureMembersAsync(
+        FaultOptions options, MachineFacts machine, List<Side> sides, string folder, CancellationToken cancellationToken)
+    {
         var runs = new List<FaultFigures>();
         foreach (FaultCase[] batch in options.Batches(sides))
         {
@@ -63,16 +101,24 @@ internal static class FaultsCommand
         }
 
         Console.WriteLine(FaultReport.Summary(runs));
-        if (options.MarkdownPath is string markdown)
+        return (
+            FaultReport.Render(options, machine, sides, runs),
+            [.. runs.SelectMany(run => run.Violations(), (run, violation) => $"FAILED {run.Case.Label}: {violation}")]);
+    }
+
+    private static async Task<(string Report, List<string> Violations)> MeasureApplicationAsync(
+        FaultOptions options, MachineFacts machine, List<Side> sides, string folder, CancellationToken cancellationToken)
+    {
+        var runs = new List<ApplicationFigures>();
+        foreach (Side side in sides)
         {
-            ResultsFile.Write(markdown, section: null, FaultReport.Render(options, machine, sides, runs));
-            Console.WriteLine($"Written: {markdown}");
+            using var server = RunningServer.StartHealthy(side, ApplicationRun.Members, folder, side.Name, cancellationToken);
+            runs.AddRange(await new ApplicationRun(server, cancellationToken).RunAsync(options.Kills, options.Pause));
         }
 
-        List<string> violations = [.. runs.SelectMany(run => run.Violations(), (run, violation) => $"FAILED {run.Case.Label}: {violation}")];
-        violations.ForEach(Console.Error.WriteLine);
-        if (violations.Count == 0 && !options.KeepLogs)
-            Directory.Delete(folder, recursive: true);
-        return violations.Count == 0 ? 0 : 1;
+        Console.WriteLine(ApplicationReport.Table(runs));
+        return (
+            ApplicationReport.Render(options, machine, sides, runs),
+            [.. runs.SelectMany(run => run.Violations(), (run, violation) => $"FAILED {run.Fault}: {violation}")]);
     }
 }

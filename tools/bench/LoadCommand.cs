@@ -18,7 +18,10 @@ internal static class LoadCommand
         CustomParser = ParseEndpoint,
     };
 
-    private static readonly Option<WorkloadKind> Workload = Values.Choice("--workload", "what the clients do; range reads one key, linearizable, and the others are as in etcd's benchmark", WorkloadKind.Put);
+    private static readonly Option<WorkloadKind> Workload = Values.Choice(
+        "--workload",
+        "what the clients do; range reads one key, linearizable; sdk-put is a retryable put; the others are as in etcd's benchmark",
+        WorkloadKind.Put);
     private static readonly Option<int> Clients = Values.Whole("--clients", "clients with one call at a time each", 100);
 
     private static readonly Option<double> Rate = Values.Number(

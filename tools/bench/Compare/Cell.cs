@@ -40,6 +40,7 @@ internal sealed record Cell(WorkloadKind Workload, int Clients, bool FixedLoad)
                 WorkloadKind.TxnMixed => $"txn-mixed, {TxnMixedWorkload.PageKeys} keys read or one put",
                 WorkloadKind.LeaseKeepalive => "lease-keepalive",
                 WorkloadKind.Stm => "stm, one key read and written",
+                WorkloadKind.SdkPut => "put as the SDK sends it",
                 _ => throw new InvalidOperationException($"{Workload} has no name"),
             };
             if (GivenRate is double rate)

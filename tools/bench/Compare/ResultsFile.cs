@@ -20,6 +20,9 @@ internal static class ResultsFile
     /// <summary>The file for injected faults.</summary>
     public static string OfFaults => Path.Combine(Repository.Root, "tools", "bench", "RESULTS-faults.md");
 
+    /// <summary>The file for an application that loses the leader.</summary>
+    public static string OfApplication => Path.Combine(Repository.Root, "tools", "bench", "RESULTS-application.md");
+
     /// <summary>The file for profiles.</summary>
     public static string OfProfiles => Path.Combine(Repository.Root, "tools", "bench", "RESULTS-profile.md");
 

@@ -6,6 +6,13 @@ namespace Etcd.Bench.Faults;
 internal sealed record FaultOptions(
     IReadOnlyList<Fault> Faults, IReadOnlyList<int> Sizes, int Jobs, bool KeepLogs, string? MarkdownPath, string Command)
 {
+    /// <summary>Whether to measure an application that loses the leader, instead of each member under <see cref="Faults"/>.</summary>
+    public bool Application { get; init; }
+
+    public int Kills { get; init; }
+
+    public TimeSpan Pause { get; init; }
+
     /// <summary>Groups the runs into batches that run concurrently. The sides are adjacent, so they meet similar conditions.</summary>
     public IEnumerable<FaultCase[]> Batches(IReadOnlyList<Side> sides) =>
         (from fault in Faults from size in Sizes from side in sides select new FaultCase(fault, size, side))

@@ -12,12 +12,8 @@ internal static class FaultReport
     public static string Render(FaultOptions options, MachineFacts machine, IEnumerable<Side> sides, IReadOnlyList<FaultFigures> runs) => $"""
         # Faults beside the real etcd
 
-        Written by `{options.Command}` on {machine.Time}. The [README](README.md#faults) describes the method.
-
-        - Machine: {machine.Processor}, {machine.Processors} processors, {machine.Memory}; {machine.System}; {machine.Runtime}.
-        - Load average before the run: {machine.LoadBefore}. Concurrent clusters: up to {options.Jobs}.
-        - Disk: {machine.Disk}.
-        - Servers: {string.Join(", ", sides.Select(side => $"{side.Name} {side.Version}"))}.
+        {Conditions(options, machine, sides)}
+        - Concurrent clusters: up to {options.Jobs}.
         - Per member: {MemberLoad.PutsPerSecond} puts/s, {MemberLoad.ReadsPerSecond} reads/s, {MemberLoad.LeasesPerTtl} leases of each TTL.
 
         ## Summary
@@ -26,6 +22,15 @@ internal static class FaultReport
 
         {Details(runs)}
 
+        """;
+
+    public static string Conditions(FaultOptions options, MachineFacts machine, IEnumerable<Side> sides) => $"""
+        Written by `{options.Command}` on {machine.Time}. The [README](README.md#faults) describes the method.
+
+        - Machine: {machine.Processor}, {machine.Processors} processors, {machine.Memory}; {machine.System}; {machine.Runtime}.
+        - Load average before the run: {machine.LoadBefore}.
+        - Disk: {machine.Disk}.
+        - Servers: {string.Join(", ", sides.Select(side => $"{side.Name} {side.Version}"))}.
         """;
 
     public static string Summary(IEnumerable<FaultFigures> runs) => $"""
@@ -79,7 +84,7 @@ internal static class FaultReport
 
     private static string LostLeases(IReadOnlyList<int> lost) => string.Join(" / ", MemberLoad.Ttls.Select(ttl => lost.Count(one => one == ttl)));
 
-    private static string Seconds(TimeSpan time) => time.TotalSeconds.ToString("0.00", CultureInfo.InvariantCulture);
+    public static string Seconds(TimeSpan time) => time.TotalSeconds.ToString("0.00", CultureInfo.InvariantCulture);
 
-    private static string Row(params object[] cells) => $"| {string.Join(" | ", cells)} |";
+    public static string Row(params object[] cells) => $"| {string.Join(" | ", cells)} |";
 }

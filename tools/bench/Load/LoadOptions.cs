@@ -1,6 +1,6 @@
 namespace Etcd.Bench.Load;
 
-/// <summary>What clients do. All but the first two are named as in etcd's benchmark.</summary>
+/// <summary>What clients do. All but the first two and the last are named as in etcd's benchmark.</summary>
 internal enum WorkloadKind
 {
     Put,
@@ -9,6 +9,7 @@ internal enum WorkloadKind
     TxnMixed,
     LeaseKeepalive,
     Stm,
+    SdkPut,
 }
 
 internal enum KeyOrder

@@ -18,7 +18,7 @@ internal sealed class RequestMessage
 
     private readonly int _keyBytes;
     private readonly int[] _keys;
-    private readonly int _number;
+    private readonly int[] _numbers;
 
     /// <summary>Encodes a message.</summary>
     /// <param name="body">The message, with placeholders for what is set later.</param>
@@ -34,7 +34,7 @@ internal sealed class RequestMessage
         AnswerBytesMin = answerBytesMin;
         Method = method;
         _keyBytes = keyBytes;
-        _number = Bytes.AsSpan().IndexOf(EncodedNumber);
+        _numbers = FindAll(Bytes, EncodedNumber);
         _keys = FindAll(Bytes, KeyPlaceholder(keyBytes).Span);
     }
 
@@ -55,10 +55,10 @@ internal sealed class RequestMessage
             digits[i] = (byte)('0' + (key % 10));
     }
 
-    /// <summary>Writes the number, always in ten bytes: protobuf allows leading zeros.</summary>
-    public void SetNumber(long number)
+    /// <summary>Writes one of its numbers, always in ten bytes: protobuf allows leading zeros.</summary>
+    public void SetNumber(long number, int index = 0)
     {
-        Span<byte> target = Bytes.AsSpan(_number, EncodedNumber.Length);
+        Span<byte> target = Bytes.AsSpan(_numbers[index], EncodedNumber.Length);
         for (int i = 0; i < target.Length; i++, number >>>= 7)
             target[i] = (byte)((number & 0x7F) | (i < target.Length - 1 ? 0x80L : 0));
     }

@@ -3,8 +3,8 @@ using Google.Protobuf;
 namespace Etcd.Bench.Load;
 
 /// <summary>
-/// What a load's clients ask for. A request is one call, or several that follow from each other; its latency is that of all of them. Immutable;
-/// shared by the clients of a worker, which keep their messages themselves.
+/// What a load's clients ask for. A request is one call, or several that follow from each other; its latency is that of all of them.
+/// Shared by the clients of a worker, which keep their messages themselves.
 /// </summary>
 internal abstract class Workload(LoadOptions options)
 {
@@ -30,6 +30,7 @@ internal abstract class Workload(LoadOptions options)
         WorkloadKind.TxnMixed => new TxnMixedWorkload(options),
         WorkloadKind.LeaseKeepalive => new LeaseKeepaliveWorkload(options),
         WorkloadKind.Stm => new StmWorkload(options),
+        WorkloadKind.SdkPut => RetryablePutWorkload.CreateIfSupported(options) ?? new PutWorkload(options),
         _ => throw new ArgumentOutOfRangeException(nameof(options)),
     };
 
