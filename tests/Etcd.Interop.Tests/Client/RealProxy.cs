@@ -7,6 +7,8 @@ namespace Etcd.Interop.Tests.Client;
 /// </summary>
 public sealed class RealProxy : IAsyncLifetime
 {
+    internal const string Started = "started gRPC proxy";
+
     private readonly ServerProcess? _server = RealEtcd.IsPresent
         ? ServerProcess.Create(ServerProgram.Real, "--unsafe-no-fsync", "--watch-progress-notify-interval=100ms")
         : null;
@@ -42,12 +44,18 @@ public sealed class RealProxy : IAsyncLifetime
             await _server.DisposeAsync();
     }
 
+    /// <summary>Starts a proxy in front of any members. It logs <see cref="Started"/> once it listens.</summary>
+    internal static CapturedProcess Launch(string address, string endpoints, string folder)
+    {
+        string place = new Uri(address).Authority;
+        // The proxy connects to the address that it advertises, which by default is a fixed port.
+        string[] arguments = ["grpc-proxy", "start", "--endpoints", endpoints, "--listen-addr", place, "--advertise-client-url", place];
+        return CapturedProcess.Start(RealEtcd.Server, arguments, folder: folder);
+    }
+
     private async Task StartAsync()
     {
-        string place = new Uri(Address).Authority;
-        // The proxy connects to the address that it advertises, which by default is a fixed port.
-        string[] arguments = ["grpc-proxy", "start", "--endpoints", _server!.Endpoint, "--listen-addr", place, "--advertise-client-url", place];
-        _proxy = CapturedProcess.Start(RealEtcd.Server, arguments, folder: _server.Folder);
-        await _proxy.WaitForLineAsync("started gRPC proxy", CancellationToken.None);
+        _proxy = Launch(Address, _server!.Endpoint, _server.Folder);
+        await _proxy.WaitForLineAsync(Started, CancellationToken.None);
     }
 }
