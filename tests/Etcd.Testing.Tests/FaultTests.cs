@@ -80,6 +80,25 @@ public sealed class FaultTests
     }
 
     [Fact]
+    public async Task Killing_the_leader_causes_a_fast_election()
+    {
+        await using EtcdTestCluster etcd = await EtcdTestCluster.StartAsync(cancellationToken: Cancel);
+        using var http = new HttpClient();
+
+        // On a busy machine, the election timeout may come first.
+        for (int attempt = 0; attempt < 10; attempt++)
+        {
+            EtcdTestServer killed = await etcd.StopLeaderAsync(Cancel);
+            string metrics = await http.GetStringAsync($"{(await etcd.GetLeaderAsync(Cancel)).Url}/metrics", Cancel);
+            if (metrics.Contains("etcd_server_fast_elections_total 1", StringComparison.Ordinal))
+                return;
+            await killed.RestartAsync(Cancel);
+        }
+
+        Assert.Fail("No follower noticed that the leader was gone.");
+    }
+
+    [Fact]
     public async Task Faults_end_with_a_restart_and_do_not_block_disposal()
     {
         await using EtcdTestCluster etcd = await EtcdTestCluster.StartAsync(new() { UseTls = true }, cancellationToken: Cancel);
