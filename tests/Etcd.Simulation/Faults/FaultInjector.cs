@@ -28,6 +28,7 @@ internal sealed class FaultInjector(SimCluster cluster, SimRandom random)
         Every(Options.NoSpaceRate, FillDisk);
         Every(Options.DamageRate, DamageStore);
         Every(Options.DiskLossRate, LoseDisk);
+        Every(Options.PartitionRate, RaiseFalseAlarm);
         if (Options.DriftPpm > 0)
         {
             foreach (Machine machine in cluster.Machines)
@@ -117,6 +118,13 @@ internal sealed class FaultInjector(SimCluster cluster, SimRandom random)
             if (partition == _partitions && !_stopped)
                 cluster.Network.Heal();
         });
+    }
+
+    /// <summary>A member keeps running but seems to refuse connections, as behind a proxy that restarts. A majority may believe it.</summary>
+    private void RaiseFalseAlarm()
+    {
+        if (Some() is { } suspect)
+            cluster.Machines.FindAll(_ => random.Chance(0.7)).ForEach(observer => Refusals.Report(observer, suspect));
     }
 
     private void JumpClock()

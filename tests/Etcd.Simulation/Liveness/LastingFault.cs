@@ -26,6 +26,12 @@ internal enum FaultKind
 
     /// <summary>The victim is down until it needs a snapshot, and returns over a slow link.</summary>
     Laggard,
+
+    /// <summary>A follower is told again and again that the leader refuses connections, though their link works.</summary>
+    MistakenFollower,
+
+    /// <summary>The link between a follower and the leader keeps failing with refused connections, and recovering.</summary>
+    FlappingLink,
 }
 
 /// <summary>The parameters of a fault that lasts while liveness is checked.</summary>
@@ -61,7 +67,7 @@ internal sealed record LastingFault(FaultKind Kind)
             FaultKind.SlowDisk or FaultKind.AllDisksSlow =>
                 fault with { SyncMs = (int)random.LogUniform(20, 300), PutsPerSecond = (int)random.LogUniform(10, 300) },
             FaultKind.Laggard => fault with { Seconds = 3, PutsPerSecond = random.Next(50, 100), LinkPercent = random.Next(150, 400) },
-            FaultKind.CutLeaderLink => fault with { HitsLeader = false },
+            FaultKind.CutLeaderLink or FaultKind.MistakenFollower or FaultKind.FlappingLink => fault with { HitsLeader = false },
             _ => fault,
         };
     }

@@ -1,5 +1,6 @@
 using Etcd.Simulation.Checkers;
 using Etcd.Simulation.Engine;
+using Etcd.Simulation.Faults;
 using Etcd.Simulation.Members;
 
 namespace Etcd.Simulation.Liveness;
@@ -80,6 +81,10 @@ internal sealed class LivenessPhase(SimCluster cluster, LastingFault fault, SimR
             case FaultKind.Crash or FaultKind.Laggard:
                 victim.HoldDown();
                 return Health.Down;
+            case FaultKind.MistakenFollower or FaultKind.FlappingLink:
+                bool flaps = fault.Kind == FaultKind.FlappingLink;
+                Refusals.Repeat(cluster, random, victim, _checker.Leader!, flaps, Now + (fault.Seconds * Scheduler.Second));
+                return Health.Impaired;
             default:
                 Partition(victim);
                 return fault.Kind switch

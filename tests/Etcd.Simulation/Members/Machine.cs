@@ -426,7 +426,11 @@ internal sealed class Machine : INetworkMember
 
     private void EndProcess()
     {
+        bool wasUp = IsUp;
         EndLife();
+        if (wasUp)
+            Refusals.OnProcessEnded(_cluster, this);
+
         if (Disk.SyncHasFailed || Disk.HasCrashed)
         {
             Disk = Disk.Crash(CrashKind.NothingUnsynced, new SimDiskOptions { Random = _random });

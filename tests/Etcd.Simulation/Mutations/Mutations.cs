@@ -23,6 +23,7 @@ internal static class AllMutations
         ["progress-first"] = static () => new ProgressFirst(),
         ["refuse-committed"] = static () => new RefuseCommitted(),
         ["propose-when-idle"] = static () => new ProposeWhenIdle(),
+        ["depose-alone"] = static () => new DeposeAlone(),
         ["keep-leading"] = static () => new KeepLeading(),
         ["trim-during-snapshot"] = static () => new TrimDuringSnapshot(),
     };

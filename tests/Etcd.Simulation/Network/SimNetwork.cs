@@ -58,6 +58,10 @@ internal sealed class SimNetwork(Scheduler scheduler, SimRandom random, Trace tr
     /// <summary>Whether the link from one member to another is cut.</summary>
     public bool IsCut(MemberId from, MemberId to) => LinkOf(from, to).Cut;
 
+    /// <summary>When the messages on a link will have arrived, except reordered ones.</summary>
+    public long DrainedAt(MemberId from, MemberId to) =>
+        Math.Max(scheduler.Now, Math.Max(LinkOf(from, to).LastArrival, LinkOf(from, to).LastQueuedArrival));
+
     /// <summary>Restores all links.</summary>
     public void Heal()
     {

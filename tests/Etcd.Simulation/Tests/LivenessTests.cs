@@ -59,6 +59,16 @@ public sealed class LivenessTests
     [InlineData(nameof(FaultKind.CutLeaderLink))]
     public void A_follower_that_cannot_serve_refuses_requests(string kind) => AssertPasses(new LastingFault(Enum.Parse<FaultKind>(kind)));
 
+    [Theory]
+    [InlineData(nameof(FaultKind.MistakenFollower), 1)]
+    [InlineData(nameof(FaultKind.FlappingLink), 2)]
+    public void A_minority_that_suspects_a_healthy_leader_does_not_depose_it(string kind, int victims)
+    {
+        var fault = new LastingFault(Enum.Parse<FaultKind>(kind)) { Victims = victims, Seconds = 5 };
+        Assert.Equal(1, AssertPasses(fault).Counts.Elections);
+        Assert.Equal("stable leader", Run(fault, new DeposeAlone()).Failure?.Checker);
+    }
+
     /// <summary>Several seeds, because it matters whether a victim's first choice of relay is another victim.</summary>
     [Fact]
     public void Members_that_are_cut_from_the_leader_find_a_relay_for_their_keep_alives()

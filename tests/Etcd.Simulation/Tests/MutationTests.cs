@@ -11,6 +11,7 @@ public sealed class MutationTests
     [InlineData("answer-before-sync")]
     [InlineData("commit-old-term")]
     [InlineData("count-own-append-early")]
+    [InlineData("depose-alone")]
     [InlineData("keep-leading")]
     [InlineData("forward-bound")]
     [InlineData("never-repeat")]
