@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
@@ -46,6 +47,7 @@ internal sealed class ChannelFactory(EtcdClientOptions options, ILogger log)
         AllowAutoRedirect = false,
         UseCookies = false,
         UseProxy = false,
+        ActivityHeadersPropagator = new UntracedProbes(DistributedContextPropagator.Current),
         ConnectTimeout = options.ConnectTimeout,
         PooledConnectionIdleTimeout = Timeout.InfiniteTimeSpan,
         InitialHttp2StreamWindowSize = StreamWindowBytes,

@@ -37,9 +37,8 @@ internal sealed class HangDetector(EndpointPool pool, EtcdClientOptions options,
             return;
         try
         {
-            // Under an unsampled parent, HTTP instrumentation does not export a trace for each probe.
-            using var unsampled = new Activity("probe");
-            unsampled.Start();
+            using var root = new Activity(UntracedProbes.Root);
+            root.Start();
             var call = new CallOptions(deadline: DateTime.UtcNow + ProbeTimeout);
             await endpoint.Invoker.AsyncUnaryCall(Methods.HealthCheck, null, call, new Empty()).ResponseAsync.ConfigureAwait(false);
         }

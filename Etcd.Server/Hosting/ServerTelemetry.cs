@@ -25,7 +25,7 @@ internal static class ServerTelemetry
 
     // Probes, and requests between members.
     private static readonly PathString[] s_untraced =
-        ["/health", "/livez", "/readyz", "/metrics", "/version", PeerPaths.Pipeline, PeerPaths.Members, PeerPaths.Leases];
+        ["/health", "/livez", "/readyz", "/metrics", "/version", "/grpc.health.v1.Health", PeerPaths.Pipeline, PeerPaths.Members, PeerPaths.Leases];
 
     private static readonly TelemetryReceivers Receivers = new(Environment.GetEnvironmentVariable);
 

@@ -1,3 +1,5 @@
+using System.Collections.Concurrent;
+using System.Diagnostics;
 using Etcd.Client.Tests.Suites;
 using Etcd.TestKit;
 using Etcd.TestKit.Network;
@@ -143,22 +145,30 @@ public sealed class HungEndpointTests(OurMember member) : ClientSuite, IClassFix
     }
 
     [Fact]
-    public async Task A_quiet_endpoint_with_an_open_call_is_probed()
+    public async Task A_quiet_endpoint_with_an_open_call_gets_probes_that_are_not_traced()
     {
-        int probes = 0;
-        RequestDelegate quiet = http =>
-        {
-            if (http.Request.Path != "/grpc.health.v1.Health/Check")
-                return Task.Delay(Timeout.Infinite, http.RequestAborted);
-            Interlocked.Increment(ref probes);
-            return ScriptedServer.RespondAsync(http, new Empty());
-        };
+        RequestDelegate quiet = http => http.Request.Path == "/grpc.health.v1.Health/Check"
+            ? ScriptedServer.RespondAsync(http, new Empty())
+            : Task.Delay(Timeout.Infinite, http.RequestAborted);
         string url = Keep(await ScriptedServer.StartAsync(HttpProtocols.Http2, quiet, Token)).Url;
+        var probes = new ConcurrentQueue<Activity>();
+        using var listener = new ActivityListener
+        {
+            ShouldListenTo = source => source.Name == "System.Net.Http",
+            Sample = (ref ActivityCreationOptions<ActivityContext> _) => ActivitySamplingResult.AllDataAndRecorded,
+            ActivityStopped = span =>
+            {
+                if (Equals(span.GetTagItem("url.full"), url + "/grpc.health.v1.Health/Check"))
+                    probes.Enqueue(span);
+            },
+        };
+        ActivitySource.AddActivityListener(listener);
         using var stop = new CancellationTokenSource();
 
         Task read = Connect($"{url},http://127.0.0.1:{FreePorts.Take()}").Kv.GetAsync(Prefix, null, stop.Token).AsTask();
-        await TickUntilAsync(() => Volatile.Read(ref probes) >= 3);
+        await TickUntilAsync(() => probes.Count >= 3);
 
+        Assert.DoesNotContain(probes, span => span.Recorded);
         await stop.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => read);
     }

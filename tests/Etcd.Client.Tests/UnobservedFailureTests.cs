@@ -62,11 +62,12 @@ public sealed class UnobservedFailureTests(OurMember member) : ClientSuite, ICla
         using var cancelled = new CancellationTokenSource();
         proxy.Hold(ProxyDirection.ToClient);
         Task put = client.Kv.PutAsync(Prefix + "k", "v", cancellationToken: cancelled.Token).AsTask();
+        Task notRetried = client.Kv.CompactAsync(long.MaxValue, cancellationToken: cancelled.Token).AsTask();
         Task get = client.Kv.GetAsync(Prefix + "k", cancellationToken: cancelled.Token).AsTask();
         proxy.Reset();
-        await Record.ExceptionAsync(() => put);
+        await Record.ExceptionAsync(() => notRetried);
         await cancelled.CancelAsync();
-        await Record.ExceptionAsync(() => get);
+        await Record.ExceptionAsync(() => Task.WhenAll(put, get));
         proxy.Release();
     }
 }
