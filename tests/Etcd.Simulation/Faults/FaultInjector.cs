@@ -28,7 +28,7 @@ internal sealed class FaultInjector(SimCluster cluster, SimRandom random)
         Every(Options.NoSpaceRate, FillDisk);
         Every(Options.DamageRate, DamageStore);
         Every(Options.DiskLossRate, LoseDisk);
-        Every(Options.PartitionRate, RaiseFalseAlarm);
+        Every(Options.UsesExtensions ? Options.PartitionRate : 0, RaiseFalseAlarm);
         if (Options.DriftPpm > 0)
         {
             foreach (Machine machine in cluster.Machines)

@@ -160,6 +160,9 @@ internal sealed record SwarmOptions
     /// <summary>The probability, at each start, that a member lacks the failover extensions, like etcd or an older release.</summary>
     public double OldReleaseShare { get; init; }
 
+    /// <summary>If no member has the extensions, nothing is drawn for them, so regression seeds keep their runs.</summary>
+    public bool UsesExtensions => OldReleaseShare < 1;
+
     /// <summary>How many clients write through oncepb.KV.</summary>
     public int RetryingClients { get; init; }
 

@@ -48,7 +48,7 @@ internal sealed class Life : SimProcess, IMemberHost, ICompletions
         : base(machine)
     {
         _cluster = cluster;
-        HasExtensions = cluster.Options.OldReleaseShare < 1 && !random.Chance(cluster.Options.OldReleaseShare);
+        HasExtensions = cluster.Options.UsesExtensions && !random.Chance(cluster.Options.OldReleaseShare);
         _clock = new ProcessClock(this, machine.Clock);
         _peers = new SimPeers(machine, this, cluster);
         _threads = Array.ConvertAll(Enum.GetValues<MemberStep>(), step => new SimThread(this, cluster.Scheduler, step, RunStep));

@@ -428,7 +428,7 @@ internal sealed class Machine : INetworkMember
     {
         bool wasUp = IsUp;
         EndLife();
-        if (wasUp)
+        if (wasUp && Options.UsesExtensions)
             Refusals.OnProcessEnded(_cluster, this);
 
         if (Disk.SyncHasFailed || Disk.HasCrashed)
