@@ -48,8 +48,6 @@ internal readonly record struct FailoverCounts
 
     private FailoverCounts(Func<FailoverPath, long> count) => _counts = [.. Paths.Select(count)];
 
-    public bool HasAll => Paths.Select(Of).All(static count => count > 0);
-
     public static FailoverCounts operator +(FailoverCounts a, FailoverCounts b) => new(path => a.Of(path) + b.Of(path));
 
     public long Of(FailoverPath path) => _counts?[(int)path] ?? 0;

@@ -84,11 +84,15 @@ public sealed class RepeatedWriteTests
     [Trait("Category", "Slow")]
     public void Drawn_runs_reach_every_path()
     {
-        FailoverCounts sum = default;
-        for (ulong seed = 1; seed <= 500 && !sum.HasAll; seed++)
-            sum += new Simulator(seed).Run().Counts.Failover;
+        // BeyondQuota takes about a thousand seeds, so it has its own test.
+        List<FailoverPath> missing = [.. Enum.GetValues<FailoverPath>().Where(static path => path != FailoverPath.BeyondQuota)];
+        for (ulong seed = 1; seed <= 500 && missing.Count > 0; seed++)
+        {
+            FailoverCounts counts = new Simulator(seed).Run().Counts.Failover;
+            missing.RemoveAll(path => counts.Of(path) > 0);
+        }
 
-        Assert.True(sum.HasAll, sum.ToString());
+        Assert.Empty(missing);
     }
 
     private static RunResult Run(ulong seed, SwarmOptions options, Mutation? mutation = null) =>
