@@ -75,7 +75,8 @@ internal sealed class MemberFaults : IHostedService
 internal static class MemberFaultsExtensions
 {
     /// <summary>Gives the members their command, and the resource the address to ask for it.</summary>
-    public static IResourceBuilder<ProjectResource> WithMemberFaults(this IResourceBuilder<ProjectResource> resource, IResourceBuilder<EtcdClusterResource> cluster)
+    public static IResourceBuilder<ProjectResource> WithMemberFaults(
+        this IResourceBuilder<ProjectResource> resource, IResourceBuilder<EtcdClusterResource> cluster)
     {
         IServiceCollection services = resource.ApplicationBuilder.Services;
         services.AddSingleton<MemberFaults>();

@@ -120,7 +120,8 @@ public sealed class FaultTests
         follower.Partition();
     }
 
-    private static Task<RangeResponse> ReadLocallyAsync(GrpcChannel member) => new KV.KVClient(member).RangeAsync(LocalRead, Patient).ResponseAsync;
+    private static Task<RangeResponse> ReadLocallyAsync(GrpcChannel member) =>
+        new KV.KVClient(member).RangeAsync(LocalRead, Patient).ResponseAsync;
 
     private static async Task PutAsync(EtcdTestServer member)
     {

@@ -29,7 +29,7 @@ function show(state) {
     const affected = moments.slice(Math.max(0, at - 2), Math.min(at + aftermath, faults[i + 1]?.at ?? length));
     const label = document.createElement('span');
     label.textContent = `${text}\nslowest order: ${format(Math.max(...affected.map(m => m.longest)))} ms`;
-    label.style = x < length * .8 ? `left: ${x / length * 100}%` : `right: ${100 - x / length * 100}%`;
+    label.style = x < length * .75 ? `left: ${x / length * 100}%` : `right: ${100 - x / length * 100}%`;
     return label;
   }));
   $('latency').innerHTML = bars(moments, start, m => m.orders && Math.max(4, Math.log10(m.longest) / latencyMax * 92)) + killed;

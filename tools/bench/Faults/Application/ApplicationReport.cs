@@ -18,7 +18,8 @@ internal static class ApplicationReport
         ("SDK: locks lost", run => $"{run.Sdk.LostLocks} of {SdkLoad.Holders}"),
     ];
 
-    public static string Render(FaultOptions options, MachineFacts machine, IEnumerable<Side> sides, IReadOnlyList<ApplicationFigures> runs) => $"""
+    public static string Render(
+        FaultOptions options, MachineFacts machine, IEnumerable<Side> sides, IReadOnlyList<ApplicationFigures> runs) => $"""
         # Losing the leader, beside the real etcd
 
         {Conditions(options, machine, sides)}
