@@ -28,12 +28,31 @@ internal static class InitialCheck
             }
             else if (theirs.Hash != own.Hash)
             {
+                if (theirs.CompactRevision == own.CompactRevision)
+                    theirs = await WithLaterCompactionAsync(hashes, own, peer, theirs, cancellation);
+
                 passes &= theirs.CompactRevision != own.CompactRevision;
                 LogDifference(hashes, own, peer, theirs, log);
             }
         }
 
         return passes;
+    }
+
+    /// <summary>
+    /// A member that has compacted to the requested revision returns that compaction's hash, with the compaction revision before it. If the
+    /// revision deleted the last key, that hash differs although the data are equal. Revision -1 returns the real compaction revision.
+    /// </summary>
+    private static async Task<PeerHash> WithLaterCompactionAsync(
+        IHashSource hashes, HistoryHash own, PeerHashAnswer peer, PeerHash theirs, CancellationToken cancellation)
+    {
+        foreach (PeerHashAnswer state in await hashes.AskPeersAsync(-1, cancellation))
+        {
+            if (state.Member == peer.Member && state.Hash is { } now && now.CompactRevision >= own.Revision)
+                return theirs with { CompactRevision = now.CompactRevision };
+        }
+
+        return theirs;
     }
 
     private static void LogDifference(IHashSource hashes, HistoryHash own, PeerHashAnswer peer, PeerHash theirs, ILogger log)

@@ -40,11 +40,21 @@ public sealed class IntegrityTests
     public async Task At_the_start_a_hash_that_contradicts_this_members_counts(bool passes, object[] answers)
     {
         _hashes.Own.Enqueue((Own(7), 10));
-        Others(answers);
+        OthersCompactedTo(4, answers);
         Assert.Equal(passes, await InitialCheck.PassesAsync(_hashes, _log, Cancel));
-        Assert.Equal([10L], _hashes.Asked);
+        Assert.Equal(passes ? [10L] : [10L, -1L], _hashes.Asked.ToList());
         Assert.Empty(_hashes.Corrupt);
         Assert.Equal(!passes, _log.Collector.Messages.Contains("found different hash values from remote peer"));
+    }
+
+    [Theory]
+    [InlineData(9, false)]
+    [InlineData(10, true)]
+    public async Task At_the_start_the_hash_of_a_compaction_to_this_members_revision_proves_nothing(long compacted, bool passes)
+    {
+        _hashes.Own.Enqueue((Own(7), 10));
+        OthersCompactedTo(compacted, Hash(8));
+        Assert.Equal(passes, await InitialCheck.PassesAsync(_hashes, _log, Cancel));
     }
 
     public static TheoryData<ulong[], object[]> Periodic => new()
@@ -225,13 +235,15 @@ public sealed class IntegrityTests
 
     private static object Hash(uint hash, long compacted = 4, long revision = 10) => new PeerHash(revision, hash, compacted, 10);
 
-    private void Others(params object[] answers)
+    private void Others(params object[] answers) => OthersCompactedTo(10, answers);
+
+    private void OthersCompactedTo(long compacted, params object[] answers)
     {
         for (int i = 0; i < answers.Length; i++)
         {
             object answer = answers[i];
-            // Of no revision: what was compacted, and that is everything.
-            _hashes.Peers[(ulong)i + 2] = revision => revision < 0 && answer is PeerHash ? Hash(0, compacted: 10) : answer;
+            // A negative revision asks only for the compaction revision.
+            _hashes.Peers[(ulong)i + 2] = revision => revision < 0 && answer is PeerHash ? Hash(0, compacted) : answer;
         }
     }
 
