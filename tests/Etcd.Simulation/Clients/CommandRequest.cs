@@ -19,6 +19,7 @@ internal sealed class CommandRequest(Requester client, Life life, RaftCommandKin
     private readonly long _asked = client.Cluster.Scheduler.Now;
     private ulong _askedAfter;
     private ulong _appliedBefore;
+    private long _failedBefore;
     private bool _isFull;
     private bool _isFirstToMissRoom;
 
@@ -27,6 +28,7 @@ internal sealed class CommandRequest(Requester client, Life life, RaftCommandKin
     public override void Send()
     {
         _appliedBefore = Life.Applied;
+        _failedBefore = Life.Node.Metrics.ProposalsFailed;
         _askedAfter = Cluster.History.AcknowledgedIndex;
         SpaceQuota quota = Life.Api.Member.Quota;
         _isFull = quota.UsedBytes >= quota.Bytes;
@@ -135,6 +137,10 @@ internal sealed class CommandRequest(Requester client, Life life, RaftCommandKin
     /// <summary>The member has no space: its alarm must be raised, unless it has tried in vain for long enough.</summary>
     private void CheckAlarm()
     {
+        // The alarm's proposal fails early if the member is stalled or has lost its leader.
+        if (Life.Node.Metrics.ProposalsFailed != _failedBefore)
+            return;
+
         if (Cluster.History.ClocksAreRight && _isFirstToMissRoom && Cluster.Scheduler.Now - _asked < AlarmTime)
             Cluster.Api.OnNoSpace(Where(), Kind.ToString());
     }
