@@ -96,7 +96,7 @@ internal sealed class PointRestore(ReadingParts parts, ArchivePoint point, long 
         last = null;
         _failure ??= !search.HasNextWrite && !isDisputed ? EndedEarly(start, replay) : new IOException(
             $"the archive cannot tell which revision was the newest at {point}: a member's clock was wrong, or a member of etcd took writes. "
-            + $"Restore by revision instead; the doubt is around revision {search.Revision}");
+            + $"Restore by revision instead; that time is near revision {search.Revision}");
         return null;
     }
 

@@ -157,7 +157,7 @@ internal static class StateSalvage
                 state.Apply(entry, out _);
             }
         }
-        catch (StoreException e) when (CommandFields.IsSwitch(CommandReader.PeekField(entry.Data.Span)))
+        catch (StoreException e) when (entry.IsSwitch())
         {
             tell($"the log from entry {entry.Index} on, which restored a snapshot: {e.Message}");
             return false;

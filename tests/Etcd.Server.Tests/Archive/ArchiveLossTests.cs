@@ -1,7 +1,10 @@
+using Etcd.Protocol.Etcdserverpb;
 using Etcd.Server.Archive;
 using Etcd.Server.Archive.Reading;
 using Etcd.Server.Archive.Writing;
+using Etcd.Server.Commands;
 using Etcd.Server.Tests.Node;
+using Google.Protobuf;
 
 namespace Etcd.Server.Tests.Archive;
 
@@ -197,6 +200,28 @@ public sealed class ArchiveLossTests
         Assert.Equal(last, _archive.Restore(ArchivePoint.AtRevision(last)).Point.Revision);
         IOException refused = Assert.Throws<IOException>(() => _archive.Restore(ArchivePoint.AtRevision(between - 5)));
         Assert.Contains($"it has revisions 1 to {last}, ", refused.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Marks_do_not_starve_a_full_copy_to_a_slow_archive()
+    {
+        TestCluster cluster = _archive.Start(pace: new ArchiveOptions());
+        var txn = new TxnRequest();
+        txn.Success.AddRange(Enumerable.Range(0, 2000).Select(i => new RequestOp { RequestPut = new() { Key = ByteString.CopyFromUtf8($"{i}") } }));
+        for (int i = 0; i < 20; i++)
+            _ = cluster[1].Node.ProposeAsync(RaftCommand.Create(RaftCommandKind.Txn, txn.ToByteArray()));
+
+        cluster.Wait(2);
+        List<string> written = [];
+        _archive.Writing = name =>
+        {
+            written.Add(name);
+            if (written.Count < 30)
+                _archive.Clock.Advance(TimeSpan.FromSeconds(2));
+        };
+        _archive.Clock.Advance(TimeSpan.FromDays(1));
+        cluster.Wait(2);
+        Assert.InRange(written.FindIndex(name => name.EndsWith(".db.gz", StringComparison.Ordinal)), 0, 5);
     }
 
     private static ArchiveStatus StatusOf(TestMember member) => member.Member.ArchiveWriter!.Status;

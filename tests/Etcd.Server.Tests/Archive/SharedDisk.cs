@@ -28,6 +28,9 @@ internal sealed class SharedDisk
     /// <summary>Whether no member reaches it.</summary>
     public bool IsAway { get; set; }
 
+    /// <summary>Called with the name of each object that a member writes.</summary>
+    public Action<string>? Writing { get; set; }
+
     /// <summary>Opens the archive for a member. It finds the disk again after a power failure.</summary>
     public IArchiveTarget Open(MemberId member) => new Remote(this, member.ToString());
 
@@ -118,6 +121,7 @@ internal sealed class SharedDisk
 
         public void Write(string name, ReadOnlyMemory<byte> content) => Run(() =>
         {
+            place.Writing?.Invoke(name);
             Target.Write(name, content);
             return true;
         });
