@@ -8,7 +8,7 @@ namespace Etcd.Utl.Archives;
 internal sealed class ArchiveVerifyCommand : ConsoleCommand
 {
     private readonly ArchiveFlags _archive = new();
-    private readonly Flag<string> _scratch = Flag.Text("scratch-dir", "folder with room for the cluster's data, twice; the system's temporary one if not given");
+    private readonly Flag<string> _scratch = ScratchDirectory.NewFlag();
 
     public ArchiveVerifyCommand()
         : base("verify <archive>", "Restores an archive into a scratch folder, and compares it with the hashes of the members")
@@ -21,8 +21,8 @@ internal sealed class ArchiveVerifyCommand : ConsoleCommand
     public override Task RunAsync(Invocation call, CancellationToken cancellation)
     {
         ArchiveReader archive = _archive.Open(call, cancellation);
-        string scratch = call.Get(_scratch) is { Length: > 0 } folder ? folder : Path.GetTempPath();
-        IReadOnlyList<string> problems = archive.Verify(_archive.TimelineOf(call), scratch, line => Tell(call, line), cancellation);
+        using var scratch = new ScratchDirectory(call.Get(_scratch));
+        IReadOnlyList<string> problems = archive.Verify(_archive.TimelineOf(call), scratch.FullName, line => Tell(call, line), cancellation);
         return problems.Count == 0 ? Task.CompletedTask : throw new InvalidDataException(
             $"{string.Join("\n", problems)}\nCopy these objects back if you have them elsewhere, and save a snapshot of the cluster now");
     }

@@ -198,6 +198,21 @@ public sealed class RestoreCommandTests : IAsyncLifetime
         Assert.Equal(["archive", "old.db"], Directory.EnumerateFileSystemEntries(_temp.Path).Select(Path.GetFileName).Order(StringComparer.Ordinal));
     }
 
+    [Theory]
+    [InlineData("--scratch-dir", "old.db")]
+    [InlineData("--backup", "blocked.db")]
+    public async Task An_unwritable_location_names_the_flag_that_changes_it(string flag, string name)
+    {
+        // Permissions would not stop root, so a file blocks the directory and a directory blocks the file.
+        Directory.CreateDirectory(_temp.File("blocked.db.part"));
+
+        CommandResult result = await RunAsync(["restore", "--archive", Archive, "--to", "2", flag, _temp.File(name)]);
+
+        Assert.Equal(1, result.ExitCode);
+        Assert.EndsWith($" with {flag}\n", result.Stderr, StringComparison.Ordinal);
+        Assert.Equal(New, await KeysAsync());
+    }
+
     [Fact]
     public async Task A_drill_with_the_same_ids_in_the_same_archive_is_never_restored_by_accident()
     {

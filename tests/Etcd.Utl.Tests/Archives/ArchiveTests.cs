@@ -87,6 +87,7 @@ public sealed class ArchiveTests : IDisposable
         Assert.False(Path.Exists(target));
 
         string piece = Directory.EnumerateFiles(Archive, "*.wal.gz", SearchOption.AllDirectories).Order().Last();
+        await Utl.FailAsync(1, "Choose a writable directory with --scratch-dir", "archive", "verify", Archive, "--scratch-dir", piece);
         byte[] content = await File.ReadAllBytesAsync(piece, Cancel);
         content[content.Length / 2] ^= 0xff;
         await File.WriteAllBytesAsync(piece, content, Cancel);

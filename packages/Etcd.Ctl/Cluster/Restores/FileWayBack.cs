@@ -118,8 +118,18 @@ internal sealed class FileWayBack : IWayBack
         if (!OperatingSystem.IsWindows())
             options.UnixCreateMode = OwnerOnly;
 
-        return new FileStream(PartPath, options);
+        try
+        {
+            return new FileStream(PartPath, options);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw NotSaved(e);
+        }
     }
+
+    private IOException NotSaved(Exception cause) =>
+        new($"could not save the present state in {_path} ({cause.Message}). Choose another place with --backup", cause);
 
     private async Task SaveAsync(string address, CancellationToken cancellation)
     {
@@ -136,7 +146,7 @@ internal sealed class FileWayBack : IWayBack
         catch (IOException e)
         {
             System.IO.File.Delete(PartPath);
-            throw new IOException($"could not save the present state in {_path} ({e.Message}). Choose another place with --backup", e);
+            throw NotSaved(e);
         }
         catch
         {

@@ -21,7 +21,7 @@ internal sealed class RestoreCommand : ClientCommand
 {
     private readonly Flag<string> _place = Flag.Text("archive", "archive to restore from: a folder or s3://bucket/prefix");
     private readonly ArchiveFlags _archive = new(isPointRequired: true);
-    private readonly Flag<string> _scratch = Flag.Text("scratch-dir", "folder with room for the archived data, twice; the system's temporary one if not given");
+    private readonly Flag<string> _scratch = ScratchDirectory.NewFlag();
     private readonly Flag<string> _backup = Flag.Text("backup", "file to create with the present state; if not given, the archive has it, or a file in this folder gets it");
     private readonly Flag<bool> _noBackup = Flag.Switch("no-backup", "do not keep the present state");
     private readonly Flag<bool> _dryRun = Flag.Switch("dry-run", "only show what would be restored");

@@ -6,13 +6,11 @@ namespace Etcd.Ctl.Cluster.Restores;
 /// <summary>The snapshot to restore. Disposing closes it, and deletes what was made for this.</summary>
 internal sealed class RestoreTarget : IDisposable
 {
-    private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
-
     private readonly string _path;
-    private readonly string? _scratch;
+    private readonly ScratchDirectory? _scratch;
     private readonly ArchivedSnapshot? _snapshot;
 
-    private RestoreTarget(string path, Stream content, string? scratch = null, ArchivedSnapshot? snapshot = null) =>
+    private RestoreTarget(string path, Stream content, ScratchDirectory? scratch = null, ArchivedSnapshot? snapshot = null) =>
         (_path, Content, _scratch, _snapshot) = (path, content, scratch, snapshot);
 
     /// <summary>The snapshot's bytes.</summary>
@@ -39,20 +37,18 @@ internal sealed class RestoreTarget : IDisposable
     /// <exception cref="InvalidDataException">The archive is damaged.</exception>
     public static async Task<RestoreTarget> OfArchiveAsync(ClusterArchive archive, string folder, CancellationToken cancellation)
     {
-        string scratch = Path.Combine(Path.GetFullPath(folder.Length > 0 ? folder : Path.GetTempPath()), "etcdctl-restore-" + Path.GetRandomFileName());
-        // It has all keys.
-        _ = OperatingSystem.IsWindows() ? Directory.CreateDirectory(scratch) : Directory.CreateDirectory(scratch, OwnerOnly);
+        var scratch = new ScratchDirectory(folder);
         ArchivedSnapshot? snapshot = null;
         try
         {
-            string path = Path.Combine(scratch, "snapshot.db");
+            string path = Path.Combine(scratch.FullName, "snapshot.db");
             snapshot = await archive.RestoreAsync(path, cancellation);
             return new RestoreTarget(path, snapshot.Open(), scratch, snapshot);
         }
         catch
         {
             snapshot?.Dispose();
-            Directory.Delete(scratch, recursive: true);
+            scratch.Dispose();
             throw;
         }
     }
@@ -70,7 +66,6 @@ internal sealed class RestoreTarget : IDisposable
     {
         Content.Dispose();
         _snapshot?.Dispose();
-        if (_scratch is not null)
-            Directory.Delete(_scratch, recursive: true);
+        _scratch?.Dispose();
     }
 }
