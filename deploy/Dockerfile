@@ -1,0 +1,32 @@
+# etcd, etcdctl and etcdutl as native programs (docs/deploy.md). Build from the repository's root:
+#   docker build -f deploy/Dockerfile -t etcd-dotnet:0.1.0 .
+ARG SDK_IMAGE=mcr.microsoft.com/dotnet/sdk:10.0-noble-aot
+# Needs OpenSSL, CA certificates, and a glibc at least as new as the SDK image's.
+ARG BASE_IMAGE=mcr.microsoft.com/dotnet/runtime-deps:10.0-noble-chiseled
+
+FROM ${SDK_IMAGE} AS build
+COPY . /source
+RUN mkdir /programs && tar -xzf "$(bash /source/tools/archive)" --strip-components=1 -C /programs
+
+# To skip the build, replace this stage with an unpacked archive: --build-context programs=DIRECTORY
+FROM scratch AS programs
+COPY --from=build /programs /
+
+FROM ${BASE_IMAGE} AS base
+
+FROM base
+LABEL org.opencontainers.image.title="etcd-dotnet" \
+      org.opencontainers.image.description="An etcd v3 server written in C#" \
+      org.opencontainers.image.licenses="MIT"
+# A new named volume inherits the owner of its mount point. The base image has no mkdir, so copy an empty directory.
+COPY --from=base --chown=65532:65532 /tmp /var/lib/etcd
+COPY --from=base --chown=65532:65532 /tmp /var/etcd
+COPY --from=programs /etcd /etcdctl /etcdutl /usr/local/bin/
+COPY LICENSE /usr/share/doc/etcd-dotnet/
+# Restores unpack the whole store. The volume has room for that, and is writable when the root file system is not.
+ENV TMPDIR=/var/lib/etcd
+USER 65532:65532
+WORKDIR /var/lib/etcd
+EXPOSE 2379 2380
+# No ENTRYPOINT, as in the official image: a command starts with the program's name.
+CMD ["/usr/local/bin/etcd"]
