@@ -15,7 +15,8 @@ internal static class ClusterCommands
     [
         new CommandFamily(
             "member <subcommand>", "Shows and changes the members of the cluster", CommandGroups.Maintenance,
-            new MemberAddCommand(), new MemberRemoveCommand(), new MemberUpdateCommand(), new MemberListCommand(), new MemberPromoteCommand()),
+            new MemberAddCommand(), new MemberRemoveCommand(), new MemberUpdateCommand(), new MemberListCommand(), new MemberPromoteCommand(),
+            new MemberShrinkCommand()),
         Endpoint(),
         new CommandFamily(
             "alarm <subcommand>", "Shows and lowers alarms", CommandGroups.Maintenance,
