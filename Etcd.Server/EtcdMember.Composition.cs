@@ -163,7 +163,11 @@ internal sealed partial class EtcdMember
             Store.ReportDamage(damage);
 
         _auth = new CallerAuth(auth, this, this, AuthSettings.Callers(_options, _log), _log);
-        _replacement = new MemberReplacement(_node, _cluster, _changes, _peers, _starts, recovered.Log.HardState.Commit);
+        _replacement = new MemberReplacement(_node, _cluster, _changes, _peers, _starts, recovered.Log.HardState.Commit)
+        {
+            Self = recovered.Id,
+            AdmitsNewMembers = _options.AutoBootstrap,
+        };
         _restores = new Restores(new RestoreParts
         {
             Self = recovered.Id,

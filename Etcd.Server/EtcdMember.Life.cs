@@ -1,4 +1,5 @@
 using Etcd.Protocol.Errors;
+using Etcd.Server.Api.Authentication;
 using Etcd.Server.Leadership;
 using Etcd.Server.Membership;
 using Etcd.Server.Membership.Bootstrap;
@@ -263,6 +264,9 @@ internal sealed partial class EtcdMember
             await _attributes.PublishAsync();
             StopIfTooOld();
             await AgreeIfAloneAsync();
+            if (_options.AutoBootstrap)
+                RemovedMember.RetireUnlisted(_options, _cluster.Current, _starts);
+
             _started.TrySetResult();
         }
         catch (Exception e)
@@ -310,6 +314,7 @@ internal sealed partial class EtcdMember
                 await _started.Task;
             }
 
+            await EnableAuthAsync(stopping);
             await CheckDataAsync();
             await DefragmentFirstAsync();
             MemberLog.Ready(_log);
@@ -319,6 +324,18 @@ internal sealed partial class EtcdMember
         {
             Fail(_serving);
         }
+    }
+
+    /// <summary>With an initial root password, a member that lacks a quorum serves only if authentication is already enabled.</summary>
+    private async Task EnableAuthAsync(CancellationToken stopping)
+    {
+        if (_options.InitialRootPassword is not { } password)
+            return;
+
+        if (!_auth.IsEnabled)
+            await _started.Task;
+
+        await new InitialRoot(_node, _auth, _clock, _log).EnableAsync(password.Value, stopping);
     }
 
     /// <summary>Defragments before serving if that frees at least --bootstrap-defrag-threshold-megabytes.</summary>

@@ -35,6 +35,9 @@ internal static class EtcdProgram
         if (RestoreCommand.Matches(arguments))
             return Restore(arguments);
 
+        if (arguments is ["probe", .. var url])
+            return await ProbeCommand.RunAsync(url, Console.Out);
+
         StopSignals.StopIgnoringInterrupt();
         if (arguments.Any(a => a is "--help" or "-help" or "-h" or "--h"))
         {
@@ -140,18 +143,47 @@ internal static class EtcdProgram
         options = SelfSigned.Provide(options, TimeProvider.System, log) with { TlsFiles = new TlsFiles(log) };
         var stop = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
         using var signals = new StopSignals(stop.TrySetResult);
+        while (true)
+        {
+            (int exitCode, RemovedMember? removed) = await RunMemberAsync(options, stop.Task, logging, log);
+            if (removed is null)
+                return exitCode;
+
+            // An orchestrator would restart a process that exits.
+            Task<bool> returning = WaitToReturnAsync(removed, options, stop.Task, log);
+            await ServeWaitingAsync(options, returning, logging, log);
+            if (!await returning)
+                return 0;
+        }
+    }
+
+    /// <summary>Returns true once a removed member can start without data, or false at a stop signal.</summary>
+    private static async Task<bool> WaitToReturnAsync(RemovedMember removed, ServerOptions options, Task<string> stop, ILogger log)
+    {
+        Task<bool> reset = removed.TryResetAsync(options, OsFileSystem.Instance, log, CancellationToken.None);
+        if (await Task.WhenAny(stop, reset) == reset && await reset)
+            return true;
+
+        HostingLog.SignalReceived(log, await stop);
+        return false;
+    }
+
+    /// <summary>Runs a member until it stops. Also returns its identity if it was removed under --auto-bootstrap.</summary>
+    private static async Task<(int ExitCode, RemovedMember? Removed)> RunMemberAsync(
+        ServerOptions options, Task<string> stop, ILoggerFactory logging, ILogger log)
+    {
         // This can take long: other members may be down, and an etcd folder to migrate may be large. Stopping now is the same to the folder as a
         // kill: the next start begins again.
         await using var peers = new PeerPort(options, logging);
         Task<EtcdMember> opening = Task.Run(() => OpenAsync(options, peers, log));
-        Task<Task> waited = Task.WhenAny(opening, stop.Task);
+        Task<Task> waited = Task.WhenAny(opening, stop);
         if (await Task.WhenAny(waited, WaitsLongAsync(peers, options.WaitClusterReadyTimeout)) != waited)
             await ServeWaitingAsync(options, waited, logging, log);
 
-        if (await waited == stop.Task)
+        if (await waited == stop)
         {
-            HostingLog.SignalReceived(log, await stop.Task);
-            return 0;
+            HostingLog.SignalReceived(log, await stop);
+            return (0, null);
         }
 
         await using EtcdMember member = await opening;
@@ -168,7 +200,7 @@ internal static class EtcdProgram
                 HostingLog.ServingMetrics(log, endpoint.ToString());
         }
 
-        await Task.WhenAny(member.Serving, member.Failed, member.Removed, stop.Task);
+        await Task.WhenAny(member.Serving, member.Failed, member.Removed, stop);
         IDisposable? freeing = null;
         if (member.Serving.IsCompletedSuccessfully)
         {
@@ -177,16 +209,17 @@ internal static class EtcdProgram
             freeing = IdleMemory.OfProcess.Start(TimeSpan.FromMilliseconds(options.ElectionMilliseconds), TimeProvider.System);
         }
 
-        Task ended = await Task.WhenAny(member.Failed, StartFailure(member.Started), member.Removed, stop.Task);
+        Task ended = await Task.WhenAny(member.Failed, StartFailure(member.Started), member.Removed, stop);
         freeing?.Dispose();
-        if (ended == stop.Task)
+        if (ended == stop)
         {
-            HostingLog.SignalReceived(log, await stop.Task);
+            HostingLog.SignalReceived(log, await stop);
         }
         else if (ended == member.Removed)
         {
             HostingLog.ServerError(log, EtcdMember.RemovedText);
-            HostingLog.DataMustBeRemoved(log);
+            if (!options.AutoBootstrap)
+                HostingLog.DataMustBeRemoved(log);
         }
         else
         {
@@ -198,11 +231,14 @@ internal static class EtcdProgram
                 HostingLog.MemberFailed(log, cause);
         }
 
-        ServiceManager.Notify(ServiceState.Stopping, log);
+        RemovedMember? removed = ended == member.Removed && options.AutoBootstrap ? new(member.MemberId, member.ClusterId) : null;
+        if (removed is null)
+            ServiceManager.Notify(ServiceState.Stopping, log);
+
         member.BeginStop();
         // New calls are refused from here on. Pending ones may need the new leader.
         Task closing = StopAsync(clients.StopAsync);
-        if (ended == stop.Task)
+        if (ended == stop)
             await member.HandOverAsync();
 
         await Task.WhenAny(closing, Task.Delay(AnswerTimeout));
@@ -214,18 +250,18 @@ internal static class EtcdProgram
         await member.DisposeAsync();
         // The peer streams are closed by now, so this has nothing to wait for.
         await StopAsync(peers.StopAsync);
-        if (ended != stop.Task && ended != member.Removed)
-            return 1;
+        if (ended != stop && ended != member.Removed)
+            return (1, null);
 
         if (member.Failed.IsFaulted)
         {
             // The member failed while stopping: pending writes were not acknowledged, and the operator must know.
             HostingLog.MemberFailed(log, member.Failed.Exception.GetBaseException());
-            return 1;
+            return (1, null);
         }
 
         HostingLog.Closed(log, options.Name, options.EffectiveDataDir);
-        return 0;
+        return (0, removed);
     }
 
     private static async Task<EtcdMember> OpenAsync(ServerOptions options, PeerPort peers, ILogger log)

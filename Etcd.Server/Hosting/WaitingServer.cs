@@ -11,8 +11,8 @@ using Microsoft.Extensions.Logging;
 namespace Etcd.Server.Hosting;
 
 /// <summary>
-/// Serves the ports for clients and metrics while a new member waits for the others. It answers as a member without a leader does, because scripts and
-/// orchestrators start the next member only when this one is alive.
+/// Serves the ports for clients and metrics while a new member waits for the others, or a removed one is idle. It answers as a member
+/// without a leader does, because scripts and orchestrators start the next member only when this one is alive.
 /// </summary>
 internal static class WaitingServer
 {

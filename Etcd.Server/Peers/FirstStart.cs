@@ -13,10 +13,20 @@ internal sealed record FirstStartQuestion(MemberId Member, string Start);
 /// <summary>The answer to a <see cref="FirstStartQuestion"/>.</summary>
 /// <param name="IsEmpty">Whether the answering member has no data either.</param>
 /// <param name="HasTakenPart">Whether the asking member has taken part before this start, so that it has lost its data.</param>
-internal sealed record FirstStartAnswer(bool IsEmpty, bool HasTakenPart);
+internal sealed record FirstStartAnswer(bool IsEmpty, bool HasTakenPart)
+{
+    /// <summary>The answering member; none unless it runs with --auto-bootstrap or has data.</summary>
+    public MemberId Member { get; init; }
+
+    /// <summary>Its cluster or, if it is empty, the one that it agrees to found with --auto-bootstrap; zero for none.</summary>
+    public ulong ClusterId { get; init; }
+
+    /// <summary>Whether the asking member was removed and may join again; null if the answering one cannot tell.</summary>
+    public bool? IsRetired { get; init; }
+}
 
 /// <summary>A member that has lost its data asks another one to have it replaced.</summary>
-/// <param name="Member">The id that its flags give it.</param>
+/// <param name="Member">The id that its flags give it. With --auto-bootstrap, one that it must not get; usually none.</param>
 /// <param name="Urls">Its peer URLs. They identify it if it was replaced before, under another id.</param>
 /// <param name="HasBegun">
 /// Whether to replace it. Before that it only asks whether it is a member. It must remember that it was one: once the others have removed it, it looks
@@ -46,6 +56,7 @@ internal interface IFirstStartPort
 {
     /// <summary>Opens the peer port for these questions alone, until the member itself serves it.</summary>
     /// <param name="answer">Answers a question. Any thread.</param>
+    /// <param name="dialed">Gets each member with data that tries to connect; may be null. Any thread.</param>
     /// <param name="cancellation">Cancels the start.</param>
-    Task OpenAsync(Func<FirstStartQuestion, FirstStartAnswer> answer, CancellationToken cancellation);
+    Task OpenAsync(Func<FirstStartQuestion, FirstStartAnswer> answer, Action<PeerAddress>? dialed, CancellationToken cancellation);
 }

@@ -13,33 +13,39 @@ internal static class PeerTls
 {
     /// <summary>The TLS settings for Kestrel; null if no peer URL uses TLS.</summary>
     /// <exception cref="CryptographicException">A file holds no certificate or key.</exception>
-    public static TlsPort? ForServer(ServerOptions options) => options.ListenPeerUrls.Any(u => u.IsTls)
-        ? new TlsPort(ClientTls.For(
+    public static TlsPort? ForServer(ServerOptions options)
+    {
+        if (!options.ListenPeerUrls.Any(u => u.IsTls))
+            return null;
+
+        // Whoever has the secret can issue a certificate for any address, so checking the client's would only make it wait for DNS.
+        if (TlsFiles.Derived(options) is { } derived)
+            return new TlsPort(ClientTls.For(derived.Own, derived.Anchors, Rules(options), TlsRules.Of(options)));
+
+        return new TlsPort(ClientTls.For(
             TlsFiles.Of(options).Identity(options.PeerCertFile, options.PeerKeyFile).Checked(),
             ClientTls.Asked(options, options.PeerClientCertAuth, options.PeerTrustedCaFile),
             Rules(options),
             TlsRules.Of(options)))
         {
             Admit = options.PeerSkipClientSanVerification ? null : PeerSanCheck.OfSystem.RefuseAsync,
-        }
-        : null;
+        };
+    }
 
     /// <summary>The TLS settings for connections to other members.</summary>
     /// <exception cref="CryptographicException">A file holds no certificate or key.</exception>
     public static PeerClientTls ForClient(ServerOptions options)
     {
         var rules = TlsRules.Of(options);
+        var protocols = new SslClientAuthenticationOptions { EnabledSslProtocols = rules.Protocols, CipherSuitesPolicy = rules.Ciphers };
+        if (TlsFiles.Derived(options) is { } derived)
+            return new PeerClientTls(protocols, derived.Own) { Anchors = derived.Anchors };
+
         (string certFile, string keyFile) = options.PeerClientCertFile.Length > 0
             ? (options.PeerClientCertFile, options.PeerClientKeyFile)
             : (options.PeerCertFile, options.PeerKeyFile);
         Reloaded<TrustAnchors> anchors = TlsFiles.Of(options).Anchors(options.PeerTrustedCaFile);
-        return new PeerClientTls(
-            new SslClientAuthenticationOptions
-            {
-                EnabledSslProtocols = rules.Protocols,
-                CipherSuitesPolicy = rules.Ciphers,
-            },
-            certFile.Length > 0 ? TlsFiles.Of(options).Identity(certFile, keyFile).Checked() : null)
+        return new PeerClientTls(protocols, certFile.Length > 0 ? TlsFiles.Of(options).Identity(certFile, keyFile).Checked() : null)
         {
             // A member without peer TLS may have a placeholder for its CA file.
             Anchors = certFile.Length > 0 ? anchors.Checked() : anchors,

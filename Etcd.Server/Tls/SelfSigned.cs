@@ -90,6 +90,13 @@ internal static class SelfSigned
         request.CertificateExtensions.Add(new X509BasicConstraintsExtension(certificateAuthority: true, false, 0, critical: true));
         request.CertificateExtensions.Add(
             new X509KeyUsageExtension(X509KeyUsageFlags.DigitalSignature | X509KeyUsageFlags.KeyCertSign | X509KeyUsageFlags.CrlSign, critical: true));
+        AddUsagesAndHosts(request, urls);
+        return request;
+    }
+
+    /// <summary>Makes a certificate valid for a server at the URLs, and for a client.</summary>
+    internal static void AddUsagesAndHosts(CertificateRequest request, IReadOnlyList<EtcdUrl> urls)
+    {
         request.CertificateExtensions.Add(
             new X509EnhancedKeyUsageExtension([new Oid(ServerAuthentication), new Oid(ClientAuthentication)], critical: false));
         var names = new SubjectAlternativeNameBuilder();
@@ -108,8 +115,6 @@ internal static class SelfSigned
 
         if (hosts.Length > 0)
             request.CertificateExtensions.Add(names.Build());
-
-        return request;
     }
 
     private static void Write(string path, string pem)

@@ -13,8 +13,14 @@ internal sealed class TlsFiles(ILogger log)
 {
     private readonly ConcurrentDictionary<(string Cert, string Key), Reloaded<SslStreamCertificateContext>> _identities = new();
     private readonly ConcurrentDictionary<string, Reloaded<TrustAnchors>> _anchors = new();
+    private readonly ConcurrentDictionary<Secret, JoinCertificates> _derived = new();
 
     public static TlsFiles Of(ServerOptions options) => options.TlsFiles ?? new TlsFiles(NullLogger.Instance);
+
+    /// <summary>The peer certificates of a member with a join secret; otherwise null.</summary>
+    public static JoinCertificates? Derived(ServerOptions options) => options.JoinSecret is { } secret
+        ? Of(options)._derived.GetOrAdd(secret, _ => new JoinCertificates(secret, options.InitialAdvertisePeerUrls))
+        : null;
 
     public Reloaded<SslStreamCertificateContext> Identity(string certFile, string keyFile) =>
         _identities.GetOrAdd((certFile, keyFile), _ => PemFiles.Identity(certFile, keyFile, e => TlsLog.NotReloaded(log, certFile, e.Message)));

@@ -13,4 +13,13 @@ internal static partial class AuthLog
 
     [LoggerMessage(1501, LogLevel.Information, "revision when password checked became stale; retrying")]
     public static partial void PasswordStale(ILogger log);
+
+    [LoggerMessage(1505, LogLevel.Information, "enabled authentication before serving clients")]
+    public static partial void EnabledAtStart(ILogger log);
+
+    [LoggerMessage(1506, LogLevel.Warning, "authentication was disabled by an administrator; the initial root password has no effect")]
+    public static partial void StaysDisabled(ILogger log);
+
+    [LoggerMessage(1507, LogLevel.Warning, "the initial root password differs from the stored one, which stays in effect")]
+    public static partial void StoredPasswordKept(ILogger log);
 }

@@ -154,7 +154,8 @@ internal static class FlagChecks
     {
         EtcdUrl? peer = options.ListenPeerUrls.FirstOrDefault(u => u.IsTls);
         Require(
-            peer is null || options.PeerAutoTls || (options.PeerCertFile.Length > 0 && options.PeerKeyFile.Length > 0),
+            peer is null || options.PeerAutoTls || options.JoinSecret is not null || options.JoinSecretFile is not null
+                || (options.PeerCertFile.Length > 0 && options.PeerKeyFile.Length > 0),
             $"TLS key/cert (--peer-cert-file, --peer-key-file) must be provided for peer url {peer} with HTTPS scheme");
         Require(
             !options.PeerAutoTls || options.PeerCertFile.Length > 0
@@ -180,7 +181,7 @@ internal static class FlagChecks
 
     private static void RequireFile(string flag, string path) => Require(path.Length == 0 || File.Exists(path), $"--{flag}: no such file: {path}");
 
-    private static void Require(bool holds, string otherwise)
+    internal static void Require(bool holds, string otherwise)
     {
         if (!holds)
             throw new FlagException(otherwise);

@@ -36,7 +36,8 @@ internal static class ServerFlags
         string file = given.Options.ConfigFile.Length > 0 ? given.Options.ConfigFile : environment.GetValueOrDefault("ETCD_CONFIG_FILE", "");
         FlagSet<ServerOptions>.Result result =
             file.Length > 0 ? FromFile(file, given.Set, environment) : Flags.Parse(new ServerOptions(), arguments, environment);
-        return result with { Options = FlagChecks.Check(result.Options, result.Set, file.Length > 0 ? new HashSet<string>() : given.Set) };
+        ServerOptions options = FlagChecks.Check(result.Options, result.Set, file.Length > 0 ? new HashSet<string>() : given.Set);
+        return result with { Options = BootstrapFlags.Load(options, environment) };
     }
 
     public static string Help()
@@ -50,6 +51,9 @@ internal static class ServerFlags
 
               {program} --version
                 Print the version.
+
+              {program} probe URL
+                Exit with 0 if a health endpoint, such as http://127.0.0.1:2379/readyz, reports success.
 
               {program} snapshot restore FILE --data-dir DIR
                 Make a data folder from a snapshot.

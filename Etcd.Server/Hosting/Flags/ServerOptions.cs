@@ -207,6 +207,21 @@ internal sealed record ServerOptions
     /// <summary>Whether a member that has lost its data has itself replaced (--rejoin-after-data-loss) instead of refusing to start.</summary>
     public bool RejoinAfterDataLoss { get; init; }
 
+    /// <summary>Whether a member without data finds out by itself whether to found or to join a cluster (--auto-bootstrap).</summary>
+    public bool AutoBootstrap { get; init; }
+
+    /// <summary>The secret that members derive their peer certificates from (--join-secret); null for none.</summary>
+    public Secret? JoinSecret { get; init; }
+
+    /// <summary>The file that <see cref="JoinSecret"/> is read from (--join-secret-file).</summary>
+    public string? JoinSecretFile { get; init; }
+
+    /// <summary>The password that enables authentication if it was never enabled (--initial-root-password); null for none.</summary>
+    public Secret? InitialRootPassword { get; init; }
+
+    /// <summary>The file that <see cref="InitialRootPassword"/> is read from (--initial-root-password-file).</summary>
+    public string? InitialRootPasswordFile { get; init; }
+
     /// <summary>The place of the archive (--archive, --archive-s3-endpoint).</summary>
     public ArchivePlace Archive { get; init; } = new("", "");
 

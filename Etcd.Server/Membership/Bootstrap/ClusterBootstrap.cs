@@ -30,10 +30,8 @@ internal sealed record ClusterBootstrap(MemberBootstrap Self, IReadOnlyList<Peer
     /// <exception cref="ClusterStartException">The flags contradict each other.</exception>
     public static ClusterBootstrap New(ServerOptions options)
     {
-        var cluster = InitialCluster.Of(options);
-        Require(cluster.Check(options));
-        Member[] members = [.. cluster.Members.Select(m => new Member(
-            ClusterIds.ForMember(m.Value, options.InitialClusterToken), m.Value, IsLearner: false, m.Key, ClientUrls: []))];
+        Require(InitialCluster.Of(options).Check(options));
+        Member[] members = Listed(options);
         return new ClusterBootstrap(
             new MemberBootstrap(members.Single(m => m.Name == options.Name).Id, ClusterIds.ForCluster(members.Select(m => m.Id)), members), []);
     }
@@ -55,16 +53,16 @@ internal sealed record ClusterBootstrap(MemberBootstrap Self, IReadOnlyList<Peer
             return ForMemberWithData(options);
 
         options = await FirstMembers.FindAsync(options, log, cancellation);
-        using var http = new PeerHttp(TimeSpan.FromMilliseconds(1000 + options.ElectionMilliseconds), PeerTls.ForClient(options), options.LocalAddress);
-        var parts = new FirstStartParts
+        using PeerHttp http = Connect(options);
+        FirstStartParts parts = Parts(options, files, http, log);
+        if (options.AutoBootstrap)
         {
-            Calls = Calls(options, http),
-            Starts = new FirstStarts(files, new MemberSettings(options).Folders.Member, !options.UnsafeNoFsync),
-            NewStart = static () => RandomNumberGenerator.GetHexString(16, lowercase: true),
-            Rejoins = options.RejoinAfterDataLoss,
-            Clock = TimeProvider.System,
-            Log = log,
-        };
+            if (InitialCluster.Of(options).Members.ContainsKey(options.Name))
+                await RequireListedAsync(options, UrlComparison.OfSystem(log), cancellation);
+
+            return await new AutoBootstrap(parts, options).RunAsync(port, cancellation) with { Starts = parts.Starts };
+        }
+
         ClusterBootstrap planned;
         IReadOnlyList<Member> members;
         bool isNew = options.InitialClusterState == InitialClusterState.New || parts.Starts.IsReplaced;
@@ -80,7 +78,7 @@ internal sealed record ClusterBootstrap(MemberBootstrap Self, IReadOnlyList<Peer
         }
 
         if (members.Count > 1)
-            await port.OpenAsync(question => parts.Starts.Answer(question, isEmpty: true, isKnown: false), cancellation);
+            await port.OpenAsync(question => parts.Starts.Answer(question, isEmpty: true, isKnown: false), dialed: null, cancellation);
 
         return await AdmitAsync(parts, planned, members, isNew, cancellation);
     }
@@ -103,6 +101,33 @@ internal sealed record ClusterBootstrap(MemberBootstrap Self, IReadOnlyList<Peer
             : await new LostMember(parts, self, others).ReplaceAsync(cancellation);
         return admitted with { Starts = parts.Starts };
     }
+
+    /// <summary>Takes the place that a running cluster offers; null if a member has already taken part under its ID.</summary>
+    internal static async Task<ClusterBootstrap?> TryTakeAsync(FirstStartParts parts, Replacement place, CancellationToken cancellation)
+    {
+        Member[] rest = [.. place.Members.Where(m => m.Id != place.Member.Id)];
+        var check = new FirstStartCheck(parts, place.Member.Id, [.. rest.Where(static m => !m.IsLearner)], isNewCluster: false);
+        return await check.MayTakePartAsync(cancellation)
+            ? new(new MemberBootstrap(place.Member.Id, place.ClusterId, []), [.. rest.Select(static m => new PeerAddress(m.Id, m.PeerUrls))])
+            : null;
+    }
+
+    /// <summary>The members in --initial-cluster, with the IDs that they have as founders.</summary>
+    internal static Member[] Listed(ServerOptions options) => [.. InitialCluster.Of(options).Members.Select(m => new Member(
+        ClusterIds.ForMember(m.Value, options.InitialClusterToken), m.Value, IsLearner: false, m.Key, ClientUrls: []))];
+
+    internal static PeerHttp Connect(ServerOptions options) =>
+        new(TimeSpan.FromMilliseconds(1000 + options.ElectionMilliseconds), PeerTls.ForClient(options), options.LocalAddress);
+
+    internal static FirstStartParts Parts(ServerOptions options, IFileSystem files, PeerHttp http, ILogger log) => new()
+    {
+        Calls = Calls(options, http),
+        Starts = new FirstStarts(files, new MemberSettings(options).Folders.Member, !options.UnsafeNoFsync),
+        NewStart = static () => RandomNumberGenerator.GetHexString(16, lowercase: true),
+        Rejoins = options.RejoinAfterDataLoss,
+        Clock = TimeProvider.System,
+        Log = log,
+    };
 
     /// <summary>Checks that a member of a new cluster is listed in --initial-cluster under its advertised URLs.</summary>
     /// <param name="options">The flags. They list the member.</param>

@@ -19,7 +19,6 @@ internal sealed class FirstStartCheck(FirstStartParts parts, MemberId self, IRea
     /// </summary>
     public static readonly TimeSpan PatienceWithAbsent = TimeSpan.FromSeconds(3);
 
-    private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan QuietTime = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan ShortPause = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan LongPause = TimeSpan.FromMilliseconds(500);
@@ -56,8 +55,9 @@ internal sealed class FirstStartCheck(FirstStartParts parts, MemberId self, IRea
         while (true)
         {
             // One that had no data may have begun since.
-            List<Task<Answer>> asked = [.. others.Where(o => !answers.TryGetValue(o.Id, out FirstStartAnswer? last) || last.IsEmpty).Select(o => AskAsync(o, "", cancellation))];
-            List<Answer> missing = [];
+            List<Task<FirstStartReply>> asked =
+                [.. others.Where(o => !answers.TryGetValue(o.Id, out FirstStartAnswer? last) || last.IsEmpty).Select(o => AskAsync(o, "", cancellation))];
+            List<FirstStartReply> missing = [];
             while (true)
             {
                 // A member that has told this one of its first start was empty then, and so was this one.
@@ -70,9 +70,9 @@ internal sealed class FirstStartCheck(FirstStartParts parts, MemberId self, IRea
                 if (asked.Count == 0)
                     break;
 
-                Task<Answer> next = await Task.WhenAny(asked);
+                Task<FirstStartReply> next = await Task.WhenAny(asked);
                 asked.Remove(next);
-                Answer answer = await next;
+                FirstStartReply answer = await next;
                 if (answer.Given is { } given)
                     answers[answer.From.Id] = given;
 
@@ -93,11 +93,11 @@ internal sealed class FirstStartCheck(FirstStartParts parts, MemberId self, IRea
         var waiting = new Waiting(parts, self, "others must remember the first start of this member before it votes");
         while (true)
         {
-            Answer[] answers = await Task.WhenAll(others.Select(o => AskAsync(o, start, cancellation)));
+            FirstStartReply[] answers = await Task.WhenAll(others.Select(o => AskAsync(o, start, cancellation)));
             if (answers.Any(static a => a.Given is { HasTakenPart: true }))
                 return false;
 
-            Answer[] silent = [.. answers.Where(static a => a.Given is null)];
+            FirstStartReply[] silent = [.. answers.Where(static a => a.Given is null)];
             if (answers.Length - silent.Length >= Rule.Witnesses)
                 return true;
 
@@ -105,22 +105,8 @@ internal sealed class FirstStartCheck(FirstStartParts parts, MemberId self, IRea
         }
     }
 
-    private async Task<Answer> AskAsync(Member other, string start, CancellationToken cancellation)
-    {
-        using var limit = new CancellationTokenSource(AnswerTimeout, parts.Clock);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellation);
-        try
-        {
-            FirstStartAnswer given = await parts.Calls.AskFirstStartAsync(other.PeerUrls, new FirstStartQuestion(self, start), either.Token);
-            return new Answer(other, given, given.IsEmpty ? "it has no data either" : "");
-        }
-        catch (Exception e) when (e is PeerCallException or OperationCanceledException && !cancellation.IsCancellationRequested)
-        {
-            return new Answer(other, null, e.Message);
-        }
-    }
-
-    private sealed record Answer(Member From, FirstStartAnswer? Given, string Error);
+    private Task<FirstStartReply> AskAsync(Member other, string start, CancellationToken cancellation) =>
+        FirstStartReply.GetAsync(parts, other, new FirstStartQuestion(self, start), cancellation);
 
     /// <summary>Paces the questions, and logs who is waited for if that takes long.</summary>
     private sealed class Waiting(FirstStartParts parts, MemberId self, string why)
@@ -132,7 +118,7 @@ internal sealed class FirstStartCheck(FirstStartParts parts, MemberId self, IRea
 
         private static string NameOf(Member member) => member.Name.Length > 0 ? member.Name : member.Id.ToString();
 
-        public Task PauseAsync(IReadOnlyList<Answer> from, CancellationToken cancellation)
+        public Task PauseAsync(IReadOnlyList<FirstStartReply> from, CancellationToken cancellation)
         {
             (string Name, string Error)[] missing = [.. from.Select(static a => (NameOf(a.From), a.Error)).Order()];
             string names = string.Join(' ', missing.Select(static m => m.Name));

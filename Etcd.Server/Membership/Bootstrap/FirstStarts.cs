@@ -20,6 +20,7 @@ internal sealed class FirstStarts(IFileSystem files, string folder, bool syncs)
     private const string Own = "own";
     private const string IncarnationPrefix = "incarnation-";
     private const string Replaced = "replaced";
+    private const string RetiredPrefix = "retired-";
     private const string Voter = "voter";
     private const string Learner = "learner";
 
@@ -79,6 +80,22 @@ internal sealed class FirstStarts(IFileSystem files, string folder, bool syncs)
     public void BeginReplacement(bool wasVoter) => Change(records => records[Replaced] = wasVoter ? Voter : Learner);
 
     public void EndReplacement() => Forget(Replaced);
+
+    /// <summary>Records that the deployment has dropped these removed members; see <see cref="RemovedMember"/>.</summary>
+    /// <exception cref="FileSystemException">They could not be recorded.</exception>
+    public void Retire(IReadOnlyList<MemberId> removed)
+    {
+        if (removed.All(IsRetired))
+            return;
+
+        Change(records =>
+        {
+            foreach (MemberId member in removed)
+                records[RetiredPrefix + member] = "yes";
+        });
+    }
+
+    public bool IsRetired(MemberId member) => Value(RetiredPrefix + member) is not null;
 
     /// <summary>Whether a member has started.</summary>
     public bool Knows(MemberId member) => Value(member.ToString()) is not null;

@@ -1,5 +1,4 @@
 using Etcd.Server.Peers;
-using Etcd.Server.Recovery;
 
 namespace Etcd.Server.Membership.Bootstrap;
 
@@ -34,14 +33,11 @@ internal sealed class LostMember(FirstStartParts parts, Member self, IReadOnlyLi
         while (true)
         {
             Replacement found = await AskAsync(hasBegun: true, cancellation);
-            Member[] rest = [.. found.Members.Where(m => m.Id != found.Member.Id)];
-            var check = new FirstStartCheck(parts, found.Member.Id, [.. rest.Where(static m => !m.IsLearner)], isNewCluster: false);
             // If not, this one has lost its data again, right after it was replaced.
-            if (await check.MayTakePartAsync(cancellation))
+            if (await ClusterBootstrap.TryTakeAsync(parts, found, cancellation) is { } replaced)
             {
                 MembershipLog.Replaced(parts.Log, found.Member.Id.ToString(), self.Id.ToString());
-                return new ClusterBootstrap(
-                    new MemberBootstrap(found.Member.Id, found.ClusterId, []), [.. rest.Select(static m => new PeerAddress(m.Id, m.PeerUrls))]);
+                return replaced;
             }
         }
     }

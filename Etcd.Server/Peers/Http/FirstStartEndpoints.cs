@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Etcd.Protocol.Errors;
 using Etcd.Server.Io;
+using Etcd.Server.Primitives;
 using Microsoft.AspNetCore.Http;
 
 namespace Etcd.Server.Peers.Http;
@@ -9,9 +10,16 @@ namespace Etcd.Server.Peers.Http;
 internal static class FirstStartEndpoints
 {
     /// <summary>Answers all requests while this member has no data itself. To other members, it has not started.</summary>
-    public static Task ServeAsync(HttpContext http, Func<FirstStartQuestion, FirstStartAnswer> answer) => http.Request.Path.Value == PeerPaths.FirstStart
-        ? AnswerAsync(http, answer)
-        : PeerReply.ErrorAsync(http, StatusCodes.Status503ServiceUnavailable, "the member has not started yet");
+    public static Task ServeAsync(HttpContext http, Func<FirstStartQuestion, FirstStartAnswer> answer, Action<PeerAddress>? dialed)
+    {
+        if (http.Request.Path.Value == PeerPaths.FirstStart)
+            return AnswerAsync(http, answer);
+
+        if (PeerReply.Head(http.Request) is { Urls: { Length: > 0 } urls } head && PeerIdentity.TryParseId(head.From, out MemberId from))
+            dialed?.Invoke(new PeerAddress(from, urls.Split(',')));
+
+        return PeerReply.ErrorAsync(http, StatusCodes.Status503ServiceUnavailable, "the member has not started yet");
+    }
 
     /// <summary>Answers a member that asks whether it has taken part before.</summary>
     public static async Task AnswerAsync(HttpContext http, Func<FirstStartQuestion, FirstStartAnswer> answer)

@@ -119,6 +119,10 @@ internal static class PeerJson
     {
         json.WriteBoolean("empty", answer.IsEmpty);
         json.WriteBoolean("has-taken-part", answer.HasTakenPart);
+        json.WriteString("member", answer.Member.ToString());
+        json.WriteString("cluster", answer.ClusterId.ToString("x", CultureInfo.InvariantCulture));
+        if (answer.IsRetired is { } isRetired)
+            json.WriteBoolean("retired", isRetired);
     });
 
     /// <summary>Decodes the answer to it.</summary>
@@ -126,7 +130,13 @@ internal static class PeerJson
     public static FirstStartAnswer ReadFirstStartAnswer(ReadOnlyMemory<byte> json)
     {
         using var document = JsonDocument.Parse(json);
-        return new FirstStartAnswer(Bool(document.RootElement, "empty"), Bool(document.RootElement, "has-taken-part"));
+        JsonElement root = document.RootElement;
+        return new FirstStartAnswer(Bool(root, "empty"), Bool(root, "has-taken-part"))
+        {
+            Member = IdOrNone(root, "member"),
+            ClusterId = IdOrNone(root, "cluster").Value,
+            IsRetired = root.TryGetProperty("retired", out _) ? Bool(root, "retired") : null,
+        };
     }
 
     /// <summary>Encodes the request of a member that has lost its data.</summary>
@@ -148,14 +158,14 @@ internal static class PeerJson
     public static ReplacementRequest ReadReplacementRequest(ReadOnlyMemory<byte> json)
     {
         using var document = JsonDocument.Parse(json);
-        MemberId member = Id(document.RootElement);
+        MemberId member = Text(document.RootElement, "member") == MemberId.None.ToString() ? MemberId.None : Id(document.RootElement);
         return document.RootElement.TryGetProperty("urls", out JsonElement urls) && urls.ValueKind == JsonValueKind.Array
             && urls.EnumerateArray().All(static u => u.ValueKind == JsonValueKind.String)
             ? new ReplacementRequest(
                 member,
                 [.. urls.EnumerateArray().Select(static u => u.GetString()!)],
                 Bool(document.RootElement, "begun"),
-                PeerIdentity.TryParseId(Text(document.RootElement, "pending"), out MemberId pending) ? pending : MemberId.None)
+                IdOrNone(document.RootElement, "pending"))
             : throw new JsonException("urls must be texts");
     }
 
@@ -211,6 +221,9 @@ internal static class PeerJson
     private static MemberId Id(JsonElement root) => PeerIdentity.TryParseId(Text(root, "member"), out MemberId id) && !id.IsNone
         ? id
         : throw new JsonException("member is not an id");
+
+    private static MemberId IdOrNone(JsonElement root, string name) =>
+        PeerIdentity.TryParseId(Text(root, name), out MemberId id) ? id : MemberId.None;
 
     private static long Long(JsonElement root, string name)
     {

@@ -26,9 +26,9 @@ internal sealed class PeerPort(ServerOptions options, ILoggerFactory logging) : 
     public Task Asking => _asking.Task;
 
     /// <inheritdoc/>
-    public async Task OpenAsync(Func<FirstStartQuestion, FirstStartAnswer> answer, CancellationToken cancellation)
+    public async Task OpenAsync(Func<FirstStartQuestion, FirstStartAnswer> answer, Action<PeerAddress>? dialed, CancellationToken cancellation)
     {
-        await OpenAsync(http => FirstStartEndpoints.ServeAsync(http, answer), cancellation);
+        await OpenAsync(http => FirstStartEndpoints.ServeAsync(http, answer, dialed), cancellation);
         _asking.TrySetResult();
     }
 

@@ -24,11 +24,24 @@ internal sealed class MemberReplacement(
 
     private readonly SemaphoreSlim _gate = new(1);
 
+    /// <summary>This member.</summary>
+    public required MemberId Self { get; init; }
+
+    /// <summary>Whether peers that never were members may join (--auto-bootstrap).</summary>
+    public required bool AdmitsNewMembers { get; init; }
+
+    private bool IsInTouch => !node.Leader.IsNone && cluster.Current.Find(Self) is { IsLearner: false };
+
     /// <summary>Answers a member without data, and remembers it if it is about to take part.</summary>
     /// <exception cref="EtcdErrorException">This member has not yet applied its own log, which may know the other one.</exception>
     public FirstStartAnswer Answer(FirstStartQuestion question) => node.Applied < recovered
         ? throw EtcdErrors.TimeoutWaitAppliedIndex.ToException()
-        : starts.Answer(question, isEmpty: false, IsInLog(question.Member));
+        : starts.Answer(question, isEmpty: false, IsInLog(question.Member)) with
+        {
+            Member = Self,
+            ClusterId = cluster.ClusterId,
+            IsRetired = starts.IsRetired(question.Member) ? true : IsInTouch ? false : null,
+        };
 
     /// <summary>Replaces a member that has lost its data, if it asks for that; else finds it.</summary>
     /// <exception cref="ReplacementException">It is not replaced, or not now.</exception>
@@ -36,6 +49,10 @@ internal sealed class MemberReplacement(
     {
         if (node.Leader.IsNone && IsLeftOfPair(request))
             throw new ReplacementException(NoMajority, isFinal: false);
+
+        // The caller may be a slower founder, which the election needs.
+        if (node.Leader.IsNone && request.Member.IsNone)
+            throw new ReplacementException(EtcdErrors.NoLeader.Text, isFinal: false);
 
         try
         {
@@ -65,6 +82,9 @@ internal sealed class MemberReplacement(
     {
         if (Find(request) is not { } lost)
         {
+            if (request.Member.IsNone)
+                RequireRoomForNewMember();
+
             return request.HasBegun
                 ? await changes.AddInPlaceAsync(request.Urls, cancellation)
                 : throw new ReplacementException($"member {request.Member} was removed from the cluster", isFinal: true);
@@ -82,6 +102,15 @@ internal sealed class MemberReplacement(
 
         await changes.ReplaceAsync(lost.Id, cancellation);
         return await changes.AddInPlaceAsync(request.Urls, cancellation);
+    }
+
+    private void RequireRoomForNewMember()
+    {
+        if (!AdmitsNewMembers)
+            throw new ReplacementException("it runs without --auto-bootstrap", isFinal: false);
+
+        if (cluster.Current.Members.FirstOrDefault(static m => m.IsLearner) is { } learner)
+            throw new ReplacementException($"one member joins at a time, and {learner.Id} is still a learner", isFinal: false);
     }
 
     /// <summary>Whether only this member is left of two. What it knows may be outdated, so this explains a failure, and decides nothing.</summary>

@@ -7,7 +7,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Etcd.Server.Peers.Services;
 
-/// <summary>Makes a member that has taken the place of a lost voter one as well, once it has the data.</summary>
+/// <summary>Promotes a learner that has replaced a lost voter, or has joined with --auto-bootstrap, once it has the data.</summary>
 /// <param name="self">This member.</param>
 /// <param name="node">Knows the leader.</param>
 /// <param name="cluster">The members.</param>

@@ -33,6 +33,8 @@ internal sealed class InProcessCluster : IAsyncDisposable
     /// <summary>Where members that are started from now on log.</summary>
     public ILogger Log { get; set; } = NullLogger.Instance;
 
+    public string PeerScheme { get; init; } = "http";
+
     public SortedDictionary<string, RunningMember> Running { get; } = new(StringComparer.Ordinal);
 
     public RunningMember this[string name] => Running[name];
@@ -60,7 +62,7 @@ internal sealed class InProcessCluster : IAsyncDisposable
     }
 
     /// <summary>Gives a member that is to join a place; returns its peer URL.</summary>
-    public string Name(string name) => _peerUrls[name] = $"http://127.0.0.1:{FreePorts.Take()}";
+    public string Name(string name) => _peerUrls[name] = $"{PeerScheme}://127.0.0.1:{FreePorts.Take()}";
 
     /// <summary>The members that --initial-cluster names from now on are without this one.</summary>
     public void Forget(string name) => _peerUrls.Remove(name);

@@ -181,6 +181,7 @@ public sealed class ClusterStartTests
 
     private sealed class ClosedPort : IFirstStartPort
     {
-        public Task OpenAsync(Func<FirstStartQuestion, FirstStartAnswer> answer, CancellationToken cancellation) => Task.CompletedTask;
+        public Task OpenAsync(Func<FirstStartQuestion, FirstStartAnswer> answer, Action<PeerAddress>? dialed, CancellationToken cancellation) =>
+            Task.CompletedTask;
     }
 }

@@ -1,0 +1,60 @@
+using Etcd.Protocol.Errors;
+using Etcd.Protocol.Etcdserverpb;
+using Etcd.Server.Auth;
+using Etcd.Server.Commands;
+using Etcd.Server.Node;
+using Google.Protobuf;
+using Microsoft.Extensions.Logging;
+
+namespace Etcd.Server.Api.Authentication;
+
+/// <summary>
+/// Enables authentication in a cluster that never had it (--initial-root-password). Each step is an ordinary log entry that follows from
+/// the replicated state and overwrites nothing, so all members may do this at once, and any of them continues after a crash.
+/// </summary>
+internal sealed class InitialRoot(IProposals proposals, CallerAuth auth, TimeProvider clock, ILogger logger)
+{
+    // A proposal that is forwarded to the leader may get lost.
+    private static readonly TimeSpan ProposalTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(50);
+
+    /// <summary>Completes once authentication is enabled, or known to be disabled on purpose. The member must have caught up.</summary>
+    public async Task EnableAsync(string password, CancellationToken stopping)
+    {
+        var hash = new Lazy<string>(() => Convert.ToBase64String(PasswordHash.Make(password, auth.Options.PasswordCost)));
+        while (auth.Current is { WasEnabled: null } state)
+        {
+            (RaftCommandKind kind, IMessage request) = NextStep(state, hash);
+            try
+            {
+                await proposals.ProposeAsync(RaftCommand.Create(kind, request.ToByteArray())).WaitAsync(ProposalTimeout, clock, stopping);
+                if (kind == RaftCommandKind.AuthEnable)
+                    AuthLog.EnabledAtStart(logger);
+            }
+            catch (Exception e) when (e is EtcdErrorException or TimeoutException)
+            {
+                // Another member was faster, or there is no quorum.
+                await Task.Delay(RetryDelay, clock, stopping);
+            }
+        }
+
+        AuthSnapshot now = auth.Current;
+        if (!now.IsEnabled)
+            AuthLog.StaysDisabled(logger);
+        else if (!now.Users.TryGetValue(AuthUser.Root, out AuthUser? root) || !PasswordHash.Matches(root.PasswordHash, password))
+            AuthLog.StoredPasswordKept(logger);
+    }
+
+    private static (RaftCommandKind Kind, IMessage Request) NextStep(AuthSnapshot state, Lazy<string> hash)
+    {
+        if (!state.Users.TryGetValue(AuthUser.Root, out AuthUser? root))
+            return (RaftCommandKind.AuthUserAdd, new AuthUserAddRequest { Name = AuthUser.Root, HashedPassword = hash.Value });
+
+        if (!state.Roles.ContainsKey(AuthRole.Root))
+            return (RaftCommandKind.AuthRoleAdd, new AuthRoleAddRequest { Name = AuthRole.Root });
+
+        return root.IsRoot
+            ? (RaftCommandKind.AuthEnable, new AuthEnableRequest())
+            : (RaftCommandKind.AuthUserGrantRole, new AuthUserGrantRoleRequest { User = AuthUser.Root, Role = AuthRole.Root });
+    }
+}

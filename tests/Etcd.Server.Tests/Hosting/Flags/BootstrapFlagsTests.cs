@@ -1,0 +1,66 @@
+using System.Text;
+using Etcd.Server.Hosting.Flags;
+using Etcd.TestKit.Processes;
+
+namespace Etcd.Server.Tests.Hosting.Flags;
+
+public sealed class BootstrapFlagsTests
+{
+    private const string Https = "--listen-peer-urls=https://127.0.0.1:1 --initial-advertise-peer-urls=https://a:1";
+    private const string Joins = "--join-secret=hush-hush-hush-hush";
+
+    [Theory]
+    [InlineData("utf-8", " p;w\"ä ")]
+    [InlineData("utf-8", " p;w\"ä \n")]
+    [InlineData("utf-8", "\uFEFF p;w\"ä \r\n")]
+    [InlineData("utf-16", "\uFEFF p;w\"ä \r\n")]
+    public void A_password_file_loses_only_its_byte_order_mark_and_line_break(string encoding, string text) =>
+        Assert.Equal(" p;w\"ä ", FromFile(Encoding.GetEncoding(encoding).GetBytes(text)).InitialRootPassword!.Value);
+
+    [Theory]
+    [InlineData("\r\n", "1 to 72 bytes")]
+    [InlineData("päss", "is not UTF-8 text")]
+    public void An_unusable_password_file_is_refused(string text, string error) =>
+        Assert.EndsWith(error, Assert.Throws<FlagException>(() => FromFile(Encoding.Latin1.GetBytes(text))).Message, StringComparison.Ordinal);
+
+    [Theory]
+    [InlineData("ETCD_INITIAL_ROOT_PASSWORD")]
+    [InlineData("ETCD_INITIAL_ROOT_PASSWORD_FILE")]
+    public void An_empty_variable_does_not_mean_anonymous_access(string variable) =>
+        Assert.Throws<FlagException>(() => ServerFlags.Parse([], new Dictionary<string, string> { [variable] = "" }));
+
+    [Theory]
+    [InlineData("--auto-bootstrap", "needs --join-secret-file")]
+    [InlineData($"--auto-bootstrap {Https} --peer-auto-tls", "needs --join-secret-file")]
+    [InlineData($"--auto-bootstrap {Https} {Joins} --wal-dir=w", "--wal-dir")]
+    [InlineData($"--auto-bootstrap {Https} {Joins} --discovery-srv=a.test", "not from discovery")]
+    [InlineData(Joins, "needs https peer URLs")]
+    [InlineData($"{Https} {Joins} --initial-cluster=default=https://a:1,b=http://b:1", "but got http://b:1")]
+    [InlineData($"{Https} {Joins} --peer-auto-tls", "mutually exclusive")]
+    [InlineData($"{Https} {Joins} --join-secret-file=f", "mutually exclusive")]
+    [InlineData($"{Https} --join-secret=hush", "at least 16")]
+    [InlineData($"--initial-root-password={Joins}{Joins}{Joins}", "1 to 72 bytes")]
+    [InlineData("--initial-root-password-file=missing", "--initial-root-password-file: ")]
+    public void Mistakes_are_refused_without_quoting_a_secret(string flags, string error)
+    {
+        string message = Assert.Throws<FlagException>(() => Parse(flags.Split(' '))).Message;
+        Assert.Contains(error, message, StringComparison.Ordinal);
+        Assert.DoesNotContain("hush", message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Printed_settings_have_no_secrets()
+    {
+        ServerOptions options = Parse($"{Https} {Joins} --initial-root-password=hush".Split(' '));
+        Assert.DoesNotContain("hush", options + string.Join(' ', EffectiveSettings.Of(options, "")), StringComparison.Ordinal);
+    }
+
+    private static ServerOptions Parse(params string[] flags) => ServerFlags.Parse(flags, new Dictionary<string, string>()).Options;
+
+    private static ServerOptions FromFile(byte[] content)
+    {
+        using var folder = new TempFolder();
+        File.WriteAllBytes(folder.File("password"), content);
+        return Parse("--initial-root-password-file", folder.File("password"));
+    }
+}
