@@ -192,7 +192,7 @@ internal sealed partial class EtcdMember
     /// <summary>Names the first starts that are announced to nobody. They too begin a new history, usually under the old IDs.</summary>
     private void NameNewHistory(MemberBootstrap self)
     {
-        bool isSoleFounder = _recovered.IsNew && self.InitialMembers.Count == 1;
+        bool isSoleFounder = _recovered.IsNew && self.InitialMembers.Count == 1 && self.Id == _recovered.Id;
         // The term of a restored snapshot is 1 until the first election.
         bool isRestored = _recovered.Log is { HardState.Term.Value: 1, Snapshot.Configuration.Voters.Count: > 0 }
             && _starts.Incarnations().Count == 0 && _starts.Announced().Count == 0;

@@ -55,8 +55,9 @@ internal sealed class FirstStartCheck(FirstStartParts parts, MemberId self, IRea
         while (true)
         {
             // One that had no data may have begun since.
-            List<Task<FirstStartReply>> asked =
-                [.. others.Where(o => !answers.TryGetValue(o.Id, out FirstStartAnswer? last) || last.IsEmpty).Select(o => AskAsync(o, "", cancellation))];
+            List<Task<FirstStartReply>> asked = [.. others
+                .Where(o => !answers.TryGetValue(o.Id, out FirstStartAnswer? last) || last.IsEmpty)
+                .Select(o => AskAsync(o, "", cancellation))];
             List<FirstStartReply> missing = [];
             while (true)
             {

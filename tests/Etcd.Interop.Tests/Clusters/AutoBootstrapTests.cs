@@ -135,6 +135,8 @@ public sealed class AutoBootstrapTests : IAsyncDisposable
     {
         CommandResult result = await CtlAsync(0, command);
         Assert.True(result.ExitCode == 0, result.ToString());
-        return result.Stdout.TrimEnd().Split('\n').Select(static line => line.Split(", ") is [_, _, var name, .., "false"] ? name : line).Order();
+        return result.Stdout.TrimEnd().Split('\n')
+            .Select(static line => line.Split(", ") is [_, _, var name, .., "false"] ? name : line)
+            .Order();
     }
 }

@@ -15,6 +15,7 @@ public sealed class AutoBootstrapTests : IAsyncDisposable
     private readonly InProcessCluster _cluster = new() { PeerScheme = "https" };
     private readonly Dictionary<string, ServerOptions> _options = [];
     private int _listed = 3;
+    private bool _isAuto = true;
     private bool _forces;
 
     public AutoBootstrapTests()
@@ -25,7 +26,7 @@ public sealed class AutoBootstrapTests : IAsyncDisposable
         _cluster.Log = _log;
         _cluster.Configure = o => _options[o.Name] = o with
         {
-            AutoBootstrap = true,
+            AutoBootstrap = _isAuto,
             InitialCluster = string.Join(',', o.InitialCluster.Split(',').Take(_listed)),
             JoinSecret = new Secret("a secret of all members"),
             InitialRootPassword = new Secret("password"),
@@ -64,8 +65,7 @@ public sealed class AutoBootstrapTests : IAsyncDisposable
         await _cluster.LoseAsync("m1");
         await _cluster.LoseAsync("m2");
         Task lost = StartAsync("m1", "m2");
-        await InProcessCluster.UntilAsync("the remedy", () => _log.Collector.GetSnapshot()
-            .Any(static r => r.StructuredState?.Any(static f => f.Value?.Contains("m3: it knows", StringComparison.Ordinal) == true) == true));
+        await LoggedAsync("m3: it knows that this member had data");
         Assert.False(WriteAheadLog.Exists(OsFileSystem.Instance, _options["m1"].EffectiveWalDir));
 
         await _cluster.KillAsync("m3");
@@ -96,6 +96,26 @@ public sealed class AutoBootstrapTests : IAsyncDisposable
         Assert.True(Directory.Exists(Path.Combine(_cluster.DataDir("m2"), "member.removed", "wal")));
         await StartAsync("m2");
     }
+
+    [Fact]
+    public async Task A_cluster_without_the_flag_admits_no_new_member()
+    {
+        (_listed, _isAuto) = (1, false);
+        await StartAsync("m1");
+        _isAuto = true;
+        using var giveUp = new CancellationTokenSource();
+        Task joining = _cluster.StartAsync("m2", cancellation: giveUp.Token);
+
+        await LoggedAsync("it runs without --auto-bootstrap");
+
+        Assert.Single(_cluster["m1"].Member.Members);
+        await giveUp.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => joining);
+    }
+
+    private Task LoggedAsync(string text) => InProcessCluster.UntilAsync(text, () => _log.Collector.GetSnapshot()
+        .SelectMany(static record => record.StructuredState ?? [])
+        .Any(pair => pair.Value?.Contains(text, StringComparison.Ordinal) == true));
 
     private async Task RestartFirstAsync(int listed)
     {

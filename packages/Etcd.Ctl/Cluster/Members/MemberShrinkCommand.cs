@@ -79,8 +79,11 @@ internal sealed class MemberShrinkCommand : ClientCommand
         try
         {
             StatusResponse status = await server.Maintenance.StatusAsync(new(), cancellationToken: cancellation);
-            if (status.Leader == from.ID && from.ClientURLs is [var url, ..])
-                await new Maintenance.MaintenanceClient(server.At(url)).MoveLeaderAsync(new() { TargetID = to.ID }, cancellationToken: cancellation);
+            if (status.Leader != from.ID || from.ClientURLs is not [var url, ..])
+                return;
+
+            var leader = new Maintenance.MaintenanceClient(server.At(url));
+            await leader.MoveLeaderAsync(new() { TargetID = to.ID }, cancellationToken: cancellation);
         }
         catch (EtcdException)
         {

@@ -39,7 +39,7 @@ public sealed class FoundingTests
     public async Task A_member_with_data_prevents_it_even_if_it_knows_nobody()
     {
         await using var network = new Network();
-        ClusterBootstrap c = ClusterBootstrap.New(Options("c", "abc"));
+        var c = ClusterBootstrap.New(Options("c", "abc"));
         network.Answers[Url("c")] = _ => new(IsEmpty: false, HasTakenPart: false) { Member = c.Self.Id, ClusterId = c.Self.ClusterId };
         await WaitAsync(network.Start("a"), network.Start("b"));
     }
@@ -172,7 +172,7 @@ public sealed class FoundingTests
                 throw new EndOfStreamException("the crash");
 
             lock (network.Answers)
-                return Task.FromResult(network.Answers.GetValueOrDefault(urls[0])?.Invoke(question) ?? throw new PeerCallException("no such host"));
+                return Task.FromResult(network.Answers.GetValueOrDefault(urls[0])?.Invoke(question) ?? throw new PeerCallException("silent"));
         }
     }
 }
