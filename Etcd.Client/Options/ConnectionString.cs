@@ -1,11 +1,14 @@
 using System.Data.Common;
 using System.Globalization;
+using System.Text.RegularExpressions;
 
 namespace Etcd.Client;
 
 /// <summary>Parses connection strings; see <see cref="EtcdClientOptions.Parse"/>.</summary>
-internal static class ConnectionString
+internal static partial class ConnectionString
 {
+    private const string QuotingHint = "Put a value that contains ';' in quotes.";
+
     private delegate void Setter(EtcdClientOptions options, string value);
 
     private static readonly Dictionary<string, Setter> Setters = new(StringComparer.OrdinalIgnoreCase)
@@ -55,36 +58,53 @@ internal static class ConnectionString
         return at >= 0 && text[at] == '=';
     }
 
+    // Errors quote no value and have no inner exception, which might: any value may be part of a password.
     private static void ReadPairs(EtcdClientOptions options, string text)
     {
+        Match raw = RawPassword().Match(text);
         DbConnectionStringBuilder pairs;
         try
         {
-            pairs = new DbConnectionStringBuilder { ConnectionString = text };
+            pairs = new DbConnectionStringBuilder { ConnectionString = text.Remove(raw.Index, raw.Length) };
         }
-        catch (ArgumentException e)
+        catch (ArgumentException)
         {
-            throw new FormatException("The connection string must consist of key=value pairs separated by ';'.", e);
+            throw new FormatException($"The connection string must consist of key=value pairs separated by ';'. {QuotingHint}");
         }
 
         foreach (string key in pairs.Keys)
-            Set(options, key, (string)pairs[key]);
+        {
+            Setter set = Setters.GetValueOrDefault(key) ?? throw UnknownKey(key, text);
+            try
+            {
+                set(options, (string)pairs[key]);
+            }
+            catch (Exception e) when (e is FormatException or OverflowException)
+            {
+                throw new FormatException($"The connection string has an invalid value for '{key}'.");
+            }
+        }
+
+        if (raw.Success)
+            options.Password = raw.Groups["password"].Value;
     }
 
-    // Never put the value into the message: it may be a password.
-    private static void Set(EtcdClientOptions options, string key, string value)
+    // What looks like a key after a secret may be the rest of that secret.
+    private static FormatException UnknownKey(string key, string text)
     {
-        if (!Setters.TryGetValue(key, out Setter? set))
-            throw new FormatException($"The connection string has the unknown key '{key}'. Known keys: {string.Join(", ", Setters.Keys)}.");
-        try
-        {
-            set(options, value);
-        }
-        catch (Exception e) when (e is FormatException or OverflowException)
-        {
-            throw new FormatException($"The connection string has an invalid value for '{key}'.", e);
-        }
+        Match secret = SecretKey().Match(text);
+        string problem = !secret.Success || text.AsSpan(0, secret.Index + secret.Length).Contains(key, StringComparison.OrdinalIgnoreCase)
+            ? $"the unknown key '{key}'."
+            : $"an unknown key after the password or token. {QuotingHint}";
+        return new FormatException($"The connection string has {problem} Known keys: {string.Join(", ", Setters.Keys)}.");
     }
+
+    // ;RawPassword=<p;w"x=1>, up to the last '>'.
+    [GeneratedRegex(@"(^|;)\s*RawPassword=<(?<password>.*)>(?=\s*(;|$))", RegexOptions.IgnoreCase | RegexOptions.Singleline)]
+    private static partial Regex RawPassword();
+
+    [GeneratedRegex(@"(Password|Token)\s*=", RegexOptions.IgnoreCase)]
+    private static partial Regex SecretKey();
 
     private static void AddEndpoints(EtcdClientOptions options, string list)
     {

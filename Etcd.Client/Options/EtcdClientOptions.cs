@@ -106,6 +106,10 @@ public sealed class EtcdClientOptions
     /// Parses a connection string: either <c>Endpoints=http://a:2379,http://b:2379;Username=..;Password=..;Namespace=..</c>, with this type's
     /// property names as keys, or a plain list of URIs, one of which may contain user and password.
     /// </summary>
+    /// <remarks>
+    /// Quote a value that contains ';'. A template that cannot escape its password can use <c>RawPassword=&lt;...&gt;</c>, which takes
+    /// everything up to the last '&gt;' literally.
+    /// </remarks>
     /// <exception cref="FormatException">A key is unknown or a value is malformed.</exception>
     public static EtcdClientOptions Parse(string connectionString) => ConnectionString.Parse(connectionString);
 

@@ -58,6 +58,30 @@ public sealed class OptionsTests
     }
 
     [Theory]
+    [InlineData("p;w\"x=1")]
+    [InlineData(" 'a''b' ")]
+    [InlineData("a>;Timeout=1;RawPassword=<b\n>")]
+    public void A_raw_password_is_taken_literally(string password)
+    {
+        var options = EtcdClientOptions.Parse($"Endpoints=http://a;Username=root;RawPassword=<{password}>;Namespace=x/");
+
+        Assert.Equal(("root", password, "x/"), (options.Username, options.Password, options.Namespace));
+    }
+
+    [Theory]
+    [InlineData("Password=p;hidden\"x=1")]
+    [InlineData("Password=;hidden=1")]
+    [InlineData("Password=p;RequireLeader=hidden")]
+    [InlineData("Token=p;hidden=1")]
+    [InlineData("RawPassword=<p;hidden=1")]
+    public void An_error_reveals_no_part_of_an_unquoted_secret(string pair)
+    {
+        FormatException error = Assert.Throws<FormatException>(() => EtcdClientOptions.Parse($"Endpoints=http://a;{pair}"));
+
+        Assert.DoesNotContain("hidden", error.ToString(), StringComparison.Ordinal);
+    }
+
+    [Theory]
     [InlineData("Endpoints=http://a;Pasword=secret")]
     [InlineData("Endpoints=http://a;Timeout=secret")]
     [InlineData("Endpoints=http://a;RequireLeader=secret")]
