@@ -44,6 +44,7 @@ internal static class BrowserServer
         app.UseAntiforgery();
         app.MapStaticAssets();
         app.MapGet("/health", static () => Results.Text("healthy"));
+        app.MapGet("/ready", Readiness.CheckAsync);
         app.MapRazorComponents<App>().AddInteractiveServerRenderMode(static mode => mode.ContentSecurityFrameAncestorsPolicy = null);
         return app;
     }
