@@ -2,6 +2,7 @@ using AppHost;
 using AppHost.Arguments;
 using AppHost.Samples;
 using AppHost.Terminal;
+using Microsoft.Extensions.Configuration;
 
 var arguments = AppHostArguments.Parse(args);
 if (arguments.Answer is { } answer)
@@ -14,14 +15,25 @@ builder.AddDefaults();
 IResourceBuilder<EtcdClusterResource> etcd = builder.AddEtcd("etcd", arguments.PortBase)
     .WithMembers(arguments.Members)
     .WithDataDirectory($".data/{arguments.Cluster}", arguments.Fresh)
-    .WithBrowser();
+    .WithBrowser()
+    .PublishAsEtcdServer(builder.Configuration["Etcd:Image"]);
 if (builder.Configuration["Etcd:Executable"] is { Length: > 0 } executable)
     etcd.WithExecutable(executable);
+
+if (builder.Configuration["Etcd:Archive"] is { Length: > 0 } archive)
+    etcd.WithArchive(archive);
+
+if (builder.Configuration.GetValue<bool>("Etcd:Tls"))
+    etcd.WithTls();
 
 if (arguments.Samples)
     builder.AddSamples(etcd);
 
-builder.AddTerminal();
+// A local cluster listens on loopback only, and needs no password.
+if (builder.ExecutionContext.IsPublishMode)
+    etcd.WithPassword(builder.AddParameter("etcd-password", secret: true));
+else
+    builder.AddTerminal();
 
 try
 {

@@ -17,6 +17,9 @@ internal sealed record Answer(string Text, int ExitCode)
           --help           this text
 
           Etcd:Executable=PATH   start that etcd binary in place of the project
+          Etcd:Archive=PLACE     archive every write to a directory or s3://bucket/prefix
+          Etcd:Tls=true          serve clients over TLS
+          Etcd:Image=IMAGE       publish this image instead of a Dockerfile (docs/deploy.md)
           Section:Key=VALUE      any other configuration of the host
 
         While it runs: stop, start or restart and a member's name, status, help.

@@ -46,6 +46,9 @@ internal sealed record AppHostArguments
                 "--members" => parsed.WithMembers(value ?? Next(args, ref i)),
                 "--port-base" => parsed.WithPortBase(value ?? Next(args, ref i)),
                 "--cluster" => parsed.WithCluster(value ?? Next(args, ref i)),
+                // Aspire's options for publishing.
+                "--operation" or "--publisher" or "--step" or "--list-steps" or "--output-path" or "--environment" or "--log-level"
+                    or "--include-exception-details" or "--clear-cache" or "--yes" => parsed.WithHostOption(name, value ?? Next(args, ref i)),
                 _ when name.Contains(':', StringComparison.Ordinal) =>
                     parsed with { HostArguments = [.. parsed.HostArguments, args[i]] },
                 _ => parsed.Refused($"unknown argument '{args[i]}'"),
@@ -64,6 +67,9 @@ internal sealed record AppHostArguments
     }
 
     private static string? Next(IReadOnlyList<string> args, ref int i) => i + 1 < args.Count ? args[++i] : null;
+
+    private AppHostArguments WithHostOption(string name, string? value) =>
+        value is null ? Refused($"{name} needs a value") : this with { HostArguments = [.. HostArguments, name, value] };
 
     private AppHostArguments WithMembers(string? value) => value switch
     {

@@ -48,6 +48,9 @@ internal static class MemberKillerExtensions
     /// <summary>Gives the members their command, and the resource the address to ask for it.</summary>
     public static IResourceBuilder<ProjectResource> WithMemberKiller(this IResourceBuilder<ProjectResource> resource, IResourceBuilder<EtcdClusterResource> cluster)
     {
+        if (resource.ApplicationBuilder.ExecutionContext.IsPublishMode)
+            return resource;
+
         IServiceCollection services = resource.ApplicationBuilder.Services;
         services.AddSingleton<MemberKiller>();
         // In front of Aspire's orchestrator, which asks for the address when it starts the resource.

@@ -42,6 +42,8 @@ internal static class SampleExtensions
         where T : IProjectMetadata, new() => builder
             .AddProject<T>(name, launchProfileName: null)
             .WithEnvironment("DOTNET_ENVIRONMENT", "Development")
+            // In development Aspire sets always_on, which would trace the shop's unsampled polling.
+            .WithEnvironment("OTEL_TRACES_SAMPLER", "parentbased_always_on")
             // All of them start at once. On a busy machine, it takes more than the usual ten seconds until each has its settings.
             .WithEnvironment("Aspire__Etcd__Configuration__LoadTimeout", "00:01:00")
             // The samples use http, so do not require a development certificate or warn that it is missing.

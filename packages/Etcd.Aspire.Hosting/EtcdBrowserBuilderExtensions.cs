@@ -13,7 +13,7 @@ public static class EtcdBrowserBuilderExtensions
     /// <returns>The cluster, for further calls.</returns>
     /// <example>
     /// <code>
-    /// builder.AddEtcd("etcd").WithBrowser(browser => browser.WithHostPort(8379));
+    /// builder.AddEtcd("etcd").WithBrowser(browser => browser.WithHostPort(8379)).PublishAsEtcdServer();
     /// </code>
     /// </example>
     public static IResourceBuilder<EtcdClusterResource> WithBrowser(
@@ -21,6 +21,7 @@ public static class EtcdBrowserBuilderExtensions
     {
         ArgumentNullException.ThrowIfNull(cluster);
 
+        cluster.Resource.HasBrowser = true;
         IDistributedApplicationBuilder builder = cluster.ApplicationBuilder;
         if (builder.ExecutionContext.IsPublishMode)
             return cluster;
@@ -33,10 +34,10 @@ public static class EtcdBrowserBuilderExtensions
             .WithHttpEndpoint(name: EtcdBrowserResource.EndpointName, isProxied: false)
             .WithArgs([.. arguments])
             .WithArgs("--listen", ReferenceExpression.Create($"http://localhost:{resource.PrimaryEndpoint.Property(EndpointProperty.TargetPort)}"))
-            // Not as an argument, which others on this machine could read: it has the password.
-            .WithEnvironment("ConnectionStrings__etcd", cluster.Resource.OwnConnectionString)
+            // Not as an argument, which others on this machine could read: it has the password. A callback sees later With calls too.
+            .WithEnvironment(context => context.EnvironmentVariables["ConnectionStrings__etcd"] = cluster.Resource.OwnConnectionString)
             .WithEnvironment("DOTNET_ROOT", PackagedProgram.DotnetRoot)
-            .WithHttpHealthCheck("/health")
+            .WithHttpHealthCheck("/ready")
             .WithUrlForEndpoint(EtcdBrowserResource.EndpointName, static url => url.DisplayText = "keys")
             .ExcludeFromManifest();
         configure?.Invoke(browser);

@@ -29,7 +29,7 @@ public static class EtcdBuilderExtensions
     /// <returns>The cluster, for further calls.</returns>
     /// <example>
     /// <code>
-    /// var etcd = builder.AddEtcd("etcd").WithMembers(3).WithDataDirectory("data/etcd");
+    /// var etcd = builder.AddEtcd("etcd").WithMembers(3).WithDataDirectory("data/etcd").PublishAsEtcdServer();
     /// builder.AddProject&lt;Projects.Orders&gt;("orders").WithReference(etcd).WaitFor(etcd);
     /// </code>
     /// </example>
@@ -50,6 +50,7 @@ public static class EtcdBuilderExtensions
         {
             builder.Services.AddBeforeOthers<MemberKeeper>();
             builder.Services.AddBeforeOthers<ClusterWatcher>();
+            builder.Services.AddBeforeOthers<ClusterGrowth>();
         }
 
         if (!builder.Resources.OfType<EtcdClusterResource>().Any())
@@ -66,6 +67,9 @@ public static class EtcdBuilderExtensions
             })
             .WithClusterCommands()
             .WithMembers(1);
+        if (cluster.IsPublished)
+            PublishWarnings.AddStep(added);
+
         if (port is { } first)
             added.WithClientPort(first);
 
@@ -73,6 +77,7 @@ public static class EtcdBuilderExtensions
     }
 
     /// <summary>Sets how many members the cluster has. Three survive the loss of one, five that of two.</summary>
+    /// <remarks>If the data directory has fewer members, the cluster grows at startup and keeps its data.</remarks>
     /// <param name="cluster">The cluster.</param>
     /// <param name="count">The number, from 1 to 7. It can only grow with each call.</param>
     /// <returns>The cluster, for further calls.</returns>
@@ -160,8 +165,6 @@ public static class EtcdBuilderExtensions
         {
             member.Endpoint(EtcdMemberResource.ClientEndpointName).UriScheme = "https";
             member.Endpoint(EtcdMemberResource.PeerEndpointName).UriScheme = "https";
-            if (cluster.Resource.IsPublished)
-                cluster.ApplicationBuilder.CreateResourceBuilder(member).WithPublishedCertificates();
         }
 
         return cluster;
@@ -185,10 +188,15 @@ public static class EtcdBuilderExtensions
 
     private static Task PrepareAsync(IDistributedApplicationBuilder builder, BeforeStartEvent e)
     {
-        if (builder.ExecutionContext.IsPublishMode)
-            return Task.CompletedTask;
-
         EtcdClusterResource[] clusters = [.. e.Model.Resources.OfType<EtcdClusterResource>()];
+        if (builder.ExecutionContext.IsPublishMode)
+        {
+            foreach (EtcdMemberResource member in clusters.SelectMany(static c => c.Members))
+                PublishedMember.Complete(builder.CreateResourceBuilder(member));
+
+            return Task.CompletedTask;
+        }
+
         ICollection<HealthCheckRegistration> checks = e.Services.GetRequiredService<IOptions<HealthCheckServiceOptions>>().Value.Registrations;
         foreach (EtcdClusterResource cluster in clusters)
         {

@@ -1,4 +1,5 @@
 using Aspire.Hosting.Connections;
+using Aspire.Hosting.Publish;
 
 namespace Aspire.Hosting.ApplicationModel;
 
@@ -50,6 +51,27 @@ public class EtcdClusterResource(string name) : Resource(name), IResourceWithCon
 
     /// <summary>How many members the program asks for.</summary>
     internal int DeclaredMembers { get; set; }
+
+    /// <summary>The places that join at this start, because the data has fewer members than declared. Empty afterwards.</summary>
+    internal IReadOnlyList<EtcdMemberResource> PendingMembers { get; set; } = [];
+
+    /// <summary>Whether members were added, removed or replaced since the cluster was founded.</summary>
+    internal bool WasReconfigured { get; set; }
+
+    /// <summary>The program's callbacks for each new place.</summary>
+    internal Action<IResourceBuilder<EtcdMemberResource>>? ConfigureMember { get; set; }
+
+    /// <summary>The archive; null for none.</summary>
+    internal ArchiveSettings? Archive { get; set; }
+
+    /// <summary>The values of the two auto-compaction flags; null for the default.</summary>
+    internal (string Mode, string Retention)? AutoCompaction { get; set; }
+
+    /// <summary>What published members run; null for etcd's image.</summary>
+    internal PublishedServer? PublishedServer { get; set; }
+
+    /// <summary>Whether the program asks for the key browser.</summary>
+    internal bool HasBrowser { get; set; }
 
     /// <summary>The program that members run; null for the server that comes with this package.</summary>
     internal string? Executable { get; set; }
@@ -104,8 +126,9 @@ public class EtcdClusterResource(string name) : Resource(name), IResourceWithCon
     /// <summary>The initial cluster that every member gets: name=peer URL, comma-separated.</summary>
     internal ReferenceExpression InitialCluster => Join(static m => ReferenceExpression.Create($"{m.Name}={m.Peer}"));
 
+    // Deployment tools substitute the password as plain text, so it cannot be quoted.
     private ReferenceExpression PublishedConnectionString => PasswordParameter is { } password
-        ? ReferenceExpression.Create($"Endpoints={Endpoints};Username={RootUser};Password={password}")
+        ? ReferenceExpression.Create($"Endpoints={Endpoints};Username={RootUser};RawPassword=<{password}>")
         : Endpoints;
 
     private ReferenceExpression Endpoints => Join(static m => ReferenceExpression.Create($"{m.Client}"));

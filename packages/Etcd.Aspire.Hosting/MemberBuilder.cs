@@ -17,15 +17,20 @@ internal static class MemberBuilder
         this IDistributedApplicationBuilder builder, EtcdClusterResource cluster, Action<HealthCheckRegistration> addCheck)
     {
         (string server, string[] serverArguments) = PackagedProgram.Find(PackagedProgram.Server, builder.AppHostAssembly);
-        var resource = new EtcdMemberResource($"{cluster.Name}-{cluster.Places.Count}", cluster.Executable ?? server, builder.AppHostDirectory, cluster);
+        string name = $"{cluster.Name}-{cluster.Places.Count}";
+        EtcdMemberResource resource = cluster.IsPublished
+            ? new StatefulMemberResource(name, server, builder.AppHostDirectory, cluster)
+            : new EtcdMemberResource(name, cluster.Executable ?? server, builder.AppHostDirectory, cluster);
         cluster.Places.Add(resource);
         string scheme = cluster.HasTls ? "https" : "http";
         IResourceBuilder<EtcdMemberResource> member = builder.AddResource(resource)
-            .WithIconName("Database")
+            .WithIconName(ClusterWatcher.MemberIcon)
             // No proxy: members advertise their own URLs to each other and to clients.
             .WithEndpoint(name: EtcdMemberResource.ClientEndpointName, scheme: scheme, isProxied: false)
             .WithEndpoint(name: EtcdMemberResource.PeerEndpointName, scheme: scheme, isProxied: false);
-        return cluster.IsPublished ? member.AsPublished() : member.AsProcess(serverArguments, addCheck);
+        member = cluster.IsPublished ? member.AsPublished() : member.AsProcess(serverArguments, addCheck);
+        cluster.ConfigureMember?.Invoke(member);
+        return member;
     }
 
     private static IResourceBuilder<EtcdMemberResource> AsProcess(
@@ -54,35 +59,32 @@ internal static class MemberBuilder
             .WithUrlForEndpoint(EtcdMemberResource.ClientEndpointName, static _ => new() { Url = "/metrics", DisplayText = "metrics" })
             .WithUrlForEndpoint(EtcdMemberResource.PeerEndpointName, static url => url.DisplayText = "peer")
             .WithMemberCommands()
-            .WithOtlpExporter();
+            .WithOtlpExporter()
+            // In development Aspire sets always_on, which ignores that status polls arrive unsampled.
+            .WithEnvironment("OTEL_TRACES_SAMPLER", "parentbased_always_on");
     }
 
     private static void AddClusterArguments(EtcdMemberResource member, IList<object> arguments)
     {
-        bool isOwnServer = member.Parent.Executable is null;
+        EtcdClusterResource cluster = member.Parent;
+        bool isOwnServer = cluster.Executable is null;
         if (isOwnServer)
-            arguments.Add("--rejoin-after-data-loss");
-
-        Add("--data-dir", member.DataDirectory);
-        Add("--initial-cluster", member.JoinedCluster is { } joined ? joined : member.Parent.InitialCluster);
-        // A member that was added later and has lost its data is known to the others only by its URLs.
-        bool isAdded = member.Parent.Places.IndexOf(member) >= member.Parent.DeclaredMembers;
-        Add("--initial-cluster-state", member.JoinedCluster is not null || (isAdded && isOwnServer) ? "existing" : "new");
-        Add("--initial-cluster-token", member.Parent.Token);
-        if (member.Parent.Certificates is { } certificates)
         {
-            Add("--cert-file", certificates.CertFile);
-            Add("--key-file", certificates.KeyFile);
-            Add("--peer-cert-file", certificates.CertFile);
-            Add("--peer-key-file", certificates.KeyFile);
-            Add("--peer-trusted-ca-file", certificates.CaFile);
-            arguments.Add("--peer-client-cert-auth");
+            arguments.Add("--rejoin-after-data-loss");
+            arguments.AddArchive(cluster.Archive);
         }
 
-        void Add(string flag, object value)
+        arguments.AddFlag("--data-dir", member.DataDirectory);
+        arguments.AddFlag("--initial-cluster", member.JoinedCluster is { } joined ? joined : cluster.InitialCluster);
+        // After a membership change, IDs no longer follow from the flags: a member without data must look itself up by its URLs.
+        bool isExisting = member.JoinedCluster is not null || (cluster.WasReconfigured && cluster.Members.Count > 1);
+        arguments.AddFlag("--initial-cluster-state", isExisting ? "existing" : "new");
+        arguments.AddFlag("--initial-cluster-token", cluster.Token);
+        arguments.AddAutoCompaction(cluster.AutoCompaction);
+        if (cluster.Certificates is { } certificates)
         {
-            arguments.Add(flag);
-            arguments.Add(value);
+            arguments.AddClientTls(certificates.CertFile, certificates.KeyFile);
+            arguments.AddPeerTls(certificates.CertFile, certificates.KeyFile, certificates.CaFile);
         }
     }
 }

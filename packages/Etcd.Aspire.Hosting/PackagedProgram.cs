@@ -22,9 +22,13 @@ internal static class PackagedProgram
     /// <param name="appHost">The AppHost's assembly, in which the build has recorded the program's path.</param>
     public static (string Command, string[] Arguments) Find(string program, Assembly? appHost)
     {
-        string path = appHost?.GetCustomAttributes<AssemblyMetadataAttribute>().FirstOrDefault(a => a.Key == program)?.Value
-            ?? throw new DistributedApplicationException(
-                $"The build has not recorded where the program {program} is. Refer to the package Etcd.Aspire.Hosting from the AppHost's project.");
+        string path = PathOf(program, appHost);
         return path.EndsWith(".dll", StringComparison.Ordinal) ? (Dotnet, ["exec", path]) : (path, []);
     }
+
+    /// <summary>The program's file. Its dependencies are in the same directory.</summary>
+    public static string PathOf(string program, Assembly? appHost) =>
+        appHost?.GetCustomAttributes<AssemblyMetadataAttribute>().FirstOrDefault(a => a.Key == program)?.Value
+            ?? throw new DistributedApplicationException(
+                $"The build has not recorded where the program {program} is. Refer to the package Etcd.Aspire.Hosting from the AppHost's project.");
 }

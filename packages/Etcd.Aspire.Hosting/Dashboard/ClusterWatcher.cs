@@ -9,6 +9,10 @@ namespace Aspire.Hosting.Dashboard;
 /// <summary>Keeps up to date what the dashboard shows of clusters and members.</summary>
 internal sealed class ClusterWatcher(DistributedApplicationModel model, ResourceNotificationService notifications, ClusterClients clients) : BackgroundService
 {
+    public const string MemberIcon = "Database";
+
+    private const string LeaderIcon = "Crown";
+
     /// <summary>The state of a cluster that has served and does not now.</summary>
     private const string Unhealthy = MemberState.Unhealthy;
 
@@ -44,8 +48,10 @@ internal sealed class ClusterWatcher(DistributedApplicationModel model, Resource
                 if (!states.TryGetValue(member.Member, out MemberState? state))
                     states[member.Member] = state = new MemberState();
 
+                string icon = member == report.Leader ? LeaderIcon : MemberIcon;
                 // Aspire itself drops an update that changes nothing.
-                await notifications.PublishUpdateAsync(member.Member, s => With(state.Update(s, member), Describe(member, report.Leader?.Status)));
+                await notifications.PublishUpdateAsync(
+                    member.Member, s => With(state.Update(s, member) with { IconName = icon }, Describe(member, report.Leader?.Status)));
             }
 
             // Aspire looks at the health of what was healthy only every 30 seconds, and at once if the state changes.
@@ -72,6 +78,8 @@ internal sealed class ClusterWatcher(DistributedApplicationModel model, Resource
 
     private static (string Name, object? Value)[] Describe(ClusterReport report) =>
     [
+        // The resource list shows this property in its Source column.
+        (CustomResourceKnownProperties.Source, report.Leader is { } leader ? $"Leader: {leader.Member.Name}" : "No leader"),
         ("Leader", report.Leader?.Member.Name ?? "none"),
         ("Members that serve", string.Create(CultureInfo.InvariantCulture, $"{report.Serving} of {report.Votes}")),
         ("Members that may still be lost", report.MayBeLost),

@@ -31,6 +31,21 @@ internal sealed class MemberChanges(
         return added;
     }
 
+    /// <summary>Promotes the learners that an interrupted run left behind, then adds the pending members.</summary>
+    public async Task GrowAsync(EtcdClusterResource cluster, CancellationToken cancellationToken)
+    {
+        using IDisposable turn = await TakeTurnAsync(cancellationToken);
+        EtcdClient client = await clients.GetAsync(cluster, cancellationToken);
+        foreach (EtcdMember known in await client.Cluster.ListMembersAsync(cancellationToken: cancellationToken))
+        {
+            if (known.IsLearner && cluster.Members.Any(m => known.PeerUrls.Contains(m.Peer.Url)))
+                await PromoteAsync(client, known, cancellationToken);
+        }
+
+        foreach (EtcdMemberResource member in cluster.PendingMembers.Except(cluster.Members))
+            await JoinAsync(member, cancellationToken);
+    }
+
     /// <summary>Removes a member from its cluster, ends its process and deletes its data.</summary>
     public async Task RemoveAsync(EtcdMemberResource member, CancellationToken cancellationToken)
     {
@@ -114,22 +129,31 @@ internal sealed class MemberChanges(
         // A learner does not count until it has the data, so the cluster is never worse off.
         EtcdMember added = await RetryAsync(
             () => client.Cluster.AddMemberAsync([member.Peer.Url], isLearner: true, null, cancellationToken), EtcdErrorId.Unhealthy, SettlingTime, cancellationToken);
-        member.JoinedCluster = string.Join(',', others.SelectMany(static m => m.PeerUrls.Select(url => $"{m.Name}={url}")).Append($"{member.Name}={member.Peer.Url}"));
+        member.JoinedCluster = string.Join(',', others.SelectMany(static m => m.PeerUrls.Select(url => $"{NameOf(m)}={url}")).Append($"{member.Name}={member.Peer.Url}"));
         ExecuteCommandResult started = await commands.ExecuteCommandAsync(member, KnownResourceCommands.StartCommand, cancellationToken);
         if (!started.Success)
             throw new DistributedApplicationException($"{member.Name} did not start: {started.Message}");
 
         member.Parent.SetMembers(m => m == member || member.Parent.Members.Contains(m));
         await RecordAsync(member, isMember: true, cancellationToken);
-        await RetryAsync(() => Run(client.Cluster.PromoteMemberAsync(added.Id, null, cancellationToken)), EtcdErrorId.LearnerNotReady, JoinTime, cancellationToken);
+        await PromoteAsync(client, added, cancellationToken);
         member.JoinedCluster = null;
     }
+
+    // A member that has just joined may not have published its name yet.
+    private static string NameOf(EtcdMember member) => member.Name.Length > 0 ? member.Name : $"{member.Id:x}";
+
+    private static async Task PromoteAsync(EtcdClient client, EtcdMember learner, CancellationToken cancellationToken) => await RetryAsync(
+        () => Run(client.Cluster.PromoteMemberAsync(learner.Id, null, cancellationToken)), EtcdErrorId.LearnerNotReady, JoinTime, cancellationToken);
 
     /// <summary>Makes the change last, and shows it.</summary>
     private async Task RecordAsync(EtcdMemberResource member, bool isMember, CancellationToken cancellationToken)
     {
         EtcdClusterResource cluster = member.Parent;
-        folders[cluster].RecordChange(cluster.Members.Select(static m => $"{m.Name}={m.Peer.Url}"), cluster.DeclaredMembers);
+        cluster.WasReconfigured = true;
+        // Until the cluster has its declared size, the next start must not take the missing members for removed ones.
+        int declared = cluster.PendingMembers.Count > 0 ? cluster.Members.Count : cluster.DeclaredMembers;
+        folders[cluster].RecordChange(cluster.Members.Select(static m => $"{m.Name}={m.Peer.Url}"), declared);
         await notifications.PublishUpdateAsync(member, s => s with { IsHidden = !isMember });
         string? connection = await cluster.ConnectionStringExpression.GetValueAsync(cancellationToken);
         await notifications.PublishUpdateAsync(cluster, s => s with

@@ -1,19 +1,18 @@
 namespace Aspire.Hosting.Publish;
 
 /// <summary>
-/// Publishes a member as a container of etcd's official image. The resource stays the same one, because other resources refer to its endpoints; the
-/// annotation with an image makes it a container for those who publish it.
+/// Publishes a member as a container: of etcd's official image, unless the cluster has a <see cref="PublishedServer"/>. The resource stays
+/// an executable, because others refer to its endpoints; publishers recognize a container by its image annotation.
 /// </summary>
 internal static class PublishedMember
 {
-    private const string Registry = "gcr.io";
-    private const string Image = "etcd-development/etcd";
-    private const string Tag = "v3.7.1";
+    public const string EtcdDataDirectory = "/etcd-data";
+    public const string CertificateDirectory = "/etc/etcd/certificates";
 
+    private const string CertFile = $"{CertificateDirectory}/member.crt";
+    private const string KeyFile = $"{CertificateDirectory}/member.key";
     private const int ClientPort = 2379;
     private const int PeerPort = 2380;
-    private const string DataFolder = "/etcd-data";
-    private const string CertificateFolder = "/etc/etcd/certificates";
 
     public static IResourceBuilder<EtcdMemberResource> AsPublished(this IResourceBuilder<EtcdMemberResource> member)
     {
@@ -22,55 +21,67 @@ internal static class PublishedMember
         client.TargetPort = ClientPort;
         client.Transport = "http2"; // for gRPC
         it.Endpoint(EtcdMemberResource.PeerEndpointName).TargetPort = PeerPort;
-        if (it.Parent.HasTls)
-            member.WithPublishedCertificates();
-
+        // Always a volume: a member that restarts without its data has forgotten writes that it acknowledged.
+        IResourceBuilder<ContainerResource> container = member.AsContainer()
+            .WithAnnotation(new ContainerImageAnnotation { Registry = "gcr.io", Image = "etcd-development/etcd", Tag = "v3.7.1" })
+            .WithVolume(VolumeNameGenerator.Generate(member, "data"), EtcdDataDirectory);
         return member
-            .WithAnnotation(new ContainerImageAnnotation { Registry = Registry, Image = Image, Tag = Tag })
-            // Always: a container that comes back without its data would be a member that forgot what it had confirmed.
-            .WithAnnotation(new ContainerMountAnnotation(VolumeNameGenerator.Generate(member, "data"), DataFolder, ContainerMountType.Volume, isReadOnly: false))
             .WithArgs(context => AddArguments(it, context.Args))
-            .WithManifestPublishingCallback(context => context.WriteContainerAsync(new Container(it)));
+            .WithManifestPublishingCallback(context => context.WriteContainerAsync(container.Resource));
     }
 
-    /// <summary>Gives a published member the volume with its certificates.</summary>
-    public static void WithPublishedCertificates(this IResourceBuilder<EtcdMemberResource> member)
+    /// <summary>Applies the cluster's settings. Call it once they are final, and before publishers read the model.</summary>
+    public static void Complete(IResourceBuilder<EtcdMemberResource> member)
     {
-        string volume = VolumeNameGenerator.Generate(member.ApplicationBuilder.CreateResourceBuilder(member.Resource.Parent), "certificates");
-        member.WithAnnotation(new ContainerMountAnnotation(volume, CertificateFolder, ContainerMountType.Volume, isReadOnly: true));
+        EtcdClusterResource cluster = member.Resource.Parent;
+        if (cluster.PublishedServer is { } server)
+        {
+            server.Apply(member);
+        }
+        else if (cluster.HasTls)
+        {
+            string volume = VolumeNameGenerator.Generate(member.ApplicationBuilder.CreateResourceBuilder(cluster), "certificates");
+            member.AsContainer().WithVolume(volume, CertificateDirectory, isReadOnly: true);
+        }
     }
+
+    /// <summary>A view of the member for Aspire's container methods. It shares the member's name and annotations.</summary>
+    public static IResourceBuilder<ContainerResource> AsContainer(this IResourceBuilder<EtcdMemberResource> member) =>
+        member.ApplicationBuilder.CreateResourceBuilder<ContainerResource>(new Container(member.Resource));
+
+    public static ContainerMountAnnotation? MountAt(this EtcdMemberResource member, string target) =>
+        member.Annotations.OfType<ContainerMountAnnotation>().LastOrDefault(m => m.Target == target);
 
     private static void AddArguments(EtcdMemberResource member, IList<object> arguments)
     {
-        string scheme = member.Parent.HasTls ? "https" : "http";
-        // The image has no entry point, only a default command.
-        arguments.Add("/usr/local/bin/etcd");
-        Add("--name", member.Name);
-        Add("--data-dir", DataFolder);
-        Add("--listen-client-urls", $"{scheme}://0.0.0.0:{ClientPort}");
-        Add("--advertise-client-urls", member.Client);
-        Add("--listen-peer-urls", $"{scheme}://0.0.0.0:{PeerPort}");
-        Add("--initial-advertise-peer-urls", member.Peer);
-        Add("--initial-cluster", member.Parent.InitialCluster);
-        Add("--initial-cluster-token", member.Parent.Name);
-        if (member.Parent.HasTls)
+        EtcdClusterResource cluster = member.Parent;
+        // Only the generated Dockerfile has an entry point.
+        if (cluster.PublishedServer is not { Image: null })
+            arguments.Add("/usr/local/bin/etcd");
+
+        arguments.AddFlag("--name", member.Name);
+        arguments.AddFlag("--data-dir", cluster.PublishedServer is null ? EtcdDataDirectory : $"{PublishedServer.DataVolumePath}/data");
+        arguments.AddFlag("--listen-client-urls", $"{member.Client.Scheme}://0.0.0.0:{ClientPort}");
+        arguments.AddFlag("--advertise-client-urls", member.Client);
+        arguments.AddFlag("--listen-peer-urls", $"{member.Peer.Scheme}://0.0.0.0:{PeerPort}");
+        arguments.AddFlag("--initial-advertise-peer-urls", member.Peer);
+        arguments.AddFlag("--initial-cluster", cluster.InitialCluster);
+        arguments.AddFlag("--initial-cluster-token", cluster.Name);
+        if (cluster.HasTls)
+            arguments.AddClientTls(CertFile, KeyFile);
+
+        if (cluster.PublishedServer is not null)
         {
-            Add("--cert-file", $"{CertificateFolder}/member.crt");
-            Add("--key-file", $"{CertificateFolder}/member.key");
-            Add("--peer-cert-file", $"{CertificateFolder}/member.crt");
-            Add("--peer-key-file", $"{CertificateFolder}/member.key");
-            Add("--peer-trusted-ca-file", $"{CertificateFolder}/ca.crt");
-            arguments.Add("--peer-client-cert-auth");
+            PublishedServer.AddArguments(cluster, arguments);
+            return;
         }
 
-        void Add(string flag, object value)
-        {
-            arguments.Add(flag);
-            arguments.Add(value);
-        }
+        if (cluster.HasTls)
+            arguments.AddPeerTls(CertFile, KeyFile, $"{CertificateDirectory}/ca.crt");
+
+        arguments.AddAutoCompaction(cluster.AutoCompaction);
     }
 
-    /// <summary>The member as the container that the manifest describes.</summary>
     private sealed class Container(EtcdMemberResource member) : ContainerResource(member.Name)
     {
         public override ResourceAnnotationCollection Annotations => member.Annotations;

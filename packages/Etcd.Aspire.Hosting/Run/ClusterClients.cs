@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using Etcd.Client;
+using Etcd.Protocol.Errors;
 
 namespace Aspire.Hosting.Run;
 
@@ -34,10 +35,10 @@ internal sealed class ClusterClients : IAsyncDisposable
 
     /// <summary>Asks all members.</summary>
     public async Task<ClusterReport> GetReportAsync(EtcdClusterResource cluster, CancellationToken cancellationToken) => new(
-        await Task.WhenAll(cluster.Members.Select(async m => new MemberReport(m, await GetStatusAsync(m, cancellationToken)))));
+        await Task.WhenAll(cluster.Members.Select(m => GetReportAsync(m, cancellationToken))));
 
-    /// <summary>The status of a member; null if it does not answer.</summary>
-    public async Task<EtcdMemberStatus?> GetStatusAsync(EtcdMemberResource member, CancellationToken cancellationToken)
+    /// <summary>Asks one member.</summary>
+    public async Task<MemberReport> GetReportAsync(EtcdMemberResource member, CancellationToken cancellationToken)
     {
         // Not sampled, so that the dashboard does not list a trace for each of these questions.
         using Activity unseen = new Activity("etcd status").SetIdFormat(ActivityIdFormat.W3C).Start();
@@ -45,12 +46,16 @@ internal sealed class ClusterClients : IAsyncDisposable
         try
         {
             EtcdClient client = await GetAsync(member.Parent, cancellationToken);
-            return await client.Maintenance.GetStatusAsync(member.Client.Url, StatusOptions, cancellationToken);
+            return new(member, await client.Maintenance.GetStatusAsync(member.Client.Url, StatusOptions, cancellationToken));
+        }
+        catch (EtcdException e) when (e.ErrorId is EtcdErrorId.AuthFailed or EtcdErrorId.UserEmpty)
+        {
+            return new(member, null) { RejectsCredentials = true };
         }
         catch (Exception e) when (e is EtcdException or DistributedApplicationException)
         {
             // Aspire's exception says that the password has no value.
-            return null;
+            return new(member, null);
         }
     }
 

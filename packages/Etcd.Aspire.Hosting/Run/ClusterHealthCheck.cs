@@ -23,6 +23,10 @@ internal sealed class ClusterHealthCheck(EtcdClusterResource cluster, ClusterCli
         }
 
         cluster.HasServed = true;
+        // Resources that wait for the cluster should get a connection string with all members.
+        if (cluster.PendingMembers.Count > 0)
+            return HealthCheckResult.Unhealthy($"Growing to {cluster.DeclaredMembers} members.");
+
         return HealthCheckResult.Healthy($"{report.Serving} of {report.Votes} members serve, {report.Leader?.Member.Name ?? "none"} leads.");
     }
 }

@@ -5,6 +5,8 @@ internal sealed record ClusterReport(IReadOnlyList<MemberReport> Members)
 {
     private const string NoSpace = "NOSPACE";
     private const string Corrupt = "CORRUPT";
+    private const string PasswordRemedy = "The root password is stored with the data. Pass the stored one to WithPassword, "
+        + "change it with 'etcdctl user passwd root', or delete the data directory.";
 
     private IEnumerable<MemberReport> Voters => Members.Where(static m => !m.IsLearner);
 
@@ -25,7 +27,8 @@ internal sealed record ClusterReport(IReadOnlyList<MemberReport> Members)
 
     /// <summary>Why the cluster does not serve all requests; null if it does.</summary>
     public string? Failure =>
-        Serving < Needed ? $"{Serving} of {Votes} members serve, and {Needed} are needed: {string.Join("; ", Problems)}."
+        Members.FirstOrDefault(static m => m.RejectsCredentials) is { } member ? $"{member.Member.Name} {member.Problem}. {PasswordRemedy}"
+        : Serving < Needed ? $"{Serving} of {Votes} members serve, and {Needed} are needed: {string.Join("; ", Problems)}."
         : Has(NoSpace) ? $"Writes are refused, because the space is used up: {string.Join("; ", Problems)}. Compact, defragment each member, then disarm the alarm."
         : Has(Corrupt) ? $"Requests are refused, because members have different data: {string.Join("; ", Problems)}."
         : null;

@@ -12,6 +12,11 @@ internal sealed record MemberReport(EtcdMemberResource Member, EtcdMemberStatus?
     private const string AlarmMark = "alarm:";
     private const string MemberMark = "memberID:";
 
+    /// <summary>Whether it rejected the AppHost's credentials instead of reporting its status.</summary>
+    public bool RejectsCredentials { get; init; }
+
+    public bool Responds => Status is not null || RejectsCredentials;
+
     public bool Leads => Status is { Leader: > 0 } status && status.Leader == status.Header.MemberId;
 
     /// <summary>Whether it can serve requests.</summary>
@@ -27,6 +32,7 @@ internal sealed record MemberReport(EtcdMemberResource Member, EtcdMemberStatus?
     public string? Problem =>
         Member.IsPaused ? "is paused: its process is suspended"
         : Member.IsRemoved ? "was removed from the cluster"
+        : RejectsCredentials ? Member.Parent.PasswordParameter is null ? "requires a password" : "rejects the password"
         : Status is null ? "does not answer"
         : Stall is { } stall ? $"is stalled{stall[EtcdErrors.MemberStalled.Text.Length..]}"
         : Status.Leader == 0 ? "has no leader"

@@ -33,7 +33,7 @@ internal sealed class MemberState
             return snapshot;
 
         if (_badReports >= BadReportsMin && process is not null && process == _servedProcess)
-            return snapshot with { State = new(report.Status is null ? NotResponding : Unhealthy, KnownResourceStateStyles.Error) };
+            return snapshot with { State = new(report.Responds ? Unhealthy : NotResponding, KnownResourceStateStyles.Error) };
 
         return snapshot.State?.Text == KnownResourceStates.Running ? snapshot : snapshot with { State = KnownResourceStates.Running };
     }

@@ -14,7 +14,10 @@ internal static partial class ClusterStart
         foreach (EtcdClusterResource cluster in clusters.OrderBy(static c => c.PortBase is null).ThenBy(static c => !Directory.Exists(c.DataDirectory)))
             Prepare(cluster, folders, log(cluster));
 
-        MemberPorts.ChooseLater(clusters.SelectMany(static c => c.Places.Except(c.Members)), SetPorts);
+        foreach (EtcdMemberResource member in clusters.SelectMany(static c => c.PendingMembers))
+            SetPorts(member, MemberPorts.ChoosePending(member, folders[member.Parent].PortClaims));
+
+        MemberPorts.ChooseLater(clusters.SelectMany(static c => c.Places.Except(c.Members).Except(c.PendingMembers)), SetPorts);
     }
 
     private static void Prepare(EtcdClusterResource cluster, ClusterFolders folders, ILogger log)
@@ -45,6 +48,13 @@ internal static partial class ClusterStart
             if (!members.SequenceEqual(stored))
                 folder.Record(members);
 
+            // The program has followed a removal, so its former count now means growth.
+            if (cluster.DeclaredMembers < folder.ReadDeclared())
+                folder.RecordChange(members, members.Length);
+
+            if (cluster is { Archive: not null, Executable: not null })
+                LogNoArchive(log);
+
             cluster.Certificates = cluster.HasTls ? ClusterCertificates.Ensure(folder.Certificates, DateTimeOffset.UtcNow) : null;
             LogStart(log, string.Join(',', members), folder.Path);
             folders.Add(cluster, folder);
@@ -58,6 +68,9 @@ internal static partial class ClusterStart
 
     [LoggerMessage(LogLevel.Information, "Members: {Members}. Data: {Folder}")]
     private static partial void LogStart(ILogger logger, string members, string folder);
+
+    [LoggerMessage(LogLevel.Warning, "WithArchive has no effect with WithExecutable. If that program has --archive, use WithMemberArgs.")]
+    private static partial void LogNoArchive(ILogger logger);
 
     private static void SetPorts(EtcdMemberResource member, int port)
     {
@@ -74,11 +87,13 @@ internal static partial class ClusterStart
 
     private static void TakeStoredMembers(EtcdClusterResource cluster, ClusterFolder folder, IReadOnlyList<string> stored)
     {
-        // Commands may have added and removed some. The program may ask for as many as before, or for as many as there are now.
-        if (cluster.Members.Count != stored.Count && cluster.Members.Count != folder.ReadDeclared())
+        // Commands may have added and removed some. Their changes last while the program asks for as many as it did then.
+        int? declaredBefore = folder.ReadDeclared();
+        int missing = cluster.DeclaredMembers == declaredBefore ? 0 : cluster.DeclaredMembers - stored.Count;
+        if (missing < 0)
         {
             throw new DistributedApplicationException(
-                $"The etcd data in {folder.Path} belongs to {Count(stored.Count)} and cannot be started with {Count(cluster.Members.Count)}. Start {stored.Count}, delete the folder, or choose another one.");
+                $"The etcd data in {folder.Path} belongs to {Count(stored.Count)} and cannot be started with {Count(cluster.Members.Count)}. Start {stored.Count} and remove members in the dashboard, delete the folder, or choose another one.");
         }
 
         string[] names = [.. stored.Select(static m => m.Split('=')[0])];
@@ -89,6 +104,8 @@ internal static partial class ClusterStart
         }
 
         cluster.SetMembers(m => names.Contains(m.Name));
+        cluster.PendingMembers = [.. cluster.Places.Except(cluster.Members).Take(missing)];
+        cluster.WasReconfigured = declaredBefore is not null;
     }
 
     private static DistributedApplicationException NeedsItsAddresses(string path, IReadOnlyList<string> stored, string scheme) =>

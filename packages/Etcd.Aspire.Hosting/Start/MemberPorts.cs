@@ -35,6 +35,13 @@ internal static class MemberPorts
         return TryTake(wanted, claims) ? wanted : Find(count, claims);
     }
 
+    /// <summary>Claims the client port of a member that joins at this start: the one it would have in a new cluster, if that is free.</summary>
+    public static int ChoosePending(EtcdMemberResource member, Dictionary<int, IDisposable> claims)
+    {
+        int wanted = member.Parent.PortBase is { } first ? first + (2 * PlaceOf(member)) : s_usual[PlaceOf(member)];
+        return TryTake([wanted], claims) ? wanted : Find(1, claims)[0];
+    }
+
     /// <summary>
     /// Gives members that may be added later their ports, without claiming these: other applications may need them first. They are not next to those of
     /// the others, because another cluster may be told to use these.

@@ -45,6 +45,10 @@ public sealed class AppHostArgumentsTests
     }
 
     [Fact]
+    public void Options_for_publishing_are_passed_to_Aspire() => Assert.Equal(
+        ["--operation", "publish", "--output-path", "out"], AppHostArguments.Parse(["--operation", "publish", "--output-path=out"]).HostArguments);
+
+    [Fact]
     public void Help_is_no_error()
     {
         Answer? answer = AppHostArguments.Parse(["--port-base", "5000", "--help"]).Answer;
@@ -61,6 +65,7 @@ public sealed class AppHostArgumentsTests
     [InlineData("--port-base must be a port from 1 to 65534, not 'x'", "--port-base=x")]
     [InlineData("--port-base must be a port from 1 to 65534, not ''", "--port-base")]
     [InlineData("--port-base 65531 is too high for 3 members: the last port is 65535", "--port-base", "65531")]
+    [InlineData("--output-path needs a value", "--output-path")]
     [InlineData("--members takes 1, 3 or 5, not '4'", "--members", "4")]
     [InlineData("--members takes 1, 3 or 5, not ''", "--members")]
     [InlineData("--cluster must be a name of letters, digits, '-' and '_', not '../x'", "--cluster", "../x")]

@@ -21,7 +21,8 @@ public sealed class RunningAppHost : IAsyncLifetime
         Receiver = await OtlpReceiver.StartAsync();
         IDistributedApplicationTestingBuilder builder = await DistributedApplicationTestingBuilder.CreateAsync<Projects.AppHost>(
             new DistributedApplicationTestingBuilderOptions { EnableDashboard = true },
-            ["--cluster", _cluster, "--port-base", $"{FreePorts.TakeRow(6)}"],
+            // As in a user's launch profile. Aspire then configures telemetry differently.
+            ["--environment", "Development", "--cluster", _cluster, "--port-base", $"{FreePorts.TakeRow(6)}"],
             limit.Token);
         foreach (IResourceWithEnvironment resource in builder.Resources.OfType<IResourceWithEnvironment>().ToArray())
         {

@@ -23,6 +23,8 @@ public sealed class RunningAppHostTests(RunningAppHost app) : IClassFixture<Runn
     {
         await using Dashboard dashboard = await Dashboard.OpenAsync((await app.Application.GetDashboardUrlAsync(Cancel)).ToString());
 
+        await Expect(dashboard.Page.GetByRole(AriaRole.Row, new() { Name = "etcd cluster: etcd" }))
+            .ToContainTextAsync("Leader: etcd-", new() { Timeout = Dashboard.Timeout });
         foreach (string name in new[] { "etcd-0", "etcd-1", "etcd-2" })
         {
             ILocator row = dashboard.Row(name);
@@ -96,6 +98,8 @@ public sealed class RunningAppHostTests(RunningAppHost app) : IClassFixture<Runn
         await RunAsync("etcd-1", "lead");
         await states.WaitForResourceAsync("etcd-1", static e => Shown(e, "Role") is "leader" && Shown(e, "Revision") is long, Cancel);
         await states.WaitForResourceAsync("etcd", static e => Shown(e, "Leader") is "etcd-1", Cancel);
+        await states.WaitForResourceAsync("etcd-1", static e => e.Snapshot.IconName == "Crown", Cancel);
+        await states.WaitForResourceAsync("etcd-0", static e => e.Snapshot.IconName == "Database", Cancel);
 
         await RunAsync("etcd-1", "defragment");
         await RunAsync("etcd", "compact");

@@ -132,6 +132,37 @@ public sealed class ClusterStartTests : IDisposable
         Assert.Equal([port], ClientPorts(Start(1, port)));
     }
 
+    [Fact]
+    public void Members_that_the_data_lacks_are_to_join_on_the_next_ports()
+    {
+        int port = FreePorts.TakeRow(10);
+        Stop(Store(Start(3, port)));
+
+        EtcdClusterResource cluster = Start(5, port);
+
+        Assert.Equal([port, port + 2, port + 4], ClientPorts(cluster));
+        Assert.Equal([port + 6, port + 8], cluster.PendingMembers.Select(static m => m.Endpoint("client").Port!.Value));
+    }
+
+    [Fact]
+    public void Removed_members_return_only_when_the_program_raises_its_count()
+    {
+        int port = FreePorts.TakeRow(10);
+        EtcdClusterResource first = Store(Start(3, port));
+        ClusterFolder folder = FoldersOf(first)[first];
+        folder.RecordChange(folder.ReadMembers(), declared: 5);
+        Stop(first);
+
+        Assert.Equal((0, 0, 2), (Pending(5), Pending(3), Pending(5)));
+
+        int Pending(int declared)
+        {
+            EtcdClusterResource cluster = Start(declared, port);
+            Stop(cluster);
+            return cluster.PendingMembers.Count;
+        }
+    }
+
     /// <summary>A command has added the fourth, on a port elsewhere. The program may follow or not.</summary>
     [Theory]
     [InlineData(3, true)]
@@ -156,7 +187,7 @@ public sealed class ClusterStartTests : IDisposable
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void Data_of_another_number_of_members_are_refused_and_can_be_deleted(bool isRecorded)
+    public void Data_of_more_members_are_refused_and_can_be_deleted(bool isRecorded)
     {
         EtcdClusterResource five = Start(5, FreePorts.TakeRow(10));
         Stop(Store(five));

@@ -42,16 +42,56 @@ public sealed class LaterStartTests : IDisposable
         await second.StopAsync(Cancel);
     }
 
+    [Fact]
+    public async Task Three_members_grow_to_five_across_an_interruption_and_a_new_one_survives_losing_its_data()
+    {
+        await using (DistributedApplication three = await StartAsync("etcd", members: 3))
+        {
+            await using var client = new EtcdClient(string.Join(',', await AddressesAsync(three)));
+            await client.Kv.PutAsync("a", "1", cancellationToken: Cancel);
+            await three.StopAsync(Cancel);
+        }
+
+        await using (DistributedApplication interrupted = await LaunchAsync("etcd", members: 5))
+        {
+            // It is shown once it is recorded as a member, which is before its promotion.
+            await interrupted.ResourceNotifications.WaitForResourceAsync("etcd-3", static e => !e.Snapshot.IsHidden, Cancel);
+            await interrupted.StopAsync(Cancel);
+        }
+
+        await RequireFiveAsync();
+        Directory.Delete(Path.Combine(_directory, "etcd", "etcd-4"), recursive: true);
+        await RequireFiveAsync();
+
+        async Task RequireFiveAsync()
+        {
+            await using DistributedApplication five = await StartAsync("etcd", members: 5);
+            string[] addresses = await AddressesAsync(five);
+            Assert.Equal(5, addresses.Length);
+            await five.ResourceNotifications.WaitForResourceAsync(
+                "etcd", static e => e.Snapshot.Properties.Any(static p => p.Value is "5 of 5"), Cancel);
+            await using var client = new EtcdClient(addresses[4]);
+            Assert.Equal("1", (await client.Kv.GetAsync("a", cancellationToken: Cancel))?.Value.ToString());
+            await five.StopAsync(Cancel);
+        }
+    }
+
     private static async Task<string[]> AddressesAsync(DistributedApplication application) =>
         (await application.GetConnectionStringAsync("etcd", Cancel))!.Split(',');
 
-    private async Task<DistributedApplication> StartAsync(string folder)
+    private async Task<DistributedApplication> StartAsync(string folder, int members = 1)
+    {
+        DistributedApplication application = await LaunchAsync(folder, members);
+        await application.ResourceNotifications.WaitForResourceHealthyAsync("etcd", Cancel);
+        return application;
+    }
+
+    private async Task<DistributedApplication> LaunchAsync(string folder, int members)
     {
         IDistributedApplicationTestingBuilder builder = RunningClusters.CreateBuilder();
-        builder.AddEtcd("etcd").WithDataDirectory(Path.Combine(_directory, folder));
+        builder.AddEtcd("etcd").WithMembers(members).WithDataDirectory(Path.Combine(_directory, folder));
         DistributedApplication application = await builder.BuildAsync(Cancel);
         await application.StartAsync(Cancel);
-        await application.ResourceNotifications.WaitForResourceHealthyAsync("etcd", Cancel);
         return application;
     }
 }

@@ -1,12 +1,22 @@
+#pragma warning disable ASPIREPROBES001 // Probes are still experimental in Aspire.
+
+using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
+using Etcd.Client;
 using Etcd.TestKit;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Testing;
 
 namespace Etcd.AppHost.Tests.Clusters;
 
-/// <summary>What becomes of a cluster when its application is published. Only the text is compared: no container runs here.</summary>
+/// <summary>What becomes of a cluster when its application is published. deploy/tests/apphost runs the containers.</summary>
 public sealed partial class PublishTests : IDisposable
 {
     private readonly string _directory = Directory.CreateTempSubdirectory("publish-").FullName;
+    private readonly FakeLogCollector _log = new();
+
+    private string[] Warnings => [.. _log.Messages.Where(static m => m.StartsWith("etcd: ", StringComparison.Ordinal)).Select(static m => m[6..])];
 
     public void Dispose() => Directory.Delete(_directory, recursive: true);
 
@@ -17,6 +27,116 @@ public sealed partial class PublishTests : IDisposable
     [Fact]
     public async Task Certificates_come_from_a_volume_and_the_password_from_its_parameter() =>
         await RequireAsync("secure-member.json", await PublishAsync(static builder => builder.AddEtcd("etcd", password: builder.AddParameter("password", secret: true)).WithTls()));
+
+    [Fact]
+    public async Task This_server_is_published_with_all_settings_in_any_order()
+    {
+        Action<IResourceBuilder<EtcdClusterResource>>[] calls =
+        [
+            static etcd => etcd.WithMembers(2),
+            static etcd => etcd.WithPassword(etcd.ApplicationBuilder.AddParameter("password", secret: true)),
+            static etcd => etcd.WithTls(),
+            static etcd => etcd.WithArchive("s3://backups/etcd", "https://store.example", retentionDays: 7),
+            static etcd => etcd.WithAutoCompaction(revisions: 1000),
+            static etcd => etcd.WithMemberArgs("--log-level=warn"),
+            static etcd => etcd.ConfigureMembers(static member => member.WithEnvironment("AWS_REGION", "eu-west-1")),
+            static etcd => etcd.PublishAsEtcdServer("registry.example:5000/etcd-dotnet:1.2"),
+            static etcd => etcd.ApplicationBuilder.AddContainer("shop", "shop").WithReference(etcd),
+        ];
+
+        string forward = await PublishAsync(Apply);
+        Array.Reverse(calls);
+        string backward = await PublishAsync(Apply);
+
+        await RequireAsync("this-server.json", forward);
+        Assert.True(JsonNode.DeepEquals(JsonNode.Parse(forward), JsonNode.Parse(backward)), backward);
+
+        IResourceBuilder<EtcdClusterResource> Apply(IDistributedApplicationBuilder builder)
+        {
+            IResourceBuilder<EtcdClusterResource> etcd = builder.AddEtcd("etcd");
+            Array.ForEach(calls, call => call(etcd));
+            return etcd;
+        }
+    }
+
+    [Fact]
+    public async Task Without_an_image_a_Dockerfile_wraps_the_packaged_server()
+    {
+        string manifest = await PublishAsync(static builder => builder.AddEtcd("etcd").WithArchive("archive").PublishAsEtcdServer());
+
+        JsonNode member = JsonNode.Parse(manifest)!["resources"]!["etcd-0"]!;
+        Assert.True(File.Exists(Path.Combine(_directory, $"{member["build"]!["context"]}", "Etcd.Server.dll")));
+        Assert.True(File.Exists(Path.Combine(_directory, $"{member["build"]!["dockerfile"]}")));
+        Assert.Matches("^--name .* --auto-compaction-retention 1h --archive /var/etcd/archive ", string.Join(' ', member["args"]!.AsArray()));
+        Assert.Equal(["etcd-0-data", "etcd-archive"], member["volumes"]!.AsArray().Select(static v => $"{v!["name"]}"));
+        Assert.Equal(["DATA", "Authentication", "WithArchive"], Warnings.Select(static w => w.Split(' ')[0]));
+    }
+
+    [Fact]
+    public async Task A_password_survives_plain_substitution_into_the_connection_string()
+    {
+        const string password = "p;w\"x=1";
+        string manifest = await PublishAsync(static builder => builder.AddEtcd("etcd", password: builder.AddParameter("password", secret: true)));
+
+        string template = $"{JsonNode.Parse(manifest)!["resources"]!["etcd"]!["connectionString"]}";
+
+        Assert.Equal(password, EtcdClientOptions.Parse(template.Replace("{password.value}", password, StringComparison.Ordinal)).Password);
+    }
+
+    [Fact]
+    public async Task Each_setting_without_effect_on_etcds_image_gets_a_warning()
+    {
+        string manifest = await PublishAsync(static builder => builder.AddEtcd("etcd", 5000, builder.AddParameter("password", secret: true))
+            .WithArchive("archive").WithDataDirectory("data").WithBrowser().WithExecutable("etcd").WithAutoCompaction(TimeSpan.FromMinutes(5)));
+
+        Assert.Equal(
+            ["WithPassword", "WithArchive", "WithDataDirectory", "WithClientPort", "WithBrowser", "WithExecutable"],
+            Warnings.Where(static w => w.Contains("has no effect", StringComparison.Ordinal)).Select(static w => w.Split(' ')[0]));
+        Assert.DoesNotContain("--archive", manifest, StringComparison.Ordinal);
+        Assert.Contains("300s", manifest, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("compose", "^$")]
+    [InlineData("pvc", "^$")]
+    [InlineData("emptyDir", "^DATA LOSS: no persistent volume backs etcd-1-data\\. ")]
+    public async Task Storage_that_is_not_persistent_gets_a_warning(string storage, string expected)
+    {
+        await PublishAsync(builder =>
+        {
+            builder.AddResource<Resource>(storage == "compose" ? new DockerComposeEnvironmentResource() : new KubernetesEnvironmentResource(storage));
+            builder.AddResource(new KubernetesPersistentVolumeResource("etcd-0-data"));
+            return builder.AddEtcd("etcd", password: builder.AddParameter("password", secret: true)).WithMembers(2).PublishAsEtcdServer("image")
+                .ConfigureMembers(static member => member.WithAnnotation(new KubernetesPersistentVolumeBindingAnnotation()));
+        });
+
+        Assert.Matches(expected, string.Concat(Warnings));
+    }
+
+    [Fact]
+    public async Task On_Kubernetes_a_member_is_stateful_and_its_probes_need_no_quorum()
+    {
+        IResourceBuilder<EtcdClusterResource> etcd = null!;
+        await PublishAsync(builder =>
+        {
+            etcd = builder.AddEtcd("etcd").PublishAsEtcdServer("image");
+            builder.AddResource(new KubernetesEnvironmentResource("pvc"));
+            return etcd;
+        });
+
+        EtcdMemberResource member = etcd.Resource.Members[0];
+        Assert.True(member is IResourceWithConnectionString && member.IsContainer());
+        Assert.Equal(
+            ["Startup HTTP 2381 /livez", "Liveness HTTP 2381 /livez"],
+            member.Annotations.OfType<EndpointProbeAnnotation>()
+                .Select(static p => $"{p.Type} {p.EndpointReference.Scheme} {p.EndpointReference.TargetPort} {p.Path}"));
+    }
+
+    [Theory]
+    [InlineData("gs://bucket", null)]
+    [InlineData("bucket/prefix", "https://store.example")]
+    public async Task A_mistyped_bucket_is_not_taken_for_a_directory(string location, string? endpoint) =>
+        await Assert.ThrowsAsync<ArgumentException>(() => PublishAsync(builder => builder.AddEtcd("etcd").WithArchive(location, endpoint)));
 
     private static async Task RequireAsync(string name, string published)
     {
@@ -33,10 +153,11 @@ public sealed partial class PublishTests : IDisposable
         string file = Path.Combine(_directory, "manifest.json");
         IDistributedApplicationBuilder builder = DistributedApplication.CreateBuilder(new DistributedApplicationOptions
         {
-            Args = ["--operation", "publish", "--publisher", "manifest", "--output-path", file, "--Logging:LogLevel:Default=None"],
+            Args = ["--operation", "publish", "--publisher", "manifest", "--output-path", file],
             AssemblyName = "AppHost",
             DisableDashboard = true,
         });
+        builder.Services.AddLogging(logging => logging.ClearProviders().AddProvider(new FakeLoggerProvider(_log)));
         builder.AddContainer("orders", "orders").WithReference(add(builder));
         await using DistributedApplication application = builder.Build();
         await application.RunAsync(TestContext.Current.CancellationToken);
@@ -45,4 +166,16 @@ public sealed partial class PublishTests : IDisposable
 
     [GeneratedRegex("etcd\\.apphost\\.tests-[0-9a-f]{10}-")]
     private static partial Regex NameOfTheApplication();
+
+    // Stand-ins with the names and public properties of the publishers' types.
+    private sealed class DockerComposeEnvironmentResource() : Resource("compose"), IComputeEnvironmentResource;
+
+    private sealed class KubernetesEnvironmentResource(string storage) : Resource("kubernetes"), IComputeEnvironmentResource
+    {
+        public string DefaultStorageType => storage;
+    }
+
+    private sealed class KubernetesPersistentVolumeResource(string name) : Resource(name);
+
+    private sealed class KubernetesPersistentVolumeBindingAnnotation : IResourceAnnotation;
 }

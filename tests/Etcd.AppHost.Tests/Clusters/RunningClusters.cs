@@ -31,6 +31,9 @@ public sealed class RunningClusters : IAsyncLifetime, ICollectionFixture<Running
 
     internal EtcdClusterResource SecureCluster { get; private set; } = null!;
 
+    /// <summary>The secure cluster's archive.</summary>
+    internal string Archive => Path.Combine(_directory, "archive");
+
     /// <summary>A program that refers to the secure cluster.</summary>
     internal ExecutableResource User { get; private set; } = null!;
 
@@ -40,8 +43,10 @@ public sealed class RunningClusters : IAsyncLifetime, ICollectionFixture<Running
         IDistributedApplicationTestingBuilder builder = CreateBuilder();
         PlainCluster = builder.AddEtcd(Plain).WithMembers(3).WithDataDirectory(Path.Combine(_directory, Plain)).Resource;
         SingleCluster = builder.AddEtcd(Single).WithDataDirectory(await ExtractReleasedAsync(limit.Token)).Resource;
+        // WithBrowser comes first: the page must see the later calls too.
         IResourceBuilder<EtcdClusterResource> secure = builder
-            .AddEtcd(Secure, password: builder.AddParameter("password", Password, secret: true)).WithTls().WithMembers(2).WithBrowser();
+            .AddEtcd(Secure).WithBrowser().WithPassword(builder.AddParameter("password", Password, secret: true)).WithTls().WithMembers(2)
+            .WithArchive(Archive).WithAutoCompaction(TimeSpan.FromHours(1)).WithMemberArgs("--max-txn-ops=200");
         SecureCluster = secure.Resource;
         User = builder.AddExecutable("user", "dotnet", _directory, "--list-runtimes").WithReference(secure).WaitFor(secure).Resource;
         Application = await builder.BuildAsync(limit.Token);

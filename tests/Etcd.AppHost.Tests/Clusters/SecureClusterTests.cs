@@ -29,6 +29,21 @@ public sealed class SecureClusterTests(RunningClusters clusters)
     }
 
     [Fact]
+    public async Task Members_get_the_archive_auto_compaction_and_extra_flags()
+    {
+        await using EtcdClient client = await clusters.ConnectAsync(clusters.SecureCluster);
+
+        // Exceeds the default --max-txn-ops.
+        await client.Kv.CommitAsync(new EtcdTxn().Then([.. Enumerable.Range(0, 200).Select(static i => EtcdOp.Put($"many/{i}", ""))]), null, Cancel);
+
+        Assert.True(clusters.Application.ResourceNotifications.TryGetCurrentState("vault-1", out ResourceEvent? member));
+        Assert.Contains("3600s", (IEnumerable<string>)member.Snapshot.Properties.Single(static p => p.Name == "executable.args").Value!);
+        using var limit = new CancellationTokenSource(CapturedProcess.Patience);
+        while (!Directory.Exists(clusters.Archive) || !Directory.EnumerateFiles(clusters.Archive, "*", SearchOption.AllDirectories).Any())
+            await Task.Delay(50, limit.Token);
+    }
+
+    [Fact]
     public async Task Others_trust_the_authority_and_nobody_does_without_it()
     {
         var address = new Uri($"{clusters.SecureCluster.Members[0].Client.Url}/health");

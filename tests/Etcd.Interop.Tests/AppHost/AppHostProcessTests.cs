@@ -101,17 +101,17 @@ public sealed class AppHostProcessTests
 
     [Fact]
     [Trait("Category", "Slow")]
-    public async Task Data_is_kept_from_run_to_run_is_refused_to_another_layout_and_can_be_deleted()
+    public async Task Data_is_kept_from_run_to_run_grows_is_refused_to_fewer_members_and_can_be_deleted()
     {
         string cluster = AppHostRun.NewCluster();
         int port = FreePorts.TakeRow(6);
         await using var client = new EtcdClient($"http://localhost:{port}");
 
         await RunAsync(async () => await client.Kv.PutAsync("a", "1", cancellationToken: Cancel));
-        await RunAsync(async () => Assert.NotNull(await client.Kv.GetAsync("a", cancellationToken: Cancel)));
-        var refused = AppHostRun.Start(cluster, port);
+        await RunAsync(async () => Assert.NotNull(await client.Kv.GetAsync("a", cancellationToken: Cancel)), "--members", "3");
+        var refused = AppHostRun.Start(cluster, port, ["--members", "1"]);
         Assert.Equal(1, await refused.ExitCodeAsync());
-        await refused.LineAsync(line => line.Contains("belongs to 1 member and cannot be started with 3 members", StringComparison.Ordinal));
+        await refused.LineAsync(line => line.Contains("belongs to 3 members and cannot be started with 1 member", StringComparison.Ordinal));
         await RunAsync(async () => Assert.Null(await client.Kv.GetAsync("a", cancellationToken: Cancel)), "--fresh");
         Directory.Delete(AppHostRun.DataOf(cluster), recursive: true);
 

@@ -1,0 +1,106 @@
+#pragma warning disable ASPIREPIPELINES001 // Pipelines are still experimental in Aspire.
+
+using Aspire.Hosting.Pipelines;
+using Microsoft.Extensions.Logging;
+
+namespace Aspire.Hosting.Publish;
+
+/// <summary>Reports where a published cluster will differ from what the AppHost declares, in the log and in the pipeline's summary.</summary>
+internal static partial class PublishWarnings
+{
+    private const string ManifestStep = "publish-manifest";
+
+    public static void AddStep(IResourceBuilder<EtcdClusterResource> cluster)
+    {
+        string name = $"check-{cluster.Resource.Name}-settings";
+        cluster
+            .WithPipelineStepFactory(_ => new PipelineStep
+            {
+                Name = name,
+                Action = context => ReportAsync(cluster, context),
+                RequiredBySteps = [WellKnownPipelineSteps.Publish, WellKnownPipelineSteps.DeployPrereq],
+            })
+            // The manifest step's name is not public API, and RequiredBySteps throws on an unknown name.
+            .WithPipelineConfiguration(context => context.Steps.FirstOrDefault(static s => s.Name == ManifestStep)?.DependsOn(name));
+    }
+
+    private static Task ReportAsync(IResourceBuilder<EtcdClusterResource> cluster, PipelineStepContext context)
+    {
+        EtcdClusterResource it = cluster.Resource;
+        foreach (string warning in Storage(cluster).Concat(it.PublishedServer is null ? EtcdImage(it) : OwnServer(it)).Concat(AnyImage(it)))
+        {
+            LogWarning(context.Logger, it.Name, warning);
+            context.Summary.Add($"Warning for {it.Name}", warning);
+        }
+
+        return Task.CompletedTask;
+    }
+
+    private static IEnumerable<string> Storage(IResourceBuilder<EtcdClusterResource> cluster)
+    {
+        bool isEtcdImage = cluster.Resource.PublishedServer is null;
+        string path = isEtcdImage ? PublishedMember.EtcdDataDirectory : PublishedServer.DataVolumePath;
+        string remedy = isEtcdImage
+            ? "Set the environment's DefaultStorageType to \"pvc\"."
+            : "Call ConfigureMembers(m => m.WithPersistentVolume(kubernetes.AddPersistentVolume($\"{m.Resource.Name}-data\"))).";
+        return
+            from member in cluster.Resource.Members
+            let target = PublishTarget.Of(cluster.ApplicationBuilder.CreateResourceBuilder(member))
+            let volume = member.MountAt(path)?.Source
+            where volume is not null && !target.Persists(volume)
+            group volume by target.IsKubernetes into volumes
+            let names = string.Join(", ", volumes)
+            select volumes.Key
+                ? $"DATA LOSS: no persistent volume backs {names}. On Kubernetes' default emptyDir, every update deletes all data. {remedy}"
+                : $"DATA LOSS unless your deployment puts {names} on persistent disks and never runs a member twice. "
+                    + "Publishing cannot ensure that for this target.";
+    }
+
+    private static IEnumerable<string> EtcdImage(EtcdClusterResource cluster)
+    {
+        yield return "Members are published with etcd's official image. PublishAsEtcdServer() publishes this package's server instead, "
+            + "on new volumes: move deployed data with a snapshot.";
+        if (cluster.PasswordParameter is not null)
+            yield return "WithPassword has no effect on etcd's image: it serves ANONYMOUS clients until you enable authentication with etcdctl.";
+
+        if (cluster.Archive is not null)
+            yield return "WithArchive has no effect on etcd's image: there will be no backup.";
+
+        if (cluster.DataDirectory is not null)
+            yield return "WithDataDirectory has no effect on published members: their data is in volumes.";
+
+        if (cluster.PortBase is not null)
+            yield return "WithClientPort has no effect on published members: each listens on port 2379.";
+
+        if (cluster.HasBrowser)
+            yield return "WithBrowser has no effect on a published application: the key browser runs only locally.";
+    }
+
+    private static IEnumerable<string> OwnServer(EtcdClusterResource cluster)
+    {
+        if (cluster.PasswordParameter is null)
+            yield return "Authentication is off: anyone who reaches a member can read and write all keys. Call WithPassword.";
+
+        if (cluster.Archive is { IsS3: false })
+        {
+            yield return $"WithArchive writes to the volume {cluster.Members[0].MountAt(PublishedServer.ArchiveVolumePath)?.Source}. It is a "
+                + "backup only if all members share it and it outlives their disks. Prefer s3://bucket/prefix.";
+        }
+    }
+
+    private static IEnumerable<string> AnyImage(EtcdClusterResource cluster)
+    {
+        if (cluster.Executable is not null)
+            yield return "WithExecutable has no effect on published members.";
+
+        if (cluster.HasTls)
+        {
+            string files = cluster.PublishedServer is null ? "ca.crt, member.crt and member.key" : "member.crt and member.key";
+            yield return $"WithTls needs {files} in the volume {cluster.Members[0].MountAt(PublishedMember.CertificateDirectory)?.Source}, "
+                + "and clients must trust their CA. Development certificates are not published.";
+        }
+    }
+
+    [LoggerMessage(LogLevel.Warning, "{Cluster}: {Warning}")]
+    private static partial void LogWarning(ILogger logger, string cluster, string warning);
+}
