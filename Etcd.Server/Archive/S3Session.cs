@@ -26,6 +26,8 @@ internal sealed class S3Session : HttpClientFactory, IDisposable
         {
             // The SDK follows redirects itself, because it has to sign them.
             AllowAutoRedirect = false,
+            // No spans: the archive polls every few seconds, which would bury the traces of clients.
+            ActivityHeadersPropagator = null,
             ConnectCallback = TcpDialer.OpenAsync,
             PlaintextStreamFilter = (context, _) => new(new ProgressStream(context.PlaintextStream, () => _progressed?.Invoke(), closed)),
         };
