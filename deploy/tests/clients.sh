@@ -80,4 +80,4 @@ stop_clients() {
 }
 
 # refuses_peer HOST [CURL_OPTION...]: the peer port is open, but ends the connection during or right after the TLS handshake.
-refuses_peer() { refuses '^curl: \((16|35|52|55|56)\)' curl -sSk -m 30 "${@:2}" "https://$1:2380/members"; }
+refuses_peer() { refuses '^curl: \((35|52|55|56)\)' curl -sSk --http1.1 -m 30 "${@:2}" "https://$1:2380/members"; }

@@ -92,8 +92,9 @@ remove_containers() {
   local status=$? container
   ((status == 0)) || for container in $(podman ps -a --format '{{.Names}}'); do
     echo "--- $container"
-    podman logs --tail 20 "$container" 2>&1 | cut -c -400 || true
+    podman logs "$container" 2>&1 | grep -v stream | tail -n 15 | cut -c -400 || true
   done >&2
+  ((status == 0)) || find "$work" -maxdepth 1 -name '*.log' -exec tail -vn 5 {} + >&2
   podman rm -af -t 0 &>/dev/null || true
   exit "$status"
 }

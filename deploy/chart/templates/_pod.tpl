@@ -1,0 +1,67 @@
+{{/* What the members' pods share with the shrink job's. */}}
+
+{{- define "etcd.pod" -}}
+serviceAccountName: {{ include "etcd.name" . }}
+automountServiceAccountToken: false
+# A Service named etcd would add ETCD_* variables, which the server reads as flags.
+enableServiceLinks: false
+securityContext: {{ toJson .Values.podSecurityContext }}
+{{- range $key, $value := pick .Values "nodeSelector" "tolerations" "priorityClassName" }}
+{{- if $value }}
+{{ $key }}: {{ toJson $value }}
+{{- end }}
+{{- end }}
+{{- with .Values.image.pullSecrets }}
+imagePullSecrets:
+  {{- range . }}
+  - name: {{ quote . }}
+  {{- end }}
+{{- end }}
+{{- end }}
+
+{{- define "etcd.container" -}}
+image: {{ print .Values.image.repository ":" (.Values.image.tag | default .Chart.AppVersion) | quote }}
+imagePullPolicy: {{ .Values.image.pullPolicy }}
+resources: {{ toJson .Values.resources }}
+terminationMessagePolicy: FallbackToLogsOnError
+securityContext:
+  readOnlyRootFilesystem: true
+  allowPrivilegeEscalation: false
+  capabilities:
+    drop: [ALL]
+{{- end }}
+
+{{/* The variables with which etcdctl connects as root. */}}
+{{- define "etcd.credentials" -}}
+{{- if .Values.auth.enabled }}
+- name: ETCDCTL_USER
+  value: root
+- name: ETCDCTL_PASSWORD
+  valueFrom:
+    secretKeyRef: {name: {{ include "etcd.rootSecret" . | quote }}, key: password}
+{{- end }}
+{{- if include "etcd.tlsSecret" (list . "client") }}
+- name: ETCDCTL_CACERT
+  value: /etc/etcd/client/ca.crt
+{{- end }}
+{{- if .Values.tls.client.clientCertAuth }}
+- name: ETCDCTL_CERT
+  value: /etc/etcd/client/tls.crt
+- name: ETCDCTL_KEY
+  value: /etc/etcd/client/tls.key
+{{- end }}
+{{- end }}
+
+{{/* (list ROOT PORT) */}}
+{{- define "etcd.tlsVolume" -}}
+{{- with include "etcd.tlsSecret" . -}}
+- name: {{ last $ }}-tls
+  secret: {secretName: {{ quote . }}}
+{{- end }}
+{{- end }}
+
+{{- define "etcd.tlsMount" -}}
+{{- if include "etcd.tlsSecret" . -}}
+- {name: {{ last . }}-tls, mountPath: /etc/etcd/{{ last . }}, readOnly: true}
+{{- end }}
+{{- end }}

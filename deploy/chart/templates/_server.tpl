@@ -1,0 +1,73 @@
+{{/* The server's flags and variables: the same for a first start, a restart, an empty volume and a new member. */}}
+
+{{- define "etcd.args" -}}
+- --auto-bootstrap
+- --name=$(POD_NAME)
+- --data-dir=/var/lib/etcd/data
+- --initial-cluster={{ include "etcd.eachMember" (list . (print "POD=" (include "etcd.peerUrl" .))) }}
+- --initial-advertise-peer-urls={{ include "etcd.peerUrl" . | replace "POD" "$(POD_NAME)" }}
+- --advertise-client-urls={{ include "etcd.clientUrl" . | replace "POD" "$(POD_NAME)" }}
+- --listen-client-urls={{ include "etcd.clientScheme" . }}://0.0.0.0:2379
+- --listen-peer-urls=https://0.0.0.0:2380
+- --listen-metrics-urls=http://0.0.0.0:2381
+- --quota-backend-bytes={{ int64 .Values.quotaBackendBytes }}
+{{- with .Values.autoCompaction }}
+- --auto-compaction-mode={{ .mode }}
+- --auto-compaction-retention={{ kindIs "string" .retention | ternary .retention (int64 .retention) }}
+{{- end }}
+{{- if include "etcd.tlsSecret" (list . "client") }}
+- --cert-file=/etc/etcd/client/tls.crt
+- --key-file=/etc/etcd/client/tls.key
+{{- end }}
+{{- if .Values.tls.client.clientCertAuth }}
+- --client-cert-auth
+- --trusted-ca-file=/etc/etcd/client/ca.crt
+{{- end }}
+{{- if include "etcd.tlsSecret" (list . "peer") }}
+- --peer-cert-file=/etc/etcd/peer/tls.crt
+- --peer-key-file=/etc/etcd/peer/tls.key
+- --peer-trusted-ca-file=/etc/etcd/peer/ca.crt
+- --peer-client-cert-auth
+# The CA may also sign for other workloads, so check the certificate's name. Its source address would depend on stale reverse DNS.
+- --peer-cert-allowed-hostname=$(POD_NAME).{{ include "etcd.domain" . }}
+- --peer-skip-client-san-verification
+{{- end }}
+{{- with .Values.archive }}
+{{- if or .s3.url .existingClaim }}
+- {{ print "--archive=" (.s3.url | default "/var/etcd/archive") | quote }}
+- --archive-retention-days={{ int64 .retentionDays }}
+{{- end }}
+{{- with .s3.endpoint }}
+- {{ print "--archive-s3-endpoint=" . | quote }}
+{{- end }}
+{{- end }}
+{{- range .Values.extraArgs }}
+- {{ quote . }}
+{{- end }}
+{{- end }}
+
+{{- define "etcd.env" -}}
+- name: POD_NAME
+  valueFrom:
+    fieldRef: {fieldPath: metadata.name}
+{{- if .Values.auth.enabled }}
+- name: ETCD_INITIAL_ROOT_PASSWORD
+  valueFrom:
+    secretKeyRef: {name: {{ include "etcd.rootSecret" . | quote }}, key: password}
+{{- end }}
+{{- if not (include "etcd.tlsSecret" (list . "peer")) }}
+- name: ETCD_JOIN_SECRET
+  valueFrom:
+    secretKeyRef: {name: {{ include "etcd.joinSecret" . | quote }}, key: secret}
+{{- end }}
+{{- with .Values.archive.s3.region }}
+- name: AWS_REGION
+  value: {{ quote . }}
+{{- end }}
+- name: ETCDCTL_ENDPOINTS
+  value: {{ include "etcd.clientUrl" . | replace "POD" "$(POD_NAME)" }}
+{{- include "etcd.credentials" . }}
+{{- range .Values.extraEnv }}
+- {{ toJson . }}
+{{- end }}
+{{- end }}

@@ -1,0 +1,32 @@
+{{- $name := include "etcd.name" . }}
+{{- range $port, $tls := .Values.tls }}
+{{- if $tls.issuerRef }}
+---
+apiVersion: cert-manager.io/v1
+kind: Certificate
+metadata:
+  name: {{ $name }}-{{ $port }}
+  {{- include "etcd.metadata" $ | nindent 2 }}
+spec:
+  secretName: {{ include "etcd.tlsSecret" (list $ $port) }}
+  issuerRef: {{ toJson $tls.issuerRef }}
+  privateKey: {algorithm: ECDSA, size: 256, rotationPolicy: Always}
+  usages: [digital signature, server auth, client auth]
+  # No common name: with client certificate authentication, it would count as a user.
+  subject:
+    organizations: [{{ $name }}]
+  dnsNames:
+    - "*.{{ include "etcd.domain" $ }}"
+    {{- if eq $port "client" }}
+    - {{ $name }}
+    - {{ $name }}.{{ $.Release.Namespace }}
+    - {{ $name }}.{{ $.Release.Namespace }}.svc
+    - {{ $name }}.{{ $.Release.Namespace }}.svc.{{ $.Values.clusterDomain }}
+    # For "kubectl port-forward".
+    - localhost
+    {{- range $tls.extraDnsNames }}
+    - {{ quote . }}
+    {{- end }}
+    {{- end }}
+{{- end }}
+{{- end }}

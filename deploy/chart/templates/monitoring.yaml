@@ -1,0 +1,34 @@
+{{- if .Values.monitoring.enabled }}
+{{- /* Limit each metric to the PodMonitor's job, or the alerts would also fire for other clusters, including Kubernetes' own. */}}
+{{- $scoped := printf "${0}{job=\"%s/%s\"}" .Release.Namespace (include "etcd.name" .) }}
+{{- $alerts := .Files.Get "files/etcd-alerts.yml" | fromYaml }}
+{{- range $alerts.groups }}
+{{- range .rules }}
+{{- $_ := set . "expr" (regexReplaceAll "\\betcd_\\w+" .expr $scoped | replace "}{" ",") }}
+{{- end }}
+{{- end }}
+apiVersion: monitoring.coreos.com/v1
+kind: PodMonitor
+metadata:
+  name: {{ include "etcd.name" . }}
+  {{- include "etcd.metadata" . | nindent 2 }}
+    {{- with .Values.monitoring.labels }}{{ toYaml . | nindent 4 }}{{ end }}
+spec:
+  selector:
+    matchLabels:
+      {{- include "etcd.selector" . | nindent 6 }}
+  podMetricsEndpoints:
+    - port: metrics
+      relabelings:
+        # Unlike its address, a pod's name survives a restart.
+        - {action: replace, sourceLabels: [__meta_kubernetes_pod_name], targetLabel: instance}
+---
+apiVersion: monitoring.coreos.com/v1
+kind: PrometheusRule
+metadata:
+  name: {{ include "etcd.name" . }}
+  {{- include "etcd.metadata" . | nindent 2 }}
+    {{- with .Values.monitoring.labels }}{{ toYaml . | nindent 4 }}{{ end }}
+spec:
+  {{- toYaml $alerts | nindent 2 }}
+{{- end }}

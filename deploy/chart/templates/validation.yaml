@@ -1,0 +1,32 @@
+{{- /* Rules that span several values. The schema could express most, but not with a readable error. */}}
+{{- if not (regexMatch "^[a-z][-a-z0-9]{0,51}$" (include "etcd.name" .)) }}
+{{- fail "the name must be a DNS label of at most 52 characters; set fullnameOverride" }}
+{{- end }}
+{{- range $port, $tls := .Values.tls }}
+{{- if and $tls.existingSecret $tls.issuerRef }}
+{{- fail (printf "tls.%s takes either existingSecret or issuerRef" $port) }}
+{{- end }}
+{{- end }}
+{{- if and .Values.tls.client.clientCertAuth (not (include "etcd.tlsSecret" (list . "client"))) }}
+{{- fail "tls.client.clientCertAuth needs existingSecret or issuerRef" }}
+{{- end }}
+{{- if and .Values.tls.client.extraDnsNames (not .Values.tls.client.issuerRef) }}
+{{- fail "tls.client.extraDnsNames needs issuerRef" }}
+{{- end }}
+{{- if and .Values.join.existingSecret (include "etcd.tlsSecret" (list . "peer")) }}
+{{- fail "set either join.existingSecret or tls.peer" }}
+{{- end }}
+{{- if and .Values.auth.existingSecret (not .Values.auth.enabled) }}
+{{- fail "auth.existingSecret needs auth.enabled" }}
+{{- end }}
+{{- if and (eq .Values.autoCompaction.mode "revision") (regexMatch "[hms]" (toString .Values.autoCompaction.retention)) }}
+{{- fail "autoCompaction.retention must be a number in revision mode" }}
+{{- end }}
+{{- with .Values.archive }}
+{{- if and .s3.url .existingClaim }}
+{{- fail "archive takes either s3.url or existingClaim" }}
+{{- end }}
+{{- if and (or .s3.endpoint .s3.region .s3.existingSecret) (not .s3.url) }}
+{{- fail "archive.s3 needs a url" }}
+{{- end }}
+{{- end }}

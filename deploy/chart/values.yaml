@@ -1,0 +1,110 @@
+# 1, 3, 5 or 7. Change it with "helm upgrade", not with "kubectl scale".
+replicas: 3
+
+image:
+  # Build deploy/Dockerfile, and push it to your registry.
+  repository: etcd-dotnet
+  # Defaults to the chart's appVersion. May end in @sha256:DIGEST.
+  tag: ""
+  pullPolicy: IfNotPresent
+  # Names of Secrets.
+  pullSecrets: []
+
+# These two are part of the members' stored peer URLs. Do not change them after the installation.
+fullnameOverride: ""
+clusterDomain: cluster.local
+
+auth:
+  # Setting this to false later does not disable authentication; "etcdctl auth disable" does.
+  enabled: true
+  # A Secret with root's password in the key "password". If empty, the chart generates one.
+  existingSecret: ""
+
+# Members derive mutual TLS from the join secret, unless tls.peer gives them a certificate.
+join:
+  # A Secret with at least 16 random characters in the key "secret". If empty, the chart generates one.
+  existingSecret: ""
+
+# For each port, name either a Secret with tls.crt, tls.key and ca.crt, or a cert-manager issuer that provides ca.crt.
+# A certificate must cover *.NAME-headless.NAMESPACE.svc.CLUSTER_DOMAIN, for both server and client authentication.
+tls:
+  client:
+    existingSecret: ""
+    # For example: {name: my-ca, kind: ClusterIssuer}
+    issuerRef: {}
+    # Further names to request from cert-manager.
+    extraDnsNames: []
+    # Require clients to present a certificate signed by ca.crt.
+    clientCertAuth: false
+  peer:
+    existingSecret: ""
+    issuerRef: {}
+
+# Kubernetes does not allow changes to these after the installation. To expand a volume, edit its claim.
+persistence:
+  # Five times the quota leaves room for the WAL and for a restore.
+  size: 10Gi
+  # If empty, the default storage class.
+  storageClass: ""
+
+quotaBackendBytes: 2147483648
+
+autoCompaction:
+  # periodic or revision
+  mode: periodic
+  # A duration or a number of revisions. 0 keeps all history.
+  retention: 1h
+
+# Continuous backup. Set either s3.url or existingClaim.
+archive:
+  s3:
+    # s3://bucket/prefix
+    url: ""
+    # For a store other than Amazon's.
+    endpoint: ""
+    region: ""
+    # A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. For an IAM role, use serviceAccount.annotations instead.
+    existingSecret: ""
+  # A ReadWriteMany claim, mounted at /var/etcd. The archive is /var/etcd/archive.
+  existingClaim: ""
+  retentionDays: 30
+
+monitoring:
+  # Creates a PodMonitor and a PrometheusRule. Needs the Prometheus Operator.
+  enabled: false
+  # The labels by which your Prometheus selects them.
+  labels: {}
+
+# "required" needs a node per member. "preferred" lets members share a node, whose failure can then cost the quorum.
+antiAffinity: required
+nodeSelector: {}
+tolerations: []
+priorityClassName: ""
+
+# No CPU limit, because throttling delays heartbeats and causes elections.
+resources:
+  requests:
+    cpu: 100m
+    memory: 512Mi
+
+# Where the platform assigns the ids, as OpenShift does, set them to null.
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 65532
+  runAsGroup: 65532
+  fsGroup: 65532
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile:
+    type: RuntimeDefault
+
+serviceAccount:
+  annotations: {}
+
+podAnnotations: {}
+podLabels: {}
+
+# Further server flags, such as --election-timeout=2000.
+extraArgs: []
+extraEnv: []
+extraVolumes: []
+extraVolumeMounts: []

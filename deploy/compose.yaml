@@ -1,0 +1,67 @@
+# Three members with authentication. Set ETCD_ROOT_PASSWORD and ETCD_JOIN_SECRET in a .env file beside this one (docs/deploy.md).
+name: etcd
+
+x-environment: &environment
+  ETCD_AUTO_BOOTSTRAP: "true"
+  ETCD_INITIAL_CLUSTER: etcd-0=https://etcd-0:2380,etcd-1=https://etcd-1:2380,etcd-2=https://etcd-2:2380
+  ETCD_INITIAL_ROOT_PASSWORD: ${ETCD_ROOT_PASSWORD:?set it in .env}
+  ETCD_JOIN_SECRET: ${ETCD_JOIN_SECRET:?set it in .env, to at least 16 random characters}
+  ETCD_DATA_DIR: /var/lib/etcd/data
+  ETCD_LISTEN_CLIENT_URLS: http://0.0.0.0:2379
+  ETCD_LISTEN_PEER_URLS: https://0.0.0.0:2380
+  ETCD_LISTEN_METRICS_URLS: http://0.0.0.0:2381
+  ETCD_AUTO_COMPACTION_RETENTION: 1h
+  # For "docker compose exec etcd-0 etcdctl".
+  ETCDCTL_USER: root
+  ETCDCTL_PASSWORD: ${ETCD_ROOT_PASSWORD}
+
+# No depends_on between members: a new cluster waits for all of them.
+x-member: &member
+  image: ${ETCD_IMAGE:-etcd-dotnet:0.1.0}
+  restart: unless-stopped
+  stop_grace_period: 30s
+  read_only: true
+  cap_drop: [ALL]
+  security_opt: [no-new-privileges]
+  healthcheck:
+    test: [CMD, etcd, probe, "http://127.0.0.1:2381/readyz"]
+    interval: 5s
+    timeout: 6s
+    retries: 3
+    start_period: 10m
+
+services:
+  etcd-0:
+    <<: *member
+    environment:
+      <<: *environment
+      ETCD_NAME: etcd-0
+      ETCD_ADVERTISE_CLIENT_URLS: http://etcd-0:2379
+      ETCD_INITIAL_ADVERTISE_PEER_URLS: https://etcd-0:2380
+    ports: ["127.0.0.1:2379:2379"]
+    volumes: ["data-0:/var/lib/etcd"]
+
+  etcd-1:
+    <<: *member
+    environment:
+      <<: *environment
+      ETCD_NAME: etcd-1
+      ETCD_ADVERTISE_CLIENT_URLS: http://etcd-1:2379
+      ETCD_INITIAL_ADVERTISE_PEER_URLS: https://etcd-1:2380
+    ports: ["127.0.0.1:22379:2379"]
+    volumes: ["data-1:/var/lib/etcd"]
+
+  etcd-2:
+    <<: *member
+    environment:
+      <<: *environment
+      ETCD_NAME: etcd-2
+      ETCD_ADVERTISE_CLIENT_URLS: http://etcd-2:2379
+      ETCD_INITIAL_ADVERTISE_PEER_URLS: https://etcd-2:2380
+    ports: ["127.0.0.1:32379:2379"]
+    volumes: ["data-2:/var/lib/etcd"]
+
+volumes:
+  data-0:
+  data-1:
+  data-2:

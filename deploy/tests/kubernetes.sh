@@ -1,0 +1,119 @@
+# shellcheck shell=bash disable=SC2154
+# A Kubernetes cluster for the chart's test. The API server and the controllers are real, and store their state in this server.
+# A kubelet would change the machine's settings, so a loop stands in for it and for CoreDNS: it runs each pod with podman, reports the
+# results of its probes, and publishes the Endpoints in dnsmasq. It never restarts a container, so a member that exits fails the test.
+# While $work/dns-frozen exists, DNS records do not change. Source this after containers.sh.
+need kube-apiserver kube-controller-manager kubectl dnsmasq
+
+# An address that pods can reach.
+node_address=10.53.0.1
+
+start_control_plane() {
+  local token
+  token=$(openssl rand -hex 16)
+  echo "$token,admin,admin,system:masters" >"$work/tokens.csv"
+  openssl genrsa -out "$work/accounts.key" 2048
+  etcd --data-dir "$work/control-plane" &>"$work/control-plane.log" &
+  kube-apiserver --etcd-servers http://127.0.0.1:2379 --bind-address 127.0.0.1 --advertise-address "$node_address" \
+    --cert-dir "$work/apiserver" --token-auth-file "$work/tokens.csv" --service-cluster-ip-range 10.96.0.0/24 \
+    --service-account-key-file "$work/accounts.key" --service-account-signing-key-file "$work/accounts.key" \
+    --service-account-issuer https://kubernetes.default.svc &>"$work/apiserver.log" &
+
+  export KUBECONFIG=$work/kubeconfig
+  {
+    kubectl config set-cluster test --server https://127.0.0.1:6443 --certificate-authority "$work/apiserver/apiserver.crt"
+    kubectl config set-credentials admin --token "$token"
+    kubectl config set-context test --cluster test --user admin
+    kubectl config use-context test
+  } >/dev/null
+  eventually kubectl get --raw /readyz
+  kube-controller-manager --kubeconfig "$KUBECONFIG" --leader-elect=false --secure-port 0 \
+    --controllers statefulset,job,endpoint,disruption,garbagecollector,pvc-protection &>"$work/controllers.log" &
+}
+
+# query FILTER: applies a filter from node.jq to the cluster's objects, for the pod $uid.
+query() { jq -r -L deploy/tests --arg uid "${uid:-}" "include \"node\"; $1" "$work/objects.json"; }
+
+start_pod() {
+  local arguments path content
+  # A pod stays pending while a claim or a Secret is missing.
+  query 'podman_arguments' >"$work/arguments" || return
+  query binding | kubectl create -f - || return
+  mapfile -t arguments <"$work/arguments"
+  query 'claim_directories' | xargs -r install -d -m 2770 -g "$(query 'pod.spec.securityContext.fsGroup')"
+  query 'secret_files' | while read -r path content; do base64 -d <<<"$content" | install -D -m 644 /dev/stdin "$path"; done
+  podman run -d --replace --label "pod=$uid" --network pods --dns "$node_address" --read-only-tmpfs=false "${arguments[@]}"
+}
+
+# probe NAME ADDRESS: prints a condition's status.
+probe() { curl -fs -m 2 -o /dev/null "http://$2:$(query "probe_target(.$1)")" && echo True || echo False; }
+
+report_pod() {
+  local state code address phase=Failed live=False ready=False status
+  read -r state code address < <(
+    podman inspect -f '{{.State.Status}} {{.State.ExitCode}} {{.NetworkSettings.Networks.pods.IPAddress}}' "$name")
+  if [[ $state == running || $restart_policy == Always ]]; then
+    phase=Running
+    [[ $(probe startupProbe "$address") == False ]] || live=$(probe livenessProbe "$address")
+    [[ $live == False ]] || ready=$(probe readinessProbe "$address")
+  elif [[ $code == 0 ]]; then
+    phase=Succeeded
+  fi
+
+  status="status(\"$phase\"; \"$address\"; \"$live\"; \"$ready\")"
+  ! grep -qsxF "$status" "$work/$uid.status" || return 0
+  kubectl -n "$namespace" patch pod "$name" --subresource status --type merge -p "$(query "$status")" && echo "$status" >"$work/$uid.status"
+}
+
+stop_pod() {
+  podman rm -f --ignore -t "$(query pod.spec.terminationGracePeriodSeconds)" "$name"
+  query deletion | kubectl delete --raw "/api/v1/namespaces/$namespace/pods/$name" -f - >/dev/null
+}
+
+sync_node() {
+  local started uid name namespace restart_policy deleted_at
+  kubectl get pods,pvc,secrets,endpoints -A -o json >"$work/objects.json" || return
+  started=$(podman ps -a --format '{{.Labels.pod}}')
+  while read -r uid name namespace restart_policy deleted_at; do
+    if [[ $deleted_at ]]; then
+      stop_pod &
+    elif [[ $started == *$uid* ]] || start_pod; then
+      report_pod &
+    fi
+  done < <(query 'all_of("Pod") | [(.metadata | .uid, .name, .namespace), .spec.restartPolicy, .metadata.deletionTimestamp] | @tsv')
+  [[ -e $work/dns-frozen ]] || { query dns_records >"$work/hosts.new" && mv "$work/hosts.new" "$work/hosts" && kill -HUP "$dns"; }
+  wait
+}
+
+start_kubernetes() {
+  ip address add "$node_address" dev lo
+  start_control_plane
+  podman network create --disable-dns pods >/dev/null
+  dnsmasq --no-daemon --conf-file=/dev/null --no-resolv --no-hosts --addn-hosts "$work/hosts" --address '/#/' &>/dev/null &
+  dns=$!
+  while sleep 0.5; do sync_node || true; done &>"$work/node.log" &
+}
+
+# use_namespace NAME: creates it with the strictest Pod Security Standard, and makes it the default.
+use_namespace() {
+  kubectl create namespace "$1"
+  kubectl label namespace "$1" pod-security.kubernetes.io/{enforce,warn}=restricted
+  kubectl config set-context --current --namespace "$1"
+} >/dev/null
+
+# define_kind GROUP KIND: defines a custom resource without a schema, unless its real definition is installed.
+define_kind() {
+  local name=${2,,}s.$1
+  kubectl get crd "$name" 2>/dev/null || kubectl create -f - <<END
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata: {name: $name}
+spec:
+  group: $1
+  scope: Namespaced
+  names: {kind: $2, plural: ${2,,}s}
+  versions:
+    - {name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}}
+END
+  eventually kubectl get "$name"
+} >/dev/null
