@@ -1,4 +1,4 @@
-using Microsoft.Extensions.Configuration.Memory;
+using Microsoft.Extensions.Configuration;
 
 namespace AppHost;
 
@@ -25,6 +25,7 @@ internal static class Defaults
         ["DcpPublisher:WaitForResourceCleanup"] = "true",
     };
 
+    // Inserting a source before the others would reload them all, and drop values that Aspire has set, such as the step to publish.
     public static void AddDefaults(this IDistributedApplicationBuilder builder) =>
-        builder.Configuration.Sources.Insert(0, new MemoryConfigurationSource { InitialData = s_values });
+        builder.Configuration.AddInMemoryCollection([.. s_values.Where(value => builder.Configuration[value.Key] is null)]);
 }

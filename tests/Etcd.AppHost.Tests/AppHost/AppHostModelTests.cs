@@ -1,4 +1,7 @@
+using Aspire.Hosting.Lifecycle;
 using Aspire.Hosting.Testing;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 
 namespace Etcd.AppHost.Tests.AppHost;
 
@@ -50,6 +53,22 @@ public sealed class AppHostModelTests
         Assert.All(samples, s => Assert.Equal(["etcd"], s.Annotations.OfType<WaitAnnotation>().Select(wait => wait.Resource.Name)));
     }
 
-    private Task<IDistributedApplicationTestingBuilder> CreateAsync(string[] args) =>
-        DistributedApplicationTestingBuilder.CreateAsync<Projects.AppHost>(["--cluster", _cluster, .. args], Cancel);
+    /// <summary>Without a step, Aspire runs all of them, including those that build and push images.</summary>
+    [Fact]
+    public async Task Publishing_the_manifest_selects_that_step_and_this_server_with_a_password()
+    {
+        await using IDistributedApplicationTestingBuilder builder = await CreateAsync(["--publisher", "manifest"]);
+
+        Assert.Equal("publish-manifest", builder.Configuration["Pipeline:Step"]);
+        Assert.Equal(["etcd-join-secret", "etcd-password"], builder.Resources.OfType<ParameterResource>().Select(p => p.Name));
+    }
+
+    private async Task<IDistributedApplicationTestingBuilder> CreateAsync(string[] args)
+    {
+        IDistributedApplicationTestingBuilder builder =
+            await DistributedApplicationTestingBuilder.CreateAsync<Projects.AppHost>(["--cluster", _cluster, .. args], Cancel);
+        // Disposal resumes the entry point too. End it before its start hooks claim ports and create a data directory.
+        builder.Services.AddSingleton<IDistributedApplicationEventingSubscriber>(static _ => throw new HostAbortedException());
+        return builder;
+    }
 }
