@@ -164,7 +164,11 @@ internal sealed partial class EtcdMember
             Store.ReportDamage(damage);
 
         _auth = new CallerAuth(auth, this, this, AuthSettings.Callers(_options, _log), _log);
-        _replacement = new MemberReplacement(_node, _cluster, _changes, _peers, _starts, recovered.Log.HardState.Commit);
+        _replacement = new MemberReplacement(_node, _cluster, _changes, _peers, _starts, recovered.Log.HardState.Commit)
+        {
+            Self = recovered.Id,
+            AdmitsNewMembers = _options.AutoBootstrap,
+        };
         _restores = new Restores(new RestoreParts
         {
             Self = recovered.Id,
@@ -189,7 +193,7 @@ internal sealed partial class EtcdMember
     /// <summary>Names the first starts that are announced to nobody. They too begin a new history, usually under the old IDs.</summary>
     private void NameNewHistory(MemberBootstrap self)
     {
-        bool isSoleFounder = _recovered.IsNew && self.InitialMembers.Count == 1;
+        bool isSoleFounder = _recovered.IsNew && self.InitialMembers.Count == 1 && self.Id == _recovered.Id;
         // The term of a restored snapshot is 1 until the first election.
         bool isRestored = _recovered.Log is { HardState.Term.Value: 1, Snapshot.Configuration.Voters.Count: > 0 }
             && _starts.Incarnations().Count == 0 && _starts.Announced().Count == 0;

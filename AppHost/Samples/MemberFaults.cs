@@ -78,6 +78,9 @@ internal static class MemberFaultsExtensions
     public static IResourceBuilder<ProjectResource> WithMemberFaults(
         this IResourceBuilder<ProjectResource> resource, IResourceBuilder<EtcdClusterResource> cluster)
     {
+        if (resource.ApplicationBuilder.ExecutionContext.IsPublishMode)
+            return resource;
+
         IServiceCollection services = resource.ApplicationBuilder.Services;
         services.AddSingleton<MemberFaults>();
         // In front of Aspire's orchestrator, which asks for the address when it starts the resource.
