@@ -9,7 +9,7 @@ public static class WriteTrailer
     /// <summary>The error is the result of the write. No attempt will have another one.</summary>
     public const string Final = "final";
 
-    /// <summary>The write was applied, but this member does not have its response.</summary>
+    /// <summary>The write entered the log, but this member does not have its response.</summary>
     public const string Lost = "lost";
 
     /// <summary>This attempt has no effect: the member or its leader does not remember the writes back to its position.</summary>

@@ -71,7 +71,7 @@ internal sealed class RetryableWrites(ApiContext api, KvService kv)
             return error.ToException();
 
         return error == EtcdErrors.Timeout
-            ? Refusal(WriteTrailer.Lost, "the write was applied, but this member does not have its response")
+            ? Refusal(WriteTrailer.Lost, "the write entered the log, but this member does not have its response")
             : new RpcException(error.ToStatus(), new Metadata { { WriteTrailer.Key, WriteTrailer.Final } });
     }
 

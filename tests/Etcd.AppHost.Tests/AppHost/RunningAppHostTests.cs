@@ -61,7 +61,7 @@ public sealed class RunningAppHostTests(RunningAppHost app) : IClassFixture<Runn
 
         Assert.Equal(HttpStatusCode.NoContent, answer.StatusCode);
         await app.Receiver.WaitForAsync("traces", id, "Etcd.Client", "shop");
-        await app.Receiver.WaitForAsync("traces", id, "/etcdserverpb.KV/Put", "etcd-");
+        await app.Receiver.WaitForAsync("traces", id, "/oncepb.KV/Put", "etcd-");
         await app.Receiver.WaitForAsync("traces", id, "waiting", "log", "sync", "majority", "apply", "etcd-");
         await app.Receiver.WaitForAsync("metrics", "rpc.server.call.duration", "etcdserverpb.KV/Put", "etcd.server.wal.sync.duration", "etcd-");
         Assert.All(["/raft", "/health", "/leases"], path =>

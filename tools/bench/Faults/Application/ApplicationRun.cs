@@ -132,7 +132,7 @@ internal sealed class ApplicationRun(RunningServer server, CancellationToken can
         }
     }
 
-    private async Task PutAsync(ServerMember member)
+    private static async Task PutAsync(ServerMember member)
     {
         using var deadline = new CancellationTokenSource(MemberClient.Deadline);
         if (!await GrpcCall.PutAsync(member.Port, FailoverRun.PutRequest(0), deadline.Token))
