@@ -126,10 +126,13 @@ public class EtcdClusterResource(string name) : Resource(name), IResourceWithCon
     /// <summary>The initial cluster that every member gets: name=peer URL, comma-separated.</summary>
     internal ReferenceExpression InitialCluster => Join(static m => ReferenceExpression.Create($"{m.Name}={m.Peer}"));
 
-    // Deployment tools substitute the password as plain text, so it cannot be quoted.
-    private ReferenceExpression PublishedConnectionString => PasswordParameter is { } password
-        ? ReferenceExpression.Create($"Endpoints={Endpoints};Username={RootUser};RawPassword=<{password}>")
-        : Endpoints;
+    private ReferenceExpression PublishedConnectionString => PasswordParameter switch
+    {
+        null => Endpoints,
+        { } password when PublishedServer is not null || PublishedPassword.NeedsRawForm(password) =>
+            ReferenceExpression.Create($"Endpoints={Endpoints};Username={RootUser};RawPassword=<{password}>"),
+        { } password => ReferenceExpression.Create($"Endpoints={Endpoints};Username={RootUser};Password={password}"),
+    };
 
     private ReferenceExpression Endpoints => Join(static m => ReferenceExpression.Create($"{m.Client}"));
 

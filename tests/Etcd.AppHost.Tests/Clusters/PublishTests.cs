@@ -72,14 +72,20 @@ public sealed partial class PublishTests : IDisposable
         Assert.Equal(["DATA", "Authentication", "WithArchive"], Warnings.Select(static w => w.Split(' ')[0]));
     }
 
-    [Fact]
-    public async Task A_password_survives_plain_substitution_into_the_connection_string()
+    [Theory]
+    [InlineData("plain", "Password")]
+    [InlineData("a b+c==", "Password")]
+    [InlineData("p;w", "RawPassword")]
+    [InlineData("p;w\"x=1", "RawPassword")]
+    [InlineData("'quoted'", "RawPassword")]
+    [InlineData(" padded ", "RawPassword")]
+    public async Task A_known_password_survives_substitution_and_is_raw_only_if_it_must_be(string password, string key)
     {
-        const string password = "p;w\"x=1";
-        string manifest = await PublishAsync(static builder => builder.AddEtcd("etcd", password: builder.AddParameter("password", secret: true)));
+        string manifest = await PublishAsync(builder => builder.AddEtcd("etcd", password: builder.AddParameter("password", password, secret: true)));
 
         string template = $"{JsonNode.Parse(manifest)!["resources"]!["etcd"]!["connectionString"]}";
 
+        Assert.Contains($";{key}=", template, StringComparison.Ordinal);
         Assert.Equal(password, EtcdClientOptions.Parse(template.Replace("{password.value}", password, StringComparison.Ordinal)).Password);
     }
 
