@@ -50,7 +50,7 @@ public sealed partial class DocumentationTests
     [Fact]
     public void Every_example_compiles()
     {
-        (string File, string Code)[] examples = [.. Directory.EnumerateDirectories(Repository.Root, "Etcd.*")
+        (string File, string Code)[] examples = [.. Directory.EnumerateDirectories(Repository.Root)
             .Concat(Directory.EnumerateDirectories(Path.Combine(Repository.Root, "packages")))
             .Where(folder => File.Exists(Path.Combine(folder, "PublicAPI.Shipped.txt")))
             .SelectMany(folder => Directory.EnumerateFiles(folder, "*.cs", SearchOption.AllDirectories))
@@ -79,8 +79,9 @@ public sealed partial class DocumentationTests
     private static SyntaxTree Wrap(string code, string file, int number)
     {
         bool declares = Parse(code).GetCompilationUnitRoot().Members.All(member => member is BaseTypeDeclarationSyntax);
-        string surroundings = file.Contains("Aspire", StringComparison.Ordinal) ? "AppHostSurroundings" : "ExampleSurroundings";
-        string body = $"#line 1 \"{Path.GetRelativePath(Repository.Root, file)}\"\n{code}\n#line default\n";
+        string path = Path.GetRelativePath(Repository.Root, file);
+        string surroundings = path.Contains("Aspire", StringComparison.Ordinal) ? "AppHostSurroundings" : "ExampleSurroundings";
+        string body = $"#line 1 \"{path}\"\n{code}\n#line default\n";
         return Parse(declares
             ? $"namespace Examples.Of{number} {{\n{body}}}"
             : $"namespace Examples; internal sealed class Example{number} : {surroundings} {{ public static async Task RunAsync() {{\n{body}await Task.Yield(); }} }}");
