@@ -23,7 +23,7 @@ internal sealed class LastKnownGoodFile(string path, string selection, TimeProvi
         {
             Directory.CreateDirectory(Path.GetDirectoryName(_path)!);
             WriteTo(temporary, revision, settings);
-            File.Move(temporary, _path, overwrite: true);
+            Replace(temporary);
             DiskSync.SyncParentDirectory(_path);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
@@ -46,6 +46,23 @@ internal sealed class LastKnownGoodFile(string path, string selection, TimeProvi
         {
             ConfigurationLog.FileNotRead(log, e, _path);
             return null;
+        }
+    }
+
+    // Windows refuses to replace a file that another instance or a virus scanner is reading.
+    private void Replace(string temporary)
+    {
+        for (int retries = OperatingSystem.IsWindows() ? 20 : 0; ; retries--)
+        {
+            try
+            {
+                File.Move(temporary, _path, overwrite: true);
+                return;
+            }
+            catch (Exception e) when (retries > 0 && e is IOException or UnauthorizedAccessException)
+            {
+                Thread.Sleep(25);
+            }
         }
     }
 

@@ -135,7 +135,8 @@ public abstract class MappingSuite : ConfigurationSuite
 
             foreach (string text in texts.Where(text => text.Length != 0 || encoding is UTF8Encoding))
             {
-                byte[] file = Save(text);
+                // .NET's provider trims only the platform's own line ending.
+                byte[] file = Save(text.ReplaceLineEndings());
                 await PutAsync($"files/{++count}", file);
                 await File.WriteAllBytesAsync(Path.Combine(folder, $"{count}"), file, Token);
             }
