@@ -108,6 +108,40 @@ public sealed class ExactlyOnceTests : ClientSuite
         Assert.Matches("^[?] plain plain [?] A B( [?])+ plain plain$", Calls);
     }
 
+    [Theory]
+    [InlineData("reset", null, "? plain ? A B")]
+    [InlineData("503", "503", "? plain ? plain plain")]
+    [InlineData("404", null, "? plain plain plain")]
+    public async Task Missing_support_is_checked_again_after_a_second_when_it_is_first_inferred(string first, string? later, string calls)
+    {
+        EtcdClient client = await ConnectAsync();
+        foreach (string? failure in new[] { first, later, later })
+        {
+            _positionFailure = failure;
+            await PutAsync(client);
+            _time.Advance(TimeSpan.FromSeconds(1));
+        }
+
+        Assert.Equal(calls, Calls);
+    }
+
+    [Fact]
+    public async Task Writes_that_share_a_failed_position_call_do_not_delay_the_next_check()
+    {
+        var gate = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        (_positionGate, _positionFailure) = (gate.Task, "503");
+        EtcdClient client = await ConnectAsync();
+        var puts = Task.WhenAll(PutAsync(client), PutAsync(client));
+        gate.SetResult();
+        await puts;
+
+        _positionFailure = null;
+        _time.Advance(TimeSpan.FromSeconds(1));
+        await PutAsync(client);
+
+        Assert.EndsWith("plain ? A", Calls, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task The_latest_position_is_used_while_it_is_recent_even_if_it_is_lower()
     {

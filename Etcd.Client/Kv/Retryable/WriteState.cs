@@ -159,7 +159,7 @@ internal sealed class WriteState<TRequest, TResponse>(
         TResponse response = await endpoint.Invoker
             .AsyncUnaryCall(method.Plain.Method, null, options.WithCancellationToken(cancellation), request).ResponseAsync.ConfigureAwait(false);
         if (_failedQueries?.Contains(endpoint) == true)
-            endpoint.RetryableWrites.MissingAtEndpoint();
+            endpoint.RetryableWrites.InferMissing();
         return response;
     }
 

@@ -11,6 +11,7 @@ internal sealed class WriteSupport(Endpoint endpoint, TimeProvider time)
 {
     private static readonly TimeSpan EndpointRecheck = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan LeaderRecheck = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan InferredRecheck = TimeSpan.FromSeconds(1);
 
     // Short at first, because a proxy may never respond to an unknown method.
     private static readonly TimeSpan FirstQueryTimeout = TimeSpan.FromSeconds(3);
@@ -21,6 +22,10 @@ internal sealed class WriteSupport(Endpoint endpoint, TimeProvider time)
     private volatile bool _isConfirmed;
     private volatile Refusal? _refusal;
 
+    // Since the last response to Position. Counting inferences would not do: concurrent writes share one failed call.
+    private volatile bool _wasInferred;
+    private volatile bool _hasRecheckFailed;
+
     public bool IsConfirmed => _isConfirmed;
 
     /// <summary>Whether support was missing recently. This expires, because members get upgraded and leaders change.</summary>
@@ -29,6 +34,13 @@ internal sealed class WriteSupport(Endpoint endpoint, TimeProvider time)
     public void MissingAtEndpoint() => Missing(EndpointRecheck);
 
     public void MissingAtLeader() => Missing(LeaderRecheck);
+
+    /// <summary>Position failed but a plain write succeeded. The first time, the cause may be a lost connection or a slow member.</summary>
+    public void InferMissing()
+    {
+        Missing(_hasRecheckFailed ? EndpointRecheck : InferredRecheck);
+        _wasInferred = true;
+    }
 
     /// <summary>Makes the next write call Position first.</summary>
     public void Unconfirm() => _isConfirmed = false;
@@ -49,10 +61,13 @@ internal sealed class WriteSupport(Endpoint endpoint, TimeProvider time)
     private async Task<(LogPosition? Position, EtcdException? Failure)> SendQueryAsync(RecentPosition recent, Metadata? headers)
     {
         var options = new CallOptions(headers, DateTime.UtcNow + (recent.WasEverSet ? QueryTimeout : FirstQueryTimeout));
+        bool isRecheck = _wasInferred;
         try
         {
             PositionResponse response = await endpoint.Invoker
                 .AsyncUnaryCall(Methods.Position, null, options, new PositionRequest()).ResponseAsync.ConfigureAwait(false);
+            _wasInferred = false;
+            _hasRecheckFailed = false;
             if (response.Unsupported || response.Position is null)
             {
                 MissingAtLeader();
@@ -65,6 +80,7 @@ internal sealed class WriteSupport(Endpoint endpoint, TimeProvider time)
         }
         catch (Exception e) when (Caller.Translate(e, endpoint, changes: false, CancellationToken.None) is EtcdException failure)
         {
+            _hasRecheckFailed = isRecheck;
             if (failure.Advice != RetryAdvice.No || failure.IsTransient)
                 return (null, failure);
             MissingAtEndpoint();
