@@ -28,7 +28,8 @@ internal sealed partial class EtcdMember
         _ = PublishAsync();
         _ = ServeAsync();
         _ = LeaveIfRemovedAsync();
-        _ = new ReplacedMember(MemberId, _node, _cluster, _peers.Calls, _starts, _clock, _log).VoteAgainAsync(_stopping.Token);
+        _ = new ReplacedMember(MemberId, _node, _cluster, _peers.Calls, _starts, _settings.RequestTimeout, _clock, _log)
+            .VoteAgainAsync(_stopping.Token);
         _monitoring = _versions.RunAsync(_stopping.Token);
         _upkeep.Start(_stopping.Token);
         _restores.Start();

@@ -13,10 +13,11 @@ namespace Etcd.Server.Peers.Services;
 /// <param name="cluster">The members.</param>
 /// <param name="calls">Asks the leader.</param>
 /// <param name="starts">Remembers that this member has replaced a voter.</param>
+/// <param name="timeout">The time limit of one request.</param>
 /// <param name="clock">The clock.</param>
 /// <param name="log">The log.</param>
 internal sealed class ReplacedMember(
-    MemberId self, MemberNode node, ClusterState cluster, IPeerCalls calls, FirstStarts starts, TimeProvider clock, ILogger log)
+    MemberId self, MemberNode node, ClusterState cluster, IPeerCalls calls, FirstStarts starts, TimeSpan timeout, TimeProvider clock, ILogger log)
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
 
@@ -51,13 +52,15 @@ internal sealed class ReplacedMember(
         if (cluster.Current.Find(self) is not { ClientUrls.Count: > 0 } || cluster.Current.Find(node.Leader) is not { } leader)
             return;
 
+        using var limit = new CancellationTokenSource(timeout, clock);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, stopping);
         try
         {
-            await calls.PromoteReplacementAsync(leader.PeerUrls, self, stopping);
+            await calls.PromoteReplacementAsync(leader.PeerUrls, self, either.Token);
         }
-        catch (Exception e) when (e is EtcdErrorException or PeerCallException)
+        catch (Exception e) when (e is EtcdErrorException or PeerCallException or OperationCanceledException)
         {
-            // It is behind, or the leader is changing.
+            // It is behind, or the leader is changing or frozen. A stop ends the pause that follows.
         }
     }
 }
