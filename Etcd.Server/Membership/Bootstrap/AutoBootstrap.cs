@@ -137,9 +137,9 @@ internal sealed class AutoBootstrap
             {
                 return await JoinAsync(other, either.Token);
             }
-            catch (Exception e) when (e is ReplacementException or NotSupportedException or PeerCallException or OperationCanceledException
-                && !cancellation.IsCancellationRequested)
+            catch (Exception e) when (e is ReplacementException or NotSupportedException or PeerCallException or OperationCanceledException)
             {
+                cancellation.ThrowIfCancellationRequested();
                 obstacles.Add($"{other.Name}: cannot join: {e.Message}");
             }
         }
