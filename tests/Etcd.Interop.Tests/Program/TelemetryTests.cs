@@ -34,7 +34,7 @@ public sealed class TelemetryTests
         await using var client = new EtcdClient(server.ClientUrl);
         await client.Kv.PutAsync("a", "1", null, Cancel);
 
-        Assert.Contains("member-7", await receiver.WaitForAsync("traces", "/etcdserverpb.KV/Put"), StringComparison.Ordinal);
+        Assert.Contains("member-7", await receiver.WaitForAsync("traces", "/oncepb.KV/Put"), StringComparison.Ordinal);
         Assert.Contains("member-7", await receiver.WaitForAsync("metrics", "kestrel.active_connections"), StringComparison.Ordinal);
         Assert.Contains("member-7", await receiver.WaitForAsync("logs", "ready to serve client requests"), StringComparison.Ordinal);
         using var http = new HttpClient();
@@ -59,7 +59,7 @@ public sealed class TelemetryTests
             await client.Kv.PutAsync("a", "1", null, Cancel);
         }
 
-        await traces.WaitForAsync("traces", "/etcdserverpb.KV/Put");
+        await traces.WaitForAsync("traces", "/oncepb.KV/Put");
         await all.WaitForAsync("metrics", "kestrel.active_connections");
         await all.WaitForAsync("logs", "ready to serve client requests");
         // What is on its way is sent before a member has ended.
@@ -82,7 +82,7 @@ public sealed class TelemetryTests
             using var body = new MemoryStream();
             await http.Request.Body.CopyToAsync(body);
             string text = Encoding.Latin1.GetString(body.ToArray());
-            if (text.Contains("/etcdserverpb.KV/Put", StringComparison.Ordinal))
+            if (text.Contains("/oncepb.KV/Put", StringComparison.Ordinal))
             {
                 spans.TrySetResult(http.Request.Path + text);
             }
