@@ -195,9 +195,8 @@ internal sealed class Caller
         RpcException { StatusCode: StatusCode.Cancelled } when cancellation.IsCancellationRequested =>
             new OperationCanceledException(exception.Message, exception, cancellation),
         RpcException { StatusCode: StatusCode.Cancelled } when endpoint is { IsHung: true } =>
-            ErrorMapper.Hung(endpoint.Address.Text, changes && endpoint.HasConnected),
-        // Without a connection, no request was sent.
-        RpcException rpc => ErrorMapper.Map(rpc, endpoint?.Address.Text, changes && endpoint is not { HasConnected: false }),
+            ErrorMapper.Hung(endpoint.Address.Text, changes && !endpoint.TryWithdrawRequests()),
+        RpcException rpc => Map(rpc, endpoint, changes),
         ObjectDisposedException when endpoint is not null => ErrorMapper.EndpointGone(endpoint.Address.Text, exception),
         EtcdException own => own,
         _ when endpoint is null || cancellation.IsCancellationRequested => null,
@@ -206,6 +205,12 @@ internal sealed class Caller
         _ when TransportFailure.Is(exception) => Translate(AsStatus(exception), endpoint, changes, cancellation),
         _ => null,
     };
+
+    private static EtcdException Map(RpcException rpc, Endpoint? endpoint, bool changes)
+    {
+        EtcdException failure = ErrorMapper.Map(rpc, endpoint?.Address.Text, changes);
+        return failure.OutcomeUnknown && endpoint?.TryWithdrawRequests() == true ? ErrorMapper.Map(rpc, endpoint.Address.Text, changes: false) : failure;
+    }
 
     private static bool IsOfTheMember(EtcdException failure) => failure.ErrorId switch
     {

@@ -49,10 +49,10 @@ internal sealed class Endpoint
     /// <summary>Whether the last calls have failed.</summary>
     public bool HasFailed => Volatile.Read(ref _failures) != 0;
 
-    /// <summary>Whether there ever was a connection that could carry a request.</summary>
-    public bool HasConnected => ReceivedBytes != 0;
-
     public long ReceivedBytes => _channel.ReceivedBytes;
+
+    /// <inheritdoc cref="InboundTraffic.TryWithdrawRequests"/>
+    public bool TryWithdrawRequests() => _channel.TryWithdrawRequests();
 
     /// <summary>Whether calls or streams are open. Valid while the endpoint is in the pool.</summary>
     public bool HasCalls => Volatile.Read(ref _users) > 1;

@@ -17,6 +17,8 @@ internal sealed class EndpointChannel(GrpcChannel calls, GrpcChannel streams, In
 
     public long ReceivedBytes => traffic.Bytes;
 
+    public bool TryWithdrawRequests() => traffic.TryWithdrawRequests();
+
     public void Dispose()
     {
         streams.Dispose();

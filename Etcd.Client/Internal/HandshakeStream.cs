@@ -17,6 +17,7 @@ internal sealed class HandshakeStream(Stream inner, TimeSpan patience, InboundTr
     private const byte SettingsFrame = 4;
 
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly int _generation = traffic.Generation;
     private bool _greeted;
     private volatile bool _answered;
 
@@ -89,7 +90,8 @@ internal sealed class HandshakeStream(Stream inner, TimeSpan patience, InboundTr
             throw Failed(null);
         if (count > FrameTypeAt && buffer.Span[FrameTypeAt] != SettingsFrame)
             throw new NoHandshakeException("It does not speak HTTP/2.");
-        traffic.Add(count);
+        if (!traffic.TryCompleteHandshake(_generation, count))
+            throw new NoHandshakeException("It completed the handshake too late.");
         _answered = true;
         _ended.TrySetResult();
         return count;

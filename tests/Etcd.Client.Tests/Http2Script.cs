@@ -100,6 +100,9 @@ internal sealed class Http2Connection(Stream stream, CancellationToken ending)
     /// <summary>Ends with the test.</summary>
     public CancellationToken Ending => ending;
 
+    /// <summary>The payload of the frame that was read last.</summary>
+    public byte[] LastPayload { get; private set; } = [];
+
     /// <summary>Reads the client's greeting.</summary>
     public async Task ReadGreetingAsync() => await stream.ReadExactlyAsync(new byte[PrefaceBytes], ending);
 
@@ -148,7 +151,8 @@ internal sealed class Http2Connection(Stream stream, CancellationToken ending)
         do
         {
             await stream.ReadExactlyAsync(header, ending);
-            await stream.ReadExactlyAsync(new byte[(header[0] << 16) | (header[1] << 8) | header[2]], ending);
+            LastPayload = new byte[(header[0] << 16) | (header[1] << 8) | header[2]];
+            await stream.ReadExactlyAsync(LastPayload, ending);
         }
         while (!isIt(header[3], header[4]));
         return BinaryPrimitives.ReadInt32BigEndian(header.AsSpan(5));

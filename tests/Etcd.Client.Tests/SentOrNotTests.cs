@@ -62,6 +62,34 @@ public sealed class SentOrNotTests(OurMember member) : ClientSuite, IClassFixtur
         }
     }
 
+    [Fact]
+    public async Task A_write_reported_as_not_sent_stays_unsent_when_the_handshake_completes_late()
+    {
+        var timedOut = new TaskCompletionSource();
+        var firstRequest = new TaskCompletionSource<string>();
+        Http2Script slow = Keep(Http2Script.Start(async connection =>
+        {
+            await timedOut.Task.WaitAsync(connection.Ending);
+            await connection.GreetAsync();
+            await connection.TakeHeadersAsync();
+            firstRequest.TrySetResult(System.Text.Encoding.Latin1.GetString(connection.LastPayload));
+        }));
+        EtcdClient client = NewPlainClient(slow.Url, options =>
+        {
+            options.ConnectTimeout = TimeSpan.FromSeconds(60);
+            options.Timeout = TimeSpan.FromSeconds(0.5);
+        });
+        EtcdTimeoutException failure = await Assert.ThrowsAsync<EtcdTimeoutException>(
+            async () => await client.Kv.PutAsync(Prefix + "k", "v", cancellationToken: Token));
+        Assert.False(failure.OutcomeUnknown);
+
+        timedOut.SetResult();
+        for (int i = 0; i < 100 && !firstRequest.Task.IsCompleted; i++)
+            await Assert.ThrowsAnyAsync<EtcdException>(async () => await client.Kv.GetAsync("k", cancellationToken: Token));
+
+        Assert.Contains("KV/Range", await firstRequest.Task.WaitAsync(CapturedProcess.Patience, Token), StringComparison.Ordinal);
+    }
+
     /// <summary>Made by hand: a test must not ask a resolver.</summary>
     [Fact]
     public void A_host_that_is_not_found_has_got_no_request()
