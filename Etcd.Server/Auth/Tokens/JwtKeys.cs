@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
+using Microsoft.IdentityModel.Tokens;
 
 namespace Etcd.Server.Auth.Tokens;
 
@@ -17,15 +18,18 @@ internal static class JwtKeys
         ArgumentNullException.ThrowIfNull(algorithm);
         try
         {
-            return algorithm switch
+            SecurityKey key = algorithm switch
             {
                 "EdDSA" => throw new FormatException("auth: invalid auth signature method: .NET has no Ed25519; use RS, PS, ES or HS"),
-                "HS256" or "HS384" or "HS512" => Secret(algorithm, privateKey),
-                "RS256" or "RS384" or "RS512" => Rsa(algorithm, RSASignaturePadding.Pkcs1, publicKey, privateKey),
-                "PS256" or "PS384" or "PS512" => Rsa(algorithm, RSASignaturePadding.Pss, publicKey, privateKey),
+                "HS256" or "HS384" or "HS512" => Secret(privateKey),
+                "RS256" or "RS384" or "RS512" or "PS256" or "PS384" or "PS512" =>
+                    new RsaSecurityKey(Pair(publicKey, privateKey, RSA.Create, static certificate => certificate.GetRSAPublicKey())),
                 "ES256" or "ES384" or "ES512" => Curve(algorithm, publicKey, privateKey),
                 _ => throw new FormatException("auth: invalid auth signature method"),
             };
+            // The default cache is process-wide, and would keep using a key that another member in this process has disposed.
+            key.CryptoProviderFactory = new CryptoProviderFactory { CacheSignatureProviders = false };
+            return new JwtKey(algorithm, key, CanSign: privateKey is not null);
         }
         catch (Exception e) when (e is CryptographicException or ArgumentException)
         {
@@ -33,53 +37,25 @@ internal static class JwtKeys
         }
     }
 
-    private static HashAlgorithmName HashOf(string algorithm) => algorithm[2..] switch
+    private static SymmetricSecurityKey Secret(byte[]? secret)
     {
-        "256" => HashAlgorithmName.SHA256,
-        "384" => HashAlgorithmName.SHA384,
-        _ => HashAlgorithmName.SHA512,
-    };
+        if (secret is not { Length: > 0 })
+            throw new FormatException("auth: missing key data");
 
-    private static HmacKey Secret(string algorithm, byte[]? secret) => secret is { Length: > 0 }
-        ? new HmacKey(secret, HashOf(algorithm)) { Algorithm = algorithm }
-        : throw new FormatException("auth: missing key data");
-
-    private static AsymmetricKey<RSA> Rsa(string algorithm, RSASignaturePadding padding, byte[]? publicKey, byte[]? privateKey)
-    {
-        HashAlgorithmName hash = HashOf(algorithm);
-        return Pair(
-            algorithm,
-            publicKey,
-            privateKey,
-            RSA.Create,
-            static certificate => certificate.GetRSAPublicKey(),
-            (key, content) => key.SignData(content, hash, padding),
-            (key, content, signature) => key.VerifyData(content, signature, hash, padding));
+        // etcd accepts short secrets, and IdentityModel does not. HMAC pads a key with zeros to its block size, at least 64 bytes
+        // (RFC 2104, section 2), so this padding does not change the signature.
+        Array.Resize(ref secret, Math.Max(secret.Length, 64));
+        return new SymmetricSecurityKey(secret);
     }
 
-    private static AsymmetricKey<ECDsa> Curve(string algorithm, byte[]? publicKey, byte[]? privateKey)
+    private static ECDsaSecurityKey Curve(string algorithm, byte[]? publicKey, byte[]? privateKey)
     {
-        HashAlgorithmName hash = HashOf(algorithm);
-        AsymmetricKey<ECDsa> key = Pair(
-            algorithm,
-            publicKey,
-            privateKey,
-            ECDsa.Create,
-            static certificate => certificate.GetECDsaPublicKey(),
-            (key, content) => key.SignData(content, hash),
-            (key, content, signature) => key.VerifyData(content, signature, hash));
+        var key = new ECDsaSecurityKey(Pair(publicKey, privateKey, ECDsa.Create, static certificate => certificate.GetECDsaPublicKey()));
         int bits = algorithm == "ES512" ? 521 : int.Parse(algorithm.AsSpan(2), System.Globalization.CultureInfo.InvariantCulture);
-        return key.Bits == bits ? key : throw new FormatException($"auth: invalid auth options: {algorithm} needs a key of {bits} bits");
+        return key.KeySize == bits ? key : throw new FormatException($"auth: invalid auth options: {algorithm} needs a key of {bits} bits");
     }
 
-    private static AsymmetricKey<T> Pair<T>(
-        string algorithm,
-        byte[]? publicKey,
-        byte[]? privateKey,
-        Func<T> create,
-        Func<X509Certificate2, T?> ofCertificate,
-        Func<T, byte[], byte[]> sign,
-        Func<T, byte[], byte[], bool> verify)
+    private static T Pair<T>(byte[]? publicKey, byte[]? privateKey, Func<T> create, Func<X509Certificate2, T?> ofCertificate)
         where T : AsymmetricAlgorithm
     {
         T? open = publicKey is null ? null : ReadPublic(Encoding.UTF8.GetString(publicKey), create, ofCertificate);
@@ -93,7 +69,7 @@ internal static class JwtKeys
         if (secret is not null)
             open?.Dispose();
 
-        return new AsymmetricKey<T>(secret ?? open!, secret is not null, sign, verify) { Algorithm = algorithm };
+        return secret ?? open!;
     }
 
     private static T ReadPublic<T>(string pem, Func<T> create, Func<X509Certificate2, T?> ofCertificate)
@@ -111,45 +87,5 @@ internal static class JwtKeys
     {
         key.ImportFromPem(pem);
         return key;
-    }
-
-    private sealed class HmacKey(byte[] secret, HashAlgorithmName hash) : JwtKey
-    {
-        public override bool CanSign => true;
-
-        public override byte[] Sign(byte[] content) => CryptographicOperations.HmacData(hash, secret, content);
-
-        public override bool Verify(byte[] content, byte[] signature) => CryptographicOperations.FixedTimeEquals(Sign(content), signature);
-    }
-
-    private sealed class AsymmetricKey<T>(T key, bool isPrivate, Func<T, byte[], byte[]> sign, Func<T, byte[], byte[], bool> verify) : JwtKey
-        where T : AsymmetricAlgorithm
-    {
-        // .NET's key objects are not guaranteed to be thread-safe.
-        private readonly Lock _gate = new();
-
-        public override bool CanSign => isPrivate;
-
-        public int Bits => key.KeySize;
-
-        public override byte[] Sign(byte[] content)
-        {
-            lock (_gate)
-                return sign(key, content);
-        }
-
-        public override bool Verify(byte[] content, byte[] signature)
-        {
-            lock (_gate)
-                return verify(key, content, signature);
-        }
-
-        protected override void Dispose(bool disposing)
-        {
-            if (disposing)
-                key.Dispose();
-
-            base.Dispose(disposing);
-        }
     }
 }

@@ -1,9 +1,11 @@
 using System.Buffers.Text;
 using System.Collections.Concurrent;
-using System.Text;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using Etcd.Protocol.Errors;
 using Etcd.Server.Primitives;
+using Microsoft.IdentityModel.JsonWebTokens;
+using Microsoft.IdentityModel.Tokens;
 
 namespace Etcd.Server.Auth.Tokens;
 
@@ -21,8 +23,20 @@ internal sealed class JwtTokens(JwtKey key, TimeSpan lifetime, TimeProvider cloc
     private const int CheckedMax = 4096;
 
     private readonly ConcurrentDictionary<string, Claims> _checked = new(StringComparer.Ordinal);
-    private readonly string _header = Base64Url.EncodeToString(
-        Encoding.ASCII.GetBytes($$"""{"alg":"{{(key ?? throw new ArgumentNullException(nameof(key))).Algorithm}}","typ":"JWT"}"""));
+    private readonly JsonWebTokenHandler _handler = new() { SetDefaultTimesOnTokenCreation = false };
+
+    // .NET's key objects are not guaranteed to be thread-safe.
+    private readonly Lock _gate = new();
+
+    // etcd's tokens have no issuer or audience. TryFind checks the lifetime, because it must do so for cached tokens too.
+    private readonly TokenValidationParameters _validation = new()
+    {
+        IssuerSigningKey = key.Key,
+        ValidAlgorithms = [key.Algorithm],
+        ValidateIssuer = false,
+        ValidateAudience = false,
+        ValidateLifetime = false,
+    };
 
     /// <inheritdoc/>
     public string NewPrefix() => "";
@@ -36,18 +50,9 @@ internal sealed class JwtTokens(JwtKey key, TimeSpan lifetime, TimeProvider cloc
         if (!key.CanSign)
             throw EtcdErrors.TokenSigningVerifyOnly.ToException();
 
-        using var claims = new MemoryStream();
-        using (var json = new Utf8JsonWriter(claims))
-        {
-            json.WriteStartObject();
-            json.WriteNumber("exp", (clock.GetUtcNow() + lifetime).ToUnixTimeSeconds());
-            json.WriteNumber("revision", revision);
-            json.WriteString("username", username);
-            json.WriteEndObject();
-        }
-
-        string content = $"{_header}.{Base64Url.EncodeToString(claims.ToArray())}";
-        return $"{content}.{Base64Url.EncodeToString(key.Sign(Encoding.ASCII.GetBytes(content)))}";
+        var claims = new JsonObject { ["exp"] = (clock.GetUtcNow() + lifetime).ToUnixTimeSeconds(), ["revision"] = revision, ["username"] = username };
+        lock (_gate)
+            return _handler.CreateToken(claims.ToJsonString(), new SigningCredentials(key.Key, key.Algorithm));
     }
 
     /// <inheritdoc/>
@@ -80,20 +85,15 @@ internal sealed class JwtTokens(JwtKey key, TimeSpan lifetime, TimeProvider cloc
 
     private Claims? Check(string token)
     {
-        string[] parts = token.Split('.');
-        if (parts.Length != 3)
-            return null;
+        TokenValidationResult result;
+        // Completes synchronously: there is no metadata to download.
+        lock (_gate)
+            result = _handler.ValidateTokenAsync(token, _validation).GetAwaiter().GetResult();
 
         try
         {
-            using var header = JsonDocument.Parse(Base64Url.DecodeFromChars(parts[0]));
-            return header.RootElement is { ValueKind: JsonValueKind.Object } head
-                && head.TryGetProperty("alg", out JsonElement algorithm)
-                && algorithm.ValueKind == JsonValueKind.String
-                && algorithm.ValueEquals(key.Algorithm)
-                && key.Verify(Encoding.ASCII.GetBytes($"{parts[0]}.{parts[1]}"), Base64Url.DecodeFromChars(parts[2]))
-                ? Read(Base64Url.DecodeFromChars(parts[1]))
-                : null;
+            // The library's accessors would convert a number to a user name, or a string to a revision. etcd rejects both.
+            return result is { IsValid: true, SecurityToken: JsonWebToken valid } ? Read(Base64Url.DecodeFromChars(valid.EncodedPayload)) : null;
         }
         catch (Exception e) when (e is FormatException or JsonException or InvalidOperationException)
         {

@@ -10,7 +10,7 @@ namespace Etcd.Server.Tests.Auth;
 
 /// <summary>
 /// Goal: JSON web tokens are made and checked as RFC 7515 and 7518 say and etcd does. Method: every algorithm there and back, tokens put
-/// together by hand, and the RFC's own example.
+/// together by hand, and signatures checked with .NET's primitives.
 /// </summary>
 public sealed class JwtTokensTests
 {
@@ -63,6 +63,7 @@ public sealed class JwtTokensTests
 
     [Theory]
     [InlineData("""{"alg":"HS256"}""", """{"username":"a","revision":1}""", true)]
+    [InlineData("""{"alg":"HS256","kid":"7"}""", """{"username":"a","revision":1.0,"exp":99999999999.5,"aud":"x"}""", true)]
     [InlineData("""{"alg":"none"}""", """{"username":"a","revision":1}""", false)]
     [InlineData("""{"alg":"HS384"}""", """{"username":"a","revision":1}""", false)]
     [InlineData("""{"alg":1}""", """{"username":"a","revision":1}""", false)]
@@ -79,7 +80,7 @@ public sealed class JwtTokensTests
     {
         JwtKey key = JwtKeys.Make("HS256", null, "k"u8.ToArray());
         string content = $"{Base64Url.EncodeToString(Encoding.UTF8.GetBytes(header))}.{Base64Url.EncodeToString(Encoding.UTF8.GetBytes(claims))}";
-        string token = $"{content}.{Base64Url.EncodeToString(key.Sign(Encoding.ASCII.GetBytes(content)))}";
+        string token = $"{content}.{Base64Url.EncodeToString(HMACSHA256.HashData("k"u8, Encoding.ASCII.GetBytes(content)))}";
         Assert.Equal(isKnown, New(key).TryFind(token, 1, out _));
         Assert.False(New(key).TryFind(content + ".", 1, out _), "nothing is not a signature");
         Assert.False(New(key).TryFind(content, 1, out _));
@@ -87,14 +88,31 @@ public sealed class JwtTokensTests
         Assert.False(New(key).TryFind("\u20ac.!.x", 1, out _));
     }
 
-    /// <summary>RFC 7515, appendix A.1: the key, what it signs, and the signature.</summary>
-    [Fact]
-    public void The_rfcs_example_is_right()
+    public static MatrixTheoryData<int, int> SecretSizes => new([256, 384, 512], [1, 63, 65, 200]);
+
+    [Theory]
+    [MemberData(nameof(SecretSizes))]
+    public void A_secret_of_any_length_gives_the_standard_signature(int bits, int length)
     {
-        byte[] secret = Base64Url.DecodeFromChars("AyM1SysPpbyDfgZld3umj1qzKObwVMkoqQ-EstJQLr_T-1qS0gZH75aKtMN3Yj0iPS4hcgUuTwjAzZr1Z9CAow");
-        const string content = "eyJ0eXAiOiJKV1QiLA0KICJhbGciOiJIUzI1NiJ9.eyJpc3MiOiJqb2UiLA0KICJleHAiOjEzMDA4MTkzODAsDQogImh0dHA6Ly9leGFtcGxlLmNvbS9pc19yb290Ijp0cnVlfQ";
-        JwtKey key = JwtKeys.Make("HS256", null, secret);
-        Assert.Equal("dBjftJeZ4CVP-mB92K27uhbUJU1p1r_wW1gFWFOEjXk", Base64Url.EncodeToString(key.Sign(Encoding.ASCII.GetBytes(content))));
+        byte[] secret = [.. Enumerable.Range(1, length).Select(i => (byte)i)];
+        string[] parts = New(JwtKeys.Make($"HS{bits}", null, secret)).Sign("alice", 9).Split('.');
+        Assert.Equal(
+            CryptographicOperations.HmacData(new HashAlgorithmName($"SHA{bits}"), secret, Encoding.ASCII.GetBytes($"{parts[0]}.{parts[1]}")),
+            Base64Url.DecodeFromChars(parts[2]));
+    }
+
+    [Theory]
+    [InlineData(1024)]
+    [InlineData(2048)]
+    public void An_RSA_key_works_after_a_restart_in_the_same_process(int bits)
+    {
+        using var rsa = RSA.Create(bits);
+        for (int start = 0; start < 2; start++)
+        {
+            using JwtTokens tokens = New(JwtKeys.Make("RS256", null, Encoding.ASCII.GetBytes(rsa.ExportRSAPrivateKeyPem())));
+            Assert.True(tokens.TryFind(tokens.Sign("zo\u00eb \"z\"", 9), 1, out AuthInfo who));
+            Assert.Equal(new AuthInfo("zo\u00eb \"z\"", 9), who);
+        }
     }
 
     [Theory]
