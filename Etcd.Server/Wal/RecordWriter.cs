@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using Etcd.Protocol.Wire;
 using Etcd.Server.Io;
 using Etcd.Server.Raft;
+using Etcd.Server.RaftWire;
 
 namespace Etcd.Server.Wal;
 

@@ -1,5 +1,6 @@
 using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
+using Etcd.Server.RaftWire;
 
 namespace Etcd.Server.Wal;
 

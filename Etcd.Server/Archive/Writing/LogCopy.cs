@@ -1,6 +1,7 @@
 using Etcd.Server.Commands;
 using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
+using Etcd.Server.RaftWire;
 using Etcd.Server.Wal;
 
 namespace Etcd.Server.Archive.Writing;

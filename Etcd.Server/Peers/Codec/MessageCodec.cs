@@ -1,6 +1,7 @@
 using Etcd.Protocol.Wire;
 using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
+using Etcd.Server.RaftWire;
 
 namespace Etcd.Server.Peers.Codec;
 

@@ -2,6 +2,7 @@ using Etcd.Server.Io;
 using Etcd.Server.Io.Os;
 using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
+using Etcd.Server.RaftWire;
 using Etcd.Server.Wal;
 using Etcd.TestKit.Processes;
 

@@ -16,10 +16,11 @@ public sealed class RoomTests
     {
         ["Primitives"] = [],
         ["Raft"] = [],
+        ["RaftWire"] = ["Raft"],
         ["Io"] = [],
         ["Bolt"] = ["Io"],
-        ["Wal"] = ["Io", "Raft"],
-        ["Archive"] = ["Io", "Raft", "Wal"],
+        ["Wal"] = ["Io", "Raft", "RaftWire"],
+        ["Archive"] = ["Io", "Raft", "RaftWire", "Wal"],
         ["Storage"] = ["Io"],
         ["Watch"] = ["Storage", "Io"],
         ["Lease"] = ["Storage", "Io"],
@@ -33,7 +34,7 @@ public sealed class RoomTests
         ["Snapshots.State"] = ["Bolt", "Storage", "Lease", "Membership", "Auth", "Alarms", "Raft", "Io"],
         ["Snapshots.Prepared"] = ["Bolt", "Io", "Storage", "Snapshots.State"],
         ["Apply"] = ["Bolt", "Storage", "Watch", "Lease", "Membership", "Auth", "Auth.Permissions", "Alarms", "Quota", "Commands", "Snapshots.State", "Raft", "Io"],
-        ["Peers"] = ["Raft", "Membership", "Snapshots", "Io"],
+        ["Peers"] = ["Raft", "RaftWire", "Membership", "Snapshots", "Io"],
         ["Recovery"] = ["Wal", "Snapshots", "Snapshots.State", "Apply", "Commands", "Storage", "Lease", "Membership", "Auth", "Raft", "Io"],
         ["Node"] =
         [

@@ -2,6 +2,7 @@ using System.Text;
 using Etcd.Server.Io;
 using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
+using Etcd.Server.RaftWire;
 using Etcd.Server.Wal;
 using Etcd.TestKit.Disk;
 

@@ -2,14 +2,18 @@ using Etcd.Protocol.Wire;
 using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
 
-namespace Etcd.Server.Peers.Codec;
+namespace Etcd.Server.RaftWire;
 
 /// <summary>
-/// Encodes raftpb.Entry: 1 type, 2 term, 3 index, 4 data. Like Go members, always writes the numbers, even zeros, and the data only if there is any.
+/// raftpb.Entry for the WAL, the archive and peers: 1 type, 2 term, 3 index, 4 data.
+/// Like etcd, always writes the numbers, even zeros, and the data only if there is any.
 /// Example, term 2, index 5, data "hi": <c>08 00 10 02 18 05 22 02 68 69</c>.
 /// </summary>
 internal static class EntryCodec
 {
+    /// <summary>The longest head: three fields, then the data's tag and length.</summary>
+    public const int HeadBytesMax = 1 + 1 + (3 * (1 + ProtoWriter.VarintSizeMax));
+
     private const uint TypeTag = 0x08;
     private const uint TermTag = 0x10;
     private const uint IndexTag = 0x18;
@@ -25,10 +29,33 @@ internal static class EntryCodec
     /// <summary>Encodes; returns the length.</summary>
     public static int Write(Span<byte> to, in Entry entry)
     {
+        int head = WriteHead(to, entry);
+        entry.Data.Span.CopyTo(to[head..]);
+        return head + entry.Data.Length;
+    }
+
+    /// <summary>Encodes everything except the data; returns the length.</summary>
+    public static int WriteHead(Span<byte> to, in Entry entry)
+    {
         int at = ProtoWriter.WriteVarintField(to, 1, (ulong)entry.Type);
         at += ProtoWriter.WriteVarintField(to[at..], 2, entry.Term.Value);
         at += ProtoWriter.WriteVarintField(to[at..], 3, entry.Index.Value);
-        return entry.Data.IsEmpty ? at : at + ProtoWriter.WriteBytesField(to[at..], 4, entry.Data.Span);
+        return entry.Data.IsEmpty ? at : at + ProtoWriter.WriteLengthPrefix(to[at..], 4, entry.Data.Length);
+    }
+
+    /// <summary>Like <see cref="Read"/>, but returns false for malformed bytes.</summary>
+    public static bool TryRead(ReadOnlyMemory<byte> from, out Entry entry)
+    {
+        try
+        {
+            entry = Read(from);
+            return true;
+        }
+        catch (ProtoFormatException)
+        {
+            entry = default;
+            return false;
+        }
     }
 
     /// <summary>Decodes an entry. Its data is a slice of the given bytes.</summary>
