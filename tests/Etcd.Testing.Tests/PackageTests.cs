@@ -79,7 +79,7 @@ public sealed class PackageTests
             using ZipArchive package = ZipFile.OpenRead(Path.Combine(packages, $"{id}.{Version}.nupkg"));
             HashSet<string> entries = [.. package.Entries.Select(entry => entry.FullName)];
             string assembly = Tools.TryGetValue(id, out string? command) ? $"tools/net10.0/any/{command}" : $"lib/net10.0/{id}";
-            Assert.Superset(new HashSet<string> { "README.md", "LICENSE", "icon.png", assembly + ".dll" }, entries);
+            Assert.Superset(new HashSet<string> { "README.md", "LICENSE", "NOTICE", "icon.png", assembly + ".dll" }, entries);
             Assert.True(command is not null || entries.Contains(assembly + ".xml"), id);
             using ZipArchive symbols = ZipFile.OpenRead(Path.Combine(packages, $"{id}.{Version}.snupkg"));
             Assert.Contains(symbols.Entries, entry => entry.FullName == assembly + ".pdb");

@@ -23,7 +23,7 @@ public sealed partial class ArchiveTests(ServerArchive archive) : IClassFixture<
     {
         await using InstalledMachine machine = await InstallAsync();
 
-        Assert.Equal(["LICENSE", "README.md", "etcd", "etcd.service", "etcd.yaml", "etcdctl", "etcdutl"], machine.Content);
+        Assert.Equal(["LICENSE", "NOTICE", "README.md", "etcd", "etcd.service", "etcd.yaml", "etcdctl", "etcdutl"], machine.Content);
         Assert.StartsWith("etcd Version: 3.7", await machine.RunAsync("etcd", "--version"), StringComparison.Ordinal);
         Assert.StartsWith("Usage:\n\n  etcd [flags]\n", await machine.RunAsync("etcd", "--help"), StringComparison.Ordinal);
         Assert.StartsWith("etcdctl version: 3.7", await machine.RunAsync("etcdctl", "version"), StringComparison.Ordinal);

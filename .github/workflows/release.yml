@@ -1,0 +1,90 @@
+# A tag such as v1.2.3 builds the packages, archives, images and chart, and attaches them to a draft release (CONTRIBUTING.md).
+name: release
+
+on:
+  push:
+    tags: ["v*"]
+
+permissions:
+  contents: read
+
+defaults:
+  run:
+    shell: bash
+
+env:
+  DOTNET_CLI_TELEMETRY_OPTOUT: 1
+  DOTNET_NOLOGO: 1
+
+jobs:
+  packages:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - uses: actions/setup-dotnet@v5
+        with:
+          dotnet-version: 10.0.x
+      - name: Check that the tag matches the version
+        run: |
+          version=$(dotnet msbuild Etcd.Server -getProperty:Version)
+          [[ $GITHUB_REF_NAME == "v$version" ]] || { echo "The tag is $GITHUB_REF_NAME, but Directory.Build.props has $version." >&2; exit 1; }
+      - run: dotnet test
+      - run: dotnet pack Etcd.Packages.slnf -c Release -o artifacts/release -p:RepositoryUrl="$GITHUB_SERVER_URL/$GITHUB_REPOSITORY"
+      - run: helm package deploy/chart --destination artifacts/release
+      - uses: actions/upload-artifact@v6
+        with:
+          name: packages
+          path: artifacts/release
+          if-no-files-found: error
+
+  native:
+    needs: packages
+    strategy:
+      matrix:
+        include:
+          - { runner: ubuntu-24.04, runtime: linux-x64 }
+          - { runner: ubuntu-24.04-arm, runtime: linux-arm64 }
+    # The runner's glibc must not be newer than that of the base image in deploy/Dockerfile.
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 45
+    env:
+      TARGET: ${{ matrix.runtime }}
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - uses: actions/setup-dotnet@v5
+        with:
+          dotnet-version: 10.0.x
+      - run: tools/archive artifacts/release
+      - name: Build the image from the archive's programs
+        run: |
+          version=${GITHUB_REF_NAME#v}
+          tar -xzf "artifacts/release/etcd-$version-$TARGET.tar.gz" -C "$RUNNER_TEMP"
+          docker build -f deploy/Dockerfile --build-context "programs=$RUNNER_TEMP/etcd-$version-$TARGET" -t "etcd-dotnet:$version" .
+          docker run --rm --read-only "etcd-dotnet:$version" etcd --version
+          docker save "etcd-dotnet:$version" | gzip >"artifacts/release/image-$version-$TARGET.tar.gz"
+      - uses: actions/upload-artifact@v6
+        with:
+          name: ${{ matrix.runtime }}
+          path: artifacts/release
+          if-no-files-found: error
+
+  draft:
+    needs: [packages, native]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    permissions:
+      contents: write
+    steps:
+      - uses: actions/download-artifact@v6
+        with:
+          merge-multiple: true
+      - run: sha256sum -- * >"$RUNNER_TEMP/SHA256SUMS"
+      - run: gh release create "$GITHUB_REF_NAME" --draft --verify-tag --generate-notes ./* "$RUNNER_TEMP/SHA256SUMS"
+        env:
+          GH_TOKEN: ${{ github.token }}
+          GH_REPO: ${{ github.repository }}
