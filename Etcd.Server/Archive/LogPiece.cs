@@ -7,7 +7,7 @@ using Etcd.Server.Wal;
 
 namespace Etcd.Server.Archive;
 
-/// <summary>A piece of the log: a segment of the write-ahead log (docs/wal-format.md) with nothing but committed entries, compressed with gzip.</summary>
+/// <summary>A piece of the log: a segment of the write-ahead log (docs/internals/wal-format.md) with nothing but committed entries, compressed with gzip.</summary>
 internal static class LogPiece
 {
     // What the compression reads is then still in the processor's cache.

@@ -4,7 +4,7 @@ using System.Numerics;
 namespace Etcd.Server.Bolt;
 
 /// <summary>
-/// Constants of bbolt's file format; docs/bolt-format.md describes it with examples. All numbers are little-endian. A page begins with its
+/// Constants of bbolt's file format; docs/internals/bolt-format.md describes it with examples. All numbers are little-endian. A page begins with its
 /// number (8 bytes), its kind (2), its element count (2), and the number of additional pages that belong to it (4).
 /// </summary>
 internal static class BoltFormat

@@ -3,7 +3,7 @@ using Etcd.Server.Primitives;
 
 namespace Etcd.Server.Peers;
 
-/// <summary>A member without data asks another one whether it has taken part before (docs/raft.md, A lost disk).</summary>
+/// <summary>A member without data asks another one whether it has taken part before (docs/internals/raft.md, A lost disk).</summary>
 /// <param name="Member">The id that it would use.</param>
 /// <param name="Start">
 /// Empty if it only asks. Otherwise it is about to take part, and the other one must remember this text, which no other start has.

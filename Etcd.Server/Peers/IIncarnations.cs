@@ -1,7 +1,7 @@
 namespace Etcd.Server.Peers;
 
 /// <summary>
-/// Tells this cluster from one that was created again with the same IDs (docs/raft.md, A late survivor). Members exchange
+/// Tells this cluster from one that was created again with the same IDs (docs/internals/raft.md, A late survivor). Members exchange
 /// <see cref="Header"/> before any raft message. Any thread.
 /// </summary>
 internal interface IIncarnations

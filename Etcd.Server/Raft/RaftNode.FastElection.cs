@@ -4,7 +4,7 @@ using Etcd.Server.Raft.Tracker;
 namespace Etcd.Server.Raft;
 
 /// <content>
-/// Fast election (docs/raft.md): a follower whose leader refuses connections starts a pre-vote at once. The other followers do so at the
+/// Fast election (docs/internals/raft.md): a follower whose leader refuses connections starts a pre-vote at once. The other followers do so at the
 /// same moment, so rank breaks the tie that random timeouts otherwise avoid. The rules for real votes are unchanged.
 /// </content>
 internal sealed partial class RaftNode

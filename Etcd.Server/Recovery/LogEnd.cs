@@ -6,7 +6,7 @@ namespace Etcd.Server.Recovery;
 
 /// <summary>
 /// Records, outside the log, an entry that the log has certainly reached, so that a truncated or missing log is not mistaken for a shorter
-/// one (docs/storage-format.md, LOG-END). Records only committed entries that are durable in the log. No crash removes these and no leader
+/// one (docs/internals/storage-format.md, LOG-END). Records only committed entries that are durable in the log. No crash removes these and no leader
 /// replaces them, so a log that ends earlier has lost data.
 /// <para>Writes are not synced. They survive the end of the process at once, and a crash of the machine once the system has written them. An
 /// outdated record proves less, but nothing false. One thread at a time.</para>

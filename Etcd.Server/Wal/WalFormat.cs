@@ -1,6 +1,6 @@
 namespace Etcd.Server.Wal;
 
-/// <summary>Constants of the on-disk format, which is etcd's (docs/wal-format.md describes it, with examples).</summary>
+/// <summary>Constants of the on-disk format, which is etcd's (docs/internals/wal-format.md describes it, with examples).</summary>
 internal static class WalFormat
 {
     /// <summary>Size of the frame before each record: length and padding. Frames are aligned to 8 bytes, so a frame is never torn.</summary>

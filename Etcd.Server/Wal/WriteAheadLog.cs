@@ -5,7 +5,7 @@ using Etcd.Server.Raft;
 namespace Etcd.Server.Wal;
 
 /// <summary>
-/// The write-ahead log, in etcd's on-disk format (docs/wal-format.md).
+/// The write-ahead log, in etcd's on-disk format (docs/internals/wal-format.md).
 /// <para>Call <see cref="Append"/> any number of times, then <see cref="Sync"/> once. When that returns, everything appended before it is
 /// durable. Only then may the member send anything that depends on it (raft thesis 10.2.1). Append encodes into a buffer; Sync writes the
 /// buffer in one call and waits for the disk.</para>

@@ -5,7 +5,7 @@ namespace Etcd.Server.Membership.Bootstrap;
 
 /// <summary>
 /// Finds out, before a member without data takes part, whether it ever did: the others know. It waits until enough of them have answered, and until
-/// enough remember this start (docs/raft.md, A lost disk).
+/// enough remember this start (docs/internals/raft.md, A lost disk).
 /// </summary>
 /// <param name="parts">The parts of the member that exist before its first start.</param>
 /// <param name="self">The id under which this member would take part.</param>

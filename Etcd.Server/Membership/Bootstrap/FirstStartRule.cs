@@ -15,7 +15,7 @@ internal enum FirstStartDecision
     Lost,
 }
 
-/// <summary>Decides whether a member without data may take part (docs/raft.md, A lost disk). Pure.</summary>
+/// <summary>Decides whether a member without data may take part (docs/internals/raft.md, A lost disk). Pure.</summary>
 /// <param name="others">The number of the other voters.</param>
 internal readonly record struct FirstStartRule(int others)
 {

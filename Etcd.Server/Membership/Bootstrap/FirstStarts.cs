@@ -8,7 +8,7 @@ namespace Etcd.Server.Membership.Bootstrap;
 
 /// <summary>
 /// Remembers durably which members have started for the first time, so that one that comes back without its data is recognized even if it was lost
-/// before the log knew of the member (docs/storage-format.md, STARTS). Any thread.
+/// before the log knew of the member (docs/internals/storage-format.md, STARTS). Any thread.
 /// </summary>
 /// <param name="files">The file system.</param>
 /// <param name="folder">The member's folder; created with the first record.</param>

@@ -7,7 +7,7 @@ using Microsoft.Extensions.Logging;
 namespace Etcd.Server.Membership.Bootstrap;
 
 /// <summary>
-/// Refuses peers of another cluster with the same IDs, whose terms and indexes raft would mistake for its own (docs/raft.md, A late
+/// Refuses peers of another cluster with the same IDs, whose terms and indexes raft would mistake for its own (docs/internals/raft.md, A late
 /// survivor). A member's incarnation is the name of its first start. Within one cluster no ID has two, so members that know different
 /// incarnations of one ID have different histories. Any thread.
 /// </summary>

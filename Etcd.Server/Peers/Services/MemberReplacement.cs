@@ -9,7 +9,7 @@ namespace Etcd.Server.Peers.Services;
 
 /// <summary>
 /// Answers members without data. One that has lost its data is removed, and a learner with its URLs is added, which it becomes. Both are ordinary
-/// changes of the membership, so a majority that does not need the lost member must agree (docs/raft.md, A lost disk). Any thread.
+/// changes of the membership, so a majority that does not need the lost member must agree (docs/internals/raft.md, A lost disk). Any thread.
 /// </summary>
 /// <param name="node">The node.</param>
 /// <param name="cluster">The members.</param>

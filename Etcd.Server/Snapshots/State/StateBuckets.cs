@@ -6,7 +6,7 @@ using Etcd.Server.Primitives;
 
 namespace Etcd.Server.Snapshots.State;
 
-/// <summary>The buckets of etcd's database, their keys, and the encoding of their values (docs/bolt-format.md).</summary>
+/// <summary>The buckets of etcd's database, their keys, and the encoding of their values (docs/internals/bolt-format.md).</summary>
 internal static class StateBuckets
 {
     public const string Key = "key";

@@ -5,7 +5,7 @@ using Etcd.Server.Storage.Damage;
 namespace Etcd.Server.Storage.Disk;
 
 /// <summary>
-/// The store's folder (docs/storage-format.md): segment files, the manifest that says which of them count, and a lock.
+/// The store's folder (docs/internals/storage-format.md): segment files, the manifest that says which of them count, and a lock.
 /// <para><see cref="Open"/> only reads. <see cref="Begin"/> locks the folder for one member and deletes what a crash left unfinished. Neither
 /// writes to a folder that it refuses, apart from the lock file.</para>
 /// Threads: several may create files; only one handles the manifest.

@@ -1,6 +1,6 @@
 namespace Etcd.Server.Storage.Disk;
 
-/// <summary>Constants of the store's file formats; see docs/storage-format.md.</summary>
+/// <summary>Constants of the store's file formats; see docs/internals/storage-format.md.</summary>
 internal static class StoreFormat
 {
     public const string Manifest = "MANIFEST";

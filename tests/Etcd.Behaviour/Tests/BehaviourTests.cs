@@ -75,7 +75,7 @@ public sealed class OneMemberTests(OneMember runner) : BehaviourTests(runner), I
     public void The_original_has_confirmed_what_is_written_down() =>
         Assert.True(
             Golden.Confirmations.Missing() is [],
-            $"changed since the original was asked: {string.Join(", ", Golden.Confirmations.Missing())}; docs/testing.md has the command that asks it");
+            $"changed since the original was asked: {string.Join(", ", Golden.Confirmations.Missing())}; docs/internals/testing.md has the command that asks it");
 }
 
 [Trait("Category", "CI")]

@@ -7,7 +7,7 @@ using Etcd.TestKit.Processes.Clusters;
 
 namespace Etcd.Interop.Tests.Comparison;
 
-/// <summary>One run of a transcript against a fresh member or cluster: knows each kind of line that docs/testing.md lists.</summary>
+/// <summary>One run of a transcript against a fresh member or cluster: knows each kind of line that docs/internals/testing.md lists.</summary>
 internal sealed partial class Session(Target target, CtlProgram ctl) : IAsyncDisposable
 {
     /// <summary>Ends a command whose answer comes in no order.</summary>

@@ -91,7 +91,7 @@ public sealed class OwnTranscriptTests : TranscriptTests
     public void The_original_has_confirmed_what_is_written_down() =>
         Assert.True(
             Transcript.Confirmations.Missing() is [],
-            $"changed since the original was asked: {string.Join(", ", Transcript.Confirmations.Missing())}; docs/testing.md has the command that asks it");
+            $"changed since the original was asked: {string.Join(", ", Transcript.Confirmations.Missing())}; docs/internals/testing.md has the command that asks it");
 }
 
 /// <summary>The commands of etcd's documentation, beside the other transcripts.</summary>

@@ -15,7 +15,7 @@ public class BoltFileTests
     [Fact]
     public void Bytes_of_a_small_database_are_as_documented()
     {
-        // docs/bolt-format.md walks through these bytes.
+        // docs/internals/bolt-format.md walks through these bytes.
         byte[] file = Write(new BoltBucket("b", () => new Entries([("k", "v"), ("kk", "")]).Cursor()));
 
         Assert.Equal(4 * 4096, file.Length);

@@ -12,7 +12,7 @@ using AlarmAction = Etcd.Protocol.Etcdserverpb.AlarmRequest.Types.AlarmAction;
 namespace Etcd.Server.Tests.Node;
 
 /// <summary>
-/// Consistency bugs that etcd has had in its storage (docs/testing.md, Known failures), on whole members with stores on simulated disks: the index that
+/// Consistency bugs that etcd has had in its storage (docs/internals/testing.md, Known failures), on whole members with stores on simulated disks: the index that
 /// is durable is that of the data beside it, whatever the entries were.
 /// </summary>
 public sealed class StoreLedgerTests

@@ -8,7 +8,7 @@ using Etcd.TestKit.Disk;
 
 namespace Etcd.Server.Tests.Wal;
 
-/// <summary>The bytes on disk, written out by hand (docs/wal-format.md explains each).</summary>
+/// <summary>The bytes on disk, written out by hand (docs/internals/wal-format.md explains each).</summary>
 public sealed class GoldenBytesTests : WalTest
 {
     private readonly SimDisk _disk = new();

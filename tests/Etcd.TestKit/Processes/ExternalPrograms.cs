@@ -42,7 +42,7 @@ public static class ExternalPrograms
 
         string? file = Find(program);
         if (file is null)
-            SkipAsMissing($"{program} is missing: {(isEtcd ? "run .ci/get-etcd" : "see \"External programs\" in docs/testing.md")}");
+            SkipAsMissing($"{program} is missing: {(isEtcd ? "run .ci/get-etcd" : "see \"External programs\" in docs/internals/testing.md")}");
 
         return file;
     }

@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 
 namespace Etcd.Server.Tests.Recovery.TakeOver;
 
-/// <summary>Finds places in a segment of the write-ahead log (docs/wal-format.md).</summary>
+/// <summary>Finds places in a segment of the write-ahead log (docs/internals/wal-format.md).</summary>
 internal static class LogBytes
 {
     private const byte EntryType = 2;

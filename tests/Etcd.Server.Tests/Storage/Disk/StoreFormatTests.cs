@@ -5,7 +5,7 @@ using Etcd.TestKit.Disk;
 
 namespace Etcd.Server.Tests.Storage.Disk;
 
-/// <summary>The bytes of docs/storage-format.md's example: what is on disks must be read by every later version.</summary>
+/// <summary>The bytes of docs/internals/storage-format.md's example: what is on disks must be read by every later version.</summary>
 public sealed class StoreFormatTests
 {
     private const string Segment = "657463646E534547010000000000000001000000000000000A01611002180220012A01620100000C0105140F950001610001";
