@@ -54,7 +54,7 @@ foreach (string color in new[] { "teal", "darkorange" })
 }
 
 IPage past = await OpenAsync($"{keys}/?key=config/common/Shop/Color", ColorScheme.Light);
-for (int position = 980; !await past.GetByText("Bring this back").IsVisibleAsync(); position -= 20)
+for (int position = 980; !await past.GetByText("Roll back this key").IsVisibleAsync(); position -= 20)
 {
     await past.GetByRole(AriaRole.Slider).FillAsync($"{position}");
     await Task.Delay(TimeSpan.FromSeconds(1));

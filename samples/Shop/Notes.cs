@@ -32,14 +32,14 @@ internal sealed class Notes
     {
         if (leader is not null && leader != _leader)
         {
-            Add(_leader is null ? $"{leader} leads" : $"{leader} took over from {_leader}");
+            Add(_leader is null ? $"{leader} is the leader" : $"{leader} took over from {_leader}");
             _leader = leader;
         }
 
         if (scheduler is not null && scheduler != _scheduler)
         {
             _scheduler = scheduler;
-            Add($"{scheduler} runs the scheduler");
+            Add($"{scheduler} is the active scheduler");
         }
     }
 

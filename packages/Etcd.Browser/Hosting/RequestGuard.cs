@@ -19,10 +19,10 @@ internal sealed class RequestGuard(RequestDelegate next, BrowserOptions options)
     {
         HttpRequest request = http.Request;
         if (!IsKnown(request.Host.Host))
-            return Refuse(http, StatusCodes.Status421MisdirectedRequest, $"This page is not known as '{request.Host.Host}'. Start it with --host-name to allow that name.");
+            return Refuse(http, StatusCodes.Status421MisdirectedRequest, $"The host name '{request.Host.Host}' is not allowed. Add it with --host-name.");
 
         if (request.Headers.Origin is [{ } origin] && (!Uri.TryCreate(origin, UriKind.Absolute, out Uri? from) || !from.Authority.Equals(request.Host.Value, StringComparison.OrdinalIgnoreCase)))
-            return Refuse(http, StatusCodes.Status403Forbidden, "Requests from other sites are refused.");
+            return Refuse(http, StatusCodes.Status403Forbidden, "Cross-site requests are not allowed.");
 
         IHeaderDictionary headers = http.Response.Headers;
         headers.ContentSecurityPolicy = Policy;

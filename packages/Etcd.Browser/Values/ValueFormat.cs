@@ -87,7 +87,7 @@ internal static class ValueText
                 int wrong = digits.AsSpan().IndexOfAnyExcept(HexDigits);
                 if (wrong >= 0 || digits.Length % 2 != 0)
                 {
-                    problem = wrong >= 0 ? $"'{digits[wrong]}' is no hexadecimal digit." : "The last byte has one digit only.";
+                    problem = wrong >= 0 ? $"'{digits[wrong]}' is not a hexadecimal digit." : "The last byte is missing a digit.";
                     return false;
                 }
 
@@ -135,7 +135,7 @@ internal static class ValueText
         }
         catch (JsonException e)
         {
-            return string.Create(CultureInfo.InvariantCulture, $"This is no JSON: line {e.LineNumber + 1}, column {e.BytePositionInLine + 1}.");
+            return string.Create(CultureInfo.InvariantCulture, $"Invalid JSON: line {e.LineNumber + 1}, column {e.BytePositionInLine + 1}.");
         }
     }
 

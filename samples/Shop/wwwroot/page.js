@@ -1,6 +1,6 @@
 const length = 120; // half seconds
 const latencyMax = 4; // 10 s, as a power of ten of milliseconds
-const roles = { leads: 'leads', follows: 'follows', votes: 'has no leader', gone: 'is down', frozen: 'is frozen' };
+const roles = { leads: 'leader', follows: 'follower', votes: 'no leader', gone: 'down', frozen: 'frozen' };
 const faultVerbs = { gone: 'dies', frozen: 'freezes' };
 const aftermath = 24; // half seconds in which a slow order is attributed to a fault
 const $ = id => document.getElementById(id);
@@ -21,7 +21,7 @@ function show(state) {
   $('rate').textContent = format(orders.perSecond);
   $('errors').textContent = `at ${orders.price} each, ${format(orders.errors)} errors`;
   $('median').textContent = format(Math.max(1, orders.median));
-  $('slowest').textContent = `99 % within ${format(Math.max(1, orders.slowest))} ms`;
+  $('slowest').textContent = `p99 ${format(Math.max(1, orders.slowest))} ms`;
   const most = Math.max(10, ...moments.map(m => m.orders));
   $('orders').innerHTML = bars(moments, start, m => m.orders / most * 70) + killed;
   $('faults').replaceChildren(...faults.map(({ x, at, text }, i) => {
@@ -45,7 +45,7 @@ function show(state) {
     row.querySelector('svg').innerHTML = lane(moments, start, m => m.roles[member.name] ?? 'gone') + killed;
   });
 
-  $('scheduler').textContent = state.scheduler ?? 'nobody';
+  $('scheduler').textContent = state.scheduler ?? 'none';
   $('shipped').textContent = `${format(state.shipped)} shipped`;
   $('scheduling').innerHTML = lane(moments, start, m => m.scheduler ? 'leads' : 'gone', m => m.scheduler) + killed;
 
@@ -117,4 +117,4 @@ $('settings').onchange = e => e.target.checkValidity() && send('PUT', `settings/
 
 const live = new EventSource('live');
 live.onmessage = message => show(JSON.parse(message.data));
-live.onerror = () => tell('The shop does not answer. The page goes on when it does.');
+live.onerror = () => tell('Connection to the shop lost. Reconnecting…');

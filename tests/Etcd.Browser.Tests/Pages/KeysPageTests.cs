@@ -43,11 +43,11 @@ public sealed class KeysPageTests(ShownStore store) : IClassFixture<ShownStore>
         await page.Value.FillAsync("mine");
         await PutAsync("edit/color", "theirs");
 
-        await Expect(page.GetByRole(AriaRole.Textbox, new() { Name = "The value in the store" })).ToHaveValueAsync("theirs");
+        await Expect(page.GetByRole(AriaRole.Textbox, new() { Name = "Stored value" })).ToHaveValueAsync("theirs");
         await Expect(page.Value).ToHaveValueAsync("mine");
         Assert.Equal("theirs", await GetAsync("edit/color"));
 
-        await page.Button("Save mine instead").ClickAsync();
+        await page.Button("Overwrite").ClickAsync();
         await Expect(page.Status).ToContainTextAsync("Saved");
         Assert.Equal("mine", await GetAsync("edit/color"));
     }
@@ -64,7 +64,7 @@ public sealed class KeysPageTests(ShownStore store) : IClassFixture<ShownStore>
         await Expect(page.Button("Save")).ToBeVisibleAsync();
 
         await PutAsync(key, "theirs");
-        await Expect(page.Button("Save mine instead")).ToBeVisibleAsync();
+        await Expect(page.Button("Overwrite")).ToBeVisibleAsync();
         await page.Keyboard.TypeAsync(" too");
         await page.Keyboard.PressAsync("Control+Enter");
         await Expect(page.Status).ToContainTextAsync("Saved");
@@ -98,9 +98,9 @@ public sealed class KeysPageTests(ShownStore store) : IClassFixture<ShownStore>
         await Kv.DeleteAsync(EtcdRange.Prefix("wiped/"), null, Cancel);
         IPage page = await store.OpenAsync("?folder=wiped/");
         await Expect(page.GetByRole(AriaRole.Heading, new() { Name = "wiped/" })).ToBeVisibleAsync();
-        await page.Button("One change back").ClickAsync();
-        await page.Button("Bring this folder back").ClickAsync();
-        await page.Button("Bring back").ClickAsync();
+        await page.Button("Previous revision").ClickAsync();
+        await page.Button("Roll back this folder").ClickAsync();
+        await page.Button("Roll back").ClickAsync();
         await Expect(page.Status).ToContainTextAsync("1,100 restored");
         await Expect(page.GetByText("Nothing has changed since")).ToBeVisibleAsync();
     }
@@ -115,7 +115,7 @@ public sealed class KeysPageTests(ShownStore store) : IClassFixture<ShownStore>
         await Expect(name).ToHaveValueAsync("new/");
         await name.FillAsync("new/first");
         await page.Button("Create").ClickAsync();
-        await Expect(page.GetByText("This key exists already.")).ToBeVisibleAsync();
+        await Expect(page.GetByText("This key already exists.")).ToBeVisibleAsync();
         await name.FillAsync("new/second");
         await page.OpenDialog.GetByRole(AriaRole.Textbox, new() { Name = "Value" }).FillAsync("2");
         await page.Button("Create").ClickAsync();
@@ -141,21 +141,21 @@ public sealed class KeysPageTests(ShownStore store) : IClassFixture<ShownStore>
 
         for (int back = 1; back <= 3; back++)
         {
-            await page.Button("One change back").ClickAsync();
+            await page.Button("Previous revision").ClickAsync();
             await Expect(page.GetByText($"{back} key{(back == 1 ? " has" : "s have")} changed since")).ToBeVisibleAsync();
         }
 
         await Expect(page.Row("later")).ToHaveCountAsync(0);
         await page.Row("changed").ClickAsync();
         await Expect(page.Value).ToHaveValueAsync("old");
-        await Expect(page.GetByRole(AriaRole.Textbox, new() { Name = "The value now" })).ToHaveValueAsync("new");
+        await Expect(page.GetByRole(AriaRole.Textbox, new() { Name = "Current value" })).ToHaveValueAsync("new");
 
         await page.GetByRole(AriaRole.Link, new() { Name = "past/", Exact = true }).ClickAsync();
-        await page.Button("Bring this folder back").ClickAsync();
+        await page.Button("Roll back this folder").ClickAsync();
         EtcdLeaseId lease = (await store.Client.Leases.GrantAsync(TimeSpan.FromHours(1), cancellationToken: Cancel)).Id;
         await Kv.PutAsync("past/lock", "held", new EtcdPutOptions { Lease = lease }, Cancel);
-        await page.Button("Bring back").ClickAsync();
-        await Expect(page.Status).ToContainTextAsync("2 restored, 1 deleted, 1 kept, because they have a live lease.");
+        await page.Button("Roll back").ClickAsync();
+        await Expect(page.Status).ToContainTextAsync("2 restored, 1 deleted, 1 skipped (active lease).");
         Assert.Equal(("old", "old", null), (await GetAsync("past/changed"), await GetAsync("past/deleted"), await GetAsync("past/later")));
 
         await page.Button("Undo").ClickAsync();
@@ -171,7 +171,7 @@ public sealed class KeysPageTests(ShownStore store) : IClassFixture<ShownStore>
         IPage page = await store.OpenAsync("?folder=since/");
         await Expect(page.Row("key")).ToBeVisibleAsync();
         await PutAsync("since/key", "new");
-        await page.Button("One change back").ClickAsync();
+        await page.Button("Previous revision").ClickAsync();
         await Expect(page.GetByText("1 key has changed since")).ToBeVisibleAsync();
 
         await PutAsync("since/other", "new");
@@ -188,14 +188,14 @@ public sealed class KeysPageTests(ShownStore store) : IClassFixture<ShownStore>
         IPage page = await store.OpenAsync("?key=mistake/json");
         await page.Value.FillAsync("{");
         await page.Button("Save").ClickAsync();
-        await Expect(page.GetByText("This is no JSON")).ToBeVisibleAsync();
+        await Expect(page.GetByText("Invalid JSON")).ToBeVisibleAsync();
         await page.Value.FillAsync("{\"a\": 1}");
-        await Expect(page.GetByText("This is no JSON")).ToHaveCountAsync(0);
+        await Expect(page.GetByText("Invalid JSON")).ToHaveCountAsync(0);
 
         await page.GotoAsync($"{store.Address}/?key=");
         await Expect(page.GetByText("All keys")).ToBeVisibleAsync();
         await page.GotoAsync($"{store.Address}/nowhere");
-        await Expect(page.GetByText("There is no such page")).ToBeVisibleAsync();
+        await Expect(page.GetByText("Page not found")).ToBeVisibleAsync();
     }
 
     /// <summary>Whatever was stored is text, in keys and in values.</summary>

@@ -22,7 +22,7 @@ public sealed class SignInTests
 
         IPage page = await store.OpenAsync("?key=his/color");
         await SignInAsync(page, "ann", "wrong");
-        await Expect(page.GetByText("The user or the password is wrong.")).ToBeVisibleAsync();
+        await Expect(page.GetByText("Incorrect user name or password.")).ToBeVisibleAsync();
         await SignInAsync(page, "ann", "pass word;");
         await page.Row("hers/").ClickAsync();
         await Expect(page.Row("his/")).ToHaveCountAsync(0);

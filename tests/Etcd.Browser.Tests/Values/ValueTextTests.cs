@@ -62,9 +62,9 @@ public sealed class ValueTextTests
     }
 
     [Theory]
-    [InlineData(ValueFormat.Bytes, "6", "The last byte has one digit only.")]
-    [InlineData(ValueFormat.Bytes, "6x", "'x' is no hexadecimal digit.")]
-    [InlineData(ValueFormat.Json, "{\n  \"a\": }", "This is no JSON: line 2, column 8.")]
+    [InlineData(ValueFormat.Bytes, "6", "The last byte is missing a digit.")]
+    [InlineData(ValueFormat.Bytes, "6x", "'x' is not a hexadecimal digit.")]
+    [InlineData(ValueFormat.Json, "{\n  \"a\": }", "Invalid JSON: line 2, column 8.")]
     public void What_cannot_be_read_says_why(ValueFormat format, string typed, string why)
     {
         Assert.False(ValueText.TryRead(typed, format, "{}", out _, out string? problem));
