@@ -5,7 +5,7 @@ using Etcd.Simulation.Mutations;
 
 namespace Etcd.Simulation.Runs;
 
-/// <summary>The command line; see docs/internals/testing.md.</summary>
+/// <summary>The command line; see docs/internals/simulator.md.</summary>
 internal static class SimulatorCommands
 {
     /// <summary>Each mutation must be found within this many seeds.</summary>

@@ -5,7 +5,7 @@ namespace Etcd.Simulation.Tests;
 
 /// <summary>
 /// Goal: no fault leads to a violation. Method: whole clusters of real members in the simulator, each run drawn from its seed. This is a sample plus
-/// the seeds that once found a bug; long runs use the command line (docs/internals/testing.md). ETCD_SIM_FROM=n starts the sample elsewhere.
+/// the seeds that once found a bug; long runs use the command line (docs/internals/simulator.md). ETCD_SIM_FROM=n starts the sample elsewhere.
 /// </summary>
 public sealed class SeedTests
 {
