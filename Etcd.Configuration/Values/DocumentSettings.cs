@@ -4,7 +4,9 @@ using Etcd.Configuration.Mapping;
 namespace Etcd.Configuration.Values;
 
 /// <summary>Collects the settings of one document. Each name may occur once.</summary>
-internal sealed class DocumentSettings(DocumentTop allowed)
+/// <param name="allowed">What the outermost value may be.</param>
+/// <param name="isFile">Whether an empty property name is a level of its own, as in .NET's file providers. In a key it adds none.</param>
+internal sealed class DocumentSettings(DocumentTop allowed, bool isFile)
 {
     /// <summary>The maximum number of settings, more than any real configuration has. A short YAML document can expand to billions.</summary>
     public const int CountMax = 100_000;
@@ -39,6 +41,12 @@ internal sealed class DocumentSettings(DocumentTop allowed)
         if (!_settings.TryAdd(name, value))
             throw new FormatException($"it has '{name}' twice");
     }
+
+    /// <summary>The name of an object's property.</summary>
+    /// <exception cref="FormatException">A top-level property of a file has no name.</exception>
+    public string Property(string above, string name) => name.Length > 0 || !isFile ? SettingName.Join(above, name)
+        : above.Length > 0 ? above + ":"
+        : throw new FormatException("it has a top-level setting without a name");
 
     /// <summary>The name of a list element.</summary>
     public static string Element(string above, int index) => SettingName.Join(above, index.ToString(CultureInfo.InvariantCulture));

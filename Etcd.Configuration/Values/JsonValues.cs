@@ -1,5 +1,4 @@
 using System.Text.Json;
-using Etcd.Configuration.Mapping;
 
 namespace Etcd.Configuration.Values;
 
@@ -12,12 +11,13 @@ internal static class JsonValues
     private static readonly JsonDocumentOptions Options = new() { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true };
 
     /// <exception cref="FormatException">The value is not valid JSON, or its outermost value is not allowed.</exception>
-    public static IEnumerable<KeyValuePair<string, string?>> Read(ReadOnlyMemory<byte> json, DocumentTop allowed = DocumentTop.Any)
+    public static IEnumerable<KeyValuePair<string, string?>> Read(
+        ReadOnlyMemory<byte> json, DocumentTop allowed = DocumentTop.Any, bool isFile = false)
     {
         try
         {
             using var document = JsonDocument.Parse(json, Options);
-            var settings = new DocumentSettings(allowed);
+            var settings = new DocumentSettings(allowed, isFile);
             RequireTop(document.RootElement.ValueKind, settings);
             Visit(document.RootElement, "", settings);
             return settings.All;
@@ -73,7 +73,7 @@ internal static class JsonValues
         foreach (JsonProperty property in element.EnumerateObject())
         {
             isEmpty = false;
-            Visit(property.Value, SettingName.Join(name, property.Name), settings);
+            Visit(property.Value, settings.Property(name, property.Name), settings);
         }
 
         if (isEmpty && name.Length != 0)

@@ -1,4 +1,3 @@
-using Etcd.Configuration.Mapping;
 using YamlDotNet.Core;
 using YamlDotNet.RepresentationModel;
 
@@ -15,7 +14,7 @@ internal static class YamlValues
     /// <exception cref="FormatException">
     /// The value is not valid YAML, contains more than one document, or its outermost value is not allowed.
     /// </exception>
-    public static IEnumerable<KeyValuePair<string, string?>> Read(string yaml, DocumentTop allowed = DocumentTop.Any)
+    public static IEnumerable<KeyValuePair<string, string?>> Read(string yaml, DocumentTop allowed = DocumentTop.Any, bool isFile = false)
     {
         try
         {
@@ -24,7 +23,7 @@ internal static class YamlValues
             stream.Load(new StringReader(yaml));
             if (stream.Documents.Count > 1)
                 throw new FormatException("it has several YAML documents");
-            var settings = new DocumentSettings(allowed);
+            var settings = new DocumentSettings(allowed, isFile);
             // Comments alone are a file without settings. Nothing at all is more likely a file that was not written.
             if (string.IsNullOrWhiteSpace(yaml))
                 settings.RequireTop(DocumentTop.Any, "empty");
@@ -48,11 +47,24 @@ internal static class YamlValues
     {
         var parser = new Parser(new StringReader(yaml));
         int depth = 0;
-        while (parser.MoveNext())
+        while (MoveNext(parser))
         {
             depth += parser.Current!.NestingIncrease;
             if (depth > DepthWithFrame)
                 throw TooDeep();
+        }
+    }
+
+    private static bool MoveNext(Parser parser)
+    {
+        try
+        {
+            return parser.MoveNext();
+        }
+        catch (InvalidOperationException)
+        {
+            // YamlDotNet throws this for an unclosed bracket.
+            throw new FormatException($"it is not valid YAML near line {parser.Current?.End.Line}");
         }
     }
 
@@ -93,7 +105,7 @@ internal static class YamlValues
         var entries = new OrderedDictionary<string, YamlNode>(StringComparer.Ordinal);
         Collect(mapping, depth, entries);
         foreach ((string part, YamlNode value) in entries)
-            Visit(value, SettingName.Join(name, part), depth - 1, settings);
+            Visit(value, settings.Property(name, part), depth - 1, settings);
         if (entries.Count == 0 && name.Length != 0)
             settings.Add(name, null);
     }
@@ -107,14 +119,14 @@ internal static class YamlValues
             throw TooDeep();
         foreach ((YamlNode key, YamlNode value) in mapping.Children)
         {
-            if (key is not YamlScalarNode { Value: { } part } scalar)
+            if (key is not YamlScalarNode { Value: { } part })
                 throw new FormatException($"it has a key that is not a string at line {key.Start.Line}");
-            if (part != MergeKey || scalar.Style != ScalarStyle.Plain)
+            if (!IsMerge(key))
                 entries.TryAdd(part, value);
         }
 
         // Merge after adding the mapping's own entries, in order: the first occurrence of a name wins.
-        if (mapping.Children.TryGetValue(new YamlScalarNode(MergeKey), out YamlNode? merged))
+        if (mapping.Children.FirstOrDefault(entry => IsMerge(entry.Key)).Value is { } merged)
         {
             foreach (YamlNode source in merged is YamlSequenceNode several ? several : [merged])
                 Collect(source as YamlMappingNode ?? throw new FormatException("it merges a value that is not a mapping"), depth - 1, entries);
@@ -129,6 +141,8 @@ internal static class YamlValues
         if (index == 0)
             settings.Add(name, "");
     }
+
+    private static bool IsMerge(YamlNode key) => key is YamlScalarNode { Value: MergeKey, Style: ScalarStyle.Plain };
 
     private static FormatException TooDeep() => new($"it is nested more than {DocumentSettings.DepthMax} levels deep");
 

@@ -29,3 +29,8 @@ public sealed class FaultTests(OurEtcd etcd) : FaultSuite, IClassFixture<OurEtcd
 {
     protected override string Url => etcd.Url;
 }
+
+public sealed class SettingsStoreTests(OurEtcd etcd) : SettingsStoreSuite, IClassFixture<OurEtcd>
+{
+    protected override string Url => etcd.Url;
+}

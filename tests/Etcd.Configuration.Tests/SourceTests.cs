@@ -1,5 +1,6 @@
 using Etcd.Client;
 using Etcd.Configuration.Hosting;
+using Etcd.Testing;
 using Etcd.TestKit;
 using Microsoft.Extensions.Configuration;
 
@@ -46,7 +47,13 @@ public sealed class SourceTests
     [Fact]
     public async Task Every_public_method_refuses_null()
     {
-        await new NullArguments(typeof(EtcdConfigurationSource).Assembly).AssertRefusedAsync(least: 20);
+        await using EtcdTestServer etcd = await EtcdTestServer.StartAsync(null, TestContext.Current.CancellationToken);
+        await using EtcdClient client = etcd.CreateClient();
+        var store = new EtcdSettingsStore(client, "config/");
+        IReadOnlyDictionary<string, string?> settings = await store.ExportAsync(TestContext.Current.CancellationToken);
+        await new NullArguments(typeof(EtcdConfigurationSource).Assembly)
+            .With(store).With(settings).With(await store.PlanEditAsync(settings, TestContext.Current.CancellationToken))
+            .AssertRefusedAsync(least: 20);
         await new NullArguments(typeof(EtcdConfigurationSettings).Assembly).AssertRefusedAsync(least: 2);
     }
 

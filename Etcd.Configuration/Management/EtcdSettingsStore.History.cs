@@ -1,0 +1,77 @@
+using Etcd.Client;
+using Etcd.Configuration.Management;
+using Etcd.Protocol.Errors;
+
+namespace Etcd.Configuration;
+
+public sealed partial class EtcdSettingsStore
+{
+    /// <summary>The prefix of the history. Whoever changes settings needs to read and write it; applications need no access.</summary>
+    public string HistoryPrefix => HistoryKeys.Of(Prefix);
+
+    /// <summary>
+    /// Returns the changes below the prefix, newest first, including those made outside. Each prefix keeps its last 100 changes, or fewer
+    /// if they exceed 2 MiB. Changes made through a parent folder are included if the user may read that folder's history.
+    /// </summary>
+    /// <exception cref="EtcdConfigurationException">The user may not read the settings or their history.</exception>
+    public async Task<IReadOnlyList<EtcdSettingsHistoryEntry>> GetHistoryAsync(CancellationToken cancellationToken = default)
+    {
+        (FolderSnapshot now, HistorySnapshot history) = await HistorySnapshot.ReadAsync(_kv, Prefix, cancellationToken).ConfigureAwait(false);
+        List<EtcdSettingsHistoryEntry> entries = await OutsideChanges.FindAsync(_kv, now, history, cancellationToken).ConfigureAwait(false);
+        entries.AddRange(history.Entries.Select(stored => stored.Entry));
+        foreach (int slash in Enumerable.Range(0, Prefix.Length - 1).Where(index => Prefix[index] == '/'))
+            entries.AddRange(await EntriesOfParentAsync(Prefix[..(slash + 1)], cancellationToken).ConfigureAwait(false));
+
+        // An outside change may be stored in parts, and by several writers.
+        return
+        [
+            .. entries.GroupBy(entry => (entry.Revision, entry.Time))
+                .OrderByDescending(parts => parts.Key)
+                .Select(parts => parts.First() with { Changes = [.. OwnChanges(parts)] })
+                .Where(entry => entry.Changes.Count > 0),
+        ];
+    }
+
+    /// <summary>Plans to undo one change, as far as it is below the prefix. Later changes of other settings stay.</summary>
+    /// <param name="revision">The change's revision in the history.</param>
+    /// <param name="force">Whether to restore the old value of a setting that has changed again since.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <exception cref="EtcdSettingsConflictException">A setting has changed again.</exception>
+    /// <exception cref="EtcdConfigurationException">The history does not have the change or one of its old values.</exception>
+    public async Task<EtcdSettingsPlan> PlanRevertAsync(long revision, bool force = false, CancellationToken cancellationToken = default)
+    {
+        IReadOnlyList<EtcdSettingsHistoryEntry> history = await GetHistoryAsync(cancellationToken).ConfigureAwait(false);
+        EtcdSettingsHistoryEntry entry = history.FirstOrDefault(candidate => candidate.Revision == revision)
+            ?? throw new EtcdConfigurationException($"The history of '{Prefix}' has no change at revision {revision}.");
+        if (entry.Changes.FirstOrDefault(change => SettingText.IsPlaceholder(change.OldValue)) is { Key: var lost })
+            throw new EtcdConfigurationException($"Revision {revision} cannot be reverted: the old value of '{lost}' was not recorded.") { Key = lost };
+
+        FolderSnapshot now = await FolderSnapshot.ReadAsync(_kv, Prefix, 0, cancellationToken).ConfigureAwait(false);
+        EtcdSettingChange[] undone = [.. entry.Changes.Where(change => now.TextOf(change.Key) != change.OldValue)];
+        string[] conflicts = [.. undone.Where(c => SettingText.ForHistory(now.TextOf(c.Key)) != c.NewValue).Select(c => c.Key)];
+        if (conflicts.Length > 0 && !force)
+            throw new EtcdSettingsConflictException(conflicts, revision);
+
+        EtcdSettingChange[] changes = [.. undone.Select(change => new EtcdSettingChange(change.Key, now.TextOf(change.Key), change.OldValue))];
+        return new(now, changes, entry.Changes.Select(change => now.NameOf(change.Key)));
+    }
+
+    private IEnumerable<EtcdSettingChange> OwnChanges(IEnumerable<EtcdSettingsHistoryEntry> parts) => parts
+        .SelectMany(part => part.Changes)
+        .Where(change => change.Key.StartsWith(Prefix, StringComparison.Ordinal) && change.OldValue != change.NewValue)
+        .DistinctBy(change => change.Key)
+        .OrderBy(change => new EtcdKey(change.Key));
+
+    private async Task<IEnumerable<EtcdSettingsHistoryEntry>> EntriesOfParentAsync(string parent, CancellationToken cancellation)
+    {
+        try
+        {
+            FolderSnapshot stored = await FolderSnapshot.ReadAsync(_kv, HistoryKeys.Entries(parent), 0, cancellation).ConfigureAwait(false);
+            return HistorySnapshot.EntriesIn(stored).Select(found => found.Entry);
+        }
+        catch (EtcdException e) when (e.ErrorId == EtcdErrorId.PermissionDenied)
+        {
+            return [];
+        }
+    }
+}

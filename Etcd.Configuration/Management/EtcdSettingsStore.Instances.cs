@@ -1,0 +1,90 @@
+using Etcd.Client;
+using Etcd.Configuration.Management;
+using Etcd.Protocol.Errors;
+
+namespace Etcd.Configuration;
+
+public sealed partial class EtcdSettingsStore
+{
+    private const string ReportPrefix = "config-status/";
+
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
+
+    /// <summary>Returns the reports of the running instances that read settings below the prefix, by service and instance.</summary>
+    /// <exception cref="EtcdConfigurationException">The user may not read <c>config-status/</c>.</exception>
+    public async Task<IReadOnlyList<EtcdInstanceReport>> GetInstancesAsync(CancellationToken cancellationToken = default)
+    {
+        try
+        {
+            return await _kv.ListAsync(EtcdRange.Prefix(ReportPrefix), null, cancellationToken)
+                .Select(item => SettingsJson.TryRead(item, SettingsJson.Stored.EtcdInstanceReport))
+                .OfType<EtcdInstanceReport>()
+                .Where(report => report.Layers.All(layer => layer is not null) && report.Overlaps(Prefix))
+                .ToListAsync(cancellationToken).ConfigureAwait(false);
+        }
+        catch (EtcdException e) when (e.ErrorId == EtcdErrorId.PermissionDenied)
+        {
+            throw new EtcdConfigurationException($"Permission denied: instance reports need read access to '{ReportPrefix}'.", e);
+        }
+    }
+
+    /// <summary>Returns which instances use the current settings.</summary>
+    /// <exception cref="EtcdConfigurationException">The user may not read <c>config-status/</c>.</exception>
+    public async Task<EtcdRollout> GetRolloutAsync(CancellationToken cancellationToken = default)
+    {
+        FolderSnapshot now = await FolderSnapshot.ReadAsync(_kv, Prefix, 0, cancellationToken).ConfigureAwait(false);
+        IReadOnlyList<EtcdInstanceReport> reports = await GetInstancesAsync(cancellationToken).ConfigureAwait(false);
+        List<EtcdInstanceReport> applied = [], pending = [];
+        foreach (IGrouping<long, EtcdInstanceReport> group in reports.Where(report => report.Reason is null).GroupBy(report => report.Revision))
+        {
+            string[] changed = [.. await KeysChangedAsync(group.Key, now, cancellationToken).ConfigureAwait(false)];
+            foreach (EtcdInstanceReport report in group)
+                (changed.Any(report.Reads) ? pending : applied).Add(report);
+        }
+
+        return new(applied, [.. reports.Where(report => report.Reason is not null)], pending);
+    }
+
+    /// <summary>
+    /// Waits until every instance that reads a changed key has applied or rejected the change, and returns the state then or at the timeout.
+    /// For a result without changes it waits for the current settings, so repeating a rejected import fails again.
+    /// </summary>
+    /// <exception cref="EtcdConfigurationException">The user may not read <c>config-status/</c>.</exception>
+    public async Task<EtcdRollout> WaitForRolloutAsync(EtcdSettingsResult result, TimeSpan timeout, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(result);
+        long start = _clock.GetTimestamp();
+        while (true)
+        {
+            EtcdRollout rollout = result.Changes.Count == 0
+                ? await GetRolloutAsync(cancellationToken).ConfigureAwait(false)
+                : RolloutOf(result, await GetInstancesAsync(cancellationToken).ConfigureAwait(false));
+            if (rollout.Pending.Count == 0 || (timeout != Timeout.InfiniteTimeSpan && _clock.GetElapsedTime(start) >= timeout))
+                return rollout;
+            await Task.Delay(PollInterval, _clock, cancellationToken).ConfigureAwait(false);
+        }
+    }
+
+    private static EtcdRollout RolloutOf(EtcdSettingsResult result, IEnumerable<EtcdInstanceReport> reports)
+    {
+        List<EtcdInstanceReport> applied = [], rejected = [], pending = [];
+        foreach (EtcdInstanceReport report in reports.Where(report => result.Changes.Any(change => report.Reads(change.Key))))
+            (report.Revision >= result.Revision ? applied : report.RejectedRevision >= result.Revision ? rejected : pending).Add(report);
+        return new(applied, rejected, pending);
+    }
+
+    private async Task<IEnumerable<string>> KeysChangedAsync(long since, FolderSnapshot now, CancellationToken cancellation)
+    {
+        try
+        {
+            if (since > 0 && since < now.Revision)
+                return now.KeysChangedSince(await FolderSnapshot.ReadAsync(_kv, Prefix, since, cancellation).ConfigureAwait(false));
+        }
+        catch (EtcdCompactedException)
+        {
+            // Deletions have left no trace, but puts have.
+        }
+
+        return now.Items.Keys.Where(key => now.ModRevisionOf(key) > since);
+    }
+}

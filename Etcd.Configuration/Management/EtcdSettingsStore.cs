@@ -1,0 +1,113 @@
+using Etcd.Client;
+using Etcd.Configuration.Management;
+
+namespace Etcd.Configuration;
+
+/// <summary>
+/// Manages the settings below a prefix, one key per setting: <c>Shop:Limit</c> is the key <c>Shop/Limit</c>. A change is planned first and
+/// then applied in one transaction, together with its history entry. Thread-safe; works with any etcd v3 server.
+/// </summary>
+/// <example>
+/// <code>
+/// var store = new EtcdSettingsStore(client, "config/orders/");
+/// EtcdSettingsPlan plan = await store.PlanImportAsync(EtcdSettingsFile.Read("appsettings.json"));
+/// await store.ApplyAsync(plan, "alice", "Raise the limit");
+/// </code>
+/// </example>
+public sealed partial class EtcdSettingsStore
+{
+    private readonly IEtcdKv _kv;
+    private readonly TimeProvider _clock;
+    private readonly SettingsWriter _writer;
+
+    /// <summary>Creates a store. It does not own the client.</summary>
+    /// <param name="client">The client.</param>
+    /// <param name="prefix">The folder of the settings: <c>config</c> means <c>config/</c>.</param>
+    /// <param name="timeProvider">The clock for the history and for waiting; null (the default) for the system's.</param>
+    public EtcdSettingsStore(IEtcdClient client, string prefix, TimeProvider? timeProvider = null)
+    {
+        ArgumentNullException.ThrowIfNull(client);
+        ArgumentException.ThrowIfNullOrEmpty(prefix);
+        Prefix = prefix.EndsWith('/') ? prefix : prefix + "/";
+        _kv = client.Kv;
+        _clock = timeProvider ?? TimeProvider.System;
+        _writer = new SettingsWriter(_kv, Prefix, _clock);
+    }
+
+    /// <summary>The prefix of the settings, ending with a slash.</summary>
+    public string Prefix { get; }
+
+    /// <summary>Reads all settings at one revision.</summary>
+    /// <exception cref="EtcdConfigurationException">A value is not text.</exception>
+    public async Task<IReadOnlyDictionary<string, string?>> ExportAsync(CancellationToken cancellationToken = default)
+    {
+        FolderSnapshot now = await FolderSnapshot.ReadAsync(_kv, Prefix, 0, cancellationToken).ConfigureAwait(false);
+        return now.KeysByName.Select(keys => keys.Last()).ToDictionary(now.NameOf, TextOf, StringComparer.OrdinalIgnoreCase);
+
+        string? TextOf(string key) => SettingText.Decode(now.Items[key].Value)
+            ?? throw new EtcdConfigurationException($"The value of '{key}' is not text.") { Key = key };
+    }
+
+    /// <summary>Compares a file's settings with the store. Any later change below the prefix conflicts with the plan.</summary>
+    /// <param name="settings">The settings. A key cannot hold null, so null deletes the setting.</param>
+    /// <param name="prune">Whether to delete all other settings below the prefix.</param>
+    /// <param name="revision">The revision to compare with, such as that of a reviewed plan; 0 (the default) for the current one.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <exception cref="EtcdConfigurationException">A name is empty or contains a slash.</exception>
+    /// <exception cref="EtcdCompactedException">The revision was compacted.</exception>
+    public async Task<EtcdSettingsPlan> PlanImportAsync(
+        IReadOnlyDictionary<string, string?> settings, bool prune = false, long revision = 0, CancellationToken cancellationToken = default)
+    {
+        ArgumentOutOfRangeException.ThrowIfNegative(revision);
+        Dictionary<string, string?> wanted = Copy(settings);
+        FolderSnapshot basis = await FolderSnapshot.ReadAsync(_kv, Prefix, revision, cancellationToken).ConfigureAwait(false);
+        if (prune)
+        {
+            foreach (IGrouping<string, string> setting in basis.KeysByName)
+                wanted.TryAdd(setting.Key, null);
+        }
+
+        return new(basis, basis.Diff(wanted), guardedNames: null);
+    }
+
+    /// <summary>Plans new values for some settings; null deletes one. Only later changes of these settings conflict with the plan.</summary>
+    /// <exception cref="EtcdConfigurationException">A name is empty or contains a slash.</exception>
+    public async Task<EtcdSettingsPlan> PlanEditAsync(IReadOnlyDictionary<string, string?> settings, CancellationToken cancellationToken = default)
+    {
+        Dictionary<string, string?> wanted = Copy(settings);
+        FolderSnapshot basis = await FolderSnapshot.ReadAsync(_kv, Prefix, 0, cancellationToken).ConfigureAwait(false);
+        return new(basis, basis.Diff(wanted), wanted.Keys);
+    }
+
+    /// <summary>Applies a plan atomically and records it in the history. A plan without changes writes nothing.</summary>
+    /// <exception cref="EtcdSettingsConflictException">The plan is out of date.</exception>
+    /// <exception cref="EtcdConfigurationException">The change is too large for one transaction, or a permission is missing.</exception>
+    public Task<EtcdSettingsResult> ApplyAsync(
+        EtcdSettingsPlan plan, string author, string? comment = null, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(plan);
+        ArgumentException.ThrowIfNullOrEmpty(author);
+        if (plan.Prefix != Prefix)
+            throw new ArgumentException($"The plan is for '{plan.Prefix}', not for '{Prefix}'.", nameof(plan));
+        return _writer.WriteAsync((now, _) => new(plan.ChangesFor(now), []), author, comment, cancellationToken);
+    }
+
+    /// <summary>
+    /// Adds, updates and deletes settings to follow the seed, but keeps every setting that someone has created, edited or deleted since the
+    /// previous seed. A prefix has one seed: merge several files first. Seeding the same settings again writes nothing.
+    /// </summary>
+    /// <exception cref="EtcdConfigurationException">A name is invalid, the change is too large, or a permission is missing.</exception>
+    public Task<EtcdSettingsResult> SeedAsync(
+        IReadOnlyDictionary<string, string?> settings, string author, string? comment = null, CancellationToken cancellationToken = default)
+    {
+        Dictionary<string, string?> seed = Copy(settings);
+        ArgumentException.ThrowIfNullOrEmpty(author);
+        return _writer.WriteAsync((now, history) => Seed.Merge(seed, now, history), author, comment, cancellationToken);
+    }
+
+    private static Dictionary<string, string?> Copy(IReadOnlyDictionary<string, string?> settings)
+    {
+        ArgumentNullException.ThrowIfNull(settings);
+        return new(settings, StringComparer.OrdinalIgnoreCase);
+    }
+}

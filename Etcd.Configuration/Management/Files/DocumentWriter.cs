@@ -1,0 +1,80 @@
+using System.Globalization;
+using System.Text.Encodings.Web;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
+using Etcd.Configuration.Values;
+using YamlDotNet.Core;
+using YamlDotNet.Core.Events;
+
+namespace Etcd.Configuration.Management;
+
+/// <summary>Writes settings as a nested document. Uses lists, numbers and booleans wherever they read back as the same text.</summary>
+internal static partial class DocumentWriter
+{
+    private static readonly JsonSerializerOptions Readable =
+        new() { WriteIndented = true, NewLine = "\n", Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+
+    [GeneratedRegex(@"\A-?(0|[1-9][0-9]*)(\.[0-9]+)?\z")]
+    private static partial Regex Number { get; }
+
+    [GeneratedRegex(@"\A(?!(null|Null|NULL)\z)-?[A-Za-z0-9][A-Za-z0-9_./-]*\z")]
+    private static partial Regex PlainScalar { get; }
+
+    public static string Json(IEnumerable<(string Name, string? Value)> settings) => Section(settings, 1).ToJsonString(Readable) + "\n";
+
+    public static string Yaml(IEnumerable<(string Name, string? Value)> settings)
+    {
+        using var text = new StringWriter(CultureInfo.InvariantCulture);
+        var emitter = new Emitter(text, EmitterSettings.Default.WithNewLine("\n"));
+        ParsingEvent[] events = [new StreamStart(), new DocumentStart(), .. EventsOf(Section(settings, 1)), new DocumentEnd(true), new StreamEnd()];
+        foreach (ParsingEvent next in events)
+            emitter.Emit(next);
+        return text.ToString();
+    }
+
+    private static JsonObject Section(IEnumerable<(string Name, string? Value)> settings, int depth)
+    {
+        var section = new JsonObject();
+        foreach (IGrouping<string, (string Name, string? Value)> group in settings.GroupBy(setting => setting.Name.Split(':')[0]))
+        {
+            // A property cannot have both a value and children, but its siblings can have ':' in their names.
+            if (group.Key.Length == 0 || depth == DocumentSettings.DepthMax || group.Any(setting => setting.Name == group.Key))
+            {
+                foreach ((string name, string? value) in group)
+                    section[name] = Leaf(value);
+            }
+            else
+            {
+                section[group.Key] = ListIfIndexed(Section(group.Select(s => (s.Name[(group.Key.Length + 1)..], s.Value)), depth + 1));
+            }
+        }
+
+        return section;
+    }
+
+    private static JsonNode ListIfIndexed(JsonObject section)
+    {
+        string[] indexes = [.. Enumerable.Range(0, section.Count).Select(index => index.ToString(CultureInfo.InvariantCulture))];
+        return indexes.All(section.ContainsKey) ? new JsonArray([.. indexes.Select(index => section[index]?.DeepClone())]) : section;
+    }
+
+    // .NET reads JSON's true as "True", so "true" must stay a string.
+    private static JsonNode? Leaf(string? value) => value switch
+    {
+        null => null,
+        "True" or "False" => JsonValue.Create(value == "True"),
+        _ => Number.IsMatch(value) ? JsonNode.Parse(value) : JsonValue.Create(value),
+    };
+
+    private static IEnumerable<ParsingEvent> EventsOf(JsonNode? node) => node switch
+    {
+        null => [new Scalar("null")],
+        JsonObject section => [new MappingStart(), .. section.SelectMany(p => EventsOf(p.Value).Prepend(ScalarOf(p.Key))), new MappingEnd()],
+        JsonArray list => [new SequenceStart(default, default, true, SequenceStyle.Block), .. list.SelectMany(EventsOf), new SequenceEnd()],
+        _ => [ScalarOf(node.AsValue().TryGetValue(out bool flag) ? flag.ToString() : node.ToString())],
+    };
+
+    private static Scalar ScalarOf(string text) =>
+        new(default, default, text, PlainScalar.IsMatch(text) ? ScalarStyle.Plain : ScalarStyle.DoubleQuoted, true, true);
+}

@@ -1,0 +1,17 @@
+using System.Text.Json.Serialization;
+
+namespace Etcd.Configuration;
+
+/// <summary>One change of settings.</summary>
+/// <param name="Revision">The revision of the change. For an outside deletion that was compacted before it was recorded, an estimate.</param>
+/// <param name="Time">The time by the author's clock; null for an outside change.</param>
+/// <param name="Author">The name that the author gave, unverified; null for an outside change.</param>
+/// <param name="Comment">The author's comment, if any.</param>
+/// <param name="Changes">The changes, sorted by key. A binary, very long or compacted value reads <c>(not recorded: ...)</c>.</param>
+public sealed record EtcdSettingsHistoryEntry(
+    long Revision, DateTimeOffset? Time, string? Author, string? Comment, IReadOnlyList<EtcdSettingChange> Changes)
+{
+    /// <summary>Whether the change was made without <see cref="EtcdSettingsStore"/>, for example by a plain put.</summary>
+    [JsonIgnore]
+    public bool IsOutside => Author is null;
+}

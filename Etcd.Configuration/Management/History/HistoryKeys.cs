@@ -1,0 +1,29 @@
+namespace Etcd.Configuration.Management;
+
+/// <summary>
+/// The history's key layout. It lies next to the top folder, so no provider of that folder or of a subfolder reads or watches it. A prefix
+/// permission that covers the history either covers the whole top folder too, or was granted for the history itself.
+/// </summary>
+/// <example>
+/// <code>
+/// config/orders/Limit                  a setting
+/// config@history/orders/Limit@value    its last recorded value, which reveals outside changes after a compaction
+/// config@history/orders/@ID@change     an EtcdSettingsHistoryEntry as JSON; revision 0 stands for this key's create revision
+/// config@history/orders/@seed          the last seed as JSON: a hash per setting
+/// </code>
+/// </example>
+internal static class HistoryKeys
+{
+    public const string ValueSuffix = "@value";
+    public const string EntrySuffix = "@change";
+
+    public static string Of(string key) => key.Insert(key.IndexOf('/', StringComparison.Ordinal), "@history");
+
+    public static string Value(string key) => Of(key) + ValueSuffix;
+
+    public static string Entries(string prefix) => Of(prefix) + "@";
+
+    public static string NewEntry(string prefix) => $"{Entries(prefix)}{Guid.NewGuid():N}{EntrySuffix}";
+
+    public static string Seed(string prefix) => Of(prefix) + "@seed";
+}

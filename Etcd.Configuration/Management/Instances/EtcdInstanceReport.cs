@@ -1,0 +1,17 @@
+namespace Etcd.Configuration;
+
+/// <summary>What a running instance reports about its settings.</summary>
+/// <param name="Service">The name of the service.</param>
+/// <param name="Instance">The name of the instance.</param>
+/// <param name="Layers">The prefixes and single keys that it reads, lowest precedence first.</param>
+/// <param name="Revision">The revision of the settings in use.</param>
+/// <param name="RejectedRevision">The newer revision that it rejected, if any.</param>
+/// <param name="Reason">Why it rejected that revision.</param>
+public sealed record EtcdInstanceReport(
+    string Service, string Instance, IReadOnlyList<string> Layers, long Revision, long? RejectedRevision = null, string? Reason = null)
+{
+    internal bool Reads(string key) =>
+        Layers.Any(layer => layer is "" or [.., '/'] ? key.StartsWith(layer, StringComparison.Ordinal) : key == layer);
+
+    internal bool Overlaps(string prefix) => Reads(prefix) || Layers.Any(layer => layer.StartsWith(prefix, StringComparison.Ordinal));
+}

@@ -1,0 +1,108 @@
+using Etcd.Client;
+using Etcd.Protocol.Errors;
+using Grpc.Core;
+
+namespace Etcd.Configuration.Management;
+
+/// <summary>Changes of settings, and other operations for the same txn.</summary>
+internal sealed record SettingsWrite(IReadOnlyList<EtcdSettingChange> Changes, IReadOnlyList<EtcdOp> Others);
+
+/// <summary>Commits changes and their history entry in one txn, with optimistic concurrency.</summary>
+internal sealed class SettingsWriter(IEtcdKv kv, string prefix, TimeProvider clock)
+{
+    public const string DocumentAdvice =
+        "Store the file as one document instead: 'etcdctl put KEY < FILE', and AddKey(KEY, EtcdValueFormat.Json) or Yaml in the application.";
+
+    // An attempt only fails because another writer succeeded.
+    private const int AttemptsMax = 32;
+
+    // --max-txn-ops limits the sum of the list lengths along a path of nested txns, so a narrow tree holds the most.
+    private const int FanOut = 8;
+
+    /// <summary>Commits what <paramref name="decide"/> returns for the current state, and asks again if that changes meanwhile.</summary>
+    public async Task<EtcdSettingsResult> WriteAsync(
+        Func<FolderSnapshot, HistorySnapshot, SettingsWrite> decide, string author, string? comment, CancellationToken cancellation)
+    {
+        for (int attempt = 1; ; attempt++)
+        {
+            (FolderSnapshot now, HistorySnapshot history) = await HistorySnapshot.ReadAsync(kv, prefix, cancellation).ConfigureAwait(false);
+            SettingsWrite write = decide(now, history);
+            if (write is { Changes: [], Others: [] })
+                return new(now.Revision, []);
+
+            if (history.UnrecordedKeys(now).Any())
+            {
+                await RecordOutsideChangesAsync(now, history, cancellation).ConfigureAwait(false);
+            }
+            else
+            {
+                var entry = new EtcdSettingsHistoryEntry(0, clock.GetUtcNow(), author, comment, write.Changes);
+                IEnumerable<EtcdOp> operations = write.Changes.Count == 0 ? [] : OperationsOf(entry, history);
+                if (await TryCommitAsync(now.Revision, [.. operations, .. write.Others], cancellation).ConfigureAwait(false) is { } revision)
+                    return new(revision, write.Changes);
+            }
+
+            if (attempt == AttemptsMax)
+                throw new EtcdSettingsConflictException([prefix], now.Revision);
+        }
+    }
+
+    private IEnumerable<EtcdOp> OperationsOf(EtcdSettingsHistoryEntry entry, HistorySnapshot history) =>
+    [
+        .. entry.Changes.Select(c => c.NewValue is null ? (EtcdOp)EtcdOp.Delete(c.Key) : EtcdOp.Put(c.Key, SettingText.Encode(c.NewValue))),
+        .. entry.Changes.Where(change => change.OldValue is not null).Chunk(FanOut).Select(AbortIfDeleted),
+        .. history.Expire(),
+        .. history.Record([entry]),
+    ];
+
+    // A range comparison misses deletions, and the outer txn has no room for one per key. A nested txn aborts it with an invalid operation:
+    // keeping the value of a key that does not exist. Servers validate all chosen branches before they apply any.
+    private EtcdOp AbortIfDeleted(EtcdSettingChange[] changes) => EtcdOp.Txn(new EtcdTxn()
+        .If([.. changes.Select(change => EtcdCompare.Exists(change.Key))])
+        .Else(EtcdOp.Put(HistoryKeys.NewEntry(prefix), default, new EtcdPutOptions { KeepValue = true })));
+
+    // In txns of their own, so that a large folder without a history does not make a small edit too large.
+    private async Task RecordOutsideChangesAsync(FolderSnapshot now, HistorySnapshot history, CancellationToken cancellation)
+    {
+        List<EtcdSettingsHistoryEntry> outside = await OutsideChanges.FindAsync(kv, now, history, cancellation).ConfigureAwait(false);
+        long oldestKept = outside.TakeLast(HistorySnapshot.ChangesMax).First().Revision;
+        long revision = now.Revision;
+        foreach (EtcdSettingsHistoryEntry[] batch in OutsideChanges.Batches(outside))
+        {
+            if (await TryCommitAsync(revision, [.. history.Record(batch, oldestKept)], cancellation).ConfigureAwait(false) is not { } next)
+                return;
+            revision = next;
+        }
+    }
+
+    /// <summary>Returns the txn's revision; null if a setting or the history was put after <paramref name="since"/>.</summary>
+    private async Task<long?> TryCommitAsync(long since, EtcdOp[] operations, CancellationToken cancellation)
+    {
+        string[] guarded = [prefix, HistoryKeys.Of(prefix)];
+        EtcdCompare[] conditions = [.. guarded.Select(folder => EtcdCompare.ModRevision(EtcdRange.Prefix(folder)).LessThan(since + 1))];
+
+        // Older etcd releases check permissions only in the outer txn, so one write of a setting and one of the history stay there.
+        while (operations.Length > FanOut)
+            operations = [operations[0], .. operations[1..^1].Chunk(FanOut).Select(ops => EtcdOp.Txn(new EtcdTxn().Then(ops))), operations[^1]];
+
+        try
+        {
+            EtcdTxnResult result = await kv.CommitAsync(new EtcdTxn().If(conditions).Then(operations), null, cancellation).ConfigureAwait(false);
+            return result.Succeeded ? result.Revision : null;
+        }
+        catch (EtcdException e) when (e.ErrorId == EtcdErrorId.KeyNotFound)
+        {
+            return null;
+        }
+        catch (EtcdException e) when (e.ErrorId == EtcdErrorId.PermissionDenied)
+        {
+            throw new EtcdConfigurationException($"Permission denied: this needs write access to '{prefix}' and '{HistoryKeys.Of(prefix)}'.", e);
+        }
+        catch (EtcdException e) when (e is { ErrorId: EtcdErrorId.TooManyOps or EtcdErrorId.RequestTooLarge }
+            or { ErrorId: null, Code: StatusCode.ResourceExhausted, OutcomeUnknown: false })
+        {
+            string limit = e.ErrorId == EtcdErrorId.TooManyOps ? "--max-txn-ops" : "--max-request-bytes";
+            throw new EtcdConfigurationException($"Nothing was written: the change and its history exceed {limit}. {DocumentAdvice}", e);
+        }
+    }
+}

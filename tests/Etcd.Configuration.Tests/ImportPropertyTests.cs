@@ -1,0 +1,88 @@
+using System.Globalization;
+using System.Text;
+using System.Text.Encodings.Web;
+using Etcd.Configuration.Tests.Suites;
+using Microsoft.Extensions.Configuration;
+
+namespace Etcd.Configuration.Tests;
+
+/// <summary>
+/// Goal: an imported file gives the same configuration as .NET's JSON provider, and an export in each format imports without a change.
+/// Method: random files with awkward names and values, each imported over the previous one. ETCD_TEST_SEED repeats a run.
+/// </summary>
+public sealed class ImportPropertyTests(OurEtcd etcd) : ConfigurationSuite, IClassFixture<OurEtcd>
+{
+    private static readonly string[] EnvNames = ["Shop", "shop", "Limit", "0", "1", "01", "System.Text.Json", "a-b", "größe", "null", "export", "Shop:x"];
+    private static readonly string[] AnyNames = [.. EnvNames, "", ":y", "a b", "a__b", "<<", "#", "\"", "@seed", "z@value", "😀", "\n", "~"];
+    private static readonly string[] Literals = ["true", "false", "null", "0", "-0", "1.50", "1E+400", "12345678901234567890123", "[]", "{}"];
+    private static readonly Encoding[] Encodings = [new UTF8Encoding(false), Encoding.UTF8, Encoding.Unicode, Encoding.BigEndianUnicode];
+
+    private static readonly string[] Fragments =
+    [
+        "a", "n", "007", "true", "True", "null", "~", " ", "\t", "\n", "\r", "\r\n", "\uFEFF", "\u0085", "\u2028", "\u00A0", "\u001B", "é", "😀",
+        "'", "\"", "\\", "#", "=", ": ", "- ", "${X}", "`", "//", "*", "{",
+    ];
+
+    protected override string Url => etcd.Url;
+
+    [Fact]
+    public async Task An_import_equals_the_file_and_an_export_round_trips()
+    {
+        if (!int.TryParse(Environment.GetEnvironmentVariable("ETCD_TEST_SEED"), CultureInfo.InvariantCulture, out int seed))
+            seed = Random.Shared.Next();
+        TestContext.Current.TestOutputHelper!.WriteLine($"ETCD_TEST_SEED={seed}");
+        var random = new Random(seed);
+        var store = new EtcdSettingsStore(Client, Prefix);
+        IConfigurationRoot actual = Build(source => source.AddPrefix(Prefix).Optional = true);
+        for (int round = 0; round < 60; round++)
+        {
+            bool fitsEnv = round % 2 == 0;
+            Encoding encoding = Pick(random, Encodings);
+            byte[] file = [.. encoding.Preamble, .. encoding.GetBytes(NewObject(random, fitsEnv ? EnvNames : AnyNames, 0))];
+            IConfigurationRoot expected = new ConfigurationBuilder().AddJsonStream(new MemoryStream(file)).Build();
+
+            await store.ApplyAsync(await PlanAsync(file, EtcdSettingsFormat.Json), "test", null, Token);
+            actual.Reload();
+            Assert.Equal(ValuesOf(expected), ValuesOf(actual));
+
+            IReadOnlyDictionary<string, string?> exported = await store.ExportAsync(Token);
+            foreach (EtcdSettingsFormat format in Enum.GetValues<EtcdSettingsFormat>().Where(f => fitsEnv || f != EtcdSettingsFormat.Env))
+            {
+                byte[] export = Encoding.UTF8.GetBytes(EtcdSettingsFile.Format(exported, format));
+                Assert.Empty((await PlanAsync(export, format)).Changes.Select(change => (format, change.Key, change.OldValue, change.NewValue)));
+                if (format == EtcdSettingsFormat.Json)
+                    Assert.Equal(ValuesOf(expected), ValuesOf(new ConfigurationBuilder().AddJsonStream(new MemoryStream(export)).Build()));
+            }
+        }
+
+        Task<EtcdSettingsPlan> PlanAsync(byte[] file, EtcdSettingsFormat format) =>
+            store.PlanImportAsync(EtcdSettingsFile.Parse(file, format), prune: true, 0, Token);
+    }
+
+    // A null setting has no key. It reads as null all the same, but is not enumerated.
+    private static IEnumerable<string> ValuesOf(IConfiguration configuration) => configuration.AsEnumerable()
+        .Where(pair => pair.Value is not null).Select(pair => $"{pair.Key.ToUpperInvariant()}={pair.Value}").Order(StringComparer.Ordinal);
+
+    private static T Pick<T>(Random random, T[] choices) => choices[random.Next(choices.Length)];
+
+    private static string Quote(string text) => $"\"{JavaScriptEncoder.UnsafeRelaxedJsonEscaping.Encode(text)}\"";
+
+    private static string NewObject(Random random, string[] names, int depth)
+    {
+        string[] properties =
+        [
+            .. random.GetItems(names, random.Next(1, 7)).Distinct(StringComparer.OrdinalIgnoreCase).Where(name => depth > 0 || name.Length > 0)
+                .Select(name => $"{Quote(name)}: {NewValue(random, names, depth + 1)}"),
+        ];
+        string comma = Pick(random, [",", ",\r\n", ", // comment\n", " /* comment */ ,"]);
+        return $"{{{string.Join(comma, properties)}{(properties.Length > 0 ? Pick(random, ["", comma]) : "")}}}";
+    }
+
+    private static string NewValue(Random random, string[] names, int depth) => random.Next(depth < 4 ? 6 : 4) switch
+    {
+        0 => Pick(random, Literals),
+        4 => NewObject(random, names, depth),
+        5 => $"[{string.Join(',', Enumerable.Range(0, random.Next(13)).Select(_ => NewValue(random, names, depth + 2)))}]",
+        _ => Quote(string.Concat(random.GetItems(Fragments, random.Next(5)))),
+    };
+}

@@ -1,0 +1,35 @@
+namespace Etcd.Configuration.Tests.Suites;
+
+public abstract partial class SettingsStoreSuite
+{
+    [Fact]
+    public async Task A_rollout_waits_for_the_instances_that_read_a_changed_key()
+    {
+        long before = (await ImportAsync("a:X=1 b:X=1")).Revision;
+        EtcdSettingsResult deletion = await ImportAsync("a:X");
+        await ReportAsync("fast", Prefix, deletion.Revision);
+        await ReportAsync("slow", Prefix + "a/", before);
+        await ReportAsync("unaffected", Prefix + "b/", before);
+        await ReportAsync("unrelated", "elsewhere/", before);
+        await Client.Kv.PutAsync("config-status/stray", "not JSON", null, Token);
+
+        Assert.Equal("fast||slow", Names(await Store.WaitForRolloutAsync(deletion, TimeSpan.Zero, Token)));
+        Assert.Equal("fast,unaffected||slow", Names(await Store.GetRolloutAsync(Token)));
+
+        Task<EtcdRollout> waiting = Store.WaitForRolloutAsync(deletion, Patience, Token);
+        await ReportAsync("slow", Prefix + "a/", before, $",\"rejectedRevision\":{deletion.Revision},\"reason\":\"X is required\"");
+        Assert.Equal("fast|slow|", Names(await waiting));
+        await CompactAsync();
+        Assert.Equal("fast,unaffected|slow|", Names(await Store.WaitForRolloutAsync(await ImportAsync("a:X"), Patience, Token)));
+        Assert.Equal("||fast,slow", Names(await Store.WaitForRolloutAsync(await ImportAsync("a:X=2"), TimeSpan.Zero, Token)));
+    }
+
+    private static string Names(EtcdRollout rollout) => string.Join(
+        '|', new[] { rollout.Applied, rollout.Rejected, rollout.Pending }.Select(list => string.Join(',', list.Select(r => r.Instance))));
+
+    private async Task ReportAsync(string instance, string layer, long revision, string more = "") => await Client.Kv.PutAsync(
+        $"config-status/Shop/{instance}/1",
+        $$"""{"service":"Shop","instance":"{{instance}}","layers":["{{layer}}"],"revision":{{revision}}{{more}}}""",
+        null,
+        Token);
+}
