@@ -14,7 +14,7 @@ fail() {
 
 need() {
   local program
-  for program; do command -v "$program" >/dev/null || fail "$program is missing: see docs/deploy.md"; done
+  for program; do command -v "$program" >/dev/null || fail "$program is missing: see docs/internals/platform-tests.md"; done
 }
 
 # eventually COMMAND...: repeats the command until it succeeds. Bash ignores set -e in it, so a function must chain its checks with &&.

@@ -105,7 +105,7 @@ internal static partial class Examples
         }
         catch (EtcdException e) when (e.OutcomeUnknown)
         {
-            Console.WriteLine("The put may have been carried out: read before doing it again.");
+            Console.WriteLine("The put may have been applied: check before retrying.");
         }
     }
 
@@ -193,7 +193,7 @@ internal static partial class Examples
     {
         await using EtcdCache cache = await EtcdCache.StartAsync(client, EtcdRange.Prefix("config/"), stopping);
         EtcdKeyValue? color = cache.Get("config/color"); // no request
-        EtcdCacheView latest = await cache.GetLatestAsync(stopping); // with all that was acknowledged before
+        EtcdCacheView latest = await cache.GetLatestAsync(stopping); // includes every acknowledged write
         Console.WriteLine($"{color} of {latest.Count}");
     }
 
@@ -216,6 +216,13 @@ internal static partial class Examples
         EtcdKeyValue? pod = await client.Kv.GetAsync("pods/web");
         EtcdOptimisticResult put = await client.Kv.OptimisticPutAsync("pods/web", "running", pod?.ModRevision ?? 0);
         Console.WriteLine(put.Succeeded ? $"changed at revision {put.Revision}" : "somebody else was faster");
+    }
+
+    public static async Task<EtcdRollbackResult> RollBackAsync(IEtcdClient client)
+    {
+        EtcdRollbackResult result = await client.RollbackAsync(
+            EtcdRange.Prefix("config/"), EtcdPointInTime.Ago(TimeSpan.FromMinutes(10)), new EtcdRollbackOptions { KeepLeases = true });
+        return result;
     }
 
     public static async Task RestoreAsync(IEtcdClient client, CancellationToken stopping)

@@ -12,7 +12,8 @@ public sealed partial class DocumentationTests
 {
     private const int ExamplesMin = 60;
 
-    private static readonly string[] Readmes = ["README.md", "Etcd.Server/README.md", "packages/Etcd.Aspire.Hosting/README.md"];
+    private static readonly string[] Readmes =
+        ["README.md", "docs/locks.md", "Etcd.Server/README.md", "packages/Etcd.Aspire.Hosting/README.md"];
 
     private const string Usings = """
         global using System;

@@ -57,7 +57,7 @@ public sealed class ForceNewClusterTests
         Assert.Equal(2, (await ListAsync(fresh)).Members.Count);
     }
 
-    /// <summary>docs/operating.md says which one to keep.</summary>
+    /// <summary>docs/members.md says which one to keep.</summary>
     [Fact]
     public async Task Of_two_that_are_left_the_newer_log_has_all_that_was_acknowledged()
     {

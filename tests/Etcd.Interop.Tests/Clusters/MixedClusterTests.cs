@@ -7,7 +7,7 @@ using Grpc.Core;
 namespace Etcd.Interop.Tests.Clusters;
 
 /// <summary>
-/// Goal: members of etcd 3.5 and of this project, which claims to be 3.5, are one cluster (docs/operating.md, Mixed clusters, says what that
+/// Goal: members of etcd 3.5 and of this project, which claims to be 3.5, are one cluster (docs/migrate.md, Mixed clusters, says what that
 /// is good for and where it ends). Method: three processes of the one, a learner of the other that is promoted and made to lead.
 /// </summary>
 [Collection(ClustersInTurn.Name)]
