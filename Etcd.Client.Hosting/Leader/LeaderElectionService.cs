@@ -20,6 +20,7 @@ internal sealed class LeaderElectionService(
     private static readonly TimeSpan LongestWait = TimeSpan.FromDays(1);
 
     // The leader renews its lease this often in a time to live: once a second at the default.
+    // The default 12 s then cover an 8 s outage, after 1 s since the last renewal, 1 s for clock drift and 2 s to stop the services.
     private const int Renewals = 12;
 
     // A renewal that takes longer than this part of the time to live is given up, so that the next one can go to another endpoint.

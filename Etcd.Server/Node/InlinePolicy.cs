@@ -4,11 +4,12 @@ namespace Etcd.Server.Node;
 /// Decides which of the node's work a thread may do inline, instead of waking the thread that owns it. At a small load, a wake-up costs
 /// more CPU than the request.
 /// <para>Threads that carry heartbeats, ticks or sockets must never wait for the disk or do work that grows with the data. Applying
-/// an entry can do both, whatever its size, so they never apply.</para>
+/// an entry can do both, whatever its size, so they never apply. Nor do they sync: that would save a single client 8% CPU, but cost
+/// 2 to 16 clients a third more, and a stalled disk would block every connection.</para>
 /// </summary>
 internal static class InlinePolicy
 {
-    // More would delay the thread's own work by longer than a wake-up takes.
+    // More would delay the thread's own work by longer than a wake-up takes: 32 saves about 6% CPU but loses as much throughput.
     private const int ItemsMax = 16;
 
     /// <summary>

@@ -8,7 +8,7 @@ namespace Etcd.Server.Wal;
 /// The write-ahead log, in etcd's on-disk format (docs/internals/wal-format.md).
 /// <para>Call <see cref="Append"/> any number of times, then <see cref="Sync"/> once. When that returns, everything appended before it is
 /// durable. Only then may the member send anything that depends on it (raft thesis 10.2.1). Append encodes into a buffer; Sync writes the
-/// buffer in one call and waits for the disk.</para>
+/// buffer in one call and waits for the disk. Direct I/O would save under 10% of a sync, and not every file system supports it.</para>
 /// <para>The log starts no threads, and one thread at a time may call it. That thread decides when to sync, and calls <see cref="RunOnce"/>
 /// when it is idle.</para>
 /// <para>Any disk error (no space, a failed write or sync) is final. The state of the disk is then unknown, so every later call throws too,

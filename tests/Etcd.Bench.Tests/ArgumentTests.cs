@@ -15,6 +15,11 @@ namespace Etcd.Bench.Tests;
 public sealed class ArgumentTests
 {
     [Fact]
+    public void Reports_do_not_overwrite_the_published_figures() => Assert.All(
+        [Compare().MarkdownPath, Store().MarkdownPath, Sdk().MarkdownPath, Watch().MarkdownPath],
+        path => Assert.EndsWith(Path.Combine("artifacts", "bench"), Path.GetDirectoryName(path), StringComparison.Ordinal));
+
+    [Fact]
     public void A_whole_comparison_writes_the_table_of_its_kind()
     {
         CompareOptions one = Compare();

@@ -12,14 +12,14 @@ public sealed class StackSamplerTests
     [InlineData("raft, and the calls that wait for it", "instance void [System.Private.CoreLib] System.Collections.Generic.List`1[System.__Canon]::Add(!0)[PreJIT]",
         "instance bool [Etcd.Server] Etcd.Server.Node.Owner.OwnerStep::Run()[Tier1]")]
     [InlineData("apply the entry", "instance bool [Etcd.Server] Etcd.Server.Node.Apply.EntryApplier::ApplyBatch()[Tier1]")]
-    [InlineData("the store: index, records, checkpoints", "instance uint8[] [Etcd.Bench] Etcd.Bench.Profile.Bare.BareStore::Read(uint8[])[Tier1]")]
-    [InlineData("messages of the members", "instance void [Etcd.Bench] Etcd.Bench.Profile.Bare.Cluster.BareLink::Read(int32)[Tier1]")]
-    [InlineData("raft, and the calls that wait for it", "instance void [Etcd.Bench] Etcd.Bench.Profile.Bare.Cluster.BareLeader::Commit()[Tier1]")]
+    [InlineData("the store: index, records, checkpoints", "instance uint8[] [Etcd.Server] Etcd.Server.Storage.MvccStore::Read(uint8[])[Tier1]")]
+    [InlineData("messages of the members", "instance void [Etcd.Server] Etcd.Server.Peers.Http.BlockingConnection::Read(int32)[Tier1]")]
+    [InlineData("raft, and the calls that wait for it", "instance void [Etcd.Server] Etcd.Server.Raft.RaftNode::Commit()[Tier1]")]
     [InlineData("the gRPC library", "instance class [System.Runtime]System.Threading.Tasks.Task [Grpc.AspNetCore.Server] Grpc.AspNetCore.Server.Internal.Handler::Run()[Tier1]")]
     [InlineData("wake threads, and wait for work", "do_syscall_64", "__poll", "[unknown]")]
     [InlineData("wake threads, and wait for work", "schedule", "eventfd_read", "read", "[unknown]")]
     [InlineData("wake threads, and wait for work", "x2apic_send_IPI", "ksys_write", "write", "instance void [Etcd.Server] Etcd.Server.Api.Kv.KvService::Put()[Tier1]")]
-    [InlineData("write and sync the log", "vfs_write", "ksys_pwrite64", "instance bool [Etcd.Bench] Etcd.Bench.Profile.Bare.BareLog::WriteGroup()[Tier1]")]
+    [InlineData("write and sync the log", "vfs_write", "ksys_pwrite64", "instance bool [Etcd.Server] Etcd.Server.Node.Log.LogWriter::WriteGroup()[Tier1]")]
     [InlineData("sockets: receive and send", "x2apic_send_IPI", "tcp_sendmsg_locked", "[unknown]")]
     [InlineData("sockets: receive and send", "ep_poll", "epoll_wait", "[unknown]")]
     [InlineData("the rest of .NET, and stacks without names", "[unknown]", "start_thread")]
@@ -48,17 +48,5 @@ public sealed class StackSamplerTests
     public void The_sync_of_a_checkpoint_counts_for_the_store()
     {
         Assert.Equal(ServerStep.Store, ServerStep.Of("etcd-store", ["fdatasync"]));
-    }
-
-    [Fact]
-    public void The_step_furthest_above_its_limit_need_not_be_the_largest()
-    {
-        var profile = new LoadProfile(
-            "put",
-            new() { [ServerStep.Rest] = 150, [ServerStep.Store] = 30, [ServerStep.Compiler] = 20 },
-            new() { [ServerStep.Rest] = 140, [ServerStep.Store] = 60 },
-            Error: 0, Echo: null, Syncs: null, Etcd: null);
-
-        Assert.Equal((ServerStep.Compiler, 10), profile.LargestExcess);
     }
 }

@@ -74,12 +74,9 @@ internal static class CompareCommand
         try
         {
             var machine = MachineFacts.Collect(folder);
-            Side? bare = options is { Members: 1, RunOurs: true } && options.Cells.Any(cell => cell.IsSmallLoad)
-                ? new Side(Side.Bare, sides.Single(side => side.Name == Side.Ours).Executable)
-                : null;
-            var comparison = new Comparison(options, sides, bare);
+            var comparison = new Comparison(options, sides);
             comparison.Run(cancellationToken);
-            return Publish(new Report(options, machine, bare is null ? sides : [.. sides, bare], comparison.Rates.Offered));
+            return Publish(new Report(options, machine, sides, comparison.Rates.Offered));
         }
         catch (LoadFailedException)
         {

@@ -40,7 +40,7 @@ internal static class LeaderCommand
         string table = Table(run);
         Console.WriteLine(table);
         bool whole = !typed.HasAny(Kills, Outages, TimeToLive, ServerOptions.Server);
-        if ((typed.GetValue(Markdown) ?? (whole ? Path.Combine(Repository.Root, "tools", "bench", "RESULTS-leader.md") : null)) is { } path)
+        if ((typed.GetValue(Markdown) ?? (whole ? ResultsFile.Default("RESULTS-leader.md") : null)) is { } path)
         {
             ResultsFile.Write(path, "leader", Render(typed.Command(), machine, table), Title);
             Console.WriteLine($"Written: {path}");

@@ -4,7 +4,6 @@ using System.Text;
 using Etcd.Bench.Compare;
 using Etcd.Bench.Options;
 using Etcd.Bench.Profile;
-using Etcd.Bench.Profile.Bare;
 
 namespace Etcd.Bench;
 
@@ -32,13 +31,11 @@ internal static class ProfileCommand
         string folder = WorkFolder.Create(ServerOptions.WorkFolderOf(typed));
         var machine = MachineFacts.Collect(folder);
         StackSampler.LetServersBeSampled();
-        using var echo = new BareServer(sides[^1].Executable, folder: null);
-        ProfiledLoad.WarmUp(echo, cancellationToken);
         var found = new List<LoadProfile>();
         foreach (ProfiledLoad load in ProfiledLoad.All)
         {
             Console.WriteLine($"{load.Title} ...");
-            found.Add(load.Run(sides[^1], withEtcd ? sides[0] : null, echo, TimeSpan.FromSeconds(typed.GetValue(Seconds)), folder, cancellationToken));
+            found.Add(load.Run(sides[^1], withEtcd ? sides[0] : null, TimeSpan.FromSeconds(typed.GetValue(Seconds)), folder, cancellationToken));
         }
 
         Directory.Delete(folder, recursive: true);
@@ -65,11 +62,7 @@ internal static class ProfileCommand
         - Disk: {machine.Disk}.
         - Values have 256 bytes; ranges read one key, linearizable.
         - "At half" is half of etcd's maximum, measured just before, with up to 1000 calls at a time. Without etcd, that rate is fixed.
-        - The servers are measured in turns of {ProfiledLoad.TurnLength.TotalMilliseconds} ms, without sampling; the figures are over all of their calls. What a server does between its turns is not counted. After ± is the standard error over these turns; new processes can differ by more. Then the servers are sampled in turns, which only divides the sum. For their sake .NET runs with `DOTNET_EnableWriteXorExecute=0`, which makes compiling cheaper.
-        - In brackets is the limit of a step: the same step of a bare server. It has Kestrel and the gRPC library as our server uses them. One more thread syncs puts in groups and keeps them in a hash table. It has no checks, metrics, raft or history. At a fixed rate, a step of it can cost more than ours: it is done sooner, so fewer calls share a system call.
-        - Three bare servers send the messages and make the syncs that ours do for a lone put, and exchange heartbeats. Their leader is fixed, and the messages go over plain TCP instead of HTTP. They send each put alone, so they are a limit only while puts do not overlap.
-        - The echo is one process of Kestrel with the server's settings and threads, without the gRPC library and without any work. A single client calls it as often as our server has answered.
-        - Bare syncs are a write and a sync for each member, at the pace of the puts and with the wake-up before them. With many clients, puts share them.
+        - The servers are measured in turns of {ProfiledLoad.TurnLength.TotalMilliseconds} ms, without sampling; the figures are over all of their calls. What a server does between its turns is not counted. Stack samples, taken afterwards, only apportion the total. For sampling, .NET runs with `DOTNET_EnableWriteXorExecute=0`, which makes compiling cheaper.
 
         {table}
         """;
@@ -80,23 +73,15 @@ internal static class ProfileCommand
         Row("step", found.Select(load => load.Title));
         Row("---", found.Select(_ => "---:"));
         foreach (ServerStep step in ServerStep.All)
-            Row(step.Name, found.Select(load => Beside(load, steps => steps.GetValueOrDefault(step))));
+            Row(step.Name, found.Select(load => Number(load.Steps.GetValueOrDefault(step))));
 
-        Row("**all**", found.Select(load => Beside(load, steps => steps.Values.Sum())));
-        Row("all, above the limit", found.Select(load => $"{Number(load.Steps.Values.Sum() - load.BareSteps.Values.Sum())} ± {Number(load.Error)}"));
-        Row("the step furthest above its limit", found.Select(load => load.LargestExcess.Step.Name));
-        Row("its excess, in % of all", found.Select(load => Number(load.LargestExcess.Percent)));
-        Row("limit: a bare echo on Kestrel", found.Select(load => Number(load.Echo)));
-        Row("limit: bare syncs", found.Select(load => Number(load.Syncs)));
+        Row("**all**", found.Select(load => Number(load.Total)));
         Row("etcd", found.Select(load => Number(load.Etcd)));
-        Row("**all**, % of etcd's", found.Select(load => load.Etcd is { } etcd ? Beside(load, steps => 100 * steps.Values.Sum() / etcd) : ""));
+        Row("**all**, % of etcd's", found.Select(load => Number(100 * load.Total / load.Etcd)));
         return text.ToString();
 
         void Row(string title, IEnumerable<string> cells) => text.Append("| ").Append(title).Append(" | ").AppendJoin(" | ", cells).AppendLine(" |");
     }
-
-    private static string Beside(LoadProfile load, Func<Dictionary<ServerStep, double>, double> figure) =>
-        $"{Number(figure(load.Steps))} ({Number(figure(load.BareSteps))})";
 
     private static string Number(double? value) => value?.ToString(value < 100 ? "0.0" : "0", CultureInfo.InvariantCulture) ?? "";
 }

@@ -5,12 +5,11 @@ using System.Runtime.InteropServices;
 using Etcd.Bench;
 using Etcd.Bench.Leader;
 using Etcd.Bench.Load;
-using Etcd.Bench.Profile.Bare;
 using Etcd.Bench.Rollback;
 
 if (!OperatingSystem.IsLinux())
 {
-    Console.Error.WriteLine("The bench needs Linux: it stands on epoll and /proc.");
+    Console.Error.WriteLine("The bench needs Linux: it uses epoll and /proc.");
     return 1;
 }
 
@@ -23,7 +22,6 @@ var root = new RootCommand("Measures the server, the client and the consensus co
     LightCommand.Create(),
     LimitsCommand.Create(),
     ProfileCommand.Create(),
-    BareCommand.Create(),
     FailoverCommand.Create(),
     FaultsCommand.Create(),
     LeaderCommand.Create(),

@@ -77,7 +77,7 @@ internal static class RaftCommand
         $"""
         # The consensus core alone
 
-        Written by `dotnet run -c Release --project tools/bench -- raft --markdown tools/bench/RESULTS-raft.md`. Medians of {passes} passes of {seconds} s on
+        Written by `dotnet run -c Release --project tools/bench -- raft`. Medians of {passes} passes of {seconds} s on
         {Machine()}; .NET {Environment.Version}. One thread runs all members; every batch goes from its proposal through append, answers and commit until all
         have applied it, on all members together. Values of {ValueBytes} bytes, made before: what is allocated is the core's. No disk, no network.
 

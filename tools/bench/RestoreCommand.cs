@@ -70,7 +70,7 @@ internal static class RestoreCommand
         string all = string.Join("\n\n", tables);
         Console.WriteLine(all);
         bool whole = !typed.HasAny(Keys, Parts, Etcdctl, ServerOptions.Server);
-        if ((typed.GetValue(Markdown) ?? (whole ? Path.Combine(Repository.Root, "tools", "bench", "RESULTS-restore.md") : null)) is { } path)
+        if ((typed.GetValue(Markdown) ?? (whole ? ResultsFile.Default("RESULTS-restore.md") : null)) is { } path)
         {
             ResultsFile.Write(path, "restore", RestoreReport.Render(typed.Command(), keys, machine, all), Title);
             Console.WriteLine($"Written: {path}");

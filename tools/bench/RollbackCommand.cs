@@ -37,7 +37,7 @@ internal static class RollbackCommand
         Directory.Delete(folder, recursive: true);
         Console.WriteLine(table);
         bool whole = !typed.HasAny(Keys, ServerOptions.Server);
-        if ((typed.GetValue(Markdown) ?? (whole ? Path.Combine(Repository.Root, "tools", "bench", "RESULTS-rollback.md") : null)) is { } path)
+        if ((typed.GetValue(Markdown) ?? (whole ? ResultsFile.Default("RESULTS-rollback.md") : null)) is { } path)
         {
             ResultsFile.Write(path, "rollback", Render(typed, machine, table), Title);
             Console.WriteLine($"Written: {path}");

@@ -104,7 +104,7 @@ internal static class SdkCommand
             ValueBytes = typed.GetValue(ValueSize),
             ServerPath = typed.GetValue(ServerOptions.Server)?.FullName,
             WorkFolder = ServerOptions.WorkFolderOf(typed),
-            MarkdownPath = typed.GetValue(Markdown) ?? (whole ? Path.Combine(Repository.Root, "tools", "bench", "RESULTS-sdk.md") : null),
+            MarkdownPath = typed.GetValue(Markdown) ?? (whole ? ResultsFile.Default("RESULTS-sdk.md") : null),
             Command = typed.Command(),
         };
     }

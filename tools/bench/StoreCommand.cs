@@ -69,7 +69,7 @@ internal static class StoreCommand
             RunOurs = !typed.GetValue(ServerOptions.EtcdOnly),
             ServerPath = typed.GetValue(ServerOptions.Server)?.FullName,
             WorkFolder = ServerOptions.WorkFolderOf(typed),
-            MarkdownPath = typed.GetValue(Markdown) ?? (whole ? Path.Combine(Repository.Root, "tools", "bench", "RESULTS-store.md") : null),
+            MarkdownPath = typed.GetValue(Markdown) ?? (whole ? ResultsFile.Default("RESULTS-store.md") : null),
             Command = typed.Command(),
         };
     }

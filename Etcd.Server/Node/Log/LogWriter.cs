@@ -9,6 +9,7 @@ namespace Etcd.Server.Node.Log;
 /// <summary>
 /// Writes the log, and the files of received snapshots. The log thread blocks in the log store's sync. The jobs that the
 /// owner queues meanwhile form the next group (group commit).
+/// <para>There is no delay to let a group grow. Waiting 0.3 ms saves about 12% CPU at medium load, but adds latency.</para>
 /// </summary>
 internal sealed class LogWriter(SharedParts shared, RaftOwner owner)
 {

@@ -8,6 +8,7 @@ namespace Etcd.Server.Peers.Http;
 /// wakes three: the one that polls all sockets, and two of the pool.
 /// <para>.NET polls a socket for good after its first asynchronous operation. So the few operations that open the stream block too, each on a thread of
 /// its own. Cancelling an operation closes the connection.</para>
+/// <para>Forcing delayed TCP acknowledgements would save up to 5% CPU under light load, but could stall a sender for 40 ms.</para>
 /// </summary>
 /// <param name="socket">Connected by a blocking call.</param>
 internal sealed class BlockingConnection(Socket socket) : NetworkStream(socket, ownsSocket: true)

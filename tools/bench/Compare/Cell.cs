@@ -22,11 +22,8 @@ internal sealed record Cell(WorkloadKind Workload, int Clients, bool FixedLoad)
     /// </summary>
     public int Turns(TimeSpan duration) => Clients == 1 ? Math.Max(1, (int)duration.TotalSeconds) : 1;
 
-    /// <summary>Whether it measures what a call costs when little is asked. A bare server then runs it too, as the limit.</summary>
-    public bool IsSmallLoad => FixedLoad || (Workload == WorkloadKind.Put && Clients == 1);
-
     /// <summary>How often each side is measured in a pass. The cost of small loads varies most from one measurement to the next.</summary>
-    public int Rounds => IsSmallLoad ? SmallLoadRounds : 1;
+    public int Rounds => FixedLoad || (Workload == WorkloadKind.Put && Clients == 1) ? SmallLoadRounds : 1;
 
     public string Name
     {

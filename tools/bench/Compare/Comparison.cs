@@ -1,6 +1,5 @@
 using System.Globalization;
 using Etcd.Bench.Load;
-using Etcd.Bench.Profile.Bare;
 
 namespace Etcd.Bench.Compare;
 
@@ -10,10 +9,7 @@ namespace Etcd.Bench.Compare;
 /// </summary>
 /// <param name="options">What is measured.</param>
 /// <param name="sides">The servers.</param>
-/// <param name="bare">
-/// The side of a <see cref="BareServer"/>, with the settings of that executable if .NET runs it; null for none. It runs the small loads only, as their limit.
-/// </param>
-internal sealed class Comparison(CompareOptions options, IReadOnlyList<Side> sides, Side? bare)
+internal sealed class Comparison(CompareOptions options, IReadOnlyList<Side> sides)
 {
     private const int WarmUpClients = 100;
     private const int MaximumClients = 1000;
@@ -33,7 +29,6 @@ internal sealed class Comparison(CompareOptions options, IReadOnlyList<Side> sid
     private void RunPass(int pass, CancellationToken cancellationToken)
     {
         var servers = new List<RunningServer>();
-        using BareServer? limit = bare is null ? null : new BareServer(bare.Executable, options.WorkFolder);
         try
         {
             foreach (Side side in sides)
@@ -41,14 +36,11 @@ internal sealed class Comparison(CompareOptions options, IReadOnlyList<Side> sid
                 var server = RunningServer.StartHealthy(side, options.Members, options.WorkFolder, $"{side.Name}-{pass}", cancellationToken, flags: Flags);
                 servers.Add(server);
                 Console.WriteLine($"pass {pass}, {side.Name} (processes {string.Join(", ", server.ProcessIds)})");
-                TakeTurn(server, () => WarmUp(server.Ports(options.Target), options.Cells, cancellationToken));
+                TakeTurn(server, () => WarmUp(server.Ports(options.Target), cancellationToken));
             }
 
-            if (limit is not null)
-                OfBare(() => WarmUp(limit.Ports, options.Cells.Where(cell => cell.IsSmallLoad), cancellationToken));
-
             foreach (Cell cell in options.Cells)
-                RunCell(servers, cell.IsSmallLoad ? limit : null, cell, pass, cancellationToken);
+                RunCell(servers, cell, pass, cancellationToken);
         }
         finally
         {
@@ -57,17 +49,17 @@ internal sealed class Comparison(CompareOptions options, IReadOnlyList<Side> sid
     }
 
     // Make all kinds of calls in turn, so that the just-in-time compiler optimizes all of them.
-    private void WarmUp(IReadOnlyList<int> ports, IEnumerable<Cell> cells, CancellationToken cancellationToken)
+    private void WarmUp(IReadOnlyList<int> ports, CancellationToken cancellationToken)
     {
         LoadOptions load = options.Load with { Ports = ports };
         RequireNoErrors(LoadGenerator.Run(load.ForPreload(), [], cancellationToken));
         load = load with { Clients = WarmUpClients, Ramp = TimeSpan.Zero, Duration = WarmUpSlice };
-        WorkloadKind[] kinds = [.. cells.Select(cell => cell.Workload).Distinct()];
+        WorkloadKind[] kinds = [.. options.Cells.Select(cell => cell.Workload).Distinct()];
         for (int slice = 0; slice * WarmUpSlice < options.WarmUp; slice++)
             RequireNoErrors(LoadGenerator.Run(load with { Workload = kinds[slice % kinds.Length] }, [], cancellationToken));
     }
 
-    private void RunCell(List<RunningServer> servers, BareServer? limit, Cell cell, int pass, CancellationToken cancellationToken)
+    private void RunCell(List<RunningServer> servers, Cell cell, int pass, CancellationToken cancellationToken)
     {
         Console.WriteLine($"  {cell.Name}");
         int turns = cell.Turns(options.Load.Duration);
@@ -80,8 +72,6 @@ internal sealed class Comparison(CompareOptions options, IReadOnlyList<Side> sid
         List<Action<int>> measured = [];
         foreach (RunningServer server in servers)
             measured.Add(_ => TakeTurn(server, () => Measure(server.Side, server.Ports(options.Target), server.ProcessIds)));
-        if (limit is not null)
-            measured.Add(_ => OfBare(() => Measure(bare!, limit.Ports, limit.ProcessIds)));
         Turns.Take(allTurns, measured, pass);
 
         void Measure(Side side, IReadOnlyList<int> ports, IReadOnlyList<int> processIds)
@@ -103,25 +93,22 @@ internal sealed class Comparison(CompareOptions options, IReadOnlyList<Side> sid
     }
 
     /// <summary>Runs a step that calls the server. Adds the end of the server's log to a failure.</summary>
-    private void TakeTurn(RunningServer server, Action step) =>
-        Explained(options.PausesWaitingSide ? () => server.RunOnlyFor(step) : step, failure => server.Explain($"{server.Side.Name}: {failure}"));
-
-    /// <summary>Names the side in a failure of the step. The bare server has no log.</summary>
-    private static void OfBare(Action step) => Explained(step, failure => new LoadFailedException($"{Side.Bare}: {failure}"));
-
-    private static void Explained(Action step, Func<string, LoadFailedException> explain)
+    private void TakeTurn(RunningServer server, Action step)
     {
         try
         {
-            step();
+            if (options.PausesWaitingSide)
+                server.RunOnlyFor(step);
+            else
+                step();
         }
         catch (LoadFailedException exception)
         {
-            throw explain(exception.Message);
+            throw server.Explain($"{server.Side.Name}: {exception.Message}");
         }
         catch (IOException)
         {
-            throw explain("the process is gone");
+            throw server.Explain($"{server.Side.Name}: the process is gone");
         }
     }
 

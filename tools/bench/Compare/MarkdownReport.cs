@@ -49,11 +49,7 @@ internal static class MarkdownReport
             text.AppendLine(CultureInfo.InvariantCulture, $"- A side is {options.Members} processes that reach each other and their clients over loopback; its CPU and RSS are their sum. {(options.Target == LoadTarget.Leader ? "Clients call the leader." : "Connections go to all members by turns, the first to the leader.")}");
         text.AppendLine("- CPU is user and system time of the process during the measured time, divided by the calls. RSS is read at the end of the workload; a server that did more puts by then holds more revisions.");
         foreach (Side side in report.Sides)
-        {
-            text.Append("- ").Append(side.Name).Append(": ").AppendLine(side.Name == Side.Bare
-                ? "the limit of lone puts and fixed loads, as in the profile: Kestrel, the gRPC library, a synced file and a hash table, run by .NET. No checks, metrics, raft or history."
-                : $"`{Path.GetFileName(side.Executable)}` {side.Version}");
-        }
+            text.AppendLine(CultureInfo.InvariantCulture, $"- {side.Name}: `{Path.GetFileName(side.Executable)}` {side.Version}");
 
         text.AppendLine();
     }

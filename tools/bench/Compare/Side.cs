@@ -7,9 +7,6 @@ internal sealed record Side(string Name, string Executable)
 {
     public const string Ours = "ours";
 
-    /// <summary>The name of the side that shows the limit of lone puts and fixed loads (<see cref="Profile.Bare.BareServer"/>).</summary>
-    public const string Bare = "bare";
-
     /// <summary>The version that a report names: with the commit if it is our server, which itself only tells the version of the API.</summary>
     public string Version
     {

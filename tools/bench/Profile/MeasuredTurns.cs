@@ -16,15 +16,4 @@ internal sealed class MeasuredTurns
 
     /// <summary>Adds a turn. It has no calls if the server stalled.</summary>
     public void Add((double Microseconds, double Calls) turn) => _turns.Add(turn);
-
-    /// <summary>The standard error of the difference to another server's <see cref="PerCall"/>. What slows both in a turn cancels out.</summary>
-    public double ErrorBeside(MeasuredTurns other) =>
-        Math.Sqrt(Deviations().Zip(other.Deviations(), (a, b) => Math.Pow(a - b, 2)).Sum() / (Count - 1) / Count);
-
-    // The residuals of a ratio estimator, for each call of an average turn.
-    private IEnumerable<double> Deviations()
-    {
-        (double perCall, double callsPerTurn) = (PerCall, Calls / Count);
-        return _turns.Select(turn => (turn.Microseconds - (perCall * turn.Calls)) / callsPerTurn);
-    }
 }

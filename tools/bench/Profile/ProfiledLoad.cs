@@ -1,7 +1,6 @@
 using System.Globalization;
 using Etcd.Bench.Compare;
 using Etcd.Bench.Load;
-using Etcd.Bench.Profile.Bare;
 
 namespace Etcd.Bench.Profile;
 
@@ -28,8 +27,7 @@ internal sealed record ProfiledLoad(string Title, int Members, WorkloadKind Work
     /// <summary>The measured time of a turn. It holds a whole number of heartbeats, and begins and ends between two calls at 50 a second.</summary>
     public static readonly TimeSpan TurnLength = TimeSpan.FromMilliseconds(300);
 
-    // With more clients, several puts share a sync.
-    private const int FewClients = 10;
+    private const int WarmUpClients = 10;
 
     // By then, the compiler has done most of its work.
     private static readonly TimeSpan s_warmUp = TimeSpan.FromSeconds(15);
@@ -41,13 +39,12 @@ internal sealed record ProfiledLoad(string Title, int Members, WorkloadKind Work
 
     /// <summary>
     /// All servers get the same keys, and those on .NET time to compile. Measures them in turns.
-    /// Only then are stacks sampled, again in turns, because that changes how many calls share a wake-up.
+    /// Only then are stacks sampled, because that changes how many calls share a wake-up.
     /// </summary>
-    public LoadProfile Run(Side ours, Side? etcd, BareServer echo, TimeSpan duration, string folder, CancellationToken stop)
+    public LoadProfile Run(Side ours, Side? etcd, TimeSpan duration, string folder, CancellationToken stop)
     {
         using var server = RunningServer.StartHealthy(ours, Members, folder, ours.Name, stop);
         using RunningServer? original = etcd is null ? null : RunningServer.StartHealthy(etcd, Members, folder, etcd.Name, stop);
-        using var bare = new BareServer(ours.Executable, folder, isCluster: Members > 1);
         var load = new LoadOptions
         {
             Host = "127.0.0.1",
@@ -64,46 +61,22 @@ internal sealed record ProfiledLoad(string Title, int Members, WorkloadKind Work
                 load = load with { Rate = Math.Round(Drive(ofEtcd with { Rate = 0, Duration = duration }, [], stop).CallsPerSecond / 2) };
         }
 
-        double warmRate = Prepare(load, stop);
-        LoadOptions ofBare = load with { Ports = bare.Ports };
-        Prepare(ofBare, stop);
-
-        // A lone client would call the echo so often that its threads never sleep.
-        LoadOptions ofEcho = load with { Ports = echo.Ports, Rate = Clients == 1 ? warmRate : load.Rate };
-        MeasuredTurns all = new(), bares = new(), echoed = new(), originals = new();
-        List<Action<int>> measured =
-        [
-            turn => all.Add(Measure(load, turn, server.ProcessIds, stop)),
-            turn => bares.Add(Measure(ofBare, turn, bare.ProcessIds, stop)),
-        ];
-        if (!IsIdle)
-            measured.Add(turn => echoed.Add(Measure(ofEcho, turn, echo.ProcessIds, stop)));
+        Prepare(load, stop);
+        MeasuredTurns all = new(), originals = new();
+        List<Action<int>> measured = [turn => all.Add(Measure(load, turn, server.ProcessIds, stop))];
         if (original is not null)
             measured.Add(turn => originals.Add(Measure(load with { Ports = original.Ports(LoadTarget.All) }, turn, original.ProcessIds, stop)));
         Turns.Take((int)Math.Ceiling(duration / TurnLength), measured);
 
-        double? syncs = IsIdle || Clients > FewClients ? null : Members * BareSync.Microseconds(folder, TimeSpan.FromSeconds(Rate > 0 ? 1 / Rate : 0));
-        using StackSampler stacks = new(server.ProcessIds, folder), bareStacks = new(bare.ProcessIds, folder);
-        Turns.Take(
-            all.Count,
-            [
-                turn => Measure(load with { OnMeasuring = stacks.Switch }, all.Count + turn, server.ProcessIds, stop),
-                turn => Measure(ofBare with { OnMeasuring = bareStacks.Switch }, all.Count + turn, bare.ProcessIds, stop),
-            ]);
+        using var stacks = new StackSampler(server.ProcessIds, folder);
+        for (int turn = 0; turn < all.Count; turn++)
+            _ = Measure(load with { OnMeasuring = stacks.Switch }, all.Count + turn, server.ProcessIds, stop);
 
         return new LoadProfile(
             RunsAtHalfOfEtcdsMaximum ? string.Create(CultureInfo.InvariantCulture, $"{Title}, {load.Rate:N0} a second") : Title,
             Divide(all, stacks.Stop(stop)),
-            Divide(bares, bareStacks.Stop(stop)),
-            all.ErrorBeside(bares),
-            IsIdle ? null : echoed.PerCall,
-            syncs,
             original is null ? null : originals.PerCall);
     }
-
-    /// <summary>Lets .NET compile what the echo runs.</summary>
-    public static void WarmUp(BareServer echo, CancellationToken stop) =>
-        LoadGenerator.Run(new LoadOptions { Host = "127.0.0.1", Ports = echo.Ports, Duration = s_warmUp }, [], stop);
 
     /// <summary>Divides what was measured among the steps, by their samples.</summary>
     private static Dictionary<ServerStep, double> Divide(MeasuredTurns measured, Dictionary<ServerStep, int> samples)
@@ -113,11 +86,10 @@ internal sealed record ProfiledLoad(string Title, int Members, WorkloadKind Work
     }
 
     /// <summary>Puts the keys and warms the server up.</summary>
-    /// <returns>The calls per second while it did the latter.</returns>
-    private double Prepare(LoadOptions load, CancellationToken stop)
+    private void Prepare(LoadOptions load, CancellationToken stop)
     {
         _ = Drive(load.ForPreload(), [], stop);
-        return Drive((Members > 1 ? load with { Clients = FewClients, Rate = 500 } : load) with { Duration = s_warmUp }, [], stop).CallsPerSecond;
+        _ = Drive((Members > 1 ? load with { Clients = WarmUpClients, Rate = 500 } : load) with { Duration = s_warmUp }, [], stop);
     }
 
     /// <summary>Measures a turn. For an idle cluster, seconds stand for calls.</summary>

@@ -3,13 +3,11 @@ namespace Etcd.Bench.Profile;
 /// <summary>The steps of a request, and where the profiler finds them: by the names of types and of system calls.</summary>
 internal sealed record ServerStep(string Name, params string[] Frames)
 {
-    private const string Bare = "Etcd.Bench.Profile.Bare.";
-
     // The kernel's side of write(2). A request uses it only for wake-ups, whose methods are often inlined into other steps.
     private const string WakeCall = "ksys_write";
 
-    public static readonly ServerStep Log = new("write and sync the log", "Etcd.Server.Wal", "Etcd.Server.Node.Log", Bare + "BareLog", "fdatasync");
-    public static readonly ServerStep Store = new("the store: index, records, checkpoints", "Etcd.Server.Storage", Bare + "BareStore");
+    public static readonly ServerStep Log = new("write and sync the log", "Etcd.Server.Wal", "Etcd.Server.Node.Log", "fdatasync");
+    public static readonly ServerStep Store = new("the store: index, records, checkpoints", "Etcd.Server.Storage");
     public static readonly ServerStep Compiler = new("compile code (ends some minutes after a start)");
     public static readonly ServerStep Rest = new("the rest of .NET, and stacks without names");
 
@@ -20,9 +18,9 @@ internal sealed record ServerStep(string Name, params string[] Frames)
         new("HTTP/2", "Microsoft.AspNetCore", "System.Net.Http", "Etcd.Server.Hosting.SocketThread"),
         new("the gRPC library", "Grpc"),
         new("count the call for metrics", "Etcd.Server.Api.Metrics"),
-        new("read the request, check it, write the answer", "Etcd.Server.Api", "Etcd.Server.Auth", "Etcd.Protocol", Bare + "BareKv"),
-        new("raft, and the calls that wait for it", "Etcd.Server.Raft", "Etcd.Server.Node", Bare + "BarePut", Bare + "BareMember", Bare + "Cluster"),
-        new("messages of the members", "Etcd.Server.Peers", Bare + "Cluster.BareLink"),
+        new("read the request, check it, write the answer", "Etcd.Server.Api", "Etcd.Server.Auth", "Etcd.Protocol"),
+        new("raft, and the calls that wait for it", "Etcd.Server.Raft", "Etcd.Server.Node"),
+        new("messages of the members", "Etcd.Server.Peers"),
         Log,
         new("apply the entry", "Etcd.Server.Apply", "Etcd.Server.Commands", "Etcd.Server.Lease", "Etcd.Server.Node.Apply"),
         Store,
