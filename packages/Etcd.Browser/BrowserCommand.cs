@@ -15,29 +15,29 @@ internal sealed class BrowserCommand : RootCommand
 
     private readonly Option<string[]> _endpoints = new("--endpoints")
     {
-        Description = $"addresses of members, comma-separated (default {DefaultEndpoint}, or the connection string in {ConnectionVariable})",
+        Description = $"comma-separated endpoints (default {DefaultEndpoint}, or the connection string in {ConnectionVariable})",
         AllowMultipleArgumentsPerToken = true,
     };
 
-    private readonly Option<string?> _user = new("--user") { Description = "name:password; everybody who opens the page then acts as this user. Without it, people sign in as themselves" };
-    private readonly Option<string?> _caFile = new("--cacert") { Description = "file with the authorities that the members' certificates must come from" };
-    private readonly Option<string?> _certFile = new("--cert") { Description = "file with the client's certificate" };
-    private readonly Option<string?> _keyFile = new("--key") { Description = "file with the private key of the client's certificate" };
+    private readonly Option<string?> _user = new("--user") { Description = "name:password to use for all visitors; by default, each visitor signs in" };
+    private readonly Option<string?> _caFile = new("--cacert") { Description = "CA bundle for verifying server certificates" };
+    private readonly Option<string?> _certFile = new("--cert") { Description = "client certificate file" };
+    private readonly Option<string?> _keyFile = new("--key") { Description = "client private key file" };
     private readonly Option<Uri> _listen = new("--listen")
     {
-        Description = "where the page is, such as http://0.0.0.0:8379 for other machines too",
+        Description = "URL to listen on; use http://0.0.0.0:8379 to allow remote access",
         DefaultValueFactory = _ => new Uri(BrowserOptions.DefaultListen),
         CustomParser = ReadListen,
     };
 
     private readonly Option<string[]> _names = new("--host-name")
     {
-        Description = "further names by which browsers may ask for the page; addresses, localhost and this machine's name are allowed",
+        Description = "additional allowed host names; IP addresses, localhost and this machine's name are always allowed",
         AllowMultipleArgumentsPerToken = true,
     };
 
     public BrowserCommand()
-        : base("Shows the content of an etcd store as a web page.")
+        : base("A web UI for browsing and editing an etcd store.")
     {
         Add(_endpoints);
         Add(_user);

@@ -18,10 +18,10 @@ namespace Etcd.Ctl;
 internal sealed class EtcdctlCommand : ProgramCommand
 {
     public EtcdctlCommand()
-        : base("etcdctl", "The command line client of etcd.")
+        : base("etcdctl", "A command-line client for etcd.")
     {
         Groups = CommandGroups.All;
-        HelpEnd = "Use \"etcdctl options\" for the flags that every command takes.";
+        HelpEnd = "Use \"etcdctl options\" to list the global flags.";
         ListsOwnFlags = false;
         VariablePrefix = "ETCDCTL";
         // Tutorials for etcd 3.3 and older set the first one; the others are arguments of watch.

@@ -18,13 +18,13 @@ namespace Etcd.Utl;
 internal sealed class UtlCommand : ProgramCommand
 {
     private readonly Flag<TimeSpan> _timeout =
-        Flag.Duration("timeout", "longest wait for files that a running member uses; 0 waits until it has ended", TimeSpan.FromSeconds(10));
+        Flag.Duration("timeout", "how long to wait for a running member's file locks (0 for no limit)", TimeSpan.FromSeconds(10));
 
     private readonly Flag<string> _writeOut =
-        Flag.Text("write-out", "format of the output (fields, json, protobuf, simple, table)", "simple", 'w', "fields", "json", "protobuf", "simple", "table");
+        Flag.Text("write-out", "output format (fields, json, protobuf, simple, table)", "simple", 'w', "fields", "json", "protobuf", "simple", "table");
 
     public UtlCommand()
-        : base("etcdutl", "Works on the files of etcd members that are stopped.")
+        : base("etcdutl", "Offline tools for etcd data directories, snapshots and archives.")
     {
         HelpsByUsage = true;
         RepeatsErrors = true;
@@ -37,12 +37,12 @@ internal sealed class UtlCommand : ProgramCommand
         ConsoleCommand[] all =
         [
             new CommandFamily(
-                "archive <subcommand>", "Restores a cluster to any second from its archive", null, new ArchiveListCommand(), new ArchiveRestoreCommand(), new ArchiveVerifyCommand()),
+                "archive <subcommand>", "Lists, verifies and restores continuous backups", null, new ArchiveListCommand(), new ArchiveRestoreCommand(), new ArchiveVerifyCommand()),
             new DefragCommand(),
             new HashKvCommand(),
             new MigrateCommand(),
             new CommandFamily(
-                "snapshot <subcommand>", "Works on snapshots of members", null, new SnapshotRestoreCommand(), new SnapshotSaveCommand(), new SnapshotStatusCommand()),
+                "snapshot <subcommand>", "Manages snapshots", null, new SnapshotRestoreCommand(), new SnapshotSaveCommand(), new SnapshotStatusCommand()),
             new VerifyCommand(),
             new VersionCommand(Name),
             new CompletionCommand(Name),

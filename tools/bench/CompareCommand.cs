@@ -11,37 +11,37 @@ internal static class CompareCommand
     private const string Fixed = "-fixed";
 
     private static readonly Option<string[]> Workloads = Values.Names(
-        "--workloads", $"what is measured; the {Fixed} ones offer half of the most that etcd did", [
+        "--workloads", $"workloads to run; the {Fixed} ones run at half of etcd's maximum throughput", [
             .. new[] { WorkloadKind.Put, WorkloadKind.Range }.Select(Values.NameOf),
             .. new[] { WorkloadKind.Put, WorkloadKind.Range }.Select(kind => Values.NameOf(kind) + Fixed),
             .. Enum.GetValues<WorkloadKind>().Except([WorkloadKind.Put, WorkloadKind.Range]).Select(Values.NameOf)]);
 
-    private static readonly Option<int[]> Clients = Values.Counts("--clients", "clients of the workloads without a fixed load", 1, 100, 1000);
-    private static readonly Option<int> Passes = Values.Whole("--passes", "passes, of which the report has the medians", 3);
-    private static readonly Option<int> Rounds = Values.Whole("--rounds", "how often a pass repeats each workload", 1, 1, 1000);
+    private static readonly Option<int[]> Clients = Values.Counts("--clients", "client counts for closed-loop workloads", 1, 100, 1000);
+    private static readonly Option<int> Passes = Values.Whole("--passes", "number of passes; the report shows medians", 3);
+    private static readonly Option<int> Rounds = Values.Whole("--rounds", "repetitions of each workload per pass", 1, 1, 1000);
 
     private static readonly Option<FileInfo> Baseline =
-        new Option<FileInfo>("--baseline") { Description = "another version of our server in place of etcd", HelpName = "PATH" }.AcceptExistingOnly();
+        new Option<FileInfo>("--baseline") { Description = "compare with this build of the server instead of etcd", HelpName = "PATH" }.AcceptExistingOnly();
 
     private static readonly Option<double> WarmUp = Values.Number(
-        "--warm-up", $"seconds before the first workload, in which all kinds of calls are made in turn [default: {RunningServer.WarmUpSeconds} for each member]", null, 0);
+        "--warm-up", $"warm-up time in seconds [default: {RunningServer.WarmUpSeconds} per member]", null, 0);
 
     private static readonly Option<int> Members = ServerOptions.Members(1, 1, 3, 5);
-    private static readonly Option<LoadTarget> Target = Values.Choice("--target", "whom clients of a cluster call", LoadTarget.All);
-    private static readonly Option<double> PutRate = Values.Number("--put-rate", "the load of put-fixed, rather than half of etcd's maximum", null, 1);
-    private static readonly Option<double> RangeRate = Values.Number("--range-rate", "the load of range-fixed", null, 1);
-    private static readonly Option<string> Json = new("--json") { Description = "also write every figure of every pass", HelpName = "FILE" };
+    private static readonly Option<LoadTarget> Target = Values.Choice("--target", "which members receive the requests", LoadTarget.All);
+    private static readonly Option<double> PutRate = Values.Number("--put-rate", "requests per second for put-fixed; defaults to half of etcd's maximum", null, 1);
+    private static readonly Option<double> RangeRate = Values.Number("--range-rate", "requests per second for range-fixed", null, 1);
+    private static readonly Option<string> Json = new("--json") { Description = "also save the results of every pass as JSON", HelpName = "FILE" };
 
     private static readonly Option<string> Markdown =
-        CommandOptions.Markdown("by default a section of tools/bench/RESULTS.md, or RESULTS-cluster.md for several members, if nothing is narrowed");
+        CommandOptions.Markdown("a full run defaults to artifacts/bench/RESULTS.md, or RESULTS-cluster.md for a cluster");
 
     public static Command Create()
     {
         var command = new Command(
             "compare",
-            "Measures the real etcd and our server in turn: a fresh server each, all running at once, same flags, fsync on. "
-            + "For a single member, the native executable is measured too and the command light follows, unless this one is narrowed. "
-            + "The real one is taken from $ETCD_REFERENCE or ~/.cache/etcd-reference; .ci/get-etcd brings it.")
+            "Compares this server with etcd, alternating between fresh instances with the same flags and fsync on. "
+            + "A full single-member run also measures the native build and runs the light command. "
+            + "Looks for etcd in $ETCD_REFERENCE or ~/.cache/etcd-reference; install it with .ci/get-etcd.")
         {
             Workloads, Clients, Passes, Rounds, Baseline, WarmUp, Members, Target, PutRate, RangeRate, Json, Markdown,
         };

@@ -10,15 +10,15 @@ namespace Etcd.Bench;
 /// <summary>The command <c>failover</c>: measures how long a cluster has no leader after a kill.</summary>
 internal static class FailoverCommand
 {
-    private static readonly Option<int> Kills = Values.Whole("--kills", "how often the leader is killed", 50);
+    private static readonly Option<int> Kills = Values.Whole("--kills", "number of leader kills", 50);
     private static readonly Option<int> Members = ServerOptions.Members(3, 3, 5);
-    private static readonly Option<double> RoundTrip = Values.Number("--round-trip", "milliseconds between the members, there and back", 0, 0);
-    private static readonly Option<string> Markdown = CommandOptions.Markdown("by default a section of tools/bench/RESULTS-cluster.md if nothing is narrowed");
+    private static readonly Option<double> RoundTrip = Values.Number("--round-trip", "round-trip time between members, in milliseconds", 0, 0);
+    private static readonly Option<string> Markdown = CommandOptions.Markdown("a full run defaults to artifacts/bench/RESULTS-cluster.md");
 
     public static Command Create()
     {
         var command = new Command(
-            "failover", "Measures puts, then kills the leader of a cluster again and again, and measures the time to the next acknowledged put.")
+            "failover", "Measures puts, then repeatedly kills the leader and measures the write outage.")
         {
             Kills, Members, RoundTrip, Markdown,
         };

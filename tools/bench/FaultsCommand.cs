@@ -22,7 +22,7 @@ internal static class FaultsCommand
     private static readonly Option<int> Kills = Values.Whole("--kills", "with --application: leader kills; twice as many transfers follow", 9);
     private static readonly Option<int> PauseSeconds = Values.Whole("--pause-seconds", "with --application: how long the leader hangs", 40);
     private static readonly Option<string> Markdown =
-        CommandOptions.Markdown("by default RESULTS-faults.md or RESULTS-application.md in tools/bench if nothing is narrowed");
+        CommandOptions.Markdown("a full run defaults to RESULTS-faults.md or RESULTS-application.md in artifacts/bench");
 
     public static Command Create()
     {

@@ -13,14 +13,14 @@ internal static class LeaderCommand
 {
     private const string Title = "# Leader services after a crash and during an outage\n";
 
-    private static readonly Option<int> Kills = Values.Whole("--kills", "how often the leading application is killed", 10, 0);
-    private static readonly Option<int> Outages = Values.Whole("--outages", "how often the member is killed", 10, 0);
+    private static readonly Option<int> Kills = Values.Whole("--kills", "number of times to kill the leading application", 10, 0);
+    private static readonly Option<int> Outages = Values.Whole("--outages", "number of times to kill the member", 10, 0);
     private static readonly Option<int> TimeToLive = Values.Whole("--time-to-live", "the election's TimeToLive in seconds; 0 for the package's default", 0, 0);
-    private static readonly Option<string> Markdown = CommandOptions.Markdown("by default tools/bench/RESULTS-leader.md if nothing is narrowed");
+    private static readonly Option<string> Markdown = CommandOptions.Markdown("a full run defaults to artifacts/bench/RESULTS-leader.md");
 
     public static Command Create()
     {
-        var command = new Command("leader", "Kills applications that have a leader service, and their etcd, and measures when the service runs again.")
+        var command = new Command("leader", "Measures how a leader service recovers from application crashes and etcd outages.")
         {
             Kills, Outages, TimeToLive, Markdown,
         };

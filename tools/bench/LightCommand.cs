@@ -8,13 +8,13 @@ namespace Etcd.Bench;
 /// <summary>The command <c>light</c>: measures starts, memory, and the processor time of a cluster that has little to do.</summary>
 internal static class LightCommand
 {
-    private static readonly Option<int> Starts = Values.Whole("--starts", "starts of a single member", 7, 1, 99);
-    private static readonly Option<double> Seconds = Values.Number("--seconds", "measured time of each load", 40, 1);
-    private static readonly Option<string> Markdown = CommandOptions.Markdown("by default a section of tools/bench/RESULTS.md if nothing is narrowed");
+    private static readonly Option<int> Starts = Values.Whole("--starts", "number of startups to measure", 7, 1, 99);
+    private static readonly Option<double> Seconds = Values.Number("--seconds", "duration of each workload", 40, 1);
+    private static readonly Option<string> Markdown = CommandOptions.Markdown("a full run defaults to artifacts/bench/RESULTS.md");
 
     public static Command Create()
     {
-        var command = new Command("light", "Measures what the real etcd, our server and its native build cost when little is asked of them.")
+        var command = new Command("light", "Compares startup, memory and light-load CPU usage of etcd and both builds of this server.")
         {
             Starts, Seconds, Markdown,
         };

@@ -23,18 +23,18 @@ internal static class LimitsCommand
     private static readonly TimeSpan QuietLook = TimeSpan.FromMilliseconds(100);
 
     private static readonly Option<string[]> Measures =
-        Values.Names("--measures", "what there is ten times of, and what is refused", [.. Limit.All.Select(limit => limit.Name), RefusalsName]);
+        Values.Names("--measures", "measurements to run", [.. Limit.All.Select(limit => limit.Name), RefusalsName]);
 
-    private static readonly Option<int> Passes = Values.Whole("--passes", "passes, of which the report has the medians", 3);
-    private static readonly Option<int> Divisor = Values.Whole("--divisor", "divides all numbers of items, for a short try", 1, 1, 1000);
-    private static readonly Option<string> Markdown = CommandOptions.Markdown("by default tools/bench/RESULTS-limits.md if nothing is narrowed");
+    private static readonly Option<int> Passes = Values.Whole("--passes", "number of passes; the report shows medians", 3);
+    private static readonly Option<int> Divisor = Values.Whole("--divisor", "divide all item counts by this, for a quick run", 1, 1, 1000);
+    private static readonly Option<string> Markdown = CommandOptions.Markdown("a full run defaults to artifacts/bench/RESULTS-limits.md");
 
     public static Command Create()
     {
         var command = new Command(
             "limits",
-            "Measures what each key, watcher, connection, revision, byte of a value and key of a lease costs: with as many as the other results have, and "
-            + "with ten times as many. Connections are measured with the real etcd too; it takes too long for the rest, but can be measured as --server.")
+            "Measures the cost per key, watcher, connection, revision, value byte and leased key, at the usual scale and "
+            + "at ten times that. Only connections are compared with etcd; pass etcd as --server for the rest, which is slow.")
         {
             Measures, Passes, Divisor, Markdown, ServerOptions.OursOnly,
         };

@@ -13,31 +13,31 @@ internal static class LoadCommand
 
     private static readonly Option<(string Host, int Port)> Endpoint = new("--endpoint")
     {
-        Description = "a server that runs, in plain text [default: 127.0.0.1:2379]",
+        Description = "server address, without TLS [default: 127.0.0.1:2379]",
         HelpName = "HOST:PORT",
         CustomParser = ParseEndpoint,
     };
 
     private static readonly Option<WorkloadKind> Workload = Values.Choice(
         "--workload",
-        "what the clients do; range reads one key, linearizable; sdk-put is a retryable put; the others are as in etcd's benchmark",
+        "range is a linearizable read of one key; sdk-put is a retryable put; the others are as in etcd's benchmark",
         WorkloadKind.Put);
-    private static readonly Option<int> Clients = Values.Whole("--clients", "clients with one call at a time each", 100);
+    private static readonly Option<int> Clients = Values.Whole("--clients", "number of clients, each with one request in flight", 100);
 
     private static readonly Option<double> Rate = Values.Number(
         "--rate",
-        "open loop: offer so many calls per second, whatever the server does; latency then counts from when a call was due, and --clients "
-        + "bounds the calls under way",
+        "requests per second in an open loop; latency is measured from when a request was due, and --clients "
+        + "limits concurrency",
         null,
         0);
 
-    private static readonly Option<int> Total = Values.Whole("--total", "stop after so many calls instead of --seconds, without a ramp", null);
+    private static readonly Option<int> Total = Values.Whole("--total", "stop after this many requests instead of --seconds, with no ramp-up", null);
     private static readonly Option<bool> WithPreload = new("--preload") { Description = "first put each key of the key space once" };
-    private static readonly Option<int> Process = Values.Whole("--pid", "also report the CPU time of this process, the server", null);
+    private static readonly Option<int> Process = Values.Whole("--pid", "server process whose CPU time to report", null);
 
     public static Command Create()
     {
-        var command = new Command("load", "Drives a server that already runs.") { Endpoint, Workload, Clients, Rate, Total, WithPreload, Process };
+        var command = new Command("load", "Generates load against a running server.") { Endpoint, Workload, Clients, Rate, Total, WithPreload, Process };
         command.AddLoad();
         command.SetAction((typed, stop) => Task.FromResult(Run(Read(typed), typed.GetValue(Process), typed.GetValue(WithPreload), stop)));
         return command;

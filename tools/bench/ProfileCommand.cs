@@ -10,12 +10,12 @@ namespace Etcd.Bench;
 /// <summary>The command <c>profile</c>: shows on which steps of a request the server spends its processor time.</summary>
 internal static class ProfileCommand
 {
-    private static readonly Option<double> Seconds = Values.Number("--seconds", "measured time of each load", 10, 1);
-    private static readonly Option<string> Markdown = CommandOptions.Markdown("by default tools/bench/RESULTS-profile.md if nothing is narrowed");
+    private static readonly Option<double> Seconds = Values.Number("--seconds", "duration of each workload", 10, 1);
+    private static readonly Option<string> Markdown = CommandOptions.Markdown("a full run defaults to artifacts/bench/RESULTS-profile.md");
 
     public static Command Create()
     {
-        var command = new Command("profile", "Divides our server's processor time among the steps of a request. Needs Linux's perf.")
+        var command = new Command("profile", "Breaks down the server's CPU time by request stage. Requires perf.")
         {
             Seconds, Markdown, ServerOptions.OursOnly,
         };

@@ -16,7 +16,7 @@ if (!OperatingSystem.IsLinux())
 using var stop = new CancellationTokenSource();
 using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, OnStop);
 using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, OnStop);
-var root = new RootCommand("Measures the server, the client and the consensus core; each command writes a table with the machine it was measured on.")
+var root = new RootCommand("Benchmarks for the server, the SDK and the Raft core.")
 {
     CompareCommand.Create(),
     LightCommand.Create(),

@@ -16,13 +16,13 @@ internal static class RaftCommand
 {
     private const int ValueBytes = 256;
 
-    private static readonly Option<int> Passes = Values.Whole("--passes", "passes, of which the report has the medians", 3, 1, 99);
-    private static readonly Option<double> Seconds = Values.Number("--seconds", "measured time of a pass", 3, 0.1);
-    private static readonly Option<string> Markdown = CommandOptions.Markdown("such as tools/bench/RESULTS-raft.md; by default none");
+    private static readonly Option<int> Passes = Values.Whole("--passes", "number of passes; the report shows medians", 3, 1, 99);
+    private static readonly Option<double> Seconds = Values.Number("--seconds", "duration of each pass", 3, 0.1);
+    private static readonly Option<string> Markdown = CommandOptions.Markdown("none by default");
 
     public static Command Create()
     {
-        var command = new Command("raft", "Measures the consensus core alone, one and three members in memory, batches of 1, 10 and 100.")
+        var command = new Command("raft", "Measures the Raft core in memory, with one and three members and batches of 1, 10 and 100.")
         {
             Passes, Seconds, Markdown,
         };

@@ -17,13 +17,13 @@ internal static class RestoreCommand
     private static readonly Option<string[]> Parts = Values.Names("--parts", "what to measure", ArchivePart, FilePart, CostPart);
 
     private static readonly Option<FileInfo> Etcdctl =
-        new Option<FileInfo>("--etcdctl") { Description = "this executable in place of our built etcdctl", HelpName = "PATH" }.AcceptExistingOnly();
+        new Option<FileInfo>("--etcdctl") { Description = "etcdctl executable to use instead of building one", HelpName = "PATH" }.AcceptExistingOnly();
 
-    private static readonly Option<string> Markdown = CommandOptions.Markdown("by default tools/bench/RESULTS-restore.md if nothing is narrowed");
+    private static readonly Option<string> Markdown = CommandOptions.Markdown("a full run defaults to artifacts/bench/RESULTS-restore.md");
 
     public static Command Create()
     {
-        var command = new Command("restore", "Brings a running cluster of three back to an earlier state, and measures the time, how long puts take meanwhile, and what the archive costs.")
+        var command = new Command("restore", "Measures a live restore on three members, its effect on put latency, and the cost of archiving.")
         {
             Keys, Parts, Etcdctl, Markdown,
         };

@@ -11,12 +11,12 @@ internal static class RollbackCommand
 {
     private const string Title = "# Bringing back a deleted store\n";
 
-    private static readonly Option<int> Keys = Values.Whole("--keys-total", "keys that are deleted and brought back", 1_000_000, 1000, 99_999_999);
-    private static readonly Option<string> Markdown = CommandOptions.Markdown("by default tools/bench/RESULTS-rollback.md if nothing is narrowed");
+    private static readonly Option<int> Keys = Values.Whole("--keys-total", "number of keys to delete and recover", 1_000_000, 1000, 99_999_999);
+    private static readonly Option<string> Markdown = CommandOptions.Markdown("a full run defaults to artifacts/bench/RESULTS-rollback.md");
 
     public static Command Create()
     {
-        var command = new Command("rollback", "Deletes all keys of a member, rolls back, and measures time, memory, and how long puts of others take meanwhile.")
+        var command = new Command("rollback", "Deletes all keys, then measures the rollback's duration, memory and effect on put latency.")
         {
             Keys, Markdown,
         };

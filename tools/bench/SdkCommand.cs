@@ -16,16 +16,16 @@ internal static class SdkCommand
     private const double FirstWarmUpSeconds = 5;
     private const double WarmUpSeconds = 0.5;
 
-    private static readonly Option<int[]> Callers = Values.Counts("--callers", "callers at a time, or watches", 1, 100, 1000);
-    private static readonly Option<string[]> Operations = Values.Names("--operations", "what is measured", "put", "get", "past", "watch");
-    private static readonly Option<int> Passes = Values.Whole("--passes", "passes, of which the report has the medians", 7, 1, 99);
-    private static readonly Option<double> Seconds = Values.Number("--seconds", "measured time of a pass", 1, 0.1);
-    private static readonly Option<int> ValueSize = Values.Whole("--value-size", "bytes of a value", 256, SdkRun.ValueBytesMin);
-    private static readonly Option<string> Markdown = CommandOptions.Markdown("by default tools/bench/RESULTS-sdk.md if nothing is narrowed");
+    private static readonly Option<int[]> Callers = Values.Counts("--callers", "numbers of concurrent callers or watches", 1, 100, 1000);
+    private static readonly Option<string[]> Operations = Values.Names("--operations", "operations to measure", "put", "get", "past", "watch");
+    private static readonly Option<int> Passes = Values.Whole("--passes", "number of passes; the report shows medians", 7, 1, 99);
+    private static readonly Option<double> Seconds = Values.Number("--seconds", "duration of each pass", 1, 0.1);
+    private static readonly Option<int> ValueSize = Values.Whole("--value-size", "value size in bytes", 256, SdkRun.ValueBytesMin);
+    private static readonly Option<string> Markdown = CommandOptions.Markdown("a full run defaults to artifacts/bench/RESULTS-sdk.md");
 
     public static Command Create()
     {
-        var command = new Command("sdk", "Measures Etcd.Client beside the generated gRPC client and dotnet-etcd, at our server, in turn.")
+        var command = new Command("sdk", "Compares Etcd.Client with the generated gRPC client and dotnet-etcd.")
         {
             Callers, Operations, Passes, Seconds, ValueSize, Markdown,
         };

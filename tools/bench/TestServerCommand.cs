@@ -14,7 +14,7 @@ namespace Etcd.Bench;
 /// </summary>
 internal static class TestServerCommand
 {
-    private static readonly Option<int> Servers = Values.Whole("--servers", "servers after the first of the process", 20, 1, 1000);
+    private static readonly Option<int> Servers = Values.Whole("--servers", "number of servers to start after the first", 20, 1, 1000);
 
     public static Command Create()
     {

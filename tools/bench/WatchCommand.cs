@@ -11,23 +11,23 @@ namespace Etcd.Bench;
 internal static class WatchCommand
 {
     private static readonly Option<string[]> Measures = Values.Names(
-        "--measures", "what is measured", [.. Enum.GetNames<WatchMeasure>().Select(name => name.ToLowerInvariant())]);
+        "--measures", "measurements to run", [.. Enum.GetNames<WatchMeasure>().Select(name => name.ToLowerInvariant())]);
 
     private static readonly Option<int[]> Watchers = Values.Counts("--watchers", "watchers of one key", 1000, 10_000);
-    private static readonly Option<int> Puts = Values.Whole("--puts", "puts to them, one after the other", 400);
-    private static readonly Option<int> Behind = Values.Whole("--behind", "watchers that begin in the past", 1000);
-    private static readonly Option<int> History = Values.Whole("--history", "how many revisions back", 10_000);
-    private static readonly Option<double> PutRate = Values.Number("--put-rate", "the load beside them, rather than half of etcd's maximum", null, 1);
-    private static readonly Option<int> Passes = Values.Whole("--passes", "passes, of which the report has the medians", 3);
-    private static readonly Option<double> WarmUp = Values.Number("--warm-up", "seconds of puts to 500 watchers before anything counts", 16, 0);
-    private static readonly Option<string> Markdown = CommandOptions.Markdown("by default tools/bench/RESULTS-watch.md if nothing is narrowed");
+    private static readonly Option<int> Puts = Values.Whole("--puts", "number of sequential puts", 400);
+    private static readonly Option<int> Behind = Values.Whole("--behind", "number of watchers that start from a past revision", 1000);
+    private static readonly Option<int> History = Values.Whole("--history", "number of revisions to catch up on", 10_000);
+    private static readonly Option<double> PutRate = Values.Number("--put-rate", "puts per second during catch-up; defaults to half of etcd's maximum", null, 1);
+    private static readonly Option<int> Passes = Values.Whole("--passes", "number of passes; the report shows medians", 3);
+    private static readonly Option<double> WarmUp = Values.Number("--warm-up", "warm-up time in seconds, with 500 watchers", 16, 0);
+    private static readonly Option<string> Markdown = CommandOptions.Markdown("a full run defaults to artifacts/bench/RESULTS-watch.md");
 
     public static Command Create()
     {
         var command = new Command(
             "watch",
-            "Watches beside the real etcd: one put to many watchers, creating watches, and watchers that begin far back while others put "
-            + "at half of the most that etcd can.")
+            "Compares watches with etcd: fan-out, creation, and catch-up during puts "
+            + "at half of etcd's maximum throughput.")
         {
             Measures, Watchers, Puts, Behind, History, PutRate, Passes, WarmUp, Markdown,
         };

@@ -56,13 +56,13 @@ internal static class ServerFlags
                 Exit with 0 if a health endpoint, such as http://127.0.0.1:2379/readyz, reports success.
 
               {program} snapshot restore FILE --data-dir DIR
-                Make a data folder from a snapshot.
+                Create a data directory from a snapshot.
 
               {program} snapshot export FILE --data-dir DIR
                 Save the data of a stopped member to a snapshot.
 
               {program} snapshot --help
-                List the flags of both.
+                List the flags of the snapshot commands.
 
             Flags:
 

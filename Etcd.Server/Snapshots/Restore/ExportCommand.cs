@@ -20,8 +20,8 @@ internal sealed record ExportOptions
 
     public static IReadOnlyList<Flag<ExportOptions>> Flags { get; } =
     [
-        new("data-dir", "", "Data folder of the stopped member.", (o, v) => o with { DataDir = v }),
-        new("wal-dir", "", "Folder of its write-ahead log; inside --data-dir by default.", (o, v) => o with { WalDir = v }),
+        new("data-dir", "", "Data directory of the stopped member.", (o, v) => o with { DataDir = v }),
+        new("wal-dir", "", "WAL directory of the stopped member; inside --data-dir by default.", (o, v) => o with { WalDir = v }),
         new(UncommittedWrites.FlagName, UncommittedWrites.Include, "Whether to include or exclude writes after the log's commit index.",
             (o, v) => o with { IncludesUncommitted = UncommittedWrites.ParseChoice(v) }),
     ];

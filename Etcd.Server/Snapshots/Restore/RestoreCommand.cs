@@ -90,7 +90,7 @@ internal static class RestoreCommand
     private static string Help()
     {
         var help = new StringBuilder($"Usage: {ProgramName.Server} snapshot restore FILE --data-dir DIR [flags]\n\n");
-        help.Append("Creates the data folder for a member of a new cluster from a snapshot of this server or of etcd.\n\n");
+        help.Append("Creates the data directory for a member of a new cluster from a snapshot of this server or of etcd.\n\n");
         Append(help, RestoreOptions.Flags);
         help.Append($"\nUsage: {ProgramName.Server} snapshot export FILE --data-dir DIR [flags]\n\n");
         help.Append("Exports all undamaged data of a stopped member to a snapshot, and lists the damage.\n\n");

@@ -78,19 +78,19 @@ internal sealed record RestoreOptions
 
     public static IReadOnlyList<Flag<RestoreOptions>> Flags { get; } =
     [
-        new("data-dir", "", "Folder to create; NAME.etcd by default.", (o, v) => o with { DataDir = v }),
-        new("wal-dir", "", "Folder of the write-ahead log; inside --data-dir by default.", (o, v) => o with { WalDir = v }),
+        new("data-dir", "", "Data directory to create; NAME.etcd by default.", (o, v) => o with { DataDir = v }),
+        new("wal-dir", "", "WAL directory; inside --data-dir by default.", (o, v) => o with { WalDir = v }),
         new("name", "default", "Name of this member.", (o, v) => o with { Name = v }),
         new("initial-cluster", "default=http://localhost:2380", "Members of the new cluster, as name=url,...", (o, v) => o with { InitialCluster = v }),
         new("initial-cluster-token", "etcd-cluster", "Distinguishes clusters that have the same members.", (o, v) => o with { InitialClusterToken = v }),
         new("initial-advertise-peer-urls", "http://localhost:2380", "URLs at which other members reach this one.",
             (o, v) => o with { InitialAdvertisePeerUrls = v }),
-        new("skip-hash-check", "false", "Accept a file without a hash, such as one copied from a data folder.",
+        new("skip-hash-check", "false", "Accept a file without a hash, such as one copied from a data directory.",
             (o, v) => o with { SkipHashCheck = FlagValues.Bool(v) }, IsBool: true),
         new("initial-memory-map-size", "0", "Accepted for compatibility with etcdutl; has no effect.",
             (o, v) => Checked(o, Number(v))),
         new("bump-revision", "0", "Amount to add to the latest revision; requires --mark-compacted.", (o, v) => o with { BumpRevision = Number(v) }),
-        new("mark-compacted", "false", "Mark all revisions before the raised one as compacted, so that watchers notice.",
+        new("mark-compacted", "false", "Mark all revisions before the bumped one as compacted, so that watchers notice.",
             (o, v) => o with { MarkCompacted = FlagValues.Bool(v) }, IsBool: true),
     ];
 

@@ -5,7 +5,7 @@ namespace Etcd.CommandLine.Commands;
 
 /// <summary><c>help [command]</c>: the same as the command with <c>--help</c>.</summary>
 /// <param name="group">Where the list of commands has it.</param>
-public sealed class HelpCommand(CommandGroup? group = null) : ConsoleCommand("help [command]", "Shows what a command does and which flags it has", group)
+public sealed class HelpCommand(CommandGroup? group = null) : ConsoleCommand("help [command]", "Shows help for a command", group)
 {
     /// <inheritdoc/>
     public override Task RunAsync(Invocation call, CancellationToken cancellation)

@@ -4,7 +4,7 @@ namespace Etcd.CommandLine.Commands;
 
 /// <summary><c>options</c>: lists the flags that all commands take, where their own help leaves them out.</summary>
 /// <param name="group">Where the list of commands has it.</param>
-public sealed class OptionsCommand(CommandGroup? group = null) : ConsoleCommand("options", "Lists the flags that every command takes", group)
+public sealed class OptionsCommand(CommandGroup? group = null) : ConsoleCommand("options", "Lists the global flags", group)
 {
     /// <inheritdoc/>
     public override Task RunAsync(Invocation call, CancellationToken cancellation)

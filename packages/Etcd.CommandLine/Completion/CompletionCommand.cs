@@ -8,7 +8,7 @@ namespace Etcd.CommandLine.Completion;
 /// <param name="program">The name of the program.</param>
 /// <param name="group">Where the list of commands has it.</param>
 public sealed class CompletionCommand(string program, CommandGroup? group = null)
-    : ConsoleCommand("completion [bash|zsh|fish|powershell]", "Writes the script that completes commands in a shell", group)
+    : ConsoleCommand("completion [bash|zsh|fish|powershell]", "Generates a shell completion script", group)
 {
     /// <inheritdoc/>
     public override IReadOnlyList<string> ArgumentChoices => ShellScripts.Shells;
@@ -18,12 +18,12 @@ public sealed class CompletionCommand(string program, CommandGroup? group = null
 
     /// <inheritdoc/>
     public override string Details => $"""
-        Writes the script with which a shell completes the commands and flags of {program}. To use it in every new shell:
+        Generates a shell completion script for {program}. To load it in every new shell:
 
         Bash, for one user:
           {program} completion bash > ~/.local/share/bash-completion/completions/{program}
 
-        Zsh, where compinit is on:
+        Zsh, with compinit enabled:
           {program} completion zsh > "$fpath[1]/_{program}"
 
         Fish:

@@ -16,7 +16,7 @@ internal sealed class DefragCommand : ClientCommand
     private readonly Flag<bool> _cluster = EndpointList.ClusterFlag();
 
     public DefragCommand()
-        : base("defrag", "Gives back the disk space that deleted data have left, one member after another", CommandGroups.Maintenance) => Add(_cluster);
+        : base("defrag", "Reclaims unused disk space, one member at a time", CommandGroups.Maintenance) => Add(_cluster);
 
     public override async Task RunAsync(Invocation call, CancellationToken cancellation)
     {

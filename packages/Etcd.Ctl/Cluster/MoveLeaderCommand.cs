@@ -9,7 +9,7 @@ namespace Etcd.Ctl.Cluster;
 
 /// <summary><c>move-leader ID</c>: only the leader hands over, so it must be among the endpoints.</summary>
 internal sealed class MoveLeaderCommand()
-    : ClientCommand("move-leader <transferee-member-id>", "Makes another member the leader", CommandGroups.Maintenance)
+    : ClientCommand("move-leader <transferee-member-id>", "Transfers leadership to another member", CommandGroups.Maintenance)
 {
     public override async Task RunAsync(Invocation call, CancellationToken cancellation)
     {

@@ -15,10 +15,10 @@ internal sealed class ElectCommand : ClientCommand
 {
     private static readonly TimeSpan SessionTime = TimeSpan.FromSeconds(60);
 
-    private readonly Flag<bool> _listen = Flag.Switch("listen", "only show who leads, now and later", 'l');
+    private readonly Flag<bool> _listen = Flag.Switch("listen", "observe the election without campaigning", 'l');
 
     public ElectCommand()
-        : base("elect <election-name> [proposal]", "Stands for an election, or shows who leads", CommandGroups.Concurrency) => Add(_listen);
+        : base("elect <election-name> [proposal]", "Campaigns in an election, or observes it", CommandGroups.Concurrency) => Add(_listen);
 
     public override bool IsInterruptibleInBackground => true;
 

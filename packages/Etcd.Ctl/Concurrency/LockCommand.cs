@@ -14,10 +14,10 @@ internal sealed class LockCommand : ClientCommand
 {
     private const long DefaultOfSessions = 60;
 
-    private readonly Flag<long> _ttl = Flag.Number("ttl", "how many seconds the lock outlives this command if that is killed", 10);
+    private readonly Flag<long> _ttl = Flag.Number("ttl", "session TTL in seconds: how long the lock remains if this command is killed", 10);
 
     public LockCommand()
-        : base("lock <lockname> [exec-command arg1 arg2 ...]", "Holds a lock by name", CommandGroups.Concurrency)
+        : base("lock <lockname> [exec-command arg1 arg2 ...]", "Acquires a named lock", CommandGroups.Concurrency)
     {
         Add(_ttl);
     }
@@ -25,10 +25,10 @@ internal sealed class LockCommand : ClientCommand
     public override string Details => """
         Waits for a lock, shows its key, and holds it until this command is interrupted.
 
-        With a program, it holds the lock while that runs, and ends with its exit code. The program finds the key of the lock in ETCD_LOCK_KEY, and in
-        ETCD_LOCK_REV the revision at which it was taken.
+        If a program is given, holds the lock while it runs and returns its exit code. ETCD_LOCK_KEY is set to the lock's key, and
+        ETCD_LOCK_REV to the revision at which it was acquired.
 
-        If the lock is lost, the command fails. A running program is not stopped: the command warns at once, and fails when the program ends.
+        If the lock is lost, the command fails. A running program is not stopped: the command warns immediately, and fails when the program exits.
         """;
 
     public override bool IsInterruptibleInBackground => true;

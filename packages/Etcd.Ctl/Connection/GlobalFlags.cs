@@ -7,29 +7,29 @@ namespace Etcd.Ctl.Connection;
 /// <summary>The flags that all commands take: how to connect, and how to answer.</summary>
 internal sealed class GlobalFlags
 {
-    public readonly Flag<IReadOnlyList<string>> Endpoints = Flag.Texts("endpoints", "addresses of the members to ask", "127.0.0.1:2379");
-    public readonly Flag<bool> Debug = Flag.Switch("debug", "tell on stderr what the client does");
+    public readonly Flag<IReadOnlyList<string>> Endpoints = Flag.Texts("endpoints", "endpoints to connect to", "127.0.0.1:2379");
+    public readonly Flag<bool> Debug = Flag.Switch("debug", "log client activity to stderr");
     public readonly Flag<string> WriteOut = Flag.Text(
-        "write-out", "format of the answer (fields, json, protobuf, simple, table)", "simple", 'w', "fields", "json", "protobuf", "simple", "table");
+        "write-out", "output format (fields, json, protobuf, simple, table)", "simple", 'w', "fields", "json", "protobuf", "simple", "table");
 
-    public readonly Flag<bool> Hex = Flag.Switch("hex", "show keys, values and ids in hexadecimal");
-    public readonly Flag<TimeSpan> DialTimeout = Flag.Duration("dial-timeout", "how long a connection may take to open", TimeSpan.FromSeconds(2));
-    public readonly Flag<TimeSpan> CommandTimeout = Flag.Duration("command-timeout", "how long a request may take", TimeSpan.FromSeconds(5));
-    public readonly Flag<TimeSpan> KeepAliveTime = Flag.Duration("keepalive-time", "how long a connection may be silent before it is probed", TimeSpan.FromSeconds(2));
-    public readonly Flag<TimeSpan> KeepAliveTimeout = Flag.Duration("keepalive-timeout", "how long the answer to a probe may take", TimeSpan.FromSeconds(6));
-    public readonly Flag<long> MaxRequestBytes = Flag.Number("max-request-bytes", "longest request that is sent, in bytes (0 for 2 MiB)");
-    public readonly Flag<long> MaxReceiveBytes = Flag.Number("max-recv-bytes", "longest answer that is accepted, in bytes (0 for no limit)");
-    public readonly Flag<bool> InsecureTransport = Flag.Switch("insecure-transport", "connect without TLS unless an address or a certificate asks for it", isOn: true);
-    public readonly Flag<bool> InsecureDiscovery = Flag.Switch("insecure-discovery", "accept addresses without TLS from SRV records", isOn: true);
-    public readonly Flag<bool> SkipVerify = Flag.Switch("insecure-skip-tls-verify", "accept any certificate of a server (unsafe: for tests only)");
-    public readonly Flag<string> Certificate = Flag.Text("cert", "file with the client's certificate");
-    public readonly Flag<string> Key = Flag.Text("key", "file with the private key of the client's certificate");
-    public readonly Flag<string> Authorities = Flag.Text("cacert", "file with the authorities that the servers' certificates must come from");
-    public readonly Flag<string> Token = Flag.Text("auth-jwt-token", "token to sign in with, instead of --user and --password");
-    public readonly Flag<string> User = Flag.Text("user", "name[:password] to sign in with; without a password, it is asked for");
-    public readonly Flag<string> Password = Flag.Text("password", "password to sign in with; --user is then the name alone");
+    public readonly Flag<bool> Hex = Flag.Switch("hex", "show keys, values and IDs in hexadecimal");
+    public readonly Flag<TimeSpan> DialTimeout = Flag.Duration("dial-timeout", "connection timeout", TimeSpan.FromSeconds(2));
+    public readonly Flag<TimeSpan> CommandTimeout = Flag.Duration("command-timeout", "request timeout", TimeSpan.FromSeconds(5));
+    public readonly Flag<TimeSpan> KeepAliveTime = Flag.Duration("keepalive-time", "idle time before a keepalive ping", TimeSpan.FromSeconds(2));
+    public readonly Flag<TimeSpan> KeepAliveTimeout = Flag.Duration("keepalive-timeout", "timeout for keepalive pings", TimeSpan.FromSeconds(6));
+    public readonly Flag<long> MaxRequestBytes = Flag.Number("max-request-bytes", "maximum request size in bytes (0 for 2 MiB)");
+    public readonly Flag<long> MaxReceiveBytes = Flag.Number("max-recv-bytes", "maximum response size in bytes (0 for no limit)");
+    public readonly Flag<bool> InsecureTransport = Flag.Switch("insecure-transport", "connect without TLS unless an endpoint or certificate flag requires it", isOn: true);
+    public readonly Flag<bool> InsecureDiscovery = Flag.Switch("insecure-discovery", "accept non-TLS endpoints from SRV records", isOn: true);
+    public readonly Flag<bool> SkipVerify = Flag.Switch("insecure-skip-tls-verify", "skip server certificate verification (unsafe: for tests only)");
+    public readonly Flag<string> Certificate = Flag.Text("cert", "client certificate file");
+    public readonly Flag<string> Key = Flag.Text("key", "client private key file");
+    public readonly Flag<string> Authorities = Flag.Text("cacert", "CA bundle for verifying server certificates");
+    public readonly Flag<string> Token = Flag.Text("auth-jwt-token", "JWT to authenticate with, instead of --user and --password");
+    public readonly Flag<string> User = Flag.Text("user", "name[:password] to authenticate with; prompts if the password is omitted");
+    public readonly Flag<string> Password = Flag.Text("password", "password to authenticate with; --user is then only the name");
     public readonly Flag<string> DiscoveryDomain = Flag.Text("discovery-srv", "domain whose SRV records list the members", letter: 'd');
-    public readonly Flag<string> DiscoveryName = Flag.Text("discovery-srv-name", "service name in the SRV records, if it has a suffix");
+    public readonly Flag<string> DiscoveryName = Flag.Text("discovery-srv-name", "suffix of the service name in SRV discovery");
 
     /// <summary>Adds them to the program.</summary>
     public GlobalFlags(ProgramCommand program)

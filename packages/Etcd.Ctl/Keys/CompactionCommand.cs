@@ -10,7 +10,7 @@ namespace Etcd.Ctl.Keys;
 /// <summary><c>compaction REVISION</c>: removes the history before a revision.</summary>
 internal sealed class CompactionCommand : ClientCommand
 {
-    private readonly Flag<bool> _physical = Flag.Switch("physical", "wait until the old revisions are gone from the disk");
+    private readonly Flag<bool> _physical = Flag.Switch("physical", "wait until the old revisions are physically removed");
 
     public CompactionCommand()
         : base("compaction [options] <revision>", "Removes the history before a revision", CommandGroups.Keys) => Add(_physical);

@@ -15,8 +15,8 @@ internal sealed class DelCommand : ClientCommand
     private static readonly TimeSpan Doubt = TimeSpan.FromSeconds(2);
 
     private readonly Flag<bool> _prefix = Flag.Switch("prefix", "delete all keys that begin with <key>");
-    private readonly Flag<bool> _prevKv = Flag.Switch("prev-kv", "also show what is deleted");
-    private readonly Flag<bool> _fromKey = Flag.Switch("from-key", "delete <key> and all keys behind it");
+    private readonly Flag<bool> _prevKv = Flag.Switch("prev-kv", "also show the deleted key-value pairs");
+    private readonly Flag<bool> _fromKey = Flag.Switch("from-key", "delete <key> and all keys after it");
     private readonly Flag<bool> _range = Flag.Switch("range", "delete from <key> up to [range_end] without a warning");
 
     public DelCommand()

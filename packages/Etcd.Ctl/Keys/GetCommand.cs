@@ -13,24 +13,24 @@ namespace Etcd.Ctl.Keys;
 internal sealed class GetCommand : ClientCommand
 {
     private readonly Flag<string> _consistency = Flag.Text(
-        "consistency", "l (linearizable) for the latest state, or s (serializable) for what the asked member knows", "l", null, "l", "s");
+        "consistency", "l (linearizable) or s (serializable, possibly stale)", "l", null, "l", "s");
 
-    private readonly Flag<string> _order = Flag.Text("order", "ASCEND or DESCEND", "", null, "ASCEND", "DESCEND");
+    private readonly Flag<string> _order = Flag.Text("order", "sort order: ASCEND or DESCEND", "", null, "ASCEND", "DESCEND");
     private readonly Flag<string> _sortBy = Flag.Text(
-        "sort-by", "CREATE, KEY, MODIFY, VALUE or VERSION", "", null, "CREATE", "KEY", "MODIFY", "VALUE", "VERSION");
+        "sort-by", "sort field: CREATE, KEY, MODIFY, VALUE or VERSION", "", null, "CREATE", "KEY", "MODIFY", "VALUE", "VERSION");
 
-    private readonly Flag<long> _limit = Flag.Number("limit", "the most keys to show (0 for all)");
+    private readonly Flag<long> _limit = Flag.Number("limit", "maximum number of keys (0 for no limit)");
     private readonly Flag<bool> _prefix = Flag.Switch("prefix", "read all keys that begin with <key>");
-    private readonly Flag<bool> _fromKey = Flag.Switch("from-key", "read <key> and all keys behind it");
+    private readonly Flag<bool> _fromKey = Flag.Switch("from-key", "read <key> and all keys after it");
     private readonly Flag<long> _revision = Flag.Number("rev", "read the state at this revision (0 for the latest)");
-    private readonly Flag<bool> _keysOnly = Flag.Switch("keys-only", "leave out the values");
+    private readonly Flag<bool> _keysOnly = Flag.Switch("keys-only", "show only the keys");
     private readonly Flag<bool> _countOnly = Flag.Switch("count-only", "only count the keys (with --write-out=fields)");
-    private readonly Flag<bool> _valueOnly = Flag.Switch("print-value-only", "leave out the keys (with --write-out=simple)");
-    private readonly Flag<long> _minCreate = Flag.Number("min-create-rev", "leave out keys created before this revision");
-    private readonly Flag<long> _maxCreate = Flag.Number("max-create-rev", "leave out keys created after this revision");
-    private readonly Flag<long> _minModify = Flag.Number("min-mod-rev", "leave out keys last written before this revision");
-    private readonly Flag<long> _maxModify = Flag.Number("max-mod-rev", "leave out keys last written after this revision");
-    private readonly Flag<bool> _stream = Flag.Switch("stream", "have the answer sent in parts, which spares the member memory (etcd 3.7)");
+    private readonly Flag<bool> _valueOnly = Flag.Switch("print-value-only", "show only the values (with --write-out=simple)");
+    private readonly Flag<long> _minCreate = Flag.Number("min-create-rev", "omit keys created before this revision");
+    private readonly Flag<long> _maxCreate = Flag.Number("max-create-rev", "omit keys created after this revision");
+    private readonly Flag<long> _minModify = Flag.Number("min-mod-rev", "omit keys last modified before this revision");
+    private readonly Flag<long> _maxModify = Flag.Number("max-mod-rev", "omit keys last modified after this revision");
+    private readonly Flag<bool> _stream = Flag.Switch("stream", "stream the response in chunks to save server memory (etcd 3.7)");
 
     public GetCommand()
         : base("get [options] <key> [range_end]", "Reads a key or a range of keys", CommandGroups.Keys)

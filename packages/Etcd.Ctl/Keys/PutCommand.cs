@@ -13,10 +13,10 @@ internal sealed class PutCommand : ClientCommand
 {
     private const string ArgumentsMissing = "put command needs 1 argument and input from stdin or 2 arguments";
 
-    private readonly Flag<string> _lease = Flag.Text("lease", "id of the lease, in hexadecimal, with which the key ends", "0");
-    private readonly Flag<bool> _prevKv = Flag.Switch("prev-kv", "also show what the key was before");
-    private readonly Flag<bool> _ignoreValue = Flag.Switch("ignore-value", "keep the value that the key has");
-    private readonly Flag<bool> _ignoreLease = Flag.Switch("ignore-lease", "keep the lease that the key has");
+    private readonly Flag<string> _lease = Flag.Text("lease", "hexadecimal ID of the lease to attach to the key", "0");
+    private readonly Flag<bool> _prevKv = Flag.Switch("prev-kv", "also show the previous key-value pair");
+    private readonly Flag<bool> _ignoreValue = Flag.Switch("ignore-value", "keep the key's current value");
+    private readonly Flag<bool> _ignoreLease = Flag.Switch("ignore-lease", "keep the key's current lease");
 
     public PutCommand()
         : base("put [options] <key> <value> (<value> can also be given from stdin)", "Writes a key", CommandGroups.Keys)
@@ -30,7 +30,7 @@ internal sealed class PutCommand : ClientCommand
     public override string Details => """
         Writes a key.
 
-        A value that begins with '-' would be taken for a flag. Write '--' before it:
+        A value that begins with '-' would be parsed as a flag. Put '--' before it:
 
           etcdctl put <key> -- <value>
 

@@ -11,26 +11,26 @@ namespace Etcd.Ctl.Keys;
 /// <summary><c>txn</c>: reads conditions and requests from stdin, and has them carried out as one.</summary>
 internal sealed class TxnCommand : ClientCommand
 {
-    private readonly Flag<bool> _interactive = Flag.Switch("interactive", "ask for each of the three parts", 'i');
+    private readonly Flag<bool> _interactive = Flag.Switch("interactive", "prompt for each part of the transaction", 'i');
 
     public TxnCommand()
-        : base("txn [options]", "Carries out several requests as one, if conditions hold", CommandGroups.Keys)
+        : base("txn [options]", "Runs a conditional transaction", CommandGroups.Keys)
     {
         Add(_interactive);
     }
 
     public override string Details => """
-        Reads a transaction from stdin and has it carried out as a whole, or not at all. It has three parts, each of which ends with an empty line:
+        Reads a transaction from stdin and runs it atomically. It has three parts, each ending with an empty line:
 
-        1) conditions, such as value("key") = "text". Also: version, create, mod (numbers) and lease (an id), compared with =, !=, < or >
-        2) requests (get, put, del) for when all conditions hold
-        3) requests for when one does not
+        1) conditions, such as value("key") = "text". Also: version, create, mod (numbers) and lease (an ID), compared with =, !=, < or >
+        2) requests (get, put, del) to run if all conditions hold
+        3) requests to run otherwise
 
         For example:
 
           mod("key1") > "0"
 
-          put key1 "is there already"
+          put key1 "already exists"
 
           put key1 "is new"
           put key2 "and so is this"

@@ -9,7 +9,7 @@ internal static class LeaseCommands
 {
     public static CommandFamily Create() => new(
         "lease <subcommand>",
-        "Creates, shows, renews and ends leases",
+        "Manages leases",
         CommandGroups.Keys,
         new LeaseGrantCommand(),
         new LeaseRevokeCommand(),

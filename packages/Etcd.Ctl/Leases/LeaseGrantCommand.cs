@@ -10,7 +10,7 @@ using Etcd.Protocol.Etcdserverpb;
 namespace Etcd.Ctl.Leases;
 
 /// <summary><c>lease grant TTL</c>: creates a lease.</summary>
-internal sealed class LeaseGrantCommand() : ClientCommand("grant <ttl>", "Creates a lease that lasts <ttl> seconds")
+internal sealed class LeaseGrantCommand() : ClientCommand("grant <ttl>", "Grants a lease with a TTL in seconds")
 {
     public override async Task RunAsync(Invocation call, CancellationToken cancellation)
     {

@@ -20,7 +20,7 @@ internal sealed class LeaseKeepAliveCommand : ClientCommand
     // No timer waits longer than 49 days.
     private static readonly TimeSpan LongestWait = TimeSpan.FromDays(1);
 
-    private readonly Flag<bool> _once = Flag.Switch("once", "renew the lease once and end");
+    private readonly Flag<bool> _once = Flag.Switch("once", "renew the lease once and exit");
 
     public LeaseKeepAliveCommand()
         : base("keep-alive [options] <leaseID>", "Renews a lease until interrupted") => Add(_once);

@@ -8,7 +8,7 @@ using Etcd.Protocol.Etcdserverpb;
 namespace Etcd.Ctl.Leases;
 
 /// <summary><c>lease revoke ID</c>: ends a lease, and deletes its keys.</summary>
-internal sealed class LeaseRevokeCommand() : ClientCommand("revoke <leaseID>", "Ends a lease and deletes its keys")
+internal sealed class LeaseRevokeCommand() : ClientCommand("revoke <leaseID>", "Revokes a lease and deletes its keys")
 {
     public override async Task RunAsync(Invocation call, CancellationToken cancellation)
     {

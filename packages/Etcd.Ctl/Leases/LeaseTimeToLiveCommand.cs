@@ -13,10 +13,10 @@ namespace Etcd.Ctl.Leases;
 /// <summary><c>lease timetolive ID</c>: shows how long a lease still lasts, and its keys.</summary>
 internal sealed class LeaseTimeToLiveCommand : ClientCommand
 {
-    private readonly Flag<bool> _keys = Flag.Switch("keys", "also show the keys of the lease");
+    private readonly Flag<bool> _keys = Flag.Switch("keys", "also list the attached keys");
 
     public LeaseTimeToLiveCommand()
-        : base("timetolive <leaseID> [options]", "Shows how long a lease still lasts") => Add(_keys);
+        : base("timetolive <leaseID> [options]", "Shows the remaining TTL of a lease") => Add(_keys);
 
     public override async Task RunAsync(Invocation call, CancellationToken cancellation)
     {

@@ -11,9 +11,9 @@ namespace Etcd.Ctl.Users;
 /// <summary><c>user add NAME</c>: the password comes behind the name, from a flag, from stdin, or is asked for.</summary>
 internal sealed class UserAddCommand : ClientCommand
 {
-    private readonly Flag<bool> _interactive = Flag.Switch("interactive", "ask for the password; false to take the next line of stdin", isOn: true);
+    private readonly Flag<bool> _interactive = Flag.Switch("interactive", "prompt for the password; if false, read it from stdin", isOn: true);
     private readonly Flag<string> _password = Flag.Text("new-user-password", "the password");
-    private readonly Flag<bool> _noPassword = Flag.Switch("no-password", "add a user who signs in with a certificate only");
+    private readonly Flag<bool> _noPassword = Flag.Switch("no-password", "create a user for certificate authentication only");
 
     public UserAddCommand()
         : base("add <user name or user:password> [options]", "Adds a user")

@@ -10,14 +10,14 @@ internal static class UserCommands
     public static IEnumerable<ConsoleCommand> All =>
     [
         new CommandFamily(
-            "auth <subcommand>", "Turns authentication on and off", CommandGroups.Authentication,
+            "auth <subcommand>", "Enables and disables authentication", CommandGroups.Authentication,
             new AuthEnableCommand(), new AuthDisableCommand(), new AuthStatusCommand()),
         new CommandFamily(
-            "user <subcommand>", "Shows and changes users", CommandGroups.Authentication,
+            "user <subcommand>", "Manages users", CommandGroups.Authentication,
             new UserAddCommand(), new UserDeleteCommand(), new UserGetCommand(), new UserListCommand(), new UserPasswordCommand(), new UserGrantRoleCommand(),
             new UserRevokeRoleCommand()),
         new CommandFamily(
-            "role <subcommand>", "Shows and changes roles", CommandGroups.Authentication,
+            "role <subcommand>", "Manages roles", CommandGroups.Authentication,
             new RoleAddCommand(), new RoleDeleteCommand(), new RoleGetCommand(), new RoleListCommand(), new RoleGrantPermissionCommand(),
             new RoleRevokePermissionCommand()),
     ];

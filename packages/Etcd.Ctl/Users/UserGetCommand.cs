@@ -11,7 +11,7 @@ namespace Etcd.Ctl.Users;
 /// <summary><c>user get NAME</c>.</summary>
 internal sealed class UserGetCommand : ClientCommand
 {
-    private readonly Flag<bool> _detail = Flag.Switch("detail", "also show what each role permits");
+    private readonly Flag<bool> _detail = Flag.Switch("detail", "also show each role's permissions");
 
     public UserGetCommand()
         : base("get <user name> [options]", "Shows the roles of a user") => Add(_detail);

@@ -6,7 +6,7 @@ using Etcd.Protocol.Etcdserverpb;
 namespace Etcd.Ctl.Users;
 
 /// <summary><c>user grant-role USER ROLE</c>.</summary>
-internal sealed class UserGrantRoleCommand() : ClientCommand("grant-role <user name> <role name>", "Gives a role to a user")
+internal sealed class UserGrantRoleCommand() : ClientCommand("grant-role <user name> <role name>", "Grants a role to a user")
 {
     public override async Task RunAsync(Invocation call, CancellationToken cancellation)
     {

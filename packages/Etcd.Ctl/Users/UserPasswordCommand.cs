@@ -9,7 +9,7 @@ namespace Etcd.Ctl.Users;
 /// <summary><c>user passwd NAME</c>.</summary>
 internal sealed class UserPasswordCommand : ClientCommand
 {
-    private readonly Flag<bool> _interactive = Flag.Switch("interactive", "ask for the password; false to take the next line of stdin", isOn: true);
+    private readonly Flag<bool> _interactive = Flag.Switch("interactive", "prompt for the password; if false, read it from stdin", isOn: true);
 
     public UserPasswordCommand()
         : base("passwd <user name> [options]", "Changes the password of a user") => Add(_interactive);

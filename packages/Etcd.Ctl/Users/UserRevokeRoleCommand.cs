@@ -6,7 +6,7 @@ using Etcd.Protocol.Etcdserverpb;
 namespace Etcd.Ctl.Users;
 
 /// <summary><c>user revoke-role USER ROLE</c>.</summary>
-internal sealed class UserRevokeRoleCommand() : ClientCommand("revoke-role <user name> <role name>", "Takes a role away from a user")
+internal sealed class UserRevokeRoleCommand() : ClientCommand("revoke-role <user name> <role name>", "Revokes a role from a user")
 {
     public override async Task RunAsync(Invocation call, CancellationToken cancellation)
     {

@@ -11,7 +11,7 @@ internal static class UtilityCommands
     public static IEnumerable<ConsoleCommand> All =>
     [
         new MakeMirrorCommand(),
-        new CommandFamily("check <subcommand>", "Measures what the cluster can do", CommandGroups.Utility, new CheckPerfCommand(), new CheckDatascaleCommand()),
+        new CommandFamily("check <subcommand>", "Checks cluster performance", CommandGroups.Utility, new CheckPerfCommand(), new CheckDatascaleCommand()),
         new TopCommand(),
     ];
 }

@@ -8,14 +8,14 @@ namespace Etcd.Ctl.Watches;
 /// <summary><c>watch KEY [RANGE_END] [-- PROGRAM]</c>: shows each change of keys, or runs a program for it. With -i, it reads what to watch from stdin.</summary>
 internal sealed class WatchCommand : ClientCommand
 {
-    private readonly Flag<bool> _interactive = Flag.Switch("interactive", "read commands from stdin: 'watch <key>' as often as needed, and 'progress'", 'i');
+    private readonly Flag<bool> _interactive = Flag.Switch("interactive", "read 'watch <key>' and 'progress' commands from stdin", 'i');
     private readonly Flag<bool> _prefix = Flag.Switch("prefix", "watch all keys that begin with <key>");
-    private readonly Flag<long> _revision = Flag.Number("rev", "begin with the changes of this revision (0 for those to come)");
-    private readonly Flag<bool> _prevKv = Flag.Switch("prev-kv", "also show what the key was before");
-    private readonly Flag<bool> _progress = Flag.Switch("progress-notify", "have the member tell from time to time that nothing has changed");
+    private readonly Flag<long> _revision = Flag.Number("rev", "revision to start from (0 for new events only)");
+    private readonly Flag<bool> _prevKv = Flag.Switch("prev-kv", "also show the previous key-value pair");
+    private readonly Flag<bool> _progress = Flag.Switch("progress-notify", "request periodic progress notifications");
 
     public WatchCommand()
-        : base("watch [options] [key or prefix] [range_end] [--] [exec-command arg1 arg2 ...]", "Shows changes of keys as they happen", CommandGroups.Keys)
+        : base("watch [options] [key or prefix] [range_end] [--] [exec-command arg1 arg2 ...]", "Watches keys for changes", CommandGroups.Keys)
     {
         Add(_interactive);
         Add(_prefix);
@@ -25,9 +25,9 @@ internal sealed class WatchCommand : ClientCommand
     }
 
     public override string Details => """
-        Shows changes of keys as they happen, until it is interrupted.
+        Watches keys for changes until interrupted.
 
-        With a program behind '--', that program runs for each change. It finds the change in the variables ETCD_WATCH_REVISION, ETCD_WATCH_EVENT_TYPE,
+        A program given after '--' runs for each event. It receives the event in ETCD_WATCH_REVISION, ETCD_WATCH_EVENT_TYPE,
         ETCD_WATCH_KEY and ETCD_WATCH_VALUE, in double quotes:
 
           etcdctl watch --prefix config/ -- ./reload.sh

@@ -16,13 +16,13 @@ internal sealed class ArchiveFlags(bool isPointRequired = false)
 
     /// <summary>The point (--to).</summary>
     public Flag<string> To { get; } = Flag.Text(
-        "to", "revision (1042), time (2026-05-01T14:00:00Z, 14:00) or duration ago (10m)" + (isPointRequired ? "" : "; the newest state if not given"));
+        "to", "revision (1042), time (2026-05-01T14:00:00Z, 14:00) or duration ago (10m)" + (isPointRequired ? "" : "; defaults to the latest state"));
 
     /// <summary>The timeline to look in (--timeline).</summary>
-    public Flag<string> Timeline { get; } = Flag.Text("timeline", "timeline to look in, as \"archive list\" names it; required if several clusters wrote to the archive");
+    public Flag<string> Timeline { get; } = Flag.Text("timeline", "timeline to use, from \"archive list\"; required if several clusters wrote to the archive");
 
     /// <summary>The URL of the S3 store (--s3-endpoint).</summary>
-    public Flag<string> Endpoint { get; } = Flag.Text("s3-endpoint", "URL of the S3 store, if it is not Amazon's");
+    public Flag<string> Endpoint { get; } = Flag.Text("s3-endpoint", "endpoint URL of an S3-compatible store; defaults to Amazon S3");
 
     /// <summary>Opens the archive that the only argument names.</summary>
     public ArchiveReader Open(Invocation call, CancellationToken cancellation)

@@ -11,7 +11,7 @@ internal sealed class ArchiveListCommand : ConsoleCommand
     private readonly ArchiveFlags _archive = new();
 
     public ArchiveListCommand()
-        : base("list <archive>", "Lists the times and revisions that an archive has") => Add(_archive.Endpoint);
+        : base("list <archive>", "Lists the restorable times and revisions in an archive") => Add(_archive.Endpoint);
 
     public override Task RunAsync(Invocation call, CancellationToken cancellation)
     {

@@ -12,11 +12,11 @@ namespace Etcd.Utl.Archives;
 internal sealed class ArchiveRestoreCommand : ConsoleCommand
 {
     private readonly ArchiveFlags _archive = new();
-    private readonly NewMemberFlags _member = new("folder to create for a member of a new cluster");
-    private readonly Flag<string> _snapshot = Flag.Text("snapshot", "snapshot to create instead of a data folder, for \"snapshot restore\" here and in etcd");
+    private readonly NewMemberFlags _member = new("data directory to create for a member of a new cluster");
+    private readonly Flag<string> _snapshot = Flag.Text("snapshot", "snapshot file to create instead of a data directory; compatible with etcd");
 
     public ArchiveRestoreCommand()
-        : base("restore <archive> --to {point} --data-dir {output dir} [options]", "Makes a data folder or a snapshot with the state that a cluster had")
+        : base("restore <archive> --to {point} --data-dir {output dir} [options]", "Restores a point in time to a data directory or snapshot")
     {
         _archive.AddTo(this);
         _member.AddTo(this);

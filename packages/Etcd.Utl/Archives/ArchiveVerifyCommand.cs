@@ -11,7 +11,7 @@ internal sealed class ArchiveVerifyCommand : ConsoleCommand
     private readonly Flag<string> _scratch = ScratchDirectory.NewFlag();
 
     public ArchiveVerifyCommand()
-        : base("verify <archive>", "Restores an archive into a scratch folder, and compares it with the hashes of the members")
+        : base("verify <archive>", "Restores an archive to a scratch directory and checks it against the members' hashes")
     {
         Add(_archive.Endpoint);
         Add(_archive.Timeline);

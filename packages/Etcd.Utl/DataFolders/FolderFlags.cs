@@ -11,10 +11,10 @@ namespace Etcd.Utl.DataFolders;
 internal sealed class FolderFlags
 {
     /// <summary>The log's folder (--wal-dir).</summary>
-    public Flag<string> WalDir { get; } = Flag.Text("wal-dir", "folder of the member's log, if it is not inside the data folder");
+    public Flag<string> WalDir { get; } = Flag.Text("wal-dir", "WAL directory, if outside the data directory");
 
     /// <summary>The data folder (--data-dir).</summary>
-    public Flag<string> DataDir { get; } = Flag.Text("data-dir", "Required. Data folder of a member that is stopped");
+    public Flag<string> DataDir { get; } = Flag.Text("data-dir", "Required. Data directory of a stopped member");
 
     /// <summary>What to do with <see cref="UncommittedWrites"/> (--uncommitted).</summary>
     public Flag<string> Uncommitted { get; } =

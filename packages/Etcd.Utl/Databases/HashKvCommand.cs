@@ -9,11 +9,11 @@ namespace Etcd.Utl.Databases;
 /// <summary><c>hashkv FILE</c>: the hash of the history, by which members are compared.</summary>
 internal sealed class HashKvCommand : ConsoleCommand
 {
-    private readonly Flag<long> _rev = Flag.Number("rev", "last revision to hash; the newest if 0");
+    private readonly Flag<long> _rev = Flag.Number("rev", "last revision to hash (0 for the latest)");
     private readonly FolderFlags _folder = new();
 
     public HashKvCommand()
-        : base("hashkv <filename>", "Prints the hash of the history of keys in a snapshot, database or data folder")
+        : base("hashkv <filename>", "Prints the key history hash of a snapshot, database or data directory")
     {
         Add(_rev);
         Add(_folder.WalDir);

@@ -11,7 +11,7 @@ internal sealed class DefragCommand : ConsoleCommand
     private readonly FolderFlags _folder = new();
 
     public DefragCommand()
-        : base("defrag", "Frees the space that compactions have left in a data folder")
+        : base("defrag", "Reclaims unused space in a data directory")
     {
         Add(_folder.DataDir);
         Add(_folder.WalDir);

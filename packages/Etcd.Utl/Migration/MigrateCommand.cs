@@ -17,12 +17,12 @@ internal sealed class MigrateCommand : ConsoleCommand
     private static readonly Version Highest = new(3, 7);
 
     private readonly FolderFlags _folder = new();
-    private readonly Flag<string> _target = Flag.Text("target-version", "Required. Version of etcd that is to open the folder, such as 3.6; 3.5 at least");
-    private readonly Flag<string> _output = Flag.Text("output-dir", "data folder to create for etcd, if --data-dir is one of Etcd.Server");
-    private readonly Flag<bool> _force = Flag.Switch("force", "record the version in a folder of etcd even if etcd may not be able to read it then");
+    private readonly Flag<string> _target = Flag.Text("target-version", "Required. Target etcd version, such as 3.6 (minimum 3.5)");
+    private readonly Flag<string> _output = Flag.Text("output-dir", "data directory to create for etcd, if --data-dir was written by Etcd.Server");
+    private readonly Flag<bool> _force = Flag.Switch("force", "set the version of an etcd data directory even if that may make it unreadable");
 
     public MigrateCommand()
-        : base("migrate", "Makes a data folder fit for a version of etcd; one of Etcd.Server is copied to --output-dir")
+        : base("migrate", "Migrates a data directory to an etcd version; Etcd.Server data is copied to --output-dir")
     {
         Add(_folder.DataDir);
         Add(_folder.WalDir);

@@ -11,18 +11,18 @@ internal sealed class NewMemberFlags(string folder)
 {
     private static readonly RestoreOptions Defaults = new();
 
-    private readonly Flag<string> _walDir = Flag.Text("wal-dir", "folder of the log; inside the data folder if not given");
+    private readonly Flag<string> _walDir = Flag.Text("wal-dir", "WAL directory; inside the data directory by default");
     private readonly Flag<string> _cluster = Flag.Text("initial-cluster", "members of the new cluster, as name=url,...", Defaults.InitialCluster);
 
     private readonly Flag<string> _token =
-        Flag.Text("initial-cluster-token", "makes the ids of the cluster differ from those of others", Defaults.InitialClusterToken);
+        Flag.Text("initial-cluster-token", "token that makes the new cluster's IDs unique", Defaults.InitialClusterToken);
 
     private readonly Flag<string> _peerUrls =
-        Flag.Text("initial-advertise-peer-urls", "URLs at which the other members reach this one", Defaults.InitialAdvertisePeerUrls);
+        Flag.Text("initial-advertise-peer-urls", "peer URLs that this member advertises", Defaults.InitialAdvertisePeerUrls);
 
     private readonly Flag<string> _name = Flag.Text("name", "name of this member", Defaults.Name);
-    private readonly Flag<ulong> _bump = Flag.Unsigned("bump-revision", "how much to add to the last revision; needs --mark-compacted");
-    private readonly Flag<bool> _markCompacted = Flag.Switch("mark-compacted", "mark everything before the new revision as compacted; needs --bump-revision");
+    private readonly Flag<ulong> _bump = Flag.Unsigned("bump-revision", "amount to add to the latest revision; requires --mark-compacted");
+    private readonly Flag<bool> _markCompacted = Flag.Switch("mark-compacted", "mark everything before the new revision as compacted; requires --bump-revision");
 
     /// <summary>The folder to create (--data-dir).</summary>
     public Flag<string> DataDir { get; } = Flag.Text("data-dir", folder);

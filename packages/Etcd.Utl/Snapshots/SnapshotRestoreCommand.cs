@@ -9,12 +9,12 @@ namespace Etcd.Utl.Snapshots;
 /// <summary><c>snapshot restore FILE --data-dir DIR</c>: a data folder for a member of a new cluster, for etcd and for this server.</summary>
 internal sealed class SnapshotRestoreCommand : ConsoleCommand
 {
-    private readonly NewMemberFlags _member = new("folder to create; the member's name and .etcd if not given");
-    private readonly Flag<bool> _skipHash = Flag.Switch("skip-hash-check", "accept a file without a hash, such as one copied from a data folder");
-    private readonly Flag<ulong> _mapSize = Flag.Unsigned("initial-memory-map-size", "for scripts written for etcd; files are not mapped here", 10737418240);
+    private readonly NewMemberFlags _member = new("data directory to create; NAME.etcd by default");
+    private readonly Flag<bool> _skipHash = Flag.Switch("skip-hash-check", "accept a file without a hash, such as one copied from a data directory");
+    private readonly Flag<ulong> _mapSize = Flag.Unsigned("initial-memory-map-size", "accepted for compatibility with etcd; has no effect", 10737418240);
 
     public SnapshotRestoreCommand()
-        : base("restore <filename> --data-dir {output dir} [options]", "Makes a data folder from a snapshot")
+        : base("restore <filename> --data-dir {output dir} [options]", "Restores a snapshot to a data directory")
     {
         _member.AddTo(this);
         Add(_skipHash);

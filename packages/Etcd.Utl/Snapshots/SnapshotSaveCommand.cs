@@ -13,10 +13,10 @@ namespace Etcd.Utl.Snapshots;
 internal sealed class SnapshotSaveCommand : ConsoleCommand
 {
     private readonly FolderFlags _folder = new();
-    private readonly Flag<bool> _skipDamaged = Flag.Switch("skip-damaged", "save what is sound, and list what is not");
+    private readonly Flag<bool> _skipDamaged = Flag.Switch("skip-damaged", "save the intact data and list the damage");
 
     public SnapshotSaveCommand()
-        : base("save <filename> --data-dir {data dir} [options]", "Saves the data of a member that is stopped to a snapshot")
+        : base("save <filename> --data-dir {data dir} [options]", "Saves a stopped member's data to a snapshot")
     {
         Add(_folder.DataDir);
         Add(_folder.WalDir);

@@ -12,7 +12,7 @@ internal sealed class SnapshotStatusCommand : ConsoleCommand
     private readonly FolderFlags _folder = new();
 
     public SnapshotStatusCommand()
-        : base("status <filename>", "Checks a snapshot, database or data folder, and says what is in it")
+        : base("status <filename>", "Verifies a snapshot, database or data directory and shows its status")
     {
         Add(_folder.WalDir);
         Add(_folder.Uncommitted);

@@ -11,7 +11,7 @@ internal sealed class VerifyCommand : ConsoleCommand
     private readonly FolderFlags _folder = new();
 
     public VerifyCommand()
-        : base("verify", "Reads a whole data folder, checks every checksum, and says what is damaged")
+        : base("verify", "Verifies every checksum in a data directory and reports damage")
     {
         Add(_folder.DataDir);
         Add(_folder.WalDir);

@@ -8,14 +8,14 @@ public sealed class CompletionTests
     private const string Bash = "/bin/bash";
 
     [Theory]
-    [InlineData("wa", "watch\tShows changes of keys as they happen\n:4\n")]
-    [InlineData("lease |gr", "grant\tCreates a lease that lasts <ttl> seconds\n:4\n")]
-    [InlineData("--endpoints a |lo", "lock\tHolds a lock by name\n:4\n")]
+    [InlineData("wa", "watch\tWatches keys for changes\n:4\n")]
+    [InlineData("lease |gr", "grant\tGrants a lease with a TTL in seconds\n:4\n")]
+    [InlineData("--endpoints a |lo", "lock\tAcquires a named lock\n:4\n")]
     [InlineData("get --write-out |j", "json\n:4\n")]
     [InlineData("get -w |f", "fields\n:4\n")]
     [InlineData("get --write-out=j", "json\n:4\n")]
     [InlineData("get --sort-by |V", "VALUE\nVERSION\n:4\n")]
-    [InlineData("get --keys", "--keys-only\tleave out the values\n:4\n")]
+    [InlineData("get --keys", "--keys-only\tshow only the keys\n:4\n")]
     [InlineData("completion |", "bash\nzsh\nfish\npowershell\n:4\n")]
     [InlineData("get |", ":0\n")]
     [InlineData("nothing |x", ":0\n")]

@@ -4,7 +4,7 @@ namespace Etcd.Bench.Options;
 
 internal static class CommandOptions
 {
-    public static Option<string> Markdown(string where) => new("--markdown") { Description = $"the file for the table, {where}", HelpName = "FILE" };
+    public static Option<string> Markdown(string where) => new("--markdown") { Description = $"report file; {where}", HelpName = "FILE" };
 
     /// <summary>Whether any of the options was given: a narrowed run must not overwrite a published table.</summary>
     public static bool HasAny(this ParseResult typed, params ReadOnlySpan<Option> options)

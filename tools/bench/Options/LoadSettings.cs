@@ -14,16 +14,16 @@ internal static class LoadSettings
     private static readonly LoadOptions Defaults = new() { Host = "", Ports = [] };
 
     private static readonly Option<int> Connections =
-        Values.Whole("--conns", $"connections that the clients share; else one per client up to {LoadOptions.ConnectionsDefaultMax}", null);
+        Values.Whole("--conns", $"number of shared connections; defaults to one per client up to {LoadOptions.ConnectionsDefaultMax}", null);
 
-    private static readonly Option<int> Threads = Values.Whole("--threads", "threads of the generator", Defaults.Threads, 1, 64);
+    private static readonly Option<int> Threads = Values.Whole("--threads", "number of load generator threads", Defaults.Threads, 1, 64);
     private static readonly Option<double> Seconds = Values.Number("--seconds", "measured time", Defaults.Duration.TotalSeconds, 0.1);
-    private static readonly Option<double> Ramp = Values.Number("--ramp", "seconds of load before the measured time", Defaults.Ramp.TotalSeconds, 0);
-    private static readonly Option<int> KeySize = Values.Whole("--key-size", "bytes of a key, decimal digits", Defaults.KeyBytes, KeyBytesMin, 1024);
-    private static readonly Option<int> ValueSize = Values.Whole("--value-size", "bytes of a value", Defaults.ValueBytes, 0, ValueBytesMax);
-    private static readonly Option<int> KeySpace = Values.Whole("--key-space", "number of different keys", (int)Defaults.KeySpace, 1, KeySpaceMax);
+    private static readonly Option<double> Ramp = Values.Number("--ramp", "ramp-up time in seconds, not measured", Defaults.Ramp.TotalSeconds, 0);
+    private static readonly Option<int> KeySize = Values.Whole("--key-size", "key size in bytes", Defaults.KeyBytes, KeyBytesMin, 1024);
+    private static readonly Option<int> ValueSize = Values.Whole("--value-size", "value size in bytes", Defaults.ValueBytes, 0, ValueBytesMax);
+    private static readonly Option<int> KeySpace = Values.Whole("--key-space", "number of distinct keys", (int)Defaults.KeySpace, 1, KeySpaceMax);
     private static readonly Option<KeyOrder> Keys = Values.Choice("--keys", "order of the keys", Defaults.KeyOrder);
-    private static readonly Option<int> Seed = Values.Whole("--seed", "seed of random keys and of the value", (int)Defaults.Seed, 0);
+    private static readonly Option<int> Seed = Values.Whole("--seed", "random seed for keys and values", (int)Defaults.Seed, 0);
 
     public static void AddLoad(this Command command)
     {

@@ -6,16 +6,16 @@ namespace Etcd.Bench.Options;
 /// <summary>The options shared by the commands that start servers.</summary>
 internal static class ServerOptions
 {
-    public static readonly Option<bool> EtcdOnly = new("--etcd-only") { Description = "only the real etcd" };
+    public static readonly Option<bool> EtcdOnly = new("--etcd-only") { Description = "measure only etcd" };
 
-    public static readonly Option<bool> OursOnly = new("--ours-only") { Description = "only our server" };
+    public static readonly Option<bool> OursOnly = new("--ours-only") { Description = "measure only this server" };
 
     public static readonly Option<FileInfo> Server =
-        new Option<FileInfo>("--server") { Description = "this executable in place of our built server", HelpName = "PATH" }.AcceptExistingOnly();
+        new Option<FileInfo>("--server") { Description = "server executable to use instead of building one", HelpName = "PATH" }.AcceptExistingOnly();
 
     public static readonly Option<string> WorkFolder = new("--work-dir")
     {
-        Description = "a folder on a disk, for data and logs, by default the repository's artifacts/bench",
+        Description = "disk-backed directory for data and logs; defaults to artifacts/bench",
         HelpName = "DIR",
     };
 
@@ -41,7 +41,7 @@ internal static class ServerOptions
     {
         var option = new Option<int>("--members")
         {
-            Description = "members of a cluster",
+            Description = "cluster size",
             HelpName = string.Join('|', sizes),
             DefaultValueFactory = _ => fallback,
         };

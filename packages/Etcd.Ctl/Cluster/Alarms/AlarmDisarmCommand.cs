@@ -6,7 +6,7 @@ using Etcd.Protocol.Etcdserverpb;
 namespace Etcd.Ctl.Cluster.Alarms;
 
 /// <summary><c>alarm disarm</c>: lowers every alarm, and shows which there were.</summary>
-internal sealed class AlarmDisarmCommand() : ClientCommand("disarm", "Lowers all alarms")
+internal sealed class AlarmDisarmCommand() : ClientCommand("disarm", "Disarms all alarms")
 {
     public override async Task RunAsync(Invocation call, CancellationToken cancellation)
     {

@@ -6,7 +6,7 @@ using Etcd.Protocol.Etcdserverpb;
 namespace Etcd.Ctl.Cluster.Alarms;
 
 /// <summary><c>alarm list</c>.</summary>
-internal sealed class AlarmListCommand() : ClientCommand("list", "Lists the alarms that are raised")
+internal sealed class AlarmListCommand() : ClientCommand("list", "Lists active alarms")
 {
     public override async Task RunAsync(Invocation call, CancellationToken cancellation)
     {

@@ -4,7 +4,7 @@ using DowngradeAction = Etcd.Protocol.Etcdserverpb.DowngradeRequest.Types.Downgr
 namespace Etcd.Ctl.Cluster.Downgrades;
 
 /// <summary><c>downgrade enable VERSION</c>.</summary>
-internal sealed class DowngradeEnableCommand() : ClientCommand("enable <TARGET_VERSION>", "Lets members of an older version join, which then replace the others")
+internal sealed class DowngradeEnableCommand() : ClientCommand("enable <TARGET_VERSION>", "Starts a downgrade, allowing members to run the target version")
 {
     public override Task RunAsync(Invocation call, CancellationToken cancellation) =>
         DowngradeRequests.SendAsync(call, DowngradeAction.Enable, DowngradeRequests.VersionOf(call.Arguments), cancellation);

@@ -4,7 +4,7 @@ using DowngradeAction = Etcd.Protocol.Etcdserverpb.DowngradeRequest.Types.Downgr
 namespace Etcd.Ctl.Cluster.Downgrades;
 
 /// <summary><c>downgrade validate VERSION</c>.</summary>
-internal sealed class DowngradeValidateCommand() : ClientCommand("validate <TARGET_VERSION>", "Shows whether the cluster can go back to a version")
+internal sealed class DowngradeValidateCommand() : ClientCommand("validate <TARGET_VERSION>", "Checks whether the cluster can be downgraded to a version")
 {
     public override Task RunAsync(Invocation call, CancellationToken cancellation) =>
         DowngradeRequests.SendAsync(call, DowngradeAction.Validate, DowngradeRequests.VersionOf(call.Arguments), cancellation);

@@ -14,7 +14,7 @@ internal sealed class EndpointHealthCommand : ClientCommand
     private readonly Flag<bool> _cluster = EndpointList.ClusterFlag();
 
     public EndpointHealthCommand()
-        : base("health", "Shows whether members serve requests") => Add(_cluster);
+        : base("health", "Checks the health of each endpoint") => Add(_cluster);
 
     public override async Task RunAsync(Invocation call, CancellationToken cancellation)
     {

@@ -12,7 +12,7 @@ namespace Etcd.Ctl.Cluster.Endpoints;
 internal static class EndpointList
 {
     /// <summary>The flag that asks for all members.</summary>
-    public static Flag<bool> ClusterFlag() => Flag.Switch("cluster", "ask every member of the cluster, at the client URLs that it advertises");
+    public static Flag<bool> ClusterFlag() => Flag.Switch("cluster", "use the advertised client URLs of all members");
 
     /// <summary>Those of --endpoints, or all that the cluster's members advertise.</summary>
     /// <exception cref="CommandFailedException">The members cannot be listed.</exception>

@@ -13,13 +13,13 @@ internal sealed class EndpointStatusCommand : ClientCommand
     private readonly Flag<bool> _cluster = EndpointList.ClusterFlag();
 
     public EndpointStatusCommand()
-        : base("status", "Shows version, size and raft's state of members") => Add(_cluster);
+        : base("status", "Shows the version, database size and Raft status of each endpoint") => Add(_cluster);
 
     public override string Details => """
-        Shows version, size and raft's state of members.
+        Shows the version, database size and Raft status of each endpoint.
 
-        In the simple format, a line has: endpoint, id, version, storage version, size of the database, part of it in use, percentage not in use, quota,
-        whether it leads, whether it is a learner, raft term, raft index, applied index, errors, target version of a downgrade, whether one is under way.
+        Columns in the simple format: endpoint, ID, version, storage version, database size, size in use, percentage not in use, quota,
+        is leader, is learner, Raft term, Raft index, applied index, errors, downgrade target version, downgrade enabled.
         """;
 
     public override async Task RunAsync(Invocation call, CancellationToken cancellation)

@@ -10,7 +10,7 @@ namespace Etcd.Ctl.Cluster.Members;
 internal sealed class MemberListCommand : ClientCommand
 {
     private readonly Flag<string> _consistency = Flag.Text(
-        "consistency", "l (linearizable) for the latest state, or s (serializable) for what the asked member knows", "l", null, "l", "s");
+        "consistency", "l (linearizable) or s (serializable, possibly stale)", "l", null, "l", "s");
 
     public MemberListCommand()
         : base("list", "Lists the members") => Add(_consistency);
@@ -18,7 +18,7 @@ internal sealed class MemberListCommand : ClientCommand
     public override string Details => """
         Lists the members.
 
-        In the simple format, a line has: id, status, name, peer URLs, client URLs, whether it is a learner.
+        Columns in the simple format: ID, status, name, peer URLs, client URLs, is learner.
         """;
 
     public override async Task RunAsync(Invocation call, CancellationToken cancellation)

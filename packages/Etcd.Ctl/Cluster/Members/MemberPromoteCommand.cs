@@ -5,7 +5,7 @@ using Etcd.Protocol.Etcdserverpb;
 namespace Etcd.Ctl.Cluster.Members;
 
 /// <summary><c>member promote ID</c>.</summary>
-internal sealed class MemberPromoteCommand() : ClientCommand("promote <memberID>", "Makes a learner a voting member")
+internal sealed class MemberPromoteCommand() : ClientCommand("promote <memberID>", "Promotes a learner to a voting member")
 {
     public override async Task RunAsync(Invocation call, CancellationToken cancellation)
     {

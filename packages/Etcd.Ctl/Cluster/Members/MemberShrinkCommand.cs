@@ -14,7 +14,7 @@ internal sealed class MemberShrinkCommand : ClientCommand
 {
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
 
-    private readonly Flag<IReadOnlyList<string>> _keep = Flag.Texts("keep", "the names of the members that stay, separated by commas");
+    private readonly Flag<IReadOnlyList<string>> _keep = Flag.Texts("keep", "names of the members to keep, comma-separated");
     private readonly Flag<TimeSpan> _retryFor = Flag.Duration(
         "retry-for", "how long to retry while the cluster is unavailable or unhealthy", TimeSpan.FromMinutes(1));
 

@@ -19,16 +19,16 @@ namespace Etcd.Ctl.Cluster.Restores;
 /// </summary>
 internal sealed class RestoreCommand : ClientCommand
 {
-    private readonly Flag<string> _place = Flag.Text("archive", "archive to restore from: a folder or s3://bucket/prefix");
+    private readonly Flag<string> _place = Flag.Text("archive", "archive to restore from: a directory or s3://bucket/prefix");
     private readonly ArchiveFlags _archive = new(isPointRequired: true);
     private readonly Flag<string> _scratch = ScratchDirectory.NewFlag();
-    private readonly Flag<string> _backup = Flag.Text("backup", "file to create with the present state; if not given, the archive has it, or a file in this folder gets it");
-    private readonly Flag<bool> _noBackup = Flag.Switch("no-backup", "do not keep the present state");
+    private readonly Flag<string> _backup = Flag.Text("backup", "file for a backup of the current state; defaults to the archive, or a file in the working directory");
+    private readonly Flag<bool> _noBackup = Flag.Switch("no-backup", "do not back up the current state");
     private readonly Flag<bool> _dryRun = Flag.Switch("dry-run", "only show what would be restored");
     private readonly Flag<bool> _exact = ExactMode.NewFlag();
 
     public RestoreCommand()
-        : base("restore [options] {<filename> | --archive <place> --to <time>}", "Gives the running cluster the keys of a snapshot or of an earlier time", CommandGroups.Maintenance)
+        : base("restore [options] {<filename> | --archive <place> --to <time>}", "Restores a snapshot or a point in time into the running cluster", CommandGroups.Maintenance)
     {
         Add(_place);
         _archive.AddTo(this);
@@ -40,12 +40,12 @@ internal sealed class RestoreCommand : ClientCommand
     }
 
     public override string Details => """
-        Gives the running cluster the keys of a snapshot or of an earlier time.
+        Restores a snapshot or a point in time into the running cluster.
 
-        All members get and check the keys first. Then they switch to them in one step, or stay as they are. Members, users, roles and alarms stay.
-        So do leases and their keys, such as locks, and the snapshot's are not revived; --exact replaces them too.
-        Watches end as after a compaction, and clients read again. The present state is kept, and the last line says how to go back.
-        All members must run and be of this server; the user must be root. To undo changes of some keys only, use "etcdctl rollback".
+        All members receive and verify the data, then switch to it atomically. Members, users, roles and alarms are unchanged.
+        Current leases and their keys, such as locks, are kept; --exact replaces them with the snapshot's.
+        Watches are cancelled as compacted, so clients reload. The current state is backed up, and the output shows how to undo the restore.
+        Requires root, and all members must be up and running this server. To revert only some keys, use "etcdctl rollback".
 
           etcdctl restore backup.db
           etcdctl restore --archive /mnt/backup/etcd --to 14:05 --dry-run

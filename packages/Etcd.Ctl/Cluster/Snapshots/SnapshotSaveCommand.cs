@@ -15,7 +15,7 @@ namespace Etcd.Ctl.Cluster.Snapshots;
 /// <summary>
 /// <c>snapshot save FILE</c>: writes what a member stores into a file, which has its name only once it is whole and on the disk.
 /// </summary>
-internal sealed class SnapshotSaveCommand() : ClientCommand("save <filename>", "Writes what a member stores into a file")
+internal sealed class SnapshotSaveCommand() : ClientCommand("save <filename>", "Saves a snapshot of a member to a file")
 {
     private const int CopyBytes = 128 * 1024;
     private const string PartExtension = ".part";
@@ -28,7 +28,7 @@ internal sealed class SnapshotSaveCommand() : ClientCommand("save <filename>", "
     private static readonly TimeSpan CatchUpTimeout = TimeSpan.FromSeconds(5);
 
     public override string Details => """
-        Writes what a member stores into a file: all keys, their history, leases, users and members. "etcdutl snapshot restore" makes a new cluster of it.
+        Saves a snapshot of a member to a file: all keys, their history, leases, users and members. "etcdutl snapshot restore" creates a new cluster from it.
 
           etcdctl --endpoints=127.0.0.1:2379 snapshot save backup.db
         """;

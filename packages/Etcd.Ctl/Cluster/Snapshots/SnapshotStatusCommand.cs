@@ -7,7 +7,7 @@ using Etcd.Utl.DataFolders;
 namespace Etcd.Ctl.Cluster.Snapshots;
 
 /// <summary><c>snapshot status FILE</c>. That of etcdutl also takes folders, for which it needs much of the server.</summary>
-internal sealed class SnapshotStatusCommand() : ConsoleCommand("status <filename>", "Checks a snapshot, and says what is in it")
+internal sealed class SnapshotStatusCommand() : ConsoleCommand("status <filename>", "Verifies a snapshot and shows its status")
 {
     public override Task RunAsync(Invocation call, CancellationToken cancellation)
     {

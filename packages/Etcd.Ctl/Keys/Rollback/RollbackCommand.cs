@@ -15,17 +15,17 @@ namespace Etcd.Ctl.Keys.Rollback;
 /// </summary>
 internal sealed class RollbackCommand : ClientCommand
 {
-    private readonly Flag<string> _to = Flag.Text("to", "the state to go back to: a revision (1042), a duration ago (10m) or a time (2026-05-01T14:00:00Z, 14:00)");
+    private readonly Flag<string> _to = Flag.Text("to", "rollback target: a revision (1042), a duration ago (10m) or a time (2026-05-01T14:00:00Z, 14:00)");
     private readonly Flag<bool> _prefix = Flag.Switch("prefix", "roll back all keys that begin with <key>");
-    private readonly Flag<bool> _fromKey = Flag.Switch("from-key", "roll back <key> and all keys behind it");
+    private readonly Flag<bool> _fromKey = Flag.Switch("from-key", "roll back <key> and all keys after it");
     private readonly Flag<bool> _all = Flag.Switch("all", "roll back all keys");
     private readonly Flag<bool> _dryRun = Flag.Switch("dry-run", "only show what would change");
-    private readonly Flag<bool> _withoutLease = Flag.Switch("restore-without-lease", "also restore keys whose lease has ended, without a lease");
+    private readonly Flag<bool> _withoutLease = Flag.Switch("restore-without-lease", "also restore keys whose lease no longer exists, without a lease");
     private readonly Flag<bool> _exact = ExactMode.NewFlag();
     private readonly Flag<IReadOnlyList<string>> _exclude = Flag.Texts("exclude", "skip the keys that begin with this prefix (repeatable)");
 
     public RollbackCommand()
-        : base("rollback [options] [key] [range_end] --to <time>", "Brings keys back to an earlier state", CommandGroups.Keys)
+        : base("rollback [options] [key] [range_end] --to <time>", "Rolls keys back to an earlier revision or time", CommandGroups.Keys)
     {
         Add(_to);
         Add(_prefix);
@@ -38,12 +38,12 @@ internal sealed class RollbackCommand : ClientCommand
     }
 
     public override string Details => """
-        Brings keys back to an earlier state.
+        Rolls keys back to an earlier revision or time.
 
-        The keys are written with ordinary transactions, a hundred or so at a time, so watchers see the change in steps. A key that somebody else writes
-        meanwhile is kept; the command then exits with 1. Before it writes, it prints the commands that finish and undo it.
-        Keys that have a lease now or had one then, such as locks, are reported and left alone, unless --exact is given.
-        Times work with servers that remember them, and revisions with all. Both reach back to the last compaction.
+        The keys are written with ordinary transactions, a hundred or so at a time, so watchers see the change in steps. A key that is modified
+        concurrently is kept; the command then exits with 1. Before it writes, it prints the commands that finish and undo it.
+        Keys that have a lease now or had one then, such as locks, are reported and skipped, unless --exact is given.
+        A time requires a server that records revision times; a revision works with any. The target must not be compacted.
 
           etcdctl rollback --prefix config/ --to 10m --dry-run
           etcdctl rollback --prefix config/ --to 10m

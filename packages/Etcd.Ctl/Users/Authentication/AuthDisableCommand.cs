@@ -5,7 +5,7 @@ using Etcd.Protocol.Etcdserverpb;
 namespace Etcd.Ctl.Users.Authentication;
 
 /// <summary><c>auth disable</c>.</summary>
-internal sealed class AuthDisableCommand() : ClientCommand("disable", "Turns authentication off")
+internal sealed class AuthDisableCommand() : ClientCommand("disable", "Disables authentication")
 {
     public override async Task RunAsync(Invocation call, CancellationToken cancellation)
     {

@@ -7,7 +7,7 @@ using Etcd.Protocol.Etcdserverpb;
 namespace Etcd.Ctl.Users.Authentication;
 
 /// <summary><c>auth enable</c>: gives the user root its role first, if it has none.</summary>
-internal sealed class AuthEnableCommand() : ClientCommand("enable", "Turns authentication on; there must be a user root")
+internal sealed class AuthEnableCommand() : ClientCommand("enable", "Enables authentication; the root user must exist")
 {
     private const string Root = "root";
 

@@ -7,7 +7,7 @@ using Etcd.Protocol.Etcdserverpb;
 namespace Etcd.Ctl.Users.Authentication;
 
 /// <summary><c>auth status</c>.</summary>
-internal sealed class AuthStatusCommand() : ClientCommand("status", "Shows whether authentication is on")
+internal sealed class AuthStatusCommand() : ClientCommand("status", "Shows whether authentication is enabled")
 {
     public override async Task RunAsync(Invocation call, CancellationToken cancellation)
     {

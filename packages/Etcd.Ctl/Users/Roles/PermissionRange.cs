@@ -9,7 +9,7 @@ namespace Etcd.Ctl.Users.Roles;
 internal sealed class PermissionRange
 {
     private readonly Flag<bool> _prefix = Flag.Switch("prefix", "all keys that begin with <key>");
-    private readonly Flag<bool> _fromKey = Flag.Switch("from-key", "<key> and all keys behind it");
+    private readonly Flag<bool> _fromKey = Flag.Switch("from-key", "<key> and all keys after it");
 
     /// <summary>Adds the flags to a command.</summary>
     public PermissionRange(ConsoleCommand command)

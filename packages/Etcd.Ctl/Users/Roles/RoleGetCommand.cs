@@ -5,7 +5,7 @@ using Etcd.Protocol.Etcdserverpb;
 namespace Etcd.Ctl.Users.Roles;
 
 /// <summary><c>role get NAME</c>.</summary>
-internal sealed class RoleGetCommand() : ClientCommand("get <role name>", "Shows what a role permits")
+internal sealed class RoleGetCommand() : ClientCommand("get <role name>", "Shows the permissions of a role")
 {
     public override async Task RunAsync(Invocation call, CancellationToken cancellation)
     {

@@ -15,7 +15,7 @@ internal sealed class RoleGrantPermissionCommand : ClientCommand
     private readonly PermissionRange _range;
 
     public RoleGrantPermissionCommand()
-        : base("grant-permission [options] <role name> <permission type> <key> [endkey]", "Permits a role to read, write or readwrite keys") =>
+        : base("grant-permission [options] <role name> <permission type> <key> [endkey]", "Grants a role read, write or readwrite permission on keys") =>
         _range = new PermissionRange(this);
 
     public override async Task RunAsync(Invocation call, CancellationToken cancellation)

@@ -14,7 +14,7 @@ internal sealed class RoleRevokePermissionCommand : ClientCommand
     private readonly PermissionRange _range;
 
     public RoleRevokePermissionCommand()
-        : base("revoke-permission <role name> <key> [endkey]", "Takes a permission away from a role") => _range = new PermissionRange(this);
+        : base("revoke-permission <role name> <key> [endkey]", "Revokes a permission from a role") => _range = new PermissionRange(this);
 
     public override async Task RunAsync(Invocation call, CancellationToken cancellation)
     {

@@ -13,9 +13,9 @@ internal sealed class CheckDatascaleCommand : ClientCommand
     private readonly CheckRun.Flags _flags;
 
     public CheckDatascaleCommand()
-        : base("datascale [options]", "Writes many keys, and shows how much memory they take") => _flags = new CheckRun.Flags(this, "/etcdctl-check-datascale/");
+        : base("datascale [options]", "Measures memory usage for a given number of keys") => _flags = new CheckRun.Flags(this, "/etcdctl-check-datascale/");
 
-    public override string Details => "Writes many keys, and shows how much memory they take in the process of the first endpoint.";
+    public override string Details => "Writes test keys and measures the memory that they use on the first endpoint.";
 
     public override async Task RunAsync(Invocation call, CancellationToken cancellation)
     {

@@ -18,7 +18,7 @@ internal sealed class CheckPerfCommand : ClientCommand
     private readonly CheckRun.Flags _flags;
 
     public CheckPerfCommand()
-        : base("perf [options]", "Writes for a minute, and shows whether the cluster keeps up") => _flags = new CheckRun.Flags(this, "/etcdctl-check-perf/");
+        : base("perf [options]", "Checks write throughput and latency for one minute") => _flags = new CheckRun.Flags(this, "/etcdctl-check-perf/");
 
     public override bool IsInterruptibleInBackground => true;
 

@@ -115,14 +115,14 @@ internal sealed class CheckRun : IAsyncDisposable
     {
         public Flags(ConsoleCommand command, string prefix)
         {
-            Prefix = Flag.Text("prefix", "what the keys of the check begin with", prefix);
+            Prefix = Flag.Text("prefix", "prefix for the test keys", prefix);
             command.Add(Load);
             command.Add(Prefix);
             command.Add(Compact);
             command.Add(Defragment);
         }
 
-        public Flag<string> Load { get; } = Flag.Text("load", "how much is written: s(mall), m(edium), l(arge) or xl(arge)", "s", null, "small", "medium", "large", "xLarge");
+        public Flag<string> Load { get; } = Flag.Text("load", "workload size: s(mall), m(edium), l(arge) or xl(arge)", "s", null, "small", "medium", "large", "xLarge");
 
         public Flag<string> Prefix { get; }
 

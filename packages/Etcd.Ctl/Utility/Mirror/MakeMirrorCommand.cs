@@ -15,22 +15,22 @@ internal sealed class MakeMirrorCommand : ClientCommand
     // Long enough for the election of a leader, in which the destination takes no writes.
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(30);
 
-    private readonly Flag<string> _prefix = Flag.Text("prefix", "copy only the keys that begin with this");
-    private readonly Flag<long> _revision = Flag.Number("rev", "copy only what has changed since this revision (0 to copy all keys first)");
-    private readonly Flag<long> _operations = Flag.Number("max-txn-ops", "the most keys that a transaction may write (0 for no limit); the destination has a limit", 128);
-    private readonly Flag<string> _destinationPrefix = Flag.Text("dest-prefix", "what the copies begin with, in the place of --prefix");
-    private readonly Flag<bool> _noPrefix = Flag.Switch("no-dest-prefix", "leave --prefix out of the names of the copies");
-    private readonly Flag<string> _certificate = Flag.Text("dest-cert", "file with the client's certificate for the destination");
-    private readonly Flag<string> _key = Flag.Text("dest-key", "file with the private key of that certificate");
-    private readonly Flag<string> _authorities = Flag.Text("dest-cacert", "file with the authorities that the destination's certificates must come from");
+    private readonly Flag<string> _prefix = Flag.Text("prefix", "mirror only keys with this prefix");
+    private readonly Flag<long> _revision = Flag.Number("rev", "mirror changes from this revision (0 to copy all keys first)");
+    private readonly Flag<long> _operations = Flag.Number("max-txn-ops", "maximum operations per transaction at the destination (0 for no limit)", 128);
+    private readonly Flag<string> _destinationPrefix = Flag.Text("dest-prefix", "prefix that replaces --prefix at the destination");
+    private readonly Flag<bool> _noPrefix = Flag.Switch("no-dest-prefix", "strip --prefix from keys at the destination");
+    private readonly Flag<string> _certificate = Flag.Text("dest-cert", "client certificate file for the destination");
+    private readonly Flag<string> _key = Flag.Text("dest-key", "client private key file for the destination");
+    private readonly Flag<string> _authorities = Flag.Text("dest-cacert", "CA bundle for verifying the destination's certificates");
     private readonly Flag<bool> _insecure = Flag.Switch(
-        "dest-insecure-transport", "connect to the destination without TLS unless its address or a certificate asks for it", isOn: true);
+        "dest-insecure-transport", "connect to the destination without TLS unless its endpoint or a certificate flag requires it", isOn: true);
 
-    private readonly Flag<string> _user = Flag.Text("dest-user", "name[:password] to sign in with at the destination; without a password, it is asked for");
-    private readonly Flag<string> _password = Flag.Text("dest-password", "password to sign in with at the destination; --dest-user is then the name alone");
+    private readonly Flag<string> _user = Flag.Text("dest-user", "name[:password] for the destination; prompts if the password is omitted");
+    private readonly Flag<string> _password = Flag.Text("dest-password", "password for the destination; --dest-user is then only the name");
 
     public MakeMirrorCommand()
-        : base("make-mirror [options] <destination>", "Copies keys to another cluster, and goes on with their changes", CommandGroups.Utility)
+        : base("make-mirror [options] <destination>", "Continuously mirrors keys to another cluster", CommandGroups.Utility)
     {
         System.CommandLine.Option[] flags =
         [

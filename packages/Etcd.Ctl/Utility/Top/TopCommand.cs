@@ -22,13 +22,13 @@ internal sealed class TopCommand : ClientCommand
     // Reading all keys may take a twentieth of the time.
     private const int SurveyPauseFactor = 20;
 
-    private readonly Flag<bool> _once = Flag.Switch("once", "show it once as text, and end");
-    private readonly Flag<long> _history = Flag.Number("history", "with --once: of how many of the last revisions the writes are counted", 1000);
-    private readonly Flag<TimeSpan> _interval = Flag.Duration("interval", "how often the screen changes", TimeSpan.FromSeconds(2));
-    private readonly Flag<string> _separator = Flag.Text("separator", "the character behind which a prefix ends", "/");
+    private readonly Flag<bool> _once = Flag.Switch("once", "print one report and exit");
+    private readonly Flag<long> _history = Flag.Number("history", "with --once: number of recent revisions in which to count writes", 1000);
+    private readonly Flag<TimeSpan> _interval = Flag.Duration("interval", "refresh interval", TimeSpan.FromSeconds(2));
+    private readonly Flag<string> _separator = Flag.Text("separator", "character that ends a prefix", "/");
 
     public TopCommand()
-        : base("top [options] [prefix]", "Shows which prefixes fill the store, and which are written most", CommandGroups.Utility)
+        : base("top [options] [prefix]", "Shows the largest and most frequently written prefixes", CommandGroups.Utility)
     {
         Add(_once);
         Add(_history);
@@ -37,10 +37,10 @@ internal sealed class TopCommand : ClientCommand
     }
 
     public override string Details => """
-        Shows which prefixes fill the store, and which are written most.
+        Shows the largest and most frequently written prefixes.
 
-        A prefix has a line of its own if it has at least a twentieth of the whole. It counts without the prefixes below it that have their own line.
-        Sizes are those of keys and values, without their history. All keys are read, but only some values, so that the sizes of large stores are estimates.
+        A prefix is listed if it accounts for at least 5% of the total, excluding nested prefixes that are listed separately.
+        Sizes cover keys and values, but not history. All keys are read, but values are sampled, so sizes in large stores are estimates.
 
           etcdctl top
           etcdctl top --once /registry/
