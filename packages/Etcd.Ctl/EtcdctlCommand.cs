@@ -4,6 +4,7 @@ using Etcd.CommandLine.Commands;
 using Etcd.CommandLine.Completion;
 using Etcd.Ctl.Cluster;
 using Etcd.Ctl.Concurrency;
+using Etcd.Ctl.Config;
 using Etcd.Ctl.Connection;
 using Etcd.Ctl.Keys;
 using Etcd.Ctl.Keys.Rollback;
@@ -30,6 +31,7 @@ internal sealed class EtcdctlCommand : ProgramCommand
         ConsoleCommand[] all =
         [
             new GetCommand(), new PutCommand(), new DelCommand(), new TxnCommand(), new CompactionCommand(), new RollbackCommand(), new WatchCommand(), LeaseCommands.Create(),
+            ConfigCommand.CreateFamily(),
             .. ClusterCommands.All,
             new LockCommand(), new ElectCommand(),
             .. UserCommands.All,

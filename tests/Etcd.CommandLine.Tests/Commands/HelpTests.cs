@@ -60,7 +60,7 @@ public sealed class HelpTests
         Assert.Equal(help, await Ctl.RunAsync("help"));
         Assert.Equal(help, await Ctl.RunAsync("--help"));
         string keys = help.Stdout.Split("\n\n").Single(part => part.StartsWith("Key-value commands\n", StringComparison.Ordinal));
-        Assert.Equal(["compaction", "del", "get", "lease", "put", "rollback", "txn", "watch"], keys.Split('\n').Skip(1).Select(line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries)[0]));
+        Assert.Equal(["compaction", "config", "del", "get", "lease", "put", "rollback", "txn", "watch"], keys.Split('\n').Skip(1).Select(line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries)[0]));
     }
 
     [Theory]

@@ -1,0 +1,78 @@
+using Etcd.CommandLine.Output;
+using Etcd.CommandLine.Parsing;
+using Etcd.Configuration;
+using Etcd.Ctl.Keys;
+
+namespace Etcd.Ctl.Config;
+
+/// <summary>Prints diffs and the history. Secrets are masked by default, because this output ends up in CI logs.</summary>
+internal sealed class ChangeOutput(bool showsSecrets)
+{
+    public static Flag<bool> NewShowSecretsFlag() => Flag.Switch("show-secrets", "do not mask values that look like secrets");
+
+    public Answer Of(EtcdSettingsPlan plan) => Of(plan.Revision, plan.Changes, "would change, compared with");
+
+    public Answer Of(EtcdSettingsResult result) => Of(result.Revision, result.Changes, "changed at");
+
+    public Answer Of(IReadOnlyList<EtcdSettingsHistoryEntry> history) => new()
+    {
+        Simple = output =>
+        {
+            foreach (EtcdSettingsHistoryEntry entry in history)
+            {
+                string origin = entry.IsOutside ? "made outside" : $"{TimeOf(entry)}  {KeyText.Of(entry.Author!)}  {KeyText.Of(entry.Comment ?? "")}";
+                output.WriteLine($"revision {entry.Revision}  {origin}".TrimEnd());
+                foreach (EtcdSettingChange change in entry.Changes)
+                    output.WriteLine("  " + LineOf(change));
+            }
+        },
+        Json = json => json.Object(null, () => json.List("history", history, WriteEntry, always: true)),
+    };
+
+    private static string TimeOf(EtcdSettingsHistoryEntry entry) => entry.Time is { } time ? $"{time.UtcDateTime:s}Z" : "";
+
+    private Answer Of(long revision, IReadOnlyList<EtcdSettingChange> changes, string verb) => new()
+    {
+        Simple = output =>
+        {
+            foreach (EtcdSettingChange change in changes)
+                output.WriteLine(LineOf(change));
+            output.WriteLine($"{changes.Count} {(changes.Count == 1 ? "setting" : "settings")} {verb} revision {revision}");
+        },
+        Json = json => json.Object(null, () =>
+        {
+            json.Number("revision", revision);
+            json.List("changes", changes, WriteChange, always: true);
+        }),
+    };
+
+    private string LineOf(EtcdSettingChange change)
+    {
+        return $"{KeyText.Of(change.Key)}: {TextOf(change.OldValue)} -> {TextOf(change.NewValue)}";
+
+        string TextOf(string? value) => value is null ? "(none)" : IsMasked(change) ? "(secret)" : GoText.Quote(value);
+    }
+
+    private bool IsMasked(EtcdSettingChange change) => !showsSecrets && change.IsSecret;
+
+    private void WriteEntry(GoJson json, EtcdSettingsHistoryEntry entry)
+    {
+        json.Number("revision", entry.Revision);
+        json.Bool("outside", entry.IsOutside);
+        json.Text("time", TimeOf(entry));
+        json.Text("author", entry.Author ?? "");
+        json.Text("comment", entry.Comment ?? "");
+        json.List("changes", entry.Changes, WriteChange);
+    }
+
+    private void WriteChange(GoJson json, EtcdSettingChange change)
+    {
+        bool isMasked = IsMasked(change);
+        json.Text("key", change.Key);
+        json.Bool("masked", isMasked);
+        if (change.OldValue is not null)
+            json.Text("old", isMasked ? "" : change.OldValue, always: true);
+        if (change.NewValue is not null)
+            json.Text("new", isMasked ? "" : change.NewValue, always: true);
+    }
+}

@@ -1,0 +1,42 @@
+using Etcd.CommandLine;
+using Etcd.CommandLine.Commands;
+using Etcd.Configuration;
+using Etcd.Ctl.Connection;
+
+namespace Etcd.Ctl.Config;
+
+/// <summary>A subcommand of <c>config</c>, which etcd's etcdctl does not have. Its first argument is the prefix of the settings.</summary>
+internal abstract class ConfigCommand(string usage, string summary, int arguments) : ClientCommand(usage, summary)
+{
+    public static CommandFamily CreateFamily() => new(
+        "config <subcommand>",
+        "Imports, exports, compares and reverts application settings",
+        CommandGroups.Keys,
+        new ConfigImportCommand(),
+        new ConfigExportCommand(),
+        new ConfigDiffCommand(),
+        new ConfigHistoryCommand(),
+        new ConfigRevertCommand(),
+        new ConfigStatusCommand());
+
+    public sealed override async Task RunAsync(Invocation call, CancellationToken cancellation)
+    {
+        if (call.Arguments.Count != arguments || call.Arguments.Contains(""))
+            throw new CommandFailedException(ExitCodes.BadArguments, $"expected: config {Usage}");
+        // Checked before anything is written.
+        if (call.Get(GlobalFlags.Of(call).WriteOut) is not ("simple" or "json") and var format)
+            throw new CommandFailedException(ExitCodes.BadFeature, $"{format} not supported as output format");
+
+        await using var server = ServerConnection.Open(call);
+        try
+        {
+            await RunAsync(call, server, new EtcdSettingsStore(server.Client, call.Arguments[0]), cancellation);
+        }
+        catch (Exception e) when (e is EtcdConfigurationException or EtcdSettingsConflictException)
+        {
+            throw new CommandFailedException(ExitCodes.Error, e.Message, e);
+        }
+    }
+
+    protected abstract Task RunAsync(Invocation call, ServerConnection server, EtcdSettingsStore store, CancellationToken cancellation);
+}

@@ -1,0 +1,47 @@
+using Etcd.CommandLine;
+using Etcd.CommandLine.Commands;
+using Etcd.CommandLine.Parsing;
+using Etcd.Configuration;
+using Etcd.Ctl.Keys;
+
+namespace Etcd.Ctl.Config;
+
+/// <summary><c>config import PREFIX FILE</c>.</summary>
+internal sealed class ConfigImportCommand : ConfigWriteCommand
+{
+    private readonly Flag<string> _format = SettingsFiles.NewFormatFlag();
+    private readonly Flag<bool> _prune = Flag.Switch("prune", "delete the settings below <prefix> that are not in the file");
+    private readonly Flag<long> _unchangedSince = Flag.Number("if-unchanged-since", "fail if a setting changed after this revision");
+
+    public ConfigImportCommand()
+        : base("import [options] <prefix> <file>", "Imports a JSON, YAML or .env file in one transaction")
+    {
+        Add(_format);
+        Add(_prune);
+        Add(_unchangedSince);
+    }
+
+    public override string Details => """
+        Imports a JSON, YAML or .env file in one transaction, one key per setting. The file "-" is standard input.
+
+        A concurrent change below the prefix fails the import. To cover a review too, pass the revision that --dry-run
+        printed to --if-unchanged-since.
+
+          etcdctl config import config/orders/ appsettings.json --prune --dry-run
+          etcdctl config import config/orders/ appsettings.json --prune --wait -m "Raise the limit"
+        """;
+
+    protected override async Task<EtcdSettingsPlan> PlanAsync(Invocation call, EtcdSettingsStore store, CancellationToken cancellation)
+    {
+        if (call.Has(_unchangedSince) && call.Get(_unchangedSince) <= 0)
+            throw new CommandFailedException(ExitCodes.BadArguments, "--if-unchanged-since needs a positive revision");
+
+        IReadOnlyDictionary<string, string?> settings = await SettingsFiles.ReadAsync(call, _format, cancellation);
+        foreach ((string name, _) in settings.Where(pair => pair.Value is null))
+            call.Terminal.Error.WriteLine($"Warning: {KeyText.Of(name)} is null or an empty object; it gets no key and overrides no other layer.");
+        return await store.PlanImportAsync(settings, call.Get(_prune), call.Get(_unchangedSince), cancellation);
+    }
+
+    protected override string DefaultComment(Invocation call) =>
+        $"Import {(call.Arguments[1] == "-" ? "from standard input" : Path.GetFileName(call.Arguments[1]))}";
+}

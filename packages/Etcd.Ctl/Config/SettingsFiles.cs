@@ -1,0 +1,29 @@
+using Etcd.CommandLine;
+using Etcd.CommandLine.Commands;
+using Etcd.CommandLine.Parsing;
+using Etcd.Configuration;
+
+namespace Etcd.Ctl.Config;
+
+/// <summary>The file argument and the <c>--format</c> flag.</summary>
+internal static class SettingsFiles
+{
+    public static Flag<string> NewFormatFlag(string value = "") => Flag.Text(
+        "format", "file format: json, yaml or env" + (value.Length == 0 ? " (default: by file name)" : ""), value, null, "json", "yaml", "env");
+
+    public static EtcdSettingsFormat ParseFormat(string name) =>
+        EtcdSettingsFile.FormatOf("." + name) ?? throw new CommandFailedException(ExitCodes.BadArguments, "--format must be json, yaml or env");
+
+    public static async Task<IReadOnlyDictionary<string, string?>> ReadAsync(Invocation call, Flag<string> flag, CancellationToken cancellation)
+    {
+        string path = call.Arguments[1];
+        EtcdSettingsFormat format = call.Has(flag) ? ParseFormat(call.Get(flag)) : EtcdSettingsFile.FormatOf(path)
+            ?? throw new CommandFailedException(ExitCodes.BadArguments, $"the file '{path}' is not .json, .yaml or .env; set --format");
+        if (path != "-")
+            return EtcdSettingsFile.Read(path, format);
+
+        using var content = new MemoryStream();
+        await call.Terminal.Input.CopyToAsync(content, cancellation);
+        return EtcdSettingsFile.Parse(content.ToArray(), format);
+    }
+}

@@ -1,0 +1,93 @@
+using Etcd.TestKit.Processes;
+
+namespace Etcd.CommandLine.Tests.Config;
+
+/// <summary>Goal: the flags, output and exit codes of <c>etcdctl config</c>. Each test starts with an import at revision 2.</summary>
+public sealed class ConfigCommandTests : IAsyncLifetime
+{
+    private const string Import = "config import app - --format env";
+
+    private AskedMember _member = null!;
+
+    public async ValueTask InitializeAsync()
+    {
+        _member = await AskedMember.StartAsync();
+        using var folder = new TempFolder();
+        await _member.AskAsync("config", "import", "app", folder.Write("a.json", """{"Limit": 1, "Db": {"Password": "x y"}}"""), "--author=ann");
+    }
+
+    public ValueTask DisposeAsync() => _member.DisposeAsync();
+
+    [Fact]
+    public async Task Diff_and_dry_run_write_nothing_and_mask_secrets()
+    {
+        const string Diff = "app/Db/Password: (secret) -> (none)\napp/Limit: \"1\" -> \"2\"\n2 settings would change, compared with revision 2\n";
+        Assert.Equal(Diff, await RunAsync(0, $"{Import} --prune --dry-run", "Limit=2"));
+        Assert.Equal(Diff, await RunAsync(7, "config diff app - --format yaml", "Limit: 2"));
+        Assert.Contains("\"x y\"", await RunAsync(7, "config diff app - --format env --show-secrets", "Limit=1"));
+        Assert.Equal(
+            """{"revision":2,"changes":[{"key":"app/Db/Password","masked":true,"old":""}]}""" + "\n",
+            await RunAsync(7, "config diff app - --format env -w json", "Limit=1"));
+        await RunAsync(0, "config diff app - --format env --ignore-extra", "Limit=1");
+        Assert.Contains("Warning: A is null", await RunAsync(0, "config import app - --format yaml", "A:"));
+
+        Assert.Equal("{\n  \"Db\": {\n    \"Password\": \"x y\"\n  },\n  \"Limit\": 1\n}\n", await RunAsync(0, "config export app"));
+        Assert.Equal("Db:\n  Password: \"x y\"\nLimit: 1\n", await RunAsync(0, "config export app --format yaml"));
+        Assert.Equal("Db__Password='x y'\nLimit=1\n", await RunAsync(0, "config export app --format env"));
+    }
+
+    [Fact]
+    public async Task A_plain_put_blocks_a_reviewed_import_and_can_be_reverted()
+    {
+        await RunAsync(0, "put app/Limit 500");
+        Assert.Contains("'app/Limit' changed after revision 2", await RunAsync(1, $"{Import} --if-unchanged-since 2", "Limit=2"));
+        Assert.Equal("revision 3  made outside\n  app/Limit: \"1\" -> \"500\"\n", await RunAsync(0, "config history app --limit 1"));
+        Assert.Contains("Use --force", await RunAsync(1, "config revert app 2"));
+        await RunAsync(0, "config revert app 2 --force --dry-run");
+
+        Assert.Equal("app/Limit: \"500\" -> \"1\"\n1 setting changed at revision 5\n", await RunAsync(0, "config revert app 3 -m Typo --author bob"));
+        Assert.Matches(@"(?s)^revision 5  \S+Z  bob  Typo\n.*ann  Import a.json\n.*\(secret\)", await RunAsync(0, "config history app"));
+        Assert.Contains("""{"revision":3,"outside":true,"changes":[{""", await RunAsync(0, "config history app -w json"));
+    }
+
+    [Fact]
+    public async Task Wait_fails_unless_every_instance_applied()
+    {
+        const string Report = """put config-status/Shop/a/1 {"service":"Shop","instance":"a","layers":["app/"],"revision":2""";
+        Assert.Contains("no instance reports", await RunAsync(1, $"{Import} --wait", "Limit=1"));
+        await RunAsync(0, Report + "}");
+        Assert.EndsWith("1 of 1 instances applied\n", await RunAsync(0, $"{Import} --wait", "Limit=1"));
+        Assert.Equal("Shop a: runs revision 2\n1 of 1 instances applied\n", await RunAsync(0, "config status app"));
+        Assert.Matches("(?s)pending.*timed out.*config revert app/ 4\n", await RunAsync(1, $"{Import} --wait --wait-timeout 1ms", "Limit=500"));
+
+        await RunAsync(0, Report + ""","rejectedRevision":4,"reason":"Range"}""");
+        Assert.Contains("1 of 1 instances rejected the settings: Range", await RunAsync(1, $"{Import} --wait", "Limit=500"));
+        Assert.StartsWith("Shop a: runs revision 2, rejected 4: Range\n", await RunAsync(1, "config status app"));
+        Assert.Contains("\"rejected_revision\":4", await RunAsync(1, "config status app -w json"));
+    }
+
+    [Fact]
+    public async Task Mistakes_write_nothing()
+    {
+        string[] badArguments =
+        [
+            "config import app", "config import  a.json", "config import a.json app", "config revert app last", "config export app --format xml",
+            $"{Import} --wait-timeout 1s", $"{Import} --if-unchanged-since 0",
+        ];
+        foreach (string line in badArguments)
+            await RunAsync(ExitCodes.BadArguments, line, "Limit=2");
+        await RunAsync(ExitCodes.BadFeature, $"{Import} -w table", "Limit=2");
+        await RunAsync(ExitCodes.Io, "config import app missing.json");
+        Assert.Contains("it is empty", await RunAsync(1, $"{Import} --prune"));
+        Assert.Contains("as one document", await RunAsync(1, Import, "Limit=" + new string('x', 3_000_000)));
+
+        Assert.StartsWith("revision 2 ", await RunAsync(0, "config history app"));
+    }
+
+    private async Task<string> RunAsync(int exitCode, string line, string input = "")
+    {
+        CommandResult result = await _member.RunAsync(line.Split(' '), input);
+        Assert.True(result.ExitCode == exitCode, $"{line} exited with {result.ExitCode}: {result.Stderr}");
+        return result.Stdout + result.Stderr;
+    }
+}
