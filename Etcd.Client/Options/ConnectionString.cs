@@ -9,6 +9,9 @@ internal static partial class ConnectionString
 {
     private const string QuotingHint = "Put a value that contains ';' in quotes.";
 
+    // Empty, or key=value. As in DbConnectionStringBuilder, a value is quoted, or neither starts nor ends with a quote.
+    private const string Pair = """(?>[^=;]+=\s*(('[^']*')+|("[^"]*")+|(?!['"])[^;]*(?<!['"])))?\s*""";
+
     private delegate void Setter(EtcdClientOptions options, string value);
 
     private static readonly Dictionary<string, Setter> Setters = new(StringComparer.OrdinalIgnoreCase)
@@ -64,10 +67,11 @@ internal static partial class ConnectionString
     private static void ReadPairs(EtcdClientOptions options, string text)
     {
         Match raw = RawPassword().Match(text);
+        Group rawPair = raw.Groups["pair"];
         DbConnectionStringBuilder pairs;
         try
         {
-            pairs = new DbConnectionStringBuilder { ConnectionString = text.Remove(raw.Index, raw.Length) };
+            pairs = new DbConnectionStringBuilder { ConnectionString = text.Remove(rawPair.Index, rawPair.Length) };
         }
         catch (ArgumentException)
         {
@@ -101,8 +105,10 @@ internal static partial class ConnectionString
         return new FormatException($"The connection string has {problem} Known keys: {string.Join(", ", Setters.Keys)}.");
     }
 
-    // ;RawPassword=<p;w"x=1>, up to the last '>'.
-    [GeneratedRegex(@"(^|;)\s*RawPassword=<(?<password>.*)>(?=\s*(;|$))", RegexOptions.IgnoreCase | RegexOptions.Singleline)]
+    // RawPassword=<p;w"x=1>, up to the last '>'. Only whole pairs may surround it, so it cannot start or end within a quoted value.
+    [GeneratedRegex(
+        $@"^({Pair};)*?\s*(?<pair>RawPassword=<(?<password>.*)>)\s*(;{Pair})*$",
+        RegexOptions.IgnoreCase | RegexOptions.Singleline | RegexOptions.ExplicitCapture)]
     private static partial Regex RawPassword();
 
     [GeneratedRegex(@"(Password|Token)\s*=", RegexOptions.IgnoreCase)]

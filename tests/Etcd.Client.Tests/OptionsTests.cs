@@ -69,6 +69,19 @@ public sealed class OptionsTests
     }
 
     [Theory]
+    [InlineData("Password='a;RawPassword=<b>;c';Namespace=x", "a;RawPassword=<b>;c", "x")]
+    [InlineData("Password = \"a\"\";RawPassword=<b>;\" ;Namespace=x", "a\";RawPassword=<b>;", "x")]
+    [InlineData("Namespace='x;RawPassword=<y';RawPassword=<p>", "p", "x;RawPassword=<y")]
+    [InlineData("RawPassword=<p>;Namespace='x>;y=z';", "p", "x>;y=z")]
+    [InlineData("Namespace=it's;; RawPassword=<p'> ", "p'", "it's")]
+    public void A_raw_password_neither_starts_nor_ends_within_a_quoted_value(string pairs, string password, string prefix)
+    {
+        var options = EtcdClientOptions.Parse($"Endpoints=http://a;{pairs}");
+
+        Assert.Equal((password, prefix), (options.Password, options.Namespace));
+    }
+
+    [Theory]
     [InlineData("Password=p;hidden\"x=1")]
     [InlineData("Password=;hidden=1")]
     [InlineData("Password=p;RequireLeader=hidden")]
