@@ -43,4 +43,13 @@ internal static partial class HostingLog
 
     [LoggerMessage(122, LogLevel.Debug, "Another attempt to watch the endpoints of '{Service}' failed: {Reason}")]
     public static partial void DiscoveryFailedAgain(ILogger log, EtcdKey service, string reason);
+
+    [LoggerMessage(123, LogLevel.Information, "Registered this instance of '{Service}' at {Addresses}.")]
+    public static partial void Registered(ILogger log, EtcdKey service, string[] addresses);
+
+    [LoggerMessage(EventId = 124, Message = "This instance of '{Service}' is not registered; retrying: {Reason}")]
+    public static partial void NotRegistered(ILogger log, LogLevel level, EtcdKey service, string reason);
+
+    [LoggerMessage(125, LogLevel.Warning, "Cannot register '{Service}': no web server listens on a TCP port. Set Addresses in its options.")]
+    public static partial void NothingToRegister(ILogger log, string service);
 }

@@ -1,5 +1,6 @@
 using Etcd.Client.Hosting;
 using Microsoft.Extensions.DependencyInjection.Extensions;
+using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
 using Microsoft.Extensions.ServiceDiscovery;
 
@@ -33,5 +34,37 @@ public static class EtcdServiceDiscoveryExtensions
             options.Configure(configure);
         services.TryAddEnumerable(ServiceDescriptor.Singleton<IServiceEndpointProviderFactory, EtcdServiceEndpointProviderFactory>());
         return services;
+    }
+
+    /// <summary>
+    /// Registers this instance for discovery while the application runs, with its <see cref="Etcd.Client.IEtcdClient"/>. The instance
+    /// registers again after an outage, and deregisters before its web server stops.
+    /// </summary>
+    /// <param name="services">The application's services.</param>
+    /// <param name="name">The name that callers use: <c>orders</c> for <c>http://orders</c>. Like a URL's host, it is converted to lowercase.</param>
+    /// <param name="configure">Sets the options; null (the default) to register the web server's addresses.</param>
+    /// <returns>The services.</returns>
+    /// <example>
+    /// <code>
+    /// builder.AddEtcdClient("etcd");
+    /// builder.Services.AddEtcdServiceRegistration("orders");
+    /// </code>
+    /// </example>
+    public static IServiceCollection AddEtcdServiceRegistration(
+        this IServiceCollection services, string name, Action<EtcdServiceRegistrationOptions>? configure = null)
+    {
+        ArgumentNullException.ThrowIfNull(services);
+        ArgumentException.ThrowIfNullOrWhiteSpace(name);
+        if (configure is not null)
+            services.Configure(name, configure);
+        if (services.Any(service => service.ServiceType == typeof(ServiceRegistration) && Equals(service.ServiceKey, name)))
+            return services;
+
+        services.AddOptions<EtcdServiceRegistrationOptions>(name)
+            .Validate(static o => o.TimeToLive >= TimeSpan.FromSeconds(1), "TimeToLive must be at least one second.")
+            .Validate(static o => o.Host is null || Uri.CheckHostName(o.Host) != UriHostNameType.Unknown, "Host must be a host name or an IP address.")
+            .Validate(static o => o.Addresses.All(static a => a is not null && EndpointSelector.Parse(a) is not null), "Addresses must be URLs or host:port.");
+        services.AddKeyedSingleton(name, (provider, _) => new ServiceRegistration(name, provider));
+        return services.AddSingleton<IHostedService>(provider => provider.GetRequiredKeyedService<ServiceRegistration>(name));
     }
 }

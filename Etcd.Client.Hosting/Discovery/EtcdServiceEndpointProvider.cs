@@ -1,4 +1,3 @@
-using System.Net;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Primitives;
 using Microsoft.Extensions.ServiceDiscovery;
@@ -13,6 +12,7 @@ internal sealed class EtcdServiceEndpointProvider : IServiceEndpointProvider
     private static readonly TimeSpan PauseAfterFailure = TimeSpan.FromSeconds(5);
 
     private readonly EtcdEndpointManager _service;
+    private readonly EndpointSelector _selector;
     private readonly TimeSpan _timeout;
     private readonly ILogger _log;
     private readonly CancellationTokenSource _ending = new();
@@ -21,9 +21,10 @@ internal sealed class EtcdServiceEndpointProvider : IServiceEndpointProvider
     private CancellationTokenSource _changed = new();
     private ServiceEndpoint[] _endpoints = [];
 
-    public EtcdServiceEndpointProvider(EtcdEndpointManager service, TimeSpan timeout, ILogger log)
+    public EtcdServiceEndpointProvider(EtcdEndpointManager service, EndpointSelector selector, TimeSpan timeout, ILogger log)
     {
         _service = service;
+        _selector = selector;
         _timeout = timeout;
         _log = log;
         _following = Task.Run(FollowAsync);
@@ -52,23 +53,6 @@ internal sealed class EtcdServiceEndpointProvider : IServiceEndpointProvider
     /// <summary>Describes this provider in service discovery's logs.</summary>
     public override string ToString() => $"etcd {_service.Target}";
 
-    private static ServiceEndpoint[] Read(EtcdEndpointSet set) =>
-    [
-        .. from endpoint in set.Endpoints.Values
-           let address = Parse(endpoint.Address)
-           where address is not null
-           select ServiceEndpoint.Create(address),
-    ];
-
-    /// <summary>Parses host:port or a URI; returns null for anything else.</summary>
-    private static EndPoint? Parse(string address)
-    {
-        string text = address.Contains("://", StringComparison.Ordinal) ? address : "http://" + address;
-        if (!Uri.TryCreate(text, UriKind.Absolute, out Uri? uri) || uri.Host.Length == 0)
-            return null;
-        return IPAddress.TryParse(uri.IdnHost, out IPAddress? ip) ? new IPEndPoint(ip, uri.Port) : new DnsEndPoint(uri.IdnHost, uri.Port);
-    }
-
     private async Task FollowAsync()
     {
         bool failed = false;
@@ -81,7 +65,7 @@ internal sealed class EtcdServiceEndpointProvider : IServiceEndpointProvider
                     if (failed)
                         HostingLog.DiscoveryIsBack(_log, _service.Target);
                     failed = false;
-                    await UseAsync(Read(set)).ConfigureAwait(false);
+                    await UseAsync(_selector.Select(set)).ConfigureAwait(false);
                 }
             }
             catch (Exception e) when (e is OperationCanceledException or ObjectDisposedException)

@@ -7,7 +7,8 @@ namespace Etcd.Client.Hosting;
 
 /// <summary>Creates a provider for each service that is resolved.</summary>
 internal sealed class EtcdServiceEndpointProviderFactory(
-    IEtcdClient client, IOptions<EtcdServiceDiscoveryOptions> options, ILoggerFactory loggers) : IServiceEndpointProviderFactory
+    IEtcdClient client, IOptions<EtcdServiceDiscoveryOptions> options, IOptions<ServiceDiscoveryOptions> discovery, ILoggerFactory loggers)
+    : IServiceEndpointProviderFactory
 {
     private readonly ILogger _log = loggers.CreateLogger("Etcd.Client.Hosting");
 
@@ -15,7 +16,8 @@ internal sealed class EtcdServiceEndpointProviderFactory(
     {
         EtcdServiceDiscoveryOptions how = options.Value;
         provider = query.ServiceName.Length != 0 && how.Handles(query.ServiceName)
-            ? new EtcdServiceEndpointProvider(new EtcdEndpointManager(client, how.Prefix + query.ServiceName), how.Timeout, _log)
+            ? new EtcdServiceEndpointProvider(
+                new EtcdEndpointManager(client, how.Prefix + query.ServiceName), new EndpointSelector(query, discovery.Value), how.Timeout, _log)
             : null;
         return provider is not null;
     }

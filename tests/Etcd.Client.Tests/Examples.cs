@@ -253,6 +253,8 @@ internal static partial class Examples
 
     public static void Discover(WebApplicationBuilder builder)
     {
+        builder.Services.AddEtcdServiceRegistration("orders");
+
         builder.Services.AddServiceDiscovery().AddEtcdServiceEndpointProvider();
         builder.Services.AddHttpClient("orders", http => http.BaseAddress = new Uri("http://orders")).AddServiceDiscovery();
     }

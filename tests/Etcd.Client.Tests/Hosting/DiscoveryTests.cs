@@ -1,14 +1,17 @@
 using Etcd.Client.Tests.Suites;
 using Etcd.TestKit.Members;
 using Etcd.TestKit.Network;
-using Etcd.TestKit.Processes;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Hosting.Server;
+using Microsoft.AspNetCore.Hosting.Server.Features;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
 using Microsoft.Extensions.ServiceDiscovery;
 
 namespace Etcd.Client.Tests.Hosting;
@@ -34,11 +37,11 @@ public sealed class DiscoveryTests(OurMember member) : ClientSuite, IClassFixtur
         await Manager.AddAsync("2", new EtcdServiceEndpoint("https://orders-2.internal:8443"), cancellationToken: Token);
         await Manager.AddAsync("3", new EtcdServiceEndpoint(""), cancellationToken: Token);
         await UntilAsync(async () => (await ResolveAsync(resolver)).Length == 2);
-        Assert.Equal(["127.0.0.1:81", "Unspecified/orders-2.internal:8443"], await ResolveAsync(resolver));
+        Assert.Equal(["127.0.0.1:81", "https://orders-2.internal:8443/"], await ResolveAsync(resolver));
 
         await Manager.RemoveAsync("1", Token);
         await UntilAsync(async () => (await ResolveAsync(resolver)).Length == 1);
-        Assert.Equal(["Unspecified/orders-2.internal:8443"], await ResolveAsync(resolver));
+        Assert.Equal(["https://orders-2.internal:8443/"], await ResolveAsync(resolver));
     }
 
     [Fact]
@@ -89,6 +92,82 @@ public sealed class DiscoveryTests(OurMember member) : ClientSuite, IClassFixtur
         await UntilAsync(async () => (await ResolveAsync(resolver)).Length == 2);
     }
 
+    [Theory]
+    [InlineData("https+http", "http://a:1/", "http://a:1/")]
+    [InlineData("https+http", "http://a:1/ https://a:2/ https://b:2/", "https://a:2/ https://b:2/")]
+    [InlineData("http", "http://a:1/ https://a:2/", "http://a:1/")]
+    [InlineData("http", "https://a:2/", "https://a:2/")]
+    [InlineData("https", "http://a:1/ 127.0.0.1:3", "127.0.0.1:3")]
+    [InlineData("http", "grpc://portless tcp://127.0.0.1:3", "127.0.0.1:3")]
+    [InlineData("https+http", "http://a:1/ 127.0.0.1:3", "127.0.0.1:3", false)]
+    public async Task An_address_keeps_its_scheme_and_no_request_is_downgraded(string scheme, string registered, string used, bool allowsHttp = true)
+    {
+        foreach (string address in registered.Split(' '))
+            await Manager.AddAsync(address, new EtcdServiceEndpoint(address), cancellationToken: Token);
+        using IHost host = Build(Url);
+        ServiceDiscoveryOptions options = host.Services.GetRequiredService<IOptions<ServiceDiscoveryOptions>>().Value;
+        (options.AllowAllSchemes, options.AllowedSchemes) = (allowsHttp, ["https"]);
+
+        Assert.Equal(used.Split(' '), await ResolveAsync(host.Services.GetRequiredService<ServiceEndpointResolver>(), scheme));
+    }
+
+    [Fact]
+    public async Task An_instance_is_registered_while_it_runs_and_again_after_losing_its_lease()
+    {
+        EtcdClient client = NewClient();
+        var manager = new EtcdEndpointManager(client, "services/" + _service);
+        WebApplication server = await StartRegisteredAsync(Url, services => services
+            .AddEtcdServiceRegistration(_service, static options => options.TimeToLive = TimeSpan.FromSeconds(3)));
+        await UntilAsync(async () => (await manager.ListAsync(Token)).Endpoints.Count == 1);
+        using IHost host = Build(Url);
+        using HttpClient http = host.Services.GetRequiredService<IHttpClientFactory>().CreateClient("orders");
+        Assert.Equal("registered", await http.GetStringAsync($"https+http://{_service}/", Token));
+
+        EtcdKey key = (await manager.ListAsync(Token)).Endpoints.Keys.Single();
+        await client.Leases.RevokeAsync((await client.Kv.GetAsync(key, null, Token))!.Lease, null, Token);
+        await UntilAsync(async () => await client.Kv.GetAsync(key, null, Token) is not null);
+
+        await server.StopAsync(Token);
+        Assert.Empty((await manager.ListAsync(Token)).Endpoints);
+    }
+
+    [Fact]
+    public async Task An_instance_starts_during_an_outage_and_registers_afterwards()
+    {
+        FaultProxy proxy = Keep(FaultProxy.Start(Url));
+        await proxy.RefuseAsync();
+        await StartRegisteredAsync(proxy.Url, services => services.AddEtcdServiceRegistration(_service, static o => o.Addresses.Add("a:1")));
+
+        proxy.Accept();
+
+        Assert.Equal("a:1", await RegisteredAsync());
+    }
+
+    [Theory]
+    [InlineData("http://[::]:81", null, @"^http://([1-9][\d.]+|\[\w.+\]):81$")]
+    [InlineData("http://0.0.0.0:81", null, @"^http://[1-9][\d.]+:81$")]
+    [InlineData("https://*:82/api", "a.test", "^https://a.test:82/api$")]
+    public async Task A_wildcard_is_replaced_and_a_unix_socket_is_skipped(string listening, string? host, string expected)
+    {
+        using var server = new IdleServer();
+        var feature = new ServerAddressesFeature { Addresses = { listening, "http://unix:/run/a.sock" } };
+        server.Features.Set<IServerAddressesFeature>(feature);
+
+        await StartRegisteredAsync(Url, services => services.AddSingleton<IServer>(server).AddEtcdServiceRegistration(_service, o => o.Host = host));
+
+        Assert.Matches(expected, await RegisteredAsync());
+    }
+
+    private async Task<string> RegisteredAsync()
+    {
+        EtcdEndpointManager manager = Manager;
+        await UntilAsync(async () => (await manager.ListAsync(Token)).Endpoints.Count > 0);
+        return Assert.Single((await manager.ListAsync(Token)).Endpoints.Values).Address;
+    }
+
+    private Task<WebApplication> StartRegisteredAsync(string url, Action<IServiceCollection> configure) =>
+        StartServerAsync("registered", services => configure(services.AddEtcdClient(url).AddEtcdServiceRegistration(_service)));
+
     private IHost Build(string url, params (string Key, string Value)[] settings)
     {
         HostApplicationBuilder builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
@@ -100,18 +179,34 @@ public sealed class DiscoveryTests(OurMember member) : ClientSuite, IClassFixtur
         return builder.Build();
     }
 
-    private async Task<string[]> ResolveAsync(ServiceEndpointResolver resolver) =>
-        [.. (await resolver.GetEndpointsAsync($"http://{_service}", Token)).Endpoints.Select(endpoint => endpoint.EndPoint.ToString()!)];
+    private async Task<string[]> ResolveAsync(ServiceEndpointResolver resolver, string scheme = "http") =>
+        [.. (await resolver.GetEndpointsAsync($"{scheme}://{_service}", Token)).Endpoints.Select(endpoint => endpoint.EndPoint.ToString()!)];
 
-    private async Task<string> StartAsync(string answer)
+    private async Task<string> StartAsync(string answer) => new Uri((await StartServerAsync(answer)).Urls.Single()).Authority;
+
+    private async Task<WebApplication> StartServerAsync(string answer, Action<IServiceCollection>? configure = null)
     {
         WebApplicationBuilder builder = WebApplication.CreateSlimBuilder();
         builder.Logging.ClearProviders();
-        string address = $"127.0.0.1:{FreePorts.Take()}";
-        builder.WebHost.UseUrls("http://" + address);
+        builder.WebHost.UseUrls("http://127.0.0.1:0");
+        configure?.Invoke(builder.Services);
         WebApplication server = Keep(builder.Build());
         server.Run(context => context.Response.WriteAsync(answer));
         await server.StartAsync(Token);
-        return address;
+        return server;
+    }
+
+    private sealed class IdleServer : IServer
+    {
+        public IFeatureCollection Features { get; } = new FeatureCollection();
+
+        public Task StartAsync<TContext>(IHttpApplication<TContext> application, CancellationToken cancellationToken)
+            where TContext : notnull => Task.CompletedTask;
+
+        public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+        public void Dispose()
+        {
+        }
     }
 }
