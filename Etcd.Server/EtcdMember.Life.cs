@@ -336,7 +336,23 @@ internal sealed partial class EtcdMember
         if (!_auth.IsEnabled)
             await _started.Task;
 
-        await new InitialRoot(_node, _auth, _clock, _log).EnableAsync(password.Value, stopping);
+        var proposals = new StartupProposals(_node, _clock);
+        await new InitialRoot(proposals, _auth, _log).EnableAsync(password.Value, stopping);
+
+        // A service that starts with the cluster must find its user. Without a quorum, this continues in the background.
+        Task provisioning = ProvisionUsersAsync(proposals, stopping);
+        if (_started.Task.IsCompleted)
+            await provisioning;
+    }
+
+    private async Task ProvisionUsersAsync(StartupProposals proposals, CancellationToken stopping)
+    {
+        if (_options.ManagedUsers is not { } users)
+            return;
+
+        await _started.Task.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        if (_started.Task.IsCompletedSuccessfully)
+            await new ManagedUsers(proposals, _auth, _log).ProvisionAsync(users, stopping);
     }
 
     /// <summary>Defragments before serving if that frees at least --bootstrap-defrag-threshold-megabytes.</summary>

@@ -1,3 +1,4 @@
+using Etcd.Server.Commands;
 using Microsoft.Extensions.Logging;
 
 namespace Etcd.Server.Api.Authentication;
@@ -22,4 +23,7 @@ internal static partial class AuthLog
 
     [LoggerMessage(1507, LogLevel.Warning, "the initial root password differs from the stored one, which stays in effect")]
     public static partial void StoredPasswordKept(ILogger log);
+
+    [LoggerMessage(1508, LogLevel.Information, "changed a managed user")]
+    public static partial void ManagedUserChanged(ILogger log, string user, RaftCommandKind change);
 }

@@ -1,8 +1,6 @@
-using Etcd.Protocol.Errors;
 using Etcd.Protocol.Etcdserverpb;
 using Etcd.Server.Auth;
 using Etcd.Server.Commands;
-using Etcd.Server.Node;
 using Google.Protobuf;
 using Microsoft.Extensions.Logging;
 
@@ -12,12 +10,8 @@ namespace Etcd.Server.Api.Authentication;
 /// Enables authentication in a cluster that never had it (--initial-root-password). Each step is an ordinary log entry that follows from
 /// the replicated state and overwrites nothing, so all members may do this at once, and any of them continues after a crash.
 /// </summary>
-internal sealed class InitialRoot(IProposals proposals, CallerAuth auth, TimeProvider clock, ILogger logger)
+internal sealed class InitialRoot(StartupProposals proposals, CallerAuth auth, ILogger logger)
 {
-    // A proposal that is forwarded to the leader may get lost.
-    private static readonly TimeSpan ProposalTimeout = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(50);
-
     /// <summary>Completes once authentication is enabled, or known to be disabled on purpose. The member must have caught up.</summary>
     public async Task EnableAsync(string password, CancellationToken stopping)
     {
@@ -25,17 +19,8 @@ internal sealed class InitialRoot(IProposals proposals, CallerAuth auth, TimePro
         while (auth.Current is { WasEnabled: null } state)
         {
             (RaftCommandKind kind, IMessage request) = NextStep(state, hash);
-            try
-            {
-                await proposals.ProposeAsync(RaftCommand.Create(kind, request.ToByteArray())).WaitAsync(ProposalTimeout, clock, stopping);
-                if (kind == RaftCommandKind.AuthEnable)
-                    AuthLog.EnabledAtStart(logger);
-            }
-            catch (Exception e) when (e is EtcdErrorException or TimeoutException)
-            {
-                // Another member was faster, or there is no quorum.
-                await Task.Delay(RetryDelay, clock, stopping);
-            }
+            if (await proposals.TryAsync(kind, request, user: null, stopping) && kind == RaftCommandKind.AuthEnable)
+                AuthLog.EnabledAtStart(logger);
         }
 
         AuthSnapshot now = auth.Current;

@@ -16,8 +16,10 @@ internal static class BootstrapFlags
         {
             JoinSecret = Either("join-secret", options.JoinSecret, options.JoinSecretFile),
             InitialRootPassword = Either("initial-root-password", options.InitialRootPassword, options.InitialRootPasswordFile),
+            ManagedUsers = options.ManagedUserGrants is { } grants ? ManagedUserFlag.Parse(grants, environment) : null,
         };
         CheckRootPassword(options.InitialRootPassword, environment);
+        Require(options.ManagedUsers is null || options.InitialRootPassword is not null, "--managed-users needs an initial root password");
         if (options.JoinSecret is { } secret)
             CheckJoinSecret(secret, options);
 

@@ -143,6 +143,7 @@ internal sealed class FlagSet<TOptions>(IReadOnlyList<Flag<TOptions>> flags)
         HashSet<string> known = [.. flags.Where(f => !f.IsArgumentOnly).Select(f => f.EnvironmentVariable), "ETCD_VERIFY", "ETCD_UNSUPPORTED_ARCH"];
         warnings.AddRange(environment.Keys
             .Where(name => name.StartsWith("ETCD_", StringComparison.Ordinal) && !known.Contains(name))
+            .Where(static name => !name.StartsWith(ManagedUserFlag.PasswordVariablePrefix, StringComparison.Ordinal))
             .Order(StringComparer.Ordinal)
             .Select(name => $"unrecognized environment variable {name}"));
         return options;

@@ -225,6 +225,12 @@ internal sealed record ServerOptions
     /// <summary>The file that <see cref="InitialRootPassword"/> is read from (--initial-root-password-file).</summary>
     public string? InitialRootPasswordFile { get; init; }
 
+    /// <summary>The text of --managed-users.</summary>
+    public string? ManagedUserGrants { get; init; }
+
+    /// <summary>The users of <see cref="ManagedUserGrants"/>, with their passwords; null to leave all users as they are.</summary>
+    public IReadOnlyList<Auth.ManagedUser>? ManagedUsers { get; init; }
+
     /// <summary>The place of the archive (--archive, --archive-s3-endpoint).</summary>
     public ArchivePlace Archive { get; init; } = new("", "");
 

@@ -139,6 +139,8 @@ internal static class SupportedFlags
             (o, v) => o with { InitialRootPassword = new Secret(v) }),
         new("initial-root-password-file", "", "File with the initial root password.",
             (o, v) => o with { InitialRootPasswordFile = v }),
+        new("managed-users", "", "Users to provision at startup, as USER:read|readwrite:PREFIX,... with passwords in ETCD_MANAGED_PASSWORD_<USER>.",
+            (o, v) => o with { ManagedUserGrants = v }),
         new("archive", "", "Directory or s3://bucket/prefix for continuous backup; \"etcdutl archive restore\" restores any point in time from it.",
             (o, v) => o with { Archive = o.Archive with { Name = v } }),
         new("archive-s3-endpoint", "", "Endpoint URL of an S3-compatible store; defaults to Amazon S3.", (o, v) => o with { Archive = o.Archive with { S3Endpoint = v } }),

@@ -41,6 +41,11 @@ public sealed class BootstrapFlagsTests
     [InlineData($"{Https} --join-secret=hush", "at least 16")]
     [InlineData($"--initial-root-password={Joins}{Joins}{Joins}", "1 to 72 bytes")]
     [InlineData("--initial-root-password-file=missing", "--initial-root-password-file: ")]
+    [InlineData("--managed-users=", "needs an initial root password")]
+    [InlineData("--managed-users=a:read:", "expected USER:read:PREFIX")]
+    [InlineData("--managed-users=a:all:x", "expected USER:read:PREFIX")]
+    [InlineData("--managed-users=root:read:x", "is not root")]
+    [InlineData("--managed-users=a-b:read:x", "ETCD_MANAGED_PASSWORD_A_B must have")]
     public void Mistakes_are_refused_without_quoting_a_secret(string flags, string error)
     {
         string message = Assert.Throws<FlagException>(() => Parse(flags.Split(' '))).Message;

@@ -1,0 +1,34 @@
+using Etcd.Protocol.Errors;
+using Etcd.Server.Auth;
+using Etcd.Server.Commands;
+using Etcd.Server.Node;
+using Google.Protobuf;
+
+namespace Etcd.Server.Api.Authentication;
+
+/// <summary>Proposes the changes to users and roles that a member's own flags ask for.</summary>
+internal sealed class StartupProposals(IProposals proposals, TimeProvider clock)
+{
+    // A proposal that is forwarded to the leader may get lost.
+    private static readonly TimeSpan ProposalTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(50);
+
+    /// <summary>Returns false, after a short delay, if another member was faster or there is no quorum.</summary>
+    public async Task<bool> TryAsync(RaftCommandKind kind, IMessage request, AuthInfo? user, CancellationToken stopping)
+    {
+        var command = RaftCommand.Create(kind, request.ToByteArray());
+        if (user is { } who)
+            command.Identify(who);
+
+        try
+        {
+            await proposals.ProposeAsync(command).WaitAsync(ProposalTimeout, clock, stopping);
+            return true;
+        }
+        catch (Exception e) when (e is EtcdErrorException or TimeoutException)
+        {
+            await Task.Delay(RetryDelay, clock, stopping);
+            return false;
+        }
+    }
+}

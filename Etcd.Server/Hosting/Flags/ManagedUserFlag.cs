@@ -1,0 +1,49 @@
+using System.Text;
+using Etcd.Server.Auth;
+using static Etcd.Server.Hosting.Flags.FlagChecks;
+
+namespace Etcd.Server.Hosting.Flags;
+
+/// <summary>
+/// Parses --managed-users, such as <c>orders:read:config/,orders:readwrite:orders/</c>. Prefixes are percent-encoded. Each password has its
+/// own variable, because deployment tools substitute secrets without escaping them.
+/// </summary>
+internal static class ManagedUserFlag
+{
+    public const string PasswordVariablePrefix = "ETCD_MANAGED_PASSWORD_";
+
+    /// <exception cref="FlagException">A grant is malformed, or a password is missing.</exception>
+    public static ManagedUser[] Parse(string grants, IReadOnlyDictionary<string, string> environment) =>
+    [
+        .. grants.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)
+            .Select(ParseGrant)
+            .GroupBy(static grant => grant.User, static grant => grant.Permission)
+            .Select(user => new ManagedUser(user.Key, PasswordOf(user.Key, environment), [.. Widest(user)])),
+    ];
+
+    private static (string User, KeyPermission Permission) ParseGrant(string grant)
+    {
+        if (grant.Split(':', 3) is not [{ Length: > 0 } user, ("read" or "readwrite") and var access, { Length: > 0 } prefix])
+            throw new FlagException($"--managed-users: expected USER:read:PREFIX or USER:readwrite:PREFIX, but got {grant}");
+
+        Require(
+            user != AuthUser.Root && user.All(static c => char.IsAsciiLetterLower(c) || char.IsAsciiDigit(c) || c == '-'),
+            $"--managed-users: a name consists of lowercase letters, digits and hyphens, and is not root, but got {user}");
+        byte[] key = Encoding.UTF8.GetBytes(Uri.UnescapeDataString(prefix));
+        // UTF-8 has no byte 0xFF, so this cannot overflow.
+        byte[] end = [.. key[..^1], (byte)(key[^1] + 1)];
+        return (user, new KeyPermission(access == "read" ? PermissionKind.Read : PermissionKind.ReadWrite, key, end));
+    }
+
+    // A role has one permission per range.
+    private static IEnumerable<KeyPermission> Widest(IEnumerable<KeyPermission> permissions) =>
+        permissions.OrderByDescending(static p => p.Kind).DistinctBy(static p => Convert.ToHexString(p.Key));
+
+    private static string PasswordOf(string user, IReadOnlyDictionary<string, string> environment)
+    {
+        string variable = PasswordVariablePrefix + user.ToUpperInvariant().Replace('-', '_');
+        string password = environment.GetValueOrDefault(variable, "");
+        Require(password.Length > 0 && !PasswordHash.IsTooLong(password), $"{variable} must have 1 to {PasswordHash.PasswordBytesMax} bytes");
+        return password;
+    }
+}
