@@ -1,5 +1,6 @@
 using Aspire.Hosting.Connections;
 using Aspire.Hosting.Publish;
+using Aspire.Hosting.Users;
 
 namespace Aspire.Hosting.ApplicationModel;
 
@@ -35,16 +36,10 @@ public class EtcdClusterResource(string name) : Resource(name), IResourceWithCon
     /// <summary>
     /// The members' client URLs, comma-separated. With a password or TLS, <c>Endpoints=...;Username=root;Password=...;CaFile=...</c>.
     /// </summary>
-    public ReferenceExpression ConnectionStringExpression
-    {
-        get
-        {
-            if (this.TryGetLastAnnotation(out ConnectionStringRedirectAnnotation? other))
-                return other.Resource.ConnectionStringExpression;
+    public ReferenceExpression ConnectionStringExpression => ConnectionStringOf(RootUser, PasswordParameter);
 
-            return IsPublished ? PublishedConnectionString : OwnConnectionString;
-        }
-    }
+    /// <summary>The users of the application's services.</summary>
+    internal List<ServiceUser> Users { get; } = [];
 
     /// <summary>All resources that can be members: those that are, and those that a command can add.</summary>
     internal List<EtcdMemberResource> Places { get; } = [];
@@ -104,40 +99,26 @@ public class EtcdClusterResource(string name) : Resource(name), IResourceWithCon
     internal string Token => Path.GetFileName(DataDirectory) is { Length: > 0 } folder ? folder : Name;
 
     /// <summary>The connection string of the cluster itself, even if the application gives others another one.</summary>
-    internal ReferenceExpression OwnConnectionString
-    {
-        get
-        {
-            if (PasswordParameter is null && !HasTls)
-                return Endpoints;
-
-            var all = new ReferenceExpressionBuilder();
-            all.Append($"Endpoints={Endpoints}");
-            if (PasswordParameter is { } password)
-                all.Append($";Username={RootUser};Password={new QuotedParameter(password)}");
-
-            if (HasTls)
-                all.Append($"{new CaFile(this, ";CaFile=")}");
-
-            return all.Build();
-        }
-    }
+    internal ReferenceExpression OwnConnectionString => LocalConnectionString(RootUser, PasswordParameter);
 
     /// <summary>The initial cluster that every member gets: name=peer URL, comma-separated.</summary>
     internal ReferenceExpression InitialCluster => Join(static m => ReferenceExpression.Create($"{m.Name}={m.Peer}"));
 
-    private ReferenceExpression PublishedConnectionString => PasswordParameter switch
-    {
-        null => Endpoints,
-        { } password when PublishedServer is not null || PublishedPassword.NeedsRawForm(password) =>
-            ReferenceExpression.Create($"Endpoints={Endpoints};Username={RootUser};RawPassword=<{password}>"),
-        { } password => ReferenceExpression.Create($"Endpoints={Endpoints};Username={RootUser};Password={password}"),
-    };
-
     private ReferenceExpression Endpoints => Join(static m => ReferenceExpression.Create($"{m.Client}"));
 
     /// <inheritdoc/>
-    public IEnumerable<KeyValuePair<string, ReferenceExpression>> GetConnectionProperties()
+    public IEnumerable<KeyValuePair<string, ReferenceExpression>> GetConnectionProperties() => ConnectionPropertiesOf(RootUser, PasswordParameter);
+
+    /// <summary>The connection string for a user; anonymous if there is no password.</summary>
+    internal ReferenceExpression ConnectionStringOf(string user, ParameterResource? password)
+    {
+        if (this.TryGetLastAnnotation(out ConnectionStringRedirectAnnotation? other))
+            return other.Resource.ConnectionStringExpression;
+
+        return IsPublished ? PublishedConnectionString(user, password) : LocalConnectionString(user, password);
+    }
+
+    internal IEnumerable<KeyValuePair<string, ReferenceExpression>> ConnectionPropertiesOf(string user, ParameterResource? password)
     {
         yield return new("Endpoints", Endpoints);
         if (_members.Length > 0)
@@ -147,9 +128,9 @@ public class EtcdClusterResource(string name) : Resource(name), IResourceWithCon
             yield return new("Uri", UriExpression);
         }
 
-        if (PasswordParameter is { } password)
+        if (password is not null)
         {
-            yield return new("Username", ReferenceExpression.Create($"{RootUser}"));
+            yield return new("Username", ReferenceExpression.Create($"{user}"));
             yield return new("Password", ReferenceExpression.Create($"{password}"));
         }
 
@@ -159,6 +140,30 @@ public class EtcdClusterResource(string name) : Resource(name), IResourceWithCon
 
     /// <summary>Sets which of the places are members.</summary>
     internal void SetMembers(Func<EtcdMemberResource, bool> isMember) => _members = [.. Places.Where(isMember)];
+
+    private ReferenceExpression LocalConnectionString(string user, ParameterResource? password)
+    {
+        if (password is null && !HasTls)
+            return Endpoints;
+
+        var all = new ReferenceExpressionBuilder();
+        all.Append($"Endpoints={Endpoints}");
+        if (password is not null)
+            all.Append($";Username={user};Password={new QuotedParameter(password)}");
+
+        if (HasTls)
+            all.Append($"{new CaFile(this, ";CaFile=")}");
+
+        return all.Build();
+    }
+
+    private ReferenceExpression PublishedConnectionString(string user, ParameterResource? password) => password switch
+    {
+        null => Endpoints,
+        _ when PublishedServer is not null || PublishedPassword.NeedsRawForm(password) =>
+            ReferenceExpression.Create($"Endpoints={Endpoints};Username={user};RawPassword=<{password}>"),
+        _ => ReferenceExpression.Create($"Endpoints={Endpoints};Username={user};Password={password}"),
+    };
 
     private ReferenceExpression Join(Func<EtcdMemberResource, ReferenceExpression> part)
     {

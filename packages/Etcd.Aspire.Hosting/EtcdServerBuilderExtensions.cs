@@ -15,24 +15,21 @@ public static class EtcdServerBuilderExtensions
     /// </remarks>
     /// <param name="cluster">The cluster.</param>
     /// <param name="image">
-    /// An image built from the repository's deploy/Dockerfile, with its tag or digest; null (the default) to generate a Dockerfile around
-    /// the server in this package.
+    /// An image built from the repository's deploy/Dockerfile, with its tag or digest; null (the default) or empty to generate a
+    /// Dockerfile around the server in this package.
     /// </param>
     /// <returns>The cluster, for further calls.</returns>
     public static IResourceBuilder<EtcdClusterResource> PublishAsEtcdServer(
         this IResourceBuilder<EtcdClusterResource> cluster, string? image = null)
     {
         ArgumentNullException.ThrowIfNull(cluster);
-        if (image is not null)
-            ArgumentException.ThrowIfNullOrWhiteSpace(image);
-
         if (!cluster.Resource.IsPublished)
             return cluster;
 
         var random = new GenerateParameterDefault { MinLength = 32, Special = false };
         ParameterResource joinSecret = cluster.Resource.PublishedServer?.JoinSecret
             ?? cluster.ApplicationBuilder.AddParameter($"{cluster.Resource.Name}-join-secret", random, secret: true).Resource;
-        cluster.Resource.PublishedServer = new PublishedServer(image, joinSecret);
+        cluster.Resource.PublishedServer = new PublishedServer(string.IsNullOrWhiteSpace(image) ? null : image, joinSecret);
         return cluster;
     }
 

@@ -10,7 +10,7 @@ internal static class Trust
         // Not a resource of the application: it would only be another line in the dashboard.
         var authority = new CertificateAuthorityCollection($"{cluster.Name}-ca");
         builder.CreateResourceBuilder(authority).WithCertificate(X509CertificateLoader.LoadCertificateFromFile(certificates.CaFile));
-        foreach (IResource user in builder.Resources.Where(r => RefersTo(r, cluster)))
+        foreach (IResource user in builder.Resources.Where(r => r.RefersTo(cluster) || cluster.Users.Any(r.RefersTo)))
         {
             if (!user.TryGetLastAnnotation(out CertificateAuthorityCollectionAnnotation? trusted))
                 user.Annotations.Add(trusted = new CertificateAuthorityCollectionAnnotation());
@@ -18,7 +18,4 @@ internal static class Trust
             trusted.CertificateAuthorityCollections.Add(authority);
         }
     }
-
-    private static bool RefersTo(IResource resource, EtcdClusterResource cluster) =>
-        resource.Annotations.OfType<ResourceRelationshipAnnotation>().Any(r => r.Resource == cluster && r.Type == "Reference");
 }

@@ -1,6 +1,7 @@
 #pragma warning disable ASPIREPIPELINES001 // Pipelines are still experimental in Aspire.
 
 using Aspire.Hosting.Pipelines;
+using Aspire.Hosting.Users;
 using Microsoft.Extensions.Logging;
 
 namespace Aspire.Hosting.Publish;
@@ -63,6 +64,9 @@ internal static partial class PublishWarnings
         if (cluster.PasswordParameter is not null)
             yield return "WithPassword has no effect on etcd's image: it serves ANONYMOUS clients until you enable authentication with etcdctl.";
 
+        if (cluster.Users.Count > 0)
+            yield return "WithEtcdUser creates no users on etcd's image: add them and their roles with etcdctl.";
+
         if (cluster.Archive is not null)
             yield return "WithArchive has no effect on etcd's image: there will be no backup.";
 
@@ -90,6 +94,9 @@ internal static partial class PublishWarnings
 
     private static IEnumerable<string> AnyImage(EtcdClusterResource cluster)
     {
+        if (cluster is { PasswordParameter: null, Users.Count: > 0 })
+            yield return ServiceUser.NotEnforced;
+
         if (cluster.Executable is not null)
             yield return "WithExecutable has no effect on published members.";
 

@@ -1,5 +1,7 @@
 #pragma warning disable ASPIREPROBES001 // Probes are still experimental in Aspire.
 
+using Aspire.Hosting.Users;
+
 namespace Aspire.Hosting.Publish;
 
 /// <summary>Makes published members run this project's server. The user and the volume paths are those of deploy/Dockerfile.</summary>
@@ -36,6 +38,8 @@ internal sealed record PublishedServer(string? Image, ParameterResource JoinSecr
         // Without compaction, history fills the quota and writes stop.
         arguments.AddAutoCompaction(cluster.AutoCompaction ?? ("periodic", "1h"));
         arguments.AddArchive(cluster.Archive?.InDirectory(static _ => $"{ArchiveVolumePath}/archive"));
+        if (cluster is { PasswordParameter: not null, Users.Count: > 0 })
+            arguments.AddFlag("--managed-users", string.Join(',', cluster.Users.SelectMany(static user => user.Grants)));
     }
 
     public void Apply(IResourceBuilder<EtcdMemberResource> member)
@@ -52,8 +56,12 @@ internal sealed record PublishedServer(string? Image, ParameterResource JoinSecr
         member.WithEnvironment(context =>
         {
             context.EnvironmentVariables.TryAdd("ETCD_JOIN_SECRET", JoinSecret);
-            if (member.Resource.Parent.PasswordParameter is { } password)
-                context.EnvironmentVariables["ETCD_INITIAL_ROOT_PASSWORD"] = password;
+            if (member.Resource.Parent.PasswordParameter is not { } password)
+                return;
+
+            context.EnvironmentVariables["ETCD_INITIAL_ROOT_PASSWORD"] = password;
+            foreach (ServiceUser user in member.Resource.Parent.Users)
+                context.EnvironmentVariables[user.PasswordVariable] = user.Password;
         });
         AddVolumes(member.Resource, container);
         AddProbes(member);

@@ -1,3 +1,4 @@
+using Aspire.Hosting.Users;
 using Etcd.Client;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 
@@ -18,7 +19,8 @@ internal sealed class ClusterHealthCheck(EtcdClusterResource cluster, ClusterCli
         {
             // Before anyone uses the cluster: resources that wait for it start when this check has succeeded.
             EtcdClient client = await clients.GetAsync(cluster, cancellationToken);
-            await RootUser.EnsureAsync(client, await password.GetValueAsync(cancellationToken) ?? "", cancellationToken);
+            await LocalUsers.EnableAuthAsync(client.Auth, await password.GetValueAsync(cancellationToken) ?? "", cancellationToken);
+            await LocalUsers.ProvisionAsync(client.Auth, cluster.Users, cancellationToken);
             cluster.IsSecured = true;
         }
 

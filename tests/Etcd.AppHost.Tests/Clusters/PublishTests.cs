@@ -59,10 +59,12 @@ public sealed partial class PublishTests : IDisposable
         }
     }
 
-    [Fact]
-    public async Task Without_an_image_a_Dockerfile_wraps_the_packaged_server()
+    [Theory]
+    [InlineData(null)]
+    [InlineData("")]
+    public async Task Without_an_image_a_Dockerfile_wraps_the_packaged_server(string? image)
     {
-        string manifest = await PublishAsync(static builder => builder.AddEtcd("etcd").WithArchive("archive").PublishAsEtcdServer());
+        string manifest = await PublishAsync(builder => builder.AddEtcd("etcd").WithArchive("archive").PublishAsEtcdServer(image));
 
         JsonNode member = JsonNode.Parse(manifest)!["resources"]!["etcd-0"]!;
         Assert.True(File.Exists(Path.Combine(_directory, $"{member["build"]!["context"]}", "Etcd.Server.dll")));
@@ -143,6 +145,45 @@ public sealed partial class PublishTests : IDisposable
     [InlineData("bucket/prefix", "https://store.example")]
     public async Task A_mistyped_bucket_is_not_taken_for_a_directory(string location, string? endpoint) =>
         await Assert.ThrowsAsync<ArgumentException>(() => PublishAsync(builder => builder.AddEtcd("etcd").WithArchive(location, endpoint)));
+
+    [Fact]
+    public async Task A_service_gets_only_its_own_password_and_members_provision_its_user()
+    {
+        JsonNode resources = JsonNode.Parse(await PublishAsync(static builder =>
+        {
+            IResourceBuilder<EtcdClusterResource> etcd = builder.AddEtcd("etcd");
+            builder.AddContainer("My-Shop", "shop").WithEtcdUser(etcd, read: ["config/"], readWrite: ["a,{b}/"]);
+            builder.AddContainer("twin", "shop").WithEtcdUser(etcd, read: ["a,{b}/"], userName: "my-shop");
+            return etcd.WithPassword(builder.AddParameter("root", secret: true)).PublishAsEtcdServer("image");
+        }))!["resources"]!;
+
+        Assert.Equal("{etcd-my-shop-user.connectionString}", $"{resources["twin"]!["env"]!["ConnectionStrings__etcd"]}");
+        Assert.DoesNotContain("root", $"{resources["My-Shop"]}", StringComparison.Ordinal);
+        Assert.Matches(";Username=my-shop;RawPassword=<{etcd-my-shop-password.value}>$", $"{resources["etcd-my-shop-user"]!["connectionString"]}");
+        Assert.NotNull(resources["etcd-my-shop-password"]!["inputs"]!["value"]!["default"]!["generate"]);
+        Assert.Equal("{etcd-my-shop-password.value}", $"{resources["etcd-0"]!["env"]!["ETCD_MANAGED_PASSWORD_MY_SHOP"]}");
+        Assert.Matches(
+            "--managed-users my-shop:readwrite:a%2C%7Bb%7D/,my-shop:read:config/$", string.Join(' ', resources["etcd-0"]!["args"]!.AsArray()));
+    }
+
+    [Fact]
+    public async Task A_user_that_would_not_limit_its_service_is_reported()
+    {
+        await PublishAsync(static builder => Add(builder, alsoAsRoot: false));
+        Assert.Equal(2, Warnings.Count(static w => w.StartsWith("WithEtcdUser", StringComparison.Ordinal)));
+
+        Exception error = await Assert.ThrowsAsync<DistributedApplicationException>(() => PublishAsync(static b => Add(b, alsoAsRoot: true)));
+        Assert.Contains("root's password", error.Message, StringComparison.Ordinal);
+
+        static IResourceBuilder<EtcdClusterResource> Add(IDistributedApplicationBuilder builder, bool alsoAsRoot)
+        {
+            IResourceBuilder<EtcdClusterResource> etcd = builder.AddEtcd("etcd");
+            IResourceBuilder<ContainerResource> shop = builder.AddContainer("shop", "shop").WithEtcdUser(etcd, ["a/"]).WaitFor(etcd);
+            if (alsoAsRoot)
+                shop.WithReference(etcd);
+            return etcd;
+        }
+    }
 
     private static async Task RequireAsync(string name, string published)
     {

@@ -49,6 +49,7 @@ public sealed class RunningClusters : IAsyncLifetime, ICollectionFixture<Running
             .WithArchive(Archive).WithAutoCompaction(TimeSpan.FromHours(1)).WithMemberArgs("--max-txn-ops=200");
         SecureCluster = secure.Resource;
         User = builder.AddExecutable("user", "dotnet", _directory, "--list-runtimes").WithReference(secure).WaitFor(secure).Resource;
+        builder.AddExecutable("limited", "dotnet", _directory, "--list-runtimes").WithEtcdUser(secure, ["shared/"], ["own/"]).WaitFor(secure);
         Application = await builder.BuildAsync(limit.Token);
         await Application.StartAsync(limit.Token);
         foreach (string name in new[] { Plain, "store-0", "store-1", "store-2", Single, Secure, "vault-browser" })

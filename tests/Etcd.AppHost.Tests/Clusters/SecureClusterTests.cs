@@ -1,8 +1,10 @@
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
 using Aspire.Hosting.Testing;
+using Aspire.Hosting.Users;
 using Etcd.AppHost.Tests.AppHost;
 using Etcd.Client;
+using Etcd.Protocol.Errors;
 using Etcd.TestKit.Processes;
 using Microsoft.Playwright;
 
@@ -67,9 +69,7 @@ public sealed class SecureClusterTests(RunningClusters clusters)
     [Needs("etcd")]
     public async Task A_program_of_any_language_finds_and_trusts_it_by_its_environment()
     {
-        ResourceEvent user = await clusters.Application.ResourceNotifications.WaitForResourceAsync(
-            clusters.User.Name, static e => KnownResourceStates.TerminalStates.Contains(e.Snapshot.State?.Text), Cancel);
-        var environment = user.Snapshot.EnvironmentVariables.Where(static v => v.IsFromSpec).ToDictionary(static v => v.Name, static v => v.Value ?? "");
+        Dictionary<string, string> environment = await EnvironmentOfAsync(clusters.User.Name);
 
         // etcdctl knows nothing of Aspire: SSL_CERT_DIR makes it trust the authority.
         CommandResult put = await CapturedProcess.RunAsync(
@@ -78,7 +78,7 @@ public sealed class SecureClusterTests(RunningClusters clusters)
             new Dictionary<string, string> { ["SSL_CERT_DIR"] = environment["SSL_CERT_DIR"], ["ETCDCTL_DIAL_TIMEOUT"] = "50s", ["ETCDCTL_COMMAND_TIMEOUT"] = "50s" },
             cancellation: Cancel);
 
-        Assert.Equal(("OK\n", ""), (put.Stdout, put.Stderr));
+        Assert.True(put is { Stdout: "OK\n", Stderr: "" }, put.ToString());
         Assert.Equal(clusters.SecureCluster.Certificates!.CaFile, environment["VAULT_CAFILE"]);
     }
 
@@ -93,6 +93,45 @@ public sealed class SecureClusterTests(RunningClusters clusters)
 
         await Assertions.Expect(page.Page.GetByRole(AriaRole.Treeitem).Filter(new() { HasText = "shown/" })).ToBeVisibleAsync(new() { Timeout = Dashboard.Timeout });
         await Assertions.Expect(page.Page.GetByRole(AriaRole.Banner)).ToContainTextAsync("root");
+    }
+
+    [Fact]
+    public async Task A_service_with_its_own_user_reaches_only_its_prefixes()
+    {
+        Dictionary<string, string> environment = await EnvironmentOfAsync("limited");
+        await using var client = new EtcdClient(environment["ConnectionStrings__vault"]);
+
+        await client.Kv.PutAsync("own/a", "1", null, Cancel);
+        Assert.Null(await client.Kv.GetAsync("shared/a", null, Cancel));
+        EtcdException write = await Assert.ThrowsAnyAsync<EtcdException>(async () => await client.Kv.PutAsync("shared/a", "1", null, Cancel));
+        EtcdException read = await Assert.ThrowsAnyAsync<EtcdException>(async () => await client.Kv.GetAsync("owner", null, Cancel));
+
+        Assert.All([write, read], static e => Assert.Equal(EtcdErrorId.PermissionDenied, e.ErrorId));
+        Assert.DoesNotContain(RunningClusters.Password, environment.Values);
+        Assert.Contains("SSL_CERT_DIR", environment.Keys);
+    }
+
+    [Fact]
+    public async Task A_later_start_revokes_what_is_no_longer_declared()
+    {
+        await using EtcdClient client = await clusters.ConnectAsync(clusters.SecureCluster);
+        await client.Auth.AddRoleAsync("managed:gone", null, Cancel);
+        await client.Auth.AddUserAsync("gone", null, null, Cancel);
+        await client.Auth.GrantPermissionAsync("managed:limited", EtcdPermissionType.Read, EtcdRange.Prefix("old/"), null, Cancel);
+
+        await LocalUsers.ProvisionAsync(client.Auth, clusters.SecureCluster.Users, Cancel);
+
+        Assert.Equal(["limited", "root"], await client.Auth.ListUsersAsync(null, Cancel));
+        Assert.Equal(
+            [new(EtcdPermissionType.ReadWrite, EtcdRange.Prefix("own/")), new EtcdPermission(EtcdPermissionType.Read, EtcdRange.Prefix("shared/"))],
+            await client.Auth.GetPermissionsAsync("managed:limited", null, Cancel));
+    }
+
+    private async Task<Dictionary<string, string>> EnvironmentOfAsync(string program)
+    {
+        ResourceEvent ended = await clusters.Application.ResourceNotifications.WaitForResourceAsync(
+            program, static e => KnownResourceStates.TerminalStates.Contains(e.Snapshot.State?.Text), Cancel);
+        return ended.Snapshot.EnvironmentVariables.Where(static v => v.IsFromSpec).ToDictionary(static v => v.Name, static v => v.Value ?? "");
     }
 
     private static SocketsHttpHandler Handler(string caFile) => new()

@@ -1,0 +1,100 @@
+using Aspire.Hosting.Connections;
+using Aspire.Hosting.Users;
+using Etcd.Client;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+
+namespace Aspire.Hosting;
+
+/// <summary>Connects services to an etcd cluster with limited permissions.</summary>
+public static partial class EtcdUserBuilderExtensions
+{
+    /// <summary>
+    /// References a cluster as the service's own user, which can access only the given prefixes. Use it in place of <c>WithReference</c>,
+    /// which connects as root.
+    /// </summary>
+    /// <remarks>
+    /// The cluster needs <c>WithPassword</c>, and <c>PublishAsEtcdServer</c> when it is published. The user's password is the generated
+    /// parameter <c>{cluster}-{user}-password</c>. Each start of the cluster revokes what is no longer declared.
+    /// </remarks>
+    /// <typeparam name="T">The service's resource type.</typeparam>
+    /// <param name="service">The service.</param>
+    /// <param name="cluster">The cluster.</param>
+    /// <param name="read">The prefixes that the service may read and watch.</param>
+    /// <param name="readWrite">The prefixes that it may also write.</param>
+    /// <param name="userName">
+    /// Letters, digits and hyphens, converted to lowercase; null (the default) for the service's name. Services that share a user share all
+    /// of its prefixes.
+    /// </param>
+    /// <param name="connectionName">The name of the connection string; null (the default) for the cluster's name.</param>
+    /// <returns>The service, for further calls.</returns>
+    /// <exception cref="ArgumentException">There is no prefix, a prefix is empty, or the name is invalid or "root".</exception>
+    /// <example>
+    /// <code>
+    /// var etcd = builder.AddEtcd("etcd", password: builder.AddParameter("etcd-password", secret: true)).PublishAsEtcdServer();
+    /// builder.AddProject&lt;Projects.Orders&gt;("orders").WithEtcdUser(etcd, read: ["config/"], readWrite: ["orders/"]).WaitFor(etcd);
+    /// </code>
+    /// </example>
+    public static IResourceBuilder<T> WithEtcdUser<T>(
+        this IResourceBuilder<T> service,
+        IResourceBuilder<EtcdClusterResource> cluster,
+        string[]? read = null,
+        string[]? readWrite = null,
+        string? userName = null,
+        string? connectionName = null)
+        where T : IResourceWithEnvironment
+    {
+        ArgumentNullException.ThrowIfNull(service);
+        ArgumentNullException.ThrowIfNull(cluster);
+        read ??= [];
+        readWrite ??= [];
+        if (read.Length + readWrite.Length == 0 || read.Concat(readWrite).Any(string.IsNullOrEmpty))
+            throw new ArgumentException("A user needs at least one prefix, and no prefix may be empty.");
+
+        string name = (userName ?? service.Resource.Name).ToLowerInvariant();
+        if (name is "" or EtcdClusterResource.RootUser || !name.All(static c => char.IsAsciiLetterOrDigit(c) || c == '-'))
+            throw new ArgumentException("A user name consists of letters, digits and hyphens, and must not be \"root\".", nameof(userName));
+
+        ServiceUser user = cluster.Resource.Users.Find(u => u.UserName == name) ?? AddUser(cluster, name);
+        foreach (string prefix in read)
+            user.Prefixes.TryAdd(prefix, EtcdPermissionType.Read);
+
+        foreach (string prefix in readWrite)
+            user.Prefixes[prefix] = EtcdPermissionType.ReadWrite;
+
+        return service.WithReference(cluster.ApplicationBuilder.CreateResourceBuilder(user), connectionName ?? cluster.Resource.Name);
+    }
+
+    private static ServiceUser AddUser(IResourceBuilder<EtcdClusterResource> cluster, string name)
+    {
+        if (cluster.Resource.Users.Count == 0)
+            cluster.ApplicationBuilder.Eventing.Subscribe<BeforeStartEvent>((e, _) => CheckAsync(cluster.Resource, e));
+
+        ParameterResource password = ParameterResourceBuilderExtensions.CreateDefaultPasswordParameter(
+            cluster.ApplicationBuilder, $"{cluster.Resource.Name}-{name}-password", special: false);
+        var user = new ServiceUser(cluster.Resource, name, password);
+        cluster.Resource.Users.Add(user);
+        // The manifest must define it. In a local run it would only be an idle row in the dashboard.
+        if (cluster.Resource.IsPublished)
+            cluster.ApplicationBuilder.AddResource(user);
+
+        return user;
+    }
+
+    private static Task CheckAsync(EtcdClusterResource cluster, BeforeStartEvent e)
+    {
+        if (e.Model.Resources.FirstOrDefault(r => r.RefersTo(cluster) && cluster.Users.Any(r.RefersTo)) is { } service)
+        {
+            throw new DistributedApplicationException(
+                $"'{service.Name}' has its own user in '{cluster.Name}', but WithReference would also give it root's password. Remove that call.");
+        }
+
+        if (cluster is { PasswordParameter: null, IsPublished: false })
+            LogNotEnforced(e.Services.GetRequiredService<ResourceLoggerService>().GetLogger(cluster));
+
+        return Task.CompletedTask;
+    }
+
+    [LoggerMessage(LogLevel.Warning, ServiceUser.NotEnforced)]
+    private static partial void LogNotEnforced(ILogger logger);
+}

@@ -1,0 +1,33 @@
+using Etcd.Client;
+
+namespace Aspire.Hosting.Users;
+
+/// <summary>
+/// A user that is limited to prefixes. Services reference it in place of the cluster, so root's password never enters their environment.
+/// </summary>
+internal sealed class ServiceUser(EtcdClusterResource cluster, string userName, ParameterResource password)
+    : Resource($"{cluster.Name}-{userName}-user"), IResourceWithConnectionString
+{
+    public const string NotEnforced = "WithEtcdUser has no effect without WithPassword: every service can read and write all keys.";
+
+    public string UserName => userName;
+
+    public ParameterResource Password => password;
+
+    public SortedDictionary<string, EtcdPermissionType> Prefixes { get; } = new(StringComparer.Ordinal);
+
+    /// <summary>The variable from which the server reads the password.</summary>
+    public string PasswordVariable => $"ETCD_MANAGED_PASSWORD_{userName.ToUpperInvariant().Replace('-', '_')}";
+
+    /// <summary>The user's entries in the server's --managed-users. Encoding also hides the braces and dollar signs that publishers expand.</summary>
+    public IEnumerable<string> Grants =>
+        from prefix in Prefixes
+        let access = prefix.Value == EtcdPermissionType.Read ? "read" : "readwrite"
+        select $"{userName}:{access}:{string.Join('/', prefix.Key.Split('/').Select(Uri.EscapeDataString))}";
+
+    public ReferenceExpression ConnectionStringExpression => cluster.ConnectionStringOf(userName, PasswordInUse);
+
+    private ParameterResource? PasswordInUse => cluster.PasswordParameter is null ? null : password;
+
+    public IEnumerable<KeyValuePair<string, ReferenceExpression>> GetConnectionProperties() => cluster.ConnectionPropertiesOf(userName, PasswordInUse);
+}
