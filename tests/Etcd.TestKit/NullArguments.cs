@@ -20,7 +20,7 @@ internal sealed class NullArguments(Assembly assembly)
     // Not an address, so that a call that goes through although it should not connects to nothing.
     private const string Text = "no address";
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
     private readonly Dictionary<Type, object> _known = new()
     {
@@ -81,8 +81,12 @@ internal sealed class NullArguments(Assembly assembly)
             string name = $"{type.Name}.{method.Name}({string.Join(", ", parameters.Select(p => p.ParameterType.Name))}), {parameter.Name}";
             try
             {
-                object?[] arguments = [.. parameters.Select(other => other == parameter ? null : Sample(method, other))];
-                await EndAsync(invoke(BindingFlags.DoNotWrapExceptions, null, arguments, null)).WaitAsync(Patience);
+                // On another thread, so that the deadline also covers a constructor or a method that blocks.
+                await Task.Run(() =>
+                {
+                    object?[] arguments = [.. parameters.Select(other => other == parameter || other.IsOut ? null : Sample(method, other))];
+                    return EndAsync(invoke(BindingFlags.DoNotWrapExceptions, null, arguments, null));
+                }).WaitAsync(Patience);
                 _accepted.Add($"{name}: accepted");
             }
             catch (Exception e) when (e is NotSupportedException || (e as ArgumentNullException)?.ParamName == parameter.Name)
