@@ -10,7 +10,8 @@ public static class EtcdConfigurationHostingExtensions
 {
     /// <summary>
     /// Adds settings from etcd, configured by <see cref="EtcdConfigurationSettings"/> in the application's other configuration. Loads them and blocks
-    /// until they are there, then follows changes. They override settings added before.
+    /// until they are there, then follows changes. They override settings added before. Revisions that fail the application's options
+    /// binding or validators are rejected.
     /// </summary>
     /// <param name="builder">The application.</param>
     /// <param name="connectionName">The name of the connection string and of the section below <c>Aspire:Etcd:Configuration</c>.</param>

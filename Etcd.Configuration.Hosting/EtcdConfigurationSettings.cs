@@ -29,7 +29,7 @@ public sealed class EtcdConfigurationSettings
     /// </summary>
     public bool UseLayers { get; set; }
 
-    /// <summary>With <see cref="UseLayers"/>: the name of this service's layer; null (the default) for the application name.</summary>
+    /// <summary>The name of this service in its layer and its reports; null (the default) for the application name.</summary>
     public string? ServiceName { get; set; }
 
     /// <summary>The format of the values. The default is text.</summary>
@@ -51,6 +51,12 @@ public sealed class EtcdConfigurationSettings
     /// <summary>Whether to ignore changes while the application runs. False by default.</summary>
     public bool DisableReload { get; set; }
 
+    /// <summary>Whether to apply revisions without validating them against the application's options. False by default.</summary>
+    public bool DisableValidation { get; set; }
+
+    /// <summary>Whether this instance reports its revision to etcd. False by default; see <see cref="EtcdConfigurationSource.ReportAs"/>.</summary>
+    public bool ReportStatus { get; set; }
+
     /// <summary>Whether to add no health check. False by default.</summary>
     public bool DisableHealthChecks { get; set; }
 
@@ -67,6 +73,8 @@ public sealed class EtcdConfigurationSettings
         source.ReloadOnChange = !DisableReload;
         source.LoadTimeout = LoadTimeout ?? source.LoadTimeout;
         source.LastKnownGoodFile = LastKnownGoodFile;
+        source.Validates = !DisableValidation;
+        source.ReportAs = ReportStatus ? ServiceName ?? environment.ApplicationName : null;
         foreach (string prefix in Prefixes.Count != 0 ? Prefixes : [DefaultPrefix])
             _ = UseLayers ? source.AddLayers(prefix, environment, Format, ServiceName) : source.AddPrefix(prefix, Format);
     }

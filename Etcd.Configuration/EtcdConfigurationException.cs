@@ -1,3 +1,5 @@
+using Etcd.Client;
+
 namespace Etcd.Configuration;
 
 /// <summary>The settings in etcd are invalid or could not be loaded. Messages contain keys, never values.</summary>
@@ -21,6 +23,16 @@ public sealed class EtcdConfigurationException : Exception
     {
     }
 
-    /// <summary>The key whose value cannot be read; null if the problem is not a single key.</summary>
+    /// <summary>The key whose value is invalid; null if the problem is not a single key.</summary>
     public string? Key { get; init; }
+
+    /// <summary>Whether application code failed, so that the same revision may succeed later.</summary>
+    internal bool IsRetryable { get; init; }
+
+    internal static EtcdConfigurationException Unreadable(EtcdKeyValue item, string why, bool isRetryable = false) =>
+        new($"The key '{item.Key}' at revision {item.ModRevision} is not a valid setting: {why}.")
+        {
+            Key = item.Key.ToString(),
+            IsRetryable = isRetryable,
+        };
 }

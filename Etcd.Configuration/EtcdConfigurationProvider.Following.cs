@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Etcd.Client;
 using Etcd.Configuration.Diagnostics;
+using Etcd.Configuration.Mapping;
 using Etcd.Configuration.Reading;
 
 namespace Etcd.Configuration;
@@ -11,8 +12,6 @@ namespace Etcd.Configuration;
 /// </summary>
 public sealed partial class EtcdConfigurationProvider
 {
-    private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(30);
-
     // Timers are limited to about 49 days.
     private static readonly TimeSpan LongestPauseAskedFor = TimeSpan.FromDays(1);
 
@@ -63,7 +62,7 @@ public sealed partial class EtcdConfigurationProvider
             catch (EtcdConfigurationException e)
             {
                 // A value cannot be read; a later revision may fix it.
-                LetPass(e, activity);
+                await LetPassAsync(e, activity, cancellation).ConfigureAwait(false);
             }
             catch (Exception e) when (IsFailure(e))
             {
@@ -106,13 +105,16 @@ public sealed partial class EtcdConfigurationProvider
         using Activity? activity = Telemetry.Start("etcd.configuration.reload");
         StoreView next = await _reader.AdvanceAsync(view, root, batch, cancellation).ConfigureAwait(false);
         _view = next;
+        // Otherwise a provider that selects all keys would respond to its own report with another one.
+        if (_feed.IsSingle && batch.Events.All(e => BookkeepingKeys.Contains(e.Key)))
+            return;
         try
         {
-            Use(next, activity);
+            await UseAsync(next, activity, cancellation).ConfigureAwait(false);
         }
         catch (EtcdConfigurationException e)
         {
-            LetPass(e, activity);
+            await LetPassAsync(e, activity, cancellation).ConfigureAwait(false);
         }
     }
 
@@ -141,7 +143,7 @@ public sealed partial class EtcdConfigurationProvider
     private void ForgetAbsence()
     {
         if (_status is { Origin: EtcdConfigurationOrigin.Etcd, Problem: { } problem } status && IsAbsence(problem))
-            _status = status with { Problem = null };
+            _status = status with { Problem = _rejection ?? _optionsFailure };
     }
 
     // With several ranges, the others may still have changes to deliver.
@@ -177,14 +179,14 @@ public sealed partial class EtcdConfigurationProvider
         TimeSpan pause = AskForPause(failure, failures);
         // A replaced store was logged when it was found.
         if (!IsReplacement(failure) && _outage.Begin(ReasonOf(failure)))
-            ConfigurationLog.WatchFailed(_log, failure.Message);
+            ConfigurationLog.WatchFailed(_log, await DescribeAsync(failure, cancellation).ConfigureAwait(false));
         ConfigurationLog.WatchAttemptFailed(_log, failure, pause);
         await Task.Delay(pause, _source.TimeProvider, cancellation).ConfigureAwait(false);
     }
 
     private TimeSpan AskForPause(Exception failure, int failures)
     {
-        var usual = TimeSpan.FromSeconds(Math.Min(Math.Pow(2, failures - 1), LongestPause.TotalSeconds));
+        TimeSpan usual = Backoff.After(failures);
         try
         {
             TimeSpan pause = _source.OnWatchException?.Invoke(new EtcdWatchExceptionContext(this, failure, failures)) ?? usual;

@@ -1,9 +1,11 @@
 using System.Diagnostics;
 using Etcd.Client;
 using Etcd.Configuration.Diagnostics;
-using Etcd.Configuration.Files;
+using Etcd.Configuration.Flags;
 using Etcd.Configuration.Mapping;
 using Etcd.Configuration.Reading;
+using Etcd.Configuration.Validation;
+using Etcd.Protocol.Errors;
 
 namespace Etcd.Configuration;
 
@@ -22,8 +24,7 @@ public sealed partial class EtcdConfigurationProvider
             }
             catch (Exception e) when (IsFailure(e))
             {
-                if (!LetPass(e, activity))
-                    throw new EtcdConfigurationException($"The configuration could not be loaded from etcd: {e.Message}", e) { Key = KeyOf(e) };
+                await LetPassAsync(e, activity, cancellation).ConfigureAwait(false);
             }
 
             if (_source.ReloadOnChange)
@@ -48,7 +49,7 @@ public sealed partial class EtcdConfigurationProvider
             }
             catch (Exception e) when (IsFailure(e))
             {
-                LetPass(e, activity);
+                await LetPassAsync(e, activity, cancellation).ConfigureAwait(false);
                 return false;
             }
         }
@@ -77,7 +78,7 @@ public sealed partial class EtcdConfigurationProvider
         _view = view;
         if (view.IsEmpty && (!_loaded || _status.Origin == EtcdConfigurationOrigin.LastKnownGoodFile))
             await AcceptEmptyAsync(cancellation).ConfigureAwait(false);
-        Use(view, activity);
+        await UseAsync(view, activity, cancellation).ConfigureAwait(false);
     }
 
     /// <summary>
@@ -89,7 +90,7 @@ public sealed partial class EtcdConfigurationProvider
     {
         string keys = string.Join(", ", _source.Selections);
         string? other = await FindOtherSpellingAsync(cancellation).ConfigureAwait(false);
-        if (!_source.Optional && (!_source.ReloadOnChange || _file?.Read() is { Settings.Count: not 0 }))
+        if (!_source.Optional && (!_source.ReloadOnChange || _file?.Read() is { Values.Count: not 0 }))
         {
             throw new EtcdConfigurationException(
                 $"There is no key in etcd for {keys}. Put one, or make the source optional (optional: true, or Optional), or let it follow changes "
@@ -111,25 +112,51 @@ public sealed partial class EtcdConfigurationProvider
         return null;
     }
 
-    /// <summary>Replaces the settings with those of a view.</summary>
-    /// <exception cref="EtcdConfigurationException">A value cannot be read; the settings are unchanged.</exception>
-    private void Use(StoreView view, Activity? activity)
+    private async Task<SettingsSnapshot> BuildAsync(StoreView view, CancellationToken cancellation)
     {
-        Dictionary<string, string?> settings = CallOut(() => _builder.Build(view));
-        RequireComplete(view, settings);
-        bool isNew = _status.Origin != EtcdConfigurationOrigin.Etcd || !Same(Data, settings);
+        ParsedValues parsed = await ParsedValues.ParseAsync(view, _selections, _source, cancellation).ConfigureAwait(false);
+        return CallOut(() => _builder.Build(view, parsed, FlagOverrides.For(this, _configuration)));
+    }
+
+    /// <summary>Replaces the settings with those of a view.</summary>
+    /// <exception cref="EtcdConfigurationException">A value is invalid; the settings are unchanged.</exception>
+    private async Task UseAsync(StoreView view, Activity? activity, CancellationToken cancellation)
+    {
+        SettingsSnapshot previous = _settings;
+        SettingsSnapshot next = await BuildAsync(view, cancellation).ConfigureAwait(false);
+        RequireComplete(view, next.Values);
+        bool isNew = previous.Origin != EtcdConfigurationOrigin.Etcd || next.ChangedSince(previous).Any();
+        if (isNew && _check is { } check && Blame(CallOut(() => check(this, next)), previous) is { } invalid)
+            throw invalid;
+        if (_replacement is not null)
+            ConfigurationLog.ReplacementUsed(_log, view.Revision);
         _loaded = true;
-        _replacement = null;
+        _replacement = _rejection = null;
         _clusterId = view.ClusterId;
-        _status = new EtcdConfigurationStatus { Origin = EtcdConfigurationOrigin.Etcd, Revision = view.Revision, Count = settings.Count };
-        Telemetry.Loaded(activity, isNew, _status);
         _outage.End(isLogged: isNew);
-        if (!isNew)
-            return;
-        ConfigurationLog.Loaded(_log, view.Revision, settings.Count, Name);
-        Replace(settings);
-        Notify();
-        _file?.Write(view.Revision, settings);
+        if (isNew)
+        {
+            ConfigurationLog.Loaded(_log, view.Revision, next.Values.Count, Name);
+            Replace(next);
+            Notify();
+        }
+
+        _status = _status with { Revision = view.Revision, Problem = _optionsFailure };
+        Telemetry.Loaded(activity, isNew, _status);
+        Save();
+        Report();
+    }
+
+    private void Save()
+    {
+        if (!AwaitsValidation && _settings.Origin == EtcdConfigurationOrigin.Etcd)
+            _file?.Save(_settings);
+    }
+
+    private void Report()
+    {
+        if (!AwaitsValidation)
+            _reporter?.Report(_status.Revision, _view?.ContentRevision ?? 0, (_rejection ?? _optionsFailure)?.Message);
     }
 
     /// <summary>
@@ -137,7 +164,7 @@ public sealed partial class EtcdConfigurationProvider
     /// used only once it has every setting that is in use, so that a replaced cluster takes nothing away from the application.
     /// </summary>
     /// <exception cref="EtcdConfigurationException">A setting is missing.</exception>
-    private void RequireComplete(StoreView view, Dictionary<string, string?> settings)
+    private void RequireComplete(StoreView view, IDictionary<string, string?> settings)
     {
         if (_clusterId != 0 && view.ClusterId != 0 && view.ClusterId != _clusterId && _replacement is null)
             Suspect(StoreReplacedException.ByAnotherCluster(_clusterId, view.ClusterId));
@@ -145,7 +172,6 @@ public sealed partial class EtcdConfigurationProvider
             return;
         if (Data.Keys.FirstOrDefault(name => !settings.ContainsKey(name)) is { } missing)
             throw new EtcdConfigurationException($"{replacement.Message} The new data has no '{missing}', so the settings stay as they were.", replacement);
-        ConfigurationLog.ReplacementUsed(_log, view.Revision);
     }
 
     private void Suspect(Exception replacement)
@@ -159,46 +185,67 @@ public sealed partial class EtcdConfigurationProvider
         _status = _status with { Problem = replacement };
     }
 
-    /// <summary>Handles a failed load: reports it, then keeps the current settings or uses the last known good file.</summary>
-    /// <returns>Whether the application can continue.</returns>
-    private bool LetPass(Exception failure, Activity? activity)
+    /// <summary>Handles a failed load: reports it, then keeps the current settings or starts with the last good ones.</summary>
+    /// <exception cref="EtcdConfigurationException">The first load failed, and the application cannot continue.</exception>
+    private async Task LetPassAsync(Exception failure, Activity? activity, CancellationToken cancellation)
     {
         Telemetry.Failed(activity, failure);
-        LastKnownGood? good = _loaded ? null : _file?.Read();
+        string reason = await DescribeAsync(failure, cancellation).ConfigureAwait(false);
+        // History helps only against a malformed value. If nothing was ever readable, the format is wrong, and the start should fail.
+        StoreView? malformed = failure is EtcdConfigurationException { Key: not null, IsRetryable: false } ? _view : null;
+        SettingsSnapshot? good = _loaded
+            ? null
+            : await FallbacksAsync(malformed, mayBeEmpty: false, cancellation).FirstOrDefaultAsync(cancellation).ConfigureAwait(false);
         var context = new EtcdLoadExceptionContext(this, failure, _loaded)
         {
             Ignore = _loaded || good is not null || (_source.Optional && IsAbsence(failure)),
         };
         CallOut(() => _source.OnLoadException?.Invoke(context));
         if (!_loaded && !context.Ignore)
-            return false;
+            throw new EtcdConfigurationException($"The configuration could not be loaded from etcd: {reason}", failure) { Key = KeyOf(failure) };
         if (good is not null)
-            Adopt(good);
-        // While a value cannot be read, every revision fails for the same reason.
+            Replace(good);
+        _loaded = true;
+        SetProblem(reason == failure.Message ? failure : new EtcdConfigurationException(reason, failure));
+    }
+
+    private void SetProblem(Exception failure)
+    {
+        // While a value is invalid, every revision fails for the same reason.
         bool isNews = IsAbsence(failure) ? _outage.Begin(ReasonOf(failure)) : _status.Problem?.Message != failure.Message;
-        _status = _status with { Problem = failure };
         if (isNews)
             ConfigurationLog.LoadFailed(_log, _status.Count, _status.Origin, _status.Revision, failure.Message);
         ConfigurationLog.LoadAttemptFailed(_log, failure);
-        _loaded = true;
-        return true;
+        _rejection = failure as EtcdConfigurationException ?? _rejection;
+        if (_rejection is { IsRetryable: true } && _source.ReloadOnChange)
+            _retrying ??= RetryAsync(_stopping.Token);
+        _status = _status with { Problem = failure };
+        Report();
     }
 
-    private void Adopt(LastKnownGood good)
+    // etcd's "permission denied" names neither the user nor the range.
+    private async Task<string> DescribeAsync(Exception failure, CancellationToken cancellation)
     {
-        Replace(good.Settings);
-        _status = new EtcdConfigurationStatus
+        if (failure is not EtcdException { ErrorId: EtcdErrorId.PermissionDenied })
+            return failure.Message;
+        var denied = new List<string>();
+        foreach (SelectedKeys selection in _selections)
         {
-            Origin = EtcdConfigurationOrigin.LastKnownGoodFile,
-            Revision = good.Revision,
-            Count = good.Settings.Count,
-        };
+            if (await _reader.IsDeniedAsync(selection.Range, cancellation).ConfigureAwait(false))
+                denied.Add(selection.Layer);
+        }
+
+        string layers = string.Join("', '", denied.Count != 0 ? denied : _selections.Select(selection => selection.Layer));
+        return $"{failure.Message}: {_source.User} may not read '{layers}'. Grant read permission with 'etcdctl role grant-permission'.";
     }
 
-    private void Replace(IDictionary<string, string?> settings)
+    private void Replace(SettingsSnapshot settings)
     {
+        _status = new EtcdConfigurationStatus { Origin = settings.Origin, Revision = settings.Revision, Count = settings.Values.Count };
+        _optionsFailure = null;
+        _settings = settings;
         Interlocked.Increment(ref _version);
-        Data = settings;
+        Data = settings.Values;
         Interlocked.Increment(ref _version);
     }
 
@@ -210,11 +257,18 @@ public sealed partial class EtcdConfigurationProvider
         try
         {
             CallOut(OnReload);
+            _lastAccepted = _settings;
         }
         catch (Exception e)
         {
-            // A listener failed; the next revision must still be applied.
-            ConfigurationLog.ListenerFailed(_log, e);
+            // A listener failed; the next revision must still be applied. It may have been IOptionsMonitor, which binds on notification.
+            _file?.Retract(_settings);
+            if (new AggregateException(e).Flatten().InnerExceptions.FirstOrDefault(OptionsFailure.IsFromOptions) is { } thrown)
+                _optionsFailure = new OptionsFailure("the application's options", thrown, _settings, _ => true).Blame(_lastAccepted);
+            if (_optionsFailure is null)
+                ConfigurationLog.ListenerFailed(_log, e);
+            else
+                ConfigurationLog.OptionsFailed(_log, _optionsFailure.Message);
         }
     }
 
@@ -236,18 +290,5 @@ public sealed partial class EtcdConfigurationProvider
         {
             Volatile.Write(ref _notifyingThread, 0);
         }
-    }
-
-    private static bool Same(IDictionary<string, string?> left, Dictionary<string, string?> right)
-    {
-        if (left.Count != right.Count)
-            return false;
-        foreach ((string name, string? value) in left)
-        {
-            if (!right.TryGetValue(name, out string? other) || !string.Equals(value, other, StringComparison.Ordinal))
-                return false;
-        }
-
-        return true;
     }
 }

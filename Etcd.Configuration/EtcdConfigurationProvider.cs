@@ -1,8 +1,11 @@
 using Etcd.Client;
 using Etcd.Configuration.Diagnostics;
 using Etcd.Configuration.Files;
+using Etcd.Configuration.Flags;
 using Etcd.Configuration.Mapping;
 using Etcd.Configuration.Reading;
+using Etcd.Configuration.Reporting;
+using Etcd.Configuration.Validation;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Logging;
 
@@ -15,7 +18,7 @@ namespace Etcd.Configuration;
 /// revisions. Code that reads several settings at other times may see a replacement in between; use <c>IConfigurationRoot.ReadAtOneRevision</c> to
 /// prevent that.</para>
 /// <para>No new revision is applied while a listener, <see cref="EtcdConfigurationSource.OnLoadException"/>,
-/// <see cref="EtcdConfigurationSource.MapName"/> or a parser runs. A load or reload that they start on their own thread does nothing. They must not
+/// <see cref="EtcdConfigurationSource.MapName"/>, a validator or a parser runs. A load or reload that they start on their own thread does nothing. They must not
 /// wait for one on another thread: that would deadlock.</para>
 /// <para>A failure never clears the settings: the last good ones stay until there are better ones.</para>
 /// </summary>
@@ -29,6 +32,10 @@ public sealed partial class EtcdConfigurationProvider : ConfigurationProvider, I
     private readonly ChangeFeed _feed;
     private readonly SettingsBuilder _builder;
     private readonly LastKnownGoodFile? _file;
+    private readonly IConfigurationBuilder _configuration;
+    private readonly SelectedKeys[] _selections;
+    private readonly OptionsExceptionObserver? _observer;
+    private readonly StatusReporter? _reporter;
     private readonly OutageLog _outage;
     private readonly CancellationTokenSource _stopping = new();
 
@@ -38,6 +45,16 @@ public sealed partial class EtcdConfigurationProvider : ConfigurationProvider, I
     private readonly SemaphoreSlim _gate = new(1, 1);
     private StoreView? _view;
     private Task? _following;
+    private Task? _retrying;
+    private OptionsCheck? _check;
+    private volatile SettingsSnapshot _settings = SettingsSnapshot.Empty();
+
+    // The latest settings that no listener threw on.
+    private SettingsSnapshot _lastAccepted = SettingsSnapshot.Empty();
+
+    // Why the view is not in use, and why the options failed with settings that are.
+    private EtcdConfigurationException? _rejection;
+    private EtcdConfigurationException? _optionsFailure;
 
     // The cluster of the current settings, and the reason to suspect that the store was replaced.
     private ulong _clusterId;
@@ -48,20 +65,25 @@ public sealed partial class EtcdConfigurationProvider : ConfigurationProvider, I
     private long _version;
     private int _notifyingThread;
 
-    internal EtcdConfigurationProvider(EtcdConfigurationSource source)
+    internal EtcdConfigurationProvider(EtcdConfigurationSource source, IConfigurationBuilder configuration)
     {
         _source = source;
         _logging = new LateLoggerFactory(source.LoggerFactory);
         _log = _logging.CreateLogger(EtcdConfigurationTelemetry.LogCategory);
         _outage = new OutageLog(_log);
-        SelectedKeys[] selections = [.. source.Selections.Select(s => new SelectedKeys(s, source.KeyDelimiter))];
-        EtcdRange[] roots = Roots.Of(selections);
+        _configuration = configuration;
+        _selections = source.SelectKeys();
+        EtcdRange[] roots = Roots.Of(_selections);
         _client = source.CreateClient(_logging);
         _reader = new StoreReader(_client, roots, source.LoadTimeout, source.TimeProvider);
         _feed = new ChangeFeed(_client, roots, source.StaleAfter, source.TimeProvider);
-        _builder = new SettingsBuilder(selections, source.MapName, _log);
+        _builder = new SettingsBuilder(_selections, source.MapName, _log);
         if (source.LastKnownGoodFile is { } path)
             _file = new LastKnownGoodFile(path, Describe(source), source.TimeProvider, _log);
+        if (_file is { } file && source.Validates != true)
+            _observer = new OptionsExceptionObserver(configuration, () => file.Retract(_settings));
+        if (source.ReportAs is not null)
+            _reporter = new StatusReporter(_client, source, _log);
         _ended = new Lazy<Task>(EndAsync);
         Telemetry.Add(this);
     }
@@ -114,6 +136,24 @@ public sealed partial class EtcdConfigurationProvider : ConfigurationProvider, I
         return await ReadAgainAsync(both.Token).ConfigureAwait(false);
     }
 
+    /// <inheritdoc/>
+    public override bool TryGet(string key, out string? value)
+    {
+        ArgumentNullException.ThrowIfNull(key);
+        OptionsExceptionObserver.NoteRead(_configuration);
+        return Trial.Of(this) is { } trial ? trial.TryGet(key, out value) : base.TryGet(key, out value);
+    }
+
+    /// <inheritdoc/>
+    public override IEnumerable<string> GetChildKeys(IEnumerable<string> earlierKeys, string? parentPath)
+    {
+        ArgumentNullException.ThrowIfNull(earlierKeys);
+        OptionsExceptionObserver.NoteRead(_configuration);
+        return Trial.Of(this) is { } trial
+            ? FlagOverrides.Children(parentPath, [.. earlierKeys], trial.Settings, trial.GetChildKeys)
+            : FlagOverrides.Children(parentPath, [.. earlierKeys], Data, base.GetChildKeys);
+    }
+
     /// <summary>Describes the selected keys and whether they are required.</summary>
     public override string ToString() =>
         $"{nameof(EtcdConfigurationProvider)} for {string.Join(", ", _source.Selections)} ({(_source.Optional ? "Optional" : "Required")})";
@@ -126,6 +166,8 @@ public sealed partial class EtcdConfigurationProvider : ConfigurationProvider, I
 
     internal void UseLogging(ILoggerFactory logging) => _logging.Use(logging);
 
+    internal Task StopReportingAsync() => _reporter?.DisposeAsync().AsTask() ?? Task.CompletedTask;
+
     // True inside a callback that runs under the gate on this thread: waiting for the gate would deadlock, and a listener already sees the new
     // settings.
     private bool IsNotifying => Volatile.Read(ref _notifyingThread) == Environment.CurrentManagedThreadId;
@@ -136,8 +178,11 @@ public sealed partial class EtcdConfigurationProvider : ConfigurationProvider, I
     private async Task EndAsync()
     {
         Telemetry.Remove(this);
+        _observer?.Dispose();
         await _stopping.CancelAsync().ConfigureAwait(false);
         await (_following ?? Task.CompletedTask).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await (_retrying ?? Task.CompletedTask).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await StopReportingAsync().ConfigureAwait(false);
         await _client.DisposeAsync().ConfigureAwait(false);
     }
 }

@@ -1,5 +1,6 @@
 using Etcd.Configuration.Diagnostics;
 using Etcd.Configuration.Health;
+using Etcd.Configuration.Validation;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
@@ -13,11 +14,15 @@ public static class EtcdConfigurationServicesExtensions
     /// <summary>The default name of the health check.</summary>
     public const string HealthCheckName = "Etcd.Configuration";
 
-    /// <summary>Connects the providers to the application's logging when the application starts. Messages from before that are logged then.</summary>
+    /// <summary>
+    /// Validates every revision against the host's options before it becomes visible, and keeps the last good settings if binding or a validator
+    /// fails. Also connects the providers to the application's logging; earlier messages are logged when the application starts.
+    /// </summary>
     public static IServiceCollection AddEtcdConfiguration(this IServiceCollection services)
     {
         ArgumentNullException.ThrowIfNull(services);
-        services.TryAddEnumerable(ServiceDescriptor.Singleton<IHostedService, LoggingConnector>());
+        services.TryAddEnumerable(ServiceDescriptor.Singleton<IHostedService, HostConnector>());
+        OptionsValidation.AddTo(services);
         return services;
     }
 

@@ -1,8 +1,11 @@
 using System.Diagnostics.CodeAnalysis;
 using Etcd.Client;
+using Etcd.Configuration.Mapping;
+using Etcd.Configuration.Reading;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Etcd.Configuration;
 
@@ -73,14 +76,14 @@ public sealed class EtcdConfigurationSource : IConfigurationSource
     public TimeSpan StaleAfter { get; set; } = TimeSpan.FromMinutes(1);
 
     /// <summary>
-    /// A file for the last known good settings; null (the default) for none. It is written after every change, and read if the application starts
-    /// while etcd is unavailable or has a value that cannot be read. Only its owner can read it (on Windows, the folder's permissions apply).
+    /// A file for the last known good settings; null (the default) for none. It is written after every valid change, and read if the application starts
+    /// while etcd is unavailable or has an invalid value. Only its owner can read it (on Windows, the folder's permissions apply).
     /// </summary>
     public string? LastKnownGoodFile { get; set; }
 
     /// <summary>
     /// Called when the first load fails, and may decide whether the application continues. After that, called for every requested load that fails and
-    /// every revision with a value that cannot be read.
+    /// every rejected revision.
     /// </summary>
     public Action<EtcdLoadExceptionContext>? OnLoadException { get; set; }
 
@@ -99,6 +102,29 @@ public sealed class EtcdConfigurationSource : IConfigurationSource
 
     /// <summary>The clock. The default is the system's.</summary>
     public TimeProvider TimeProvider { get; set; } = TimeProvider.System;
+
+    /// <summary>
+    /// The service name under which this instance reports the revision that it runs, or why it rejected one; null (the default) for no reports.
+    /// <c>etcdctl config status</c> shows them. A report is a leased key, so it needs write permission. A failure to write it is only logged.
+    /// </summary>
+    public string? ReportAs { get; set; }
+
+    /// <summary>The name of this instance in its reports; null (the default) for the machine name and process id.</summary>
+    public string? InstanceName { get; set; }
+
+    /// <summary>Whether revisions will be validated; null if that depends on services that the application may register later.</summary>
+    internal bool? Validates { get; set; }
+
+    /// <summary>The user, for error messages.</summary>
+    internal string User => (ConnectionString is null ? ClientOptions : EtcdClientOptions.Parse(ConnectionString)) switch
+    {
+        { Username: { Length: > 0 } name } => $"the user '{name}'",
+        { Token: not null } or { TokenProvider: not null } => "the user of the token",
+        { Tls.ClientCertificate: { } certificate } => $"the user of the certificate '{certificate.Subject}'",
+        { Tls.CertFile: { } file } => $"the user of the certificate '{file}'",
+        null => "the user of the client from ClientFactory",
+        _ => "a client without a user name",
+    };
 
     /// <summary>Adds the keys below a prefix. They override those added before. See <see cref="EtcdKeySelection.Prefix"/>.</summary>
     public EtcdConfigurationSource AddPrefix(string prefix, EtcdValueFormat format = EtcdValueFormat.Raw, string? section = null)
@@ -143,8 +169,28 @@ public sealed class EtcdConfigurationSource : IConfigurationSource
     {
         ArgumentNullException.ThrowIfNull(builder);
         Validate();
-        return new EtcdConfigurationProvider(Copy());
+        return new EtcdConfigurationProvider(Copy(), builder);
     }
+
+    /// <summary>
+    /// Lists the settings that the selected keys currently define, sorted by name, each with its layer and the values that it overrides. A key that
+    /// cannot be parsed is listed with its <see cref="EtcdEffectiveSetting.Problem"/>.
+    /// </summary>
+    /// <param name="client">The client to read with. The source's own connection is not used and need not be set.</param>
+    /// <param name="cancellationToken">Cancels the read.</param>
+    /// <exception cref="EtcdException">The read failed.</exception>
+    /// <exception cref="TimeoutException">The read took longer than <see cref="LoadTimeout"/>.</exception>
+    public async Task<IReadOnlyList<EtcdEffectiveSetting>> ExplainAsync(IEtcdClient client, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(client);
+        SelectedKeys[] selections = SelectKeys();
+        var reader = new StoreReader(client, Roots.Of(selections), LoadTimeout, TimeProvider);
+        StoreView view = await reader.ReadAsync(cancellationToken).ConfigureAwait(false);
+        ParsedValues parsed = await ParsedValues.ParseAsync(view, selections, this, cancellationToken).ConfigureAwait(false);
+        return new SettingsBuilder(selections, MapName, NullLogger.Instance).Explain(view, parsed);
+    }
+
+    internal SelectedKeys[] SelectKeys() => [.. Selections.Select(selection => new SelectedKeys(selection, KeyDelimiter))];
 
     internal IEtcdClient CreateClient(ILoggerFactory logging)
     {
@@ -168,6 +214,8 @@ public sealed class EtcdConfigurationSource : IConfigurationSource
         int ways = (ConnectionString is null ? 0 : 1) + (ClientOptions is null ? 0 : 1) + (ClientFactory is null ? 0 : 1);
         Require(ways == 1, "Set one of ConnectionString, ClientOptions and ClientFactory.");
         Require(Selections is { Count: > 0 }, "Select the keys with AddPrefix or AddKey.");
+        Require(Selections.All(s => s.Parser is null || s.AsyncParser is null), "Set only one of Parser and AsyncParser.");
+        Require(ReportAs is not "" && InstanceName is not "", "ReportAs and InstanceName must not be empty.");
         Require(!string.IsNullOrEmpty(KeyDelimiter), "KeyDelimiter must not be empty.");
         Require(IsTimeout(LoadTimeout), "LoadTimeout must be positive, or infinite.");
         Require(IsTimeout(StaleAfter), "StaleAfter must be positive, or infinite.");

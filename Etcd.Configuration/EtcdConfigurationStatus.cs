@@ -19,7 +19,7 @@ public sealed record EtcdConfigurationStatus
     public int Count { get; init; }
 
     /// <summary>
-    /// The reason why the current settings may differ from those in etcd: a value that cannot be read, a failed load, or a replaced cluster. Null if
+    /// The reason why the current settings may differ from those in etcd: a rejected revision, a failed load, or a replaced cluster. Null if
     /// none is known.
     /// </summary>
     public Exception? Problem { get; init; }
@@ -34,6 +34,6 @@ public enum EtcdConfigurationOrigin
     /// <summary>From etcd.</summary>
     Etcd,
 
-    /// <summary>From the last known good file, because etcd was unavailable or had a value that could not be read.</summary>
+    /// <summary>From the last known good file, because etcd was unavailable or had an invalid value.</summary>
     LastKnownGoodFile,
 }

@@ -32,9 +32,16 @@ public sealed record EtcdKeySelection
 
     /// <summary>
     /// Parses values instead of <see cref="Format"/>, for example in a custom format or encrypted. Returns settings with names relative to the key's;
-    /// an empty name stands for the key itself. If it throws, the value counts as one that cannot be read.
+    /// an empty name stands for the key itself. If it throws, the revision is rejected. With
+    /// <see cref="EtcdConfigurationSource.ReloadOnChange"/> it is then retried, with a backoff from 1 to 30 seconds.
     /// </summary>
     public Func<EtcdKeyValue, IEnumerable<KeyValuePair<string, string?>>>? Parser { get; init; }
+
+    /// <summary>
+    /// The asynchronous alternative to <see cref="Parser"/>, for example to call a vault. All calls for one revision must complete within
+    /// <see cref="EtcdConfigurationSource.LoadTimeout"/>. It must not wait for a reload of its own provider.
+    /// </summary>
+    public Func<EtcdKeyValue, CancellationToken, ValueTask<IEnumerable<KeyValuePair<string, string?>>>>? AsyncParser { get; init; }
 
     /// <summary>
     /// Selects all keys below a prefix. The prefix is a folder: <c>config</c> means <c>config/</c> and never matches <c>configuration/x</c>.

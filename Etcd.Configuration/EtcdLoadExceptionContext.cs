@@ -13,14 +13,14 @@ public sealed class EtcdLoadExceptionContext
     /// <summary>The provider whose load failed.</summary>
     public EtcdConfigurationProvider Provider { get; }
 
-    /// <summary>The cause: an <see cref="EtcdConfigurationException"/> if a value cannot be read, otherwise the client's exception.</summary>
+    /// <summary>The cause: an <see cref="EtcdConfigurationException"/> if a value is invalid, otherwise the client's exception.</summary>
     public Exception Exception { get; }
 
     /// <summary>Whether there are settings already. They stay in use, and <see cref="Ignore"/> has no effect.</summary>
     public bool IsReload { get; }
 
     /// <summary>
-    /// Whether the application continues despite the failure. Initially true for a reload, if the last known good file is used, or if the source is
+    /// Whether the application continues despite the failure. Initially true for a reload, if the last good settings are used, or if the source is
     /// optional and etcd cannot be reached. Set it to decide otherwise.
     /// </summary>
     public bool Ignore { get; set; }

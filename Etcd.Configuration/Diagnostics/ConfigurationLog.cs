@@ -4,8 +4,8 @@ using Microsoft.Extensions.Logging;
 namespace Etcd.Configuration.Diagnostics;
 
 /// <summary>
-/// The provider's log messages. They never contain values. Event ids: 1-19 loads and watches, 20-39 the last known good file. An ordinary failure is one
-/// line; its stack trace is logged at the level Debug.
+/// The provider's log messages. They never contain values. Event ids: 1-19 loads and watches, 20-39 the last known good file,
+/// 40-49 status reports. An ordinary failure is one line; its stack trace is logged at the level Debug.
 /// </summary>
 internal static partial class ConfigurationLog
 {
@@ -45,6 +45,16 @@ internal static partial class ConfigurationLog
     [LoggerMessage(12, LogLevel.Warning, "There is no key in etcd for {Keys}, but there are keys for {Other}. Check the name.")]
     public static partial void OtherSpelling(ILogger log, string keys, string other);
 
+    [LoggerMessage(13, LogLevel.Warning,
+        "The key '{Key}' looks like a settings file, but its content ends up under '{Name}', where the application is unlikely to look. "
+        + "Import the file with 'etcdctl config import', or select the key with AddKey(key, EtcdValueFormat.ByExtension).")]
+    public static partial void MisplacedFile(ILogger log, string key, string name);
+
+    [LoggerMessage(14, LogLevel.Error,
+        "The application's options fail with the settings now in use: {Reason} "
+        + "Services.AddEtcdConfiguration() validates revisions before they are applied.")]
+    public static partial void OptionsFailed(ILogger log, string reason);
+
     [LoggerMessage(20, LogLevel.Warning, "The last known good settings could not be written to {Path}.")]
     public static partial void FileNotWritten(ILogger log, Exception error, string path);
 
@@ -53,4 +63,10 @@ internal static partial class ConfigurationLog
 
     [LoggerMessage(22, LogLevel.Warning, "The last known good settings in {Path} are for other keys; ignoring them.")]
     public static partial void FileOfOtherKeys(ILogger log, string path);
+
+    [LoggerMessage(23, LogLevel.Warning, "The application's options failed with revision {Revision}; removing it from {Path}.")]
+    public static partial void FileRetracted(ILogger log, long revision, string path);
+
+    [LoggerMessage(40, LogLevel.Warning, "The status of this instance could not be written to '{Key}'; retrying: {Reason}")]
+    public static partial void ReportFailed(ILogger log, string key, string reason);
 }

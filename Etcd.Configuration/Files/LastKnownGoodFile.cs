@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Etcd.Configuration.Diagnostics;
+using Etcd.Configuration.Mapping;
 using Etcd.Server.Io.Os;
 using Microsoft.Extensions.Logging;
 
@@ -8,6 +9,7 @@ namespace Etcd.Configuration.Files;
 /// <summary>
 /// The file with the last known good settings. It is replaced atomically, so a crash leaves either the old or the new one. Only its owner can read
 /// it, since settings may be secrets. Reads and writes never throw; a file that is damaged or belongs to other keys is ignored.
+/// Safe for concurrent use.
 /// <para>Format: <c>{"format":1,"selection":"...","revision":42,"savedAt":"2026-...","settings":{"Color":"blue","None":null}}</c>.</para>
 /// </summary>
 internal sealed class LastKnownGoodFile(string path, string selection, TimeProvider clock, ILogger log)
@@ -15,8 +17,49 @@ internal sealed class LastKnownGoodFile(string path, string selection, TimeProvi
     private const int Format = 1;
 
     private readonly string _path = Path.GetFullPath(path);
+    private readonly Lock _gate = new();
 
-    public void Write(long revision, IReadOnlyDictionary<string, string?> settings)
+    // What this process saved last, what the file held before that, and what must not be saved.
+    private SettingsSnapshot? _saved;
+    private SettingsSnapshot? _previous;
+    private SettingsSnapshot? _retracted;
+
+    public void Save(SettingsSnapshot settings)
+    {
+        lock (_gate)
+        {
+            if (settings == _saved || settings == _retracted)
+                return;
+            (_previous, _saved) = (_saved ?? Read(), settings);
+            Write(settings.Revision, settings.Values);
+        }
+    }
+
+    /// <summary>Keeps settings that turned out to be invalid out of the file. If they were saved already, restores its previous content.</summary>
+    public void Retract(SettingsSnapshot settings)
+    {
+        lock (_gate)
+        {
+            _retracted = settings;
+            if (settings != _saved)
+                return;
+            _saved = null;
+            ConfigurationLog.FileRetracted(log, settings.Revision, _path);
+            if (_previous is null)
+                TryDelete(_path);
+            else
+                Write(_previous.Revision, _previous.Values);
+        }
+    }
+
+    /// <summary>Reads what the file would hold if the given settings had never been saved.</summary>
+    public SettingsSnapshot? ReadOtherThan(SettingsSnapshot settings)
+    {
+        lock (_gate)
+            return settings == _saved ? _previous : Read();
+    }
+
+    private void Write(long revision, IDictionary<string, string?> settings)
     {
         string temporary = $"{_path}.{Guid.NewGuid():N}.tmp";
         try
@@ -35,7 +78,7 @@ internal sealed class LastKnownGoodFile(string path, string selection, TimeProvi
     }
 
     /// <summary>Reads the settings; returns null if there is no usable file.</summary>
-    public LastKnownGood? Read()
+    public SettingsSnapshot? Read()
     {
         try
         {
@@ -66,7 +109,7 @@ internal sealed class LastKnownGoodFile(string path, string selection, TimeProvi
         }
     }
 
-    private void WriteTo(string file, long revision, IReadOnlyDictionary<string, string?> settings)
+    private void WriteTo(string file, long revision, IDictionary<string, string?> settings)
     {
         var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };
         if (!OperatingSystem.IsWindows())
@@ -90,7 +133,7 @@ internal sealed class LastKnownGoodFile(string path, string selection, TimeProvi
         DiskSync.SyncFile(stream);
     }
 
-    private LastKnownGood? Parse(byte[] content)
+    private SettingsSnapshot? Parse(byte[] content)
     {
         using var document = JsonDocument.Parse(content);
         JsonElement root = document.RootElement;
@@ -103,7 +146,7 @@ internal sealed class LastKnownGoodFile(string path, string selection, TimeProvi
         var settings = new Dictionary<string, string?>(StringComparer.OrdinalIgnoreCase);
         foreach (JsonProperty setting in root.GetProperty("settings").EnumerateObject())
             settings[setting.Name] = setting.Value.GetString();
-        return new LastKnownGood(root.GetProperty("revision").GetInt64(), root.GetProperty("savedAt").GetDateTimeOffset(), settings);
+        return new SettingsSnapshot(EtcdConfigurationOrigin.LastKnownGoodFile, root.GetProperty("revision").GetInt64(), settings);
     }
 
     private static void TryDelete(string file)

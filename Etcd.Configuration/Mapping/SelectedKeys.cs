@@ -22,6 +22,19 @@ internal sealed class SelectedKeys
 
     public Func<EtcdKeyValue, IEnumerable<KeyValuePair<string, string?>>>? Parser => _selection.Parser;
 
+    public Func<EtcdKeyValue, CancellationToken, ValueTask<IEnumerable<KeyValuePair<string, string?>>>>? AsyncParser => _selection.AsyncParser;
+
+    public bool HasParser => Parser is not null || AsyncParser is not null;
+
+    /// <summary>The single key, or the prefix including its final delimiter.</summary>
+    public string Layer => _prefix;
+
+    /// <summary>Whether a key looks like a settings file, but is read as text or ends up in a section called appsettings.</summary>
+    public bool Misreads(string key) => !HasParser && KeyExtension.FormatOf(key) != EtcdValueFormat.Raw
+        && (FormatOf(key) == EtcdValueFormat.Raw
+            ? !(_selection.IsSingle && _selection.Section is not null)
+            : !_selection.IsSingle && key.Split(_delimiter)[^1].StartsWith("appsettings.", StringComparison.OrdinalIgnoreCase));
+
     /// <summary>The format of a key's value.</summary>
     public EtcdValueFormat FormatOf(string key) => _selection.Format == EtcdValueFormat.ByExtension
         ? KeyExtension.FormatOf(key)
@@ -58,7 +71,7 @@ internal sealed class SelectedKeys
     // A document names its settings itself, and a section replaces the name.
     private string NameOfSingle(string key)
     {
-        bool isNamed = _selection.Section is not null || Parser is not null || FormatOf(key) != EtcdValueFormat.Raw;
+        bool isNamed = _selection.Section is not null || HasParser || FormatOf(key) != EtcdValueFormat.Raw;
         return isNamed ? "" : key.Split(_delimiter)[^1];
     }
 }

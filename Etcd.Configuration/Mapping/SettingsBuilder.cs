@@ -2,106 +2,126 @@ using System.Text;
 using System.Text.Unicode;
 using Etcd.Client;
 using Etcd.Configuration.Diagnostics;
+using Etcd.Configuration.Flags;
 using Etcd.Configuration.Reading;
 using Etcd.Configuration.Values;
 using Microsoft.Extensions.Logging;
 
 namespace Etcd.Configuration.Mapping;
 
-/// <summary>Builds settings from a view. The same view always gives the same settings: nothing carries over from one revision to the next.</summary>
+/// <summary>Builds settings from a view. No setting carries over from one revision to the next. Not safe for concurrent use.</summary>
 internal sealed class SettingsBuilder(IReadOnlyList<SelectedKeys> selections, Func<string, string?>? mapName, ILogger log)
 {
+    private readonly HashSet<string> _warnedAbout = [];
+
     /// <summary>Builds all settings of a view.</summary>
     /// <exception cref="EtcdConfigurationException">A value cannot be read.</exception>
-    public Dictionary<string, string?> Build(StoreView view)
+    public SettingsSnapshot Build(StoreView view, ParsedValues parsed, FlagOverrides flags)
     {
-        var settings = new Dictionary<string, string?>(StringComparer.OrdinalIgnoreCase);
+        var settings = new Dictionary<string, EtcdEffectiveSetting>(StringComparer.OrdinalIgnoreCase);
         foreach (SelectedKeys selection in selections)
         {
-            foreach ((string name, Setting setting) in ReadLayer(view, selection))
-                settings[name] = setting.Value;
+            Dictionary<string, EtcdEffectiveSetting> layer = ToLayer(view.In(selection.Range).SelectMany(item => Read(selection, item, parsed)));
+            flags.Apply(layer, settings);
+            foreach ((string name, EtcdEffectiveSetting setting) in layer)
+                settings[name] = setting;
         }
 
-        return settings;
+        return new(EtcdConfigurationOrigin.Etcd, view.Revision, settings.ToDictionary(s => s.Key, s => s.Value.Value, settings.Comparer))
+        {
+            Keys = settings.ToDictionary(s => s.Key, s => s.Value.Item.Key.ToString(), settings.Comparer),
+        };
     }
 
-    private Dictionary<string, Setting> ReadLayer(StoreView view, SelectedKeys selection)
+    /// <summary>Lists the settings of a view with their layers, including keys that cannot be read.</summary>
+    public IReadOnlyList<EtcdEffectiveSetting> Explain(StoreView view, ParsedValues parsed)
     {
-        var layer = new Dictionary<string, Setting>(StringComparer.OrdinalIgnoreCase);
-        foreach (EtcdKeyValue item in view.In(selection.Range))
+        var settings = new SortedDictionary<string, EtcdEffectiveSetting>(StringComparer.OrdinalIgnoreCase);
+        foreach (SelectedKeys selection in selections)
         {
-            string key = NameOf(item);
-            string above = selection.NameOf(key);
-            foreach ((string below, string? value) in Parse(selection, key, item))
+            foreach (EtcdEffectiveSetting setting in ToLayer(view.In(selection.Range).SelectMany(item => TryRead(selection, item, parsed))).Values)
+                settings[setting.Name] = setting with { Overrides = settings.GetValueOrDefault(setting.Name) };
+        }
+
+        return [.. settings.Values];
+    }
+
+    // Two keys may map to one setting: names are case-insensitive, and a document's entry may also exist as a key. The newest wins.
+    private Dictionary<string, EtcdEffectiveSetting> ToLayer(IEnumerable<EtcdEffectiveSetting> settings)
+    {
+        var layer = new Dictionary<string, EtcdEffectiveSetting>(StringComparer.OrdinalIgnoreCase);
+        foreach (EtcdEffectiveSetting setting in settings)
+        {
+            if (layer.TryGetValue(setting.Name, out EtcdEffectiveSetting? other) && other.Item != setting.Item)
             {
-                string? name = SettingName.Join(above, below);
-                if (mapName is not null)
-                    name = mapName(name);
-                if (!string.IsNullOrEmpty(name))
-                    Add(layer, name, new Setting(value, item));
+                bool isNewer = setting.Item.ModRevision >= other.Item.ModRevision;
+                ConfigurationLog.SameSetting(log, setting.Name, (isNewer ? setting : other).Item.Key, (isNewer ? other : setting).Item.Key);
+                if (!isNewer)
+                    continue;
             }
+
+            layer[setting.Name] = setting;
         }
 
         return layer;
     }
 
-    // Two keys may map to one setting: names are case-insensitive, and a document's entry may also exist as a key. The newest wins.
-    private void Add(Dictionary<string, Setting> layer, string name, Setting setting)
+    private List<EtcdEffectiveSetting> TryRead(SelectedKeys selection, EtcdKeyValue item, ParsedValues parsed)
     {
-        if (layer.TryGetValue(name, out Setting other) && other.Item != setting.Item)
-        {
-            bool isNewer = setting.Item.ModRevision >= other.Item.ModRevision;
-            ConfigurationLog.SameSetting(log, name, (isNewer ? setting : other).Item.Key, (isNewer ? other : setting).Item.Key);
-            if (!isNewer)
-                return;
-        }
-
-        layer[name] = setting;
-    }
-
-    private static IEnumerable<KeyValuePair<string, string?>> Parse(SelectedKeys selection, string key, EtcdKeyValue item)
-    {
-        if (selection.Parser is { } parser)
-            return ParseBy(parser, item);
         try
         {
-            ReadOnlyMemory<byte> value = SavedText.ToUtf8(item.Value.Memory);
-            return selection.FormatOf(key) switch
+            return Read(selection, item, parsed);
+        }
+        catch (EtcdConfigurationException e)
+        {
+            return [new(selection.NameOf(Encoding.UTF8.GetString(item.Key.Span)), null, selection.Layer, item) { Problem = e.Message }];
+        }
+    }
+
+    private List<EtcdEffectiveSetting> Read(SelectedKeys selection, EtcdKeyValue item, ParsedValues parsed)
+    {
+        try
+        {
+            string key = Utf8.IsValid(item.Key.Span) ? Encoding.UTF8.GetString(item.Key.Span) : throw new FormatException("the name is not UTF-8");
+            string above = selection.NameOf(key);
+            WarnOfMisplacedFile(selection, key, above);
+            var settings = new List<EtcdEffectiveSetting>();
+            foreach ((string below, string? value) in selection.HasParser ? parsed.Of(selection, item) : Parse(selection, key, above, item))
             {
-                EtcdValueFormat.Json => JsonValues.Read(value, selection.TopOf(key)),
-                EtcdValueFormat.Yaml => YamlValues.Read(Encoding.UTF8.GetString(value.Span), selection.TopOf(key)),
-                _ => [new("", SavedText.WithoutLineEnd(Encoding.UTF8.GetString(value.Span)))],
-            };
+                string? name = SettingName.Join(above, below);
+                if (mapName is not null)
+                    name = mapName(name);
+                if (!string.IsNullOrEmpty(name))
+                    settings.AddRange(FlagValues.Read(name, value).Select(s => new EtcdEffectiveSetting(s.Key, s.Value, selection.Layer, item)));
+            }
+
+            return settings;
         }
         catch (FormatException e)
         {
-            throw Unreadable(item, e.Message);
+            throw EtcdConfigurationException.Unreadable(item, e.Message);
         }
     }
 
-    private static IEnumerable<KeyValuePair<string, string?>> ParseBy(
-        Func<EtcdKeyValue, IEnumerable<KeyValuePair<string, string?>>> parser, EtcdKeyValue item)
+    private static IEnumerable<KeyValuePair<string, string?>> Parse(SelectedKeys selection, string key, string name, EtcdKeyValue item)
     {
-        try
+        ReadOnlyMemory<byte> value = SavedText.ToUtf8(item.Value.Memory);
+        string text = Encoding.UTF8.GetString(value.Span);
+        DocumentTop top = selection.TopOf(key);
+        return selection.FormatOf(key) switch
         {
-            // Enumerate it fully here, so that exceptions from a lazy iterator are caught.
-            return [.. parser(item)];
-        }
-        catch (Exception e)
-        {
-            // Report only the exception's type: its message may contain the value, as that of .NET's FormatException does.
-            throw Unreadable(item, $"its parser failed with {e.GetType()}");
-        }
+            EtcdValueFormat.Json when FlagValues.IsSwitch(name) && FlagValues.ParseSwitch(text) is { } on => [new("", on.ToString())],
+            // JSON has no False, but that is how .NET, PowerShell and Python print it.
+            EtcdValueFormat.Json when top == DocumentTop.Any && bool.TryParse(text, out bool on) => [new("", on.ToString())],
+            EtcdValueFormat.Json => JsonValues.Read(value, top),
+            EtcdValueFormat.Yaml => YamlValues.Read(text, top),
+            _ => [new("", SavedText.WithoutLineEnd(text))],
+        };
     }
 
-    private static string NameOf(EtcdKeyValue item) =>
-        Utf8.IsValid(item.Key.Span) ? Encoding.UTF8.GetString(item.Key.Span) : throw Unreadable(item, "the name is not UTF-8");
-
-    private static EtcdConfigurationException Unreadable(EtcdKeyValue item, string why)
+    private void WarnOfMisplacedFile(SelectedKeys selection, string key, string name)
     {
-        string key = item.Key.ToString();
-        return new EtcdConfigurationException($"The key '{key}' at revision {item.ModRevision} is not a valid setting: {why}.") { Key = key };
+        if (selection.Misreads(key) && selections.All(other => !other.Range.Contains(key) || other.Misreads(key)) && _warnedAbout.Add(key))
+            ConfigurationLog.MisplacedFile(log, key, name);
     }
-
-    private readonly record struct Setting(string? Value, EtcdKeyValue Item);
 }

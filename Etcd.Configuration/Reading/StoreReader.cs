@@ -20,7 +20,7 @@ internal sealed class StoreReader(IEtcdClient client, IReadOnlyList<EtcdRange> r
             {
                 try
                 {
-                    return await ReadOnceAsync(limit).ConfigureAwait(false);
+                    return await ReadAtAsync(0, 0, limit).ConfigureAwait(false);
                 }
                 catch (EtcdCompactedException)
                 {
@@ -29,6 +29,37 @@ internal sealed class StoreReader(IEtcdClient client, IReadOnlyList<EtcdRange> r
             }
         },
         cancellation);
+
+    /// <summary>Reads the content before the view's latest change. Returns null if there is none, or if it is compacted or unavailable.</summary>
+    public async Task<StoreView?> ReadPreviousAsync(StoreView view, CancellationToken cancellation)
+    {
+        try
+        {
+            return await InTimeAsync(
+                async limit => await FindPreviousRevisionAsync(view, limit).ConfigureAwait(false) is > 0 and long revision
+                    ? await ReadAtAsync(view.ClusterId, revision, limit).ConfigureAwait(false)
+                    : null,
+                cancellation).ConfigureAwait(false);
+        }
+        catch (Exception e) when (e is EtcdException or TimeoutException or StoreReplacedException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Whether the user is known to lack read permission for a range.</summary>
+    public async Task<bool> IsDeniedAsync(EtcdRange range, CancellationToken cancellation)
+    {
+        try
+        {
+            await client.Kv.GetRangeAsync(range, new EtcdRangeOptions { CountOnly = true, Timeout = timeout }, cancellation).ConfigureAwait(false);
+            return false;
+        }
+        catch (EtcdException e)
+        {
+            return e.ErrorId == EtcdErrorId.PermissionDenied;
+        }
+    }
 
     /// <summary>Whether a range has keys. False if that cannot be found out, for example for lack of permission.</summary>
     public async Task<bool> HasKeysAsync(EtcdRange range, CancellationToken cancellation)
@@ -111,10 +142,44 @@ internal sealed class StoreReader(IEtcdClient client, IReadOnlyList<EtcdRange> r
         return builder.ToImmutable();
     }
 
-    private async Task<StoreView> ReadOnceAsync(CancellationToken limit)
+    // Deletions leave no trace in a view. But since its newest put, only they can have changed the number of keys. So step back in growing strides
+    // until that number differs, then bisect.
+    private async Task<long> FindPreviousRevisionAsync(StoreView view, CancellationToken limit)
     {
-        ulong cluster = 0;
-        long revision = 0;
+        int count = view.Items.Count();
+        long different = view.Items.Select(item => item.ModRevision).DefaultIfEmpty(1).Max() - 1;
+        long same = view.Revision;
+        while (same - different > 1)
+        {
+            long probe = same - Math.Min(view.Revision - same + 1, (same - different) / 2);
+            if (await CountAsync(probe, limit).ConfigureAwait(false) == count)
+                same = probe;
+            else
+                different = probe;
+        }
+
+        return different;
+    }
+
+    /// <summary>Counts the keys at a revision; returns null if it was compacted.</summary>
+    private async Task<long?> CountAsync(long revision, CancellationToken limit)
+    {
+        try
+        {
+            var options = new EtcdRangeOptions { Revision = revision, CountOnly = true, Timeout = timeout };
+            long count = 0;
+            foreach (EtcdRange root in roots)
+                count += (await client.Kv.GetRangeAsync(root, options, limit).ConfigureAwait(false)).Count;
+            return count;
+        }
+        catch (EtcdCompactedException)
+        {
+            return null;
+        }
+    }
+
+    private async Task<StoreView> ReadAtAsync(ulong cluster, long revision, CancellationToken limit)
+    {
         ImmutableArray<ImmutableSortedDictionary<EtcdKey, EtcdKeyValue>>.Builder all = ImmutableArray.CreateBuilder<ImmutableSortedDictionary<EtcdKey, EtcdKeyValue>>(roots.Count);
         foreach (EtcdRange root in roots)
         {

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Etcd.Client;
+using Etcd.Configuration.Mapping;
 
 namespace Etcd.Configuration.Reading;
 
@@ -33,13 +34,16 @@ internal sealed class StoreView
     /// <summary>Whether there are no keys.</summary>
     public bool IsEmpty => _roots.All(root => root.IsEmpty);
 
+    /// <summary>All keys.</summary>
+    public IEnumerable<EtcdKeyValue> Items => _roots.SelectMany(root => root.Values);
+
     /// <summary>The same content at a later revision that did not change it.</summary>
     public StoreView At(long revision) => new(ClusterId, revision, _roots) { ContentRevision = ContentRevision };
 
     /// <summary>The content of one range.</summary>
     public ImmutableSortedDictionary<EtcdKey, EtcdKeyValue> Root(int index) => _roots[index];
 
-    /// <summary>Returns the keys of a range within one of the provider's, in order.</summary>
+    /// <summary>Returns the settings keys of a range within one of the provider's, in order.</summary>
     public IEnumerable<EtcdKeyValue> In(EtcdRange range) =>
-        from root in _roots from pair in root where range.Contains(pair.Key) select pair.Value;
+        from root in _roots from pair in root where range.Contains(pair.Key) && !BookkeepingKeys.Contains(pair.Key) select pair.Value;
 }

@@ -1,5 +1,7 @@
 using Etcd.Client;
+using Etcd.Testing;
 using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Mvc.Testing;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -54,6 +56,28 @@ internal static class Examples
         builder.Configuration.AddEtcd("http://localhost:2379", "config/", builder.Environment, reloadOnChange: true);
     }
 
+    public static void Override(WebApplicationBuilder builder, string[] args)
+    {
+        builder.Configuration.AddCommandLine(args);
+    }
+
+    public static void Validate(WebApplicationBuilder builder)
+    {
+        builder.Services.AddEtcdConfiguration();
+        builder.Services.AddOptions<PaintOptions>().BindConfiguration("Paint").ValidateDataAnnotations();
+    }
+
+    public static async Task TestAsync()
+    {
+        await using EtcdTestServer etcd = await EtcdTestServer.StartAsync();
+        await using EtcdClient client = etcd.CreateClient();
+        await client.Kv.PutAsync("config/Paint/Color", "red");
+
+        await using var factory = new WebApplicationFactory<Program>();
+        using HttpClient http = factory.WithWebHostBuilder(host => host.UseSetting("ConnectionStrings:etcd", etcd.ConnectionString)).CreateClient();
+        Assert.Equal("red", await http.GetStringAsync(new Uri("/color", UriKind.Relative)));
+    }
+
     public static void Flag(WebApplicationBuilder builder)
     {
         builder.Configuration.AddEtcd(source =>
@@ -75,7 +99,7 @@ internal static class Examples
     {
         source.Selections.Add(EtcdKeySelection.Prefix("secrets/") with
         {
-            Parser = item => [new("", vault.Decrypt(item.Value.Span))],
+            AsyncParser = async (item, cancellation) => [new("", await vault.DecryptAsync(item.Value.Memory, cancellation))],
         });
     }
 
@@ -101,7 +125,7 @@ internal static class Examples
         foreach (EtcdConfigurationProvider provider in root.GetEtcdProviders())
         {
             EtcdConfigurationStatus status = provider.Status;
-            Console.WriteLine($"{status.Origin} at revision {status.Revision}, heard of {status.Age} ago");
+            Console.WriteLine($"{status.Origin} at revision {status.Revision}, confirmed {status.Age} ago");
             await provider.ReloadAsync();
         }
     }
@@ -145,8 +169,10 @@ internal static class Examples
         public string? Color { get; set; }
     }
 
+    public sealed class Program;
+
     public abstract class Vault
     {
-        public abstract string Decrypt(ReadOnlySpan<byte> value);
+        public abstract Task<string> DecryptAsync(ReadOnlyMemory<byte> value, CancellationToken cancellation);
     }
 }

@@ -1,13 +1,12 @@
 using Etcd.Client;
 using Etcd.Configuration.Hosting;
-using Etcd.Testing;
 using Etcd.TestKit;
 using Microsoft.Extensions.Configuration;
 
 namespace Etcd.Configuration.Tests;
 
 /// <summary>Goal: a source that makes no sense says so when it is added, and what is null or empty is refused.</summary>
-public sealed class SourceTests
+public sealed class SourceTests(OurEtcd etcd) : IClassFixture<OurEtcd>
 {
     [Fact]
     public void A_source_needs_a_place_and_keys()
@@ -16,19 +15,22 @@ public sealed class SourceTests
         Refused("Set one of ConnectionString", source =>
         {
             source.AddPrefix("a/");
-            source.ConnectionString = "http://a:2379";
+            source.ConnectionString = etcd.Url;
             source.ClientOptions = new EtcdClientOptions();
         });
-        Refused("Select the keys", source => source.ConnectionString = "http://a:2379");
+        Refused("Select the keys", source => source.ConnectionString = etcd.Url);
         Refused("KeyDelimiter", source => Complete(source).KeyDelimiter = "");
         Refused("LoadTimeout", source => Complete(source).LoadTimeout = TimeSpan.Zero);
         Refused("StaleAfter", source => Complete(source).StaleAfter = TimeSpan.FromSeconds(-1));
+        Refused("ReportAs", source => Complete(source).ReportAs = "");
+        Refused("AsyncParser", source =>
+            Complete(source).Selections.Add(EtcdKeySelection.Key("b") with { Parser = _ => [], AsyncParser = (_, _) => default }));
         Refused("TimeProvider", source => Complete(source).TimeProvider = null!);
     }
 
     [Fact]
     public void A_connection_string_that_cannot_be_read_is_said() =>
-        Assert.Throws<FormatException>(() => new ConfigurationBuilder().AddEtcd("Endpoint=http://a:2379;Nonsense=1", "a/").Build());
+        Assert.Throws<FormatException>(() => new ConfigurationBuilder().AddEtcd($"Endpoint={etcd.Url};Nonsense=1", "a/").Build());
 
     [Fact]
     public void What_is_null_or_empty_is_refused()
@@ -47,12 +49,13 @@ public sealed class SourceTests
     [Fact]
     public async Task Every_public_method_refuses_null()
     {
-        await using EtcdTestServer etcd = await EtcdTestServer.StartAsync(null, TestContext.Current.CancellationToken);
-        await using EtcdClient client = etcd.CreateClient();
+        EtcdConfigurationSource source = new EtcdConfigurationSource { ConnectionString = etcd.Url }.AddPrefix("a/");
+        await using var provider = (EtcdConfigurationProvider)source.Build(new ConfigurationBuilder());
+        await using var client = new EtcdClient(etcd.Url);
         var store = new EtcdSettingsStore(client, "config/");
         IReadOnlyDictionary<string, string?> settings = await store.ExportAsync(TestContext.Current.CancellationToken);
         await new NullArguments(typeof(EtcdConfigurationSource).Assembly)
-            .With(store).With(settings).With(await store.PlanEditAsync(settings, TestContext.Current.CancellationToken))
+            .With(provider).With(store).With(settings).With(await store.PlanEditAsync(settings, TestContext.Current.CancellationToken))
             .AssertRefusedAsync(least: 20);
         await new NullArguments(typeof(EtcdConfigurationSettings).Assembly).AssertRefusedAsync(least: 2);
     }
@@ -67,9 +70,9 @@ public sealed class SourceTests
         Assert.Equal(new EtcdConfigurationStatus(), provider.Status);
     }
 
-    private static EtcdConfigurationSource Complete(EtcdConfigurationSource source)
+    private EtcdConfigurationSource Complete(EtcdConfigurationSource source)
     {
-        source.ConnectionString = "http://a:2379";
+        source.ConnectionString = etcd.Url;
         return source.AddPrefix("a/");
     }
 

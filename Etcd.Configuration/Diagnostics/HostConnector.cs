@@ -4,9 +4,11 @@ using Microsoft.Extensions.Logging;
 
 namespace Etcd.Configuration.Diagnostics;
 
-/// <summary>Connects the providers to the application's logging, which does not exist yet when they are created.</summary>
-internal sealed class LoggingConnector(IConfiguration configuration, ILoggerFactory logging) : IHostedLifecycleService
+/// <summary>Connects the providers to the host's logging and lifetime, which do not exist yet when they are created.</summary>
+internal sealed class HostConnector(IConfiguration configuration, ILoggerFactory logging) : IHostedLifecycleService
 {
+    private static readonly TimeSpan RevokeTimeout = TimeSpan.FromSeconds(2);
+
     public Task StartingAsync(CancellationToken cancellationToken)
     {
         foreach (EtcdConfigurationProvider provider in configuration.GetEtcdProviders())
@@ -22,5 +24,8 @@ internal sealed class LoggingConnector(IConfiguration configuration, ILoggerFact
 
     public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-    public Task StoppedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+    // The host disposes of providers without waiting, so the process could exit and leave their reports behind until the leases expire.
+    public async Task StoppedAsync(CancellationToken cancellationToken) =>
+        await Task.WhenAll(configuration.GetEtcdProviders().Select(provider => provider.StopReportingAsync()))
+            .WaitAsync(RevokeTimeout, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 }

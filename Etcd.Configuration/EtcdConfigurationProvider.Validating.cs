@@ -1,0 +1,160 @@
+using System.Runtime.CompilerServices;
+using Etcd.Configuration.Diagnostics;
+using Etcd.Configuration.Mapping;
+using Etcd.Configuration.Reading;
+using Etcd.Configuration.Validation;
+
+namespace Etcd.Configuration;
+
+/// <summary>Rejects invalid revisions, retries them, and finds the last good settings for an application that starts during one.</summary>
+public sealed partial class EtcdConfigurationProvider
+{
+    // Bounds both the time that a start may take and how outdated its settings can be.
+    private const int EarlierChangesMax = 16;
+
+    /// <summary>Replaces the loaded settings with the last good ones if the options fail with them.</summary>
+    internal void FallBackIfInvalid(OptionsCheck check) => AtStartup(() => FallBack(check));
+
+    /// <summary>Confirms the loaded settings, and checks every later revision before it becomes visible.</summary>
+    /// <exception cref="EtcdConfigurationException">The loaded settings are invalid, and there is no fallback.</exception>
+    internal void StartValidating(OptionsCheck check) => AtStartup(() =>
+    {
+        var none = SettingsSnapshot.Empty();
+        if (Blame(FallBack(check), none) is { } invalid)
+        {
+            _file?.Retract(_settings);
+            var context = new EtcdLoadExceptionContext(this, invalid, isReload: false);
+            CallOut(() => _source.OnLoadException?.Invoke(context));
+            if (!context.Ignore)
+                throw invalid;
+            Withdraw(none, invalid);
+        }
+
+        _check = check;
+        _observer?.Dispose();
+        Save();
+        Report();
+    });
+
+    // Until then, the loaded settings are neither saved as good nor reported as applied.
+    private bool AwaitsValidation => _source.Validates == true && _check is null;
+
+    // Stays on the caller's thread, which holds locks of the service provider that validators may need.
+    private void AtStartup(Action step)
+    {
+        if (_source.Validates == false || IsNotifying)
+            return;
+        _gate.Wait(CancellationToken.None);
+        try
+        {
+            step();
+        }
+        finally
+        {
+            _gate.Release();
+        }
+    }
+
+    /// <returns>The failures that remain.</returns>
+    private IReadOnlyList<OptionsFailure> FallBack(OptionsCheck check)
+    {
+        IReadOnlyList<OptionsFailure> failures = CallOut(() => check(this, _settings));
+        if (failures.Count == 0)
+            return failures;
+        foreach (SettingsSnapshot earlier in FallbacksAsync(_view, mayBeEmpty: true, _stopping.Token).ToBlockingEnumerable(_stopping.Token))
+        {
+            IReadOnlyList<OptionsFailure> remaining = CallOut(() => check(this, earlier));
+            if (remaining.Count < failures.Count && !remaining.Any(f => f.InvolvesEtcd) && Blame(failures, earlier) is { } invalid)
+            {
+                Withdraw(earlier, invalid);
+                return remaining;
+            }
+        }
+
+        return failures;
+    }
+
+    private void Withdraw(SettingsSnapshot fallback, EtcdConfigurationException invalid)
+    {
+        _file?.Retract(_settings);
+        Replace(fallback);
+        Notify();
+        Telemetry.Failed(null, invalid);
+        SetProblem(invalid);
+    }
+
+    /// <summary>Lists earlier settings, newest first, from etcd's history and the last known good file.</summary>
+    private async IAsyncEnumerable<SettingsSnapshot> FallbacksAsync(
+        StoreView? view, bool mayBeEmpty, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        SettingsSnapshot? saved = _file?.ReadOtherThan(_settings);
+        // An application that does not follow changes would never see the fix, so it falls back only to a file that it asked for.
+        for (int i = 0; _source.ReloadOnChange && i < EarlierChangesMax && view is not null; i++)
+        {
+            view = await _reader.ReadPreviousAsync(view, cancellation).ConfigureAwait(false);
+            if (view is null || (view.IsEmpty && (!mayBeEmpty || saved is not null)))
+                continue;
+            if (view.Revision <= saved?.Revision)
+            {
+                yield return saved;
+                saved = null;
+            }
+
+            SettingsSnapshot earlier;
+            try
+            {
+                earlier = await BuildAsync(view, cancellation).ConfigureAwait(false);
+            }
+            catch (EtcdConfigurationException e) when (e.IsRetryable)
+            {
+                // A parser's outage says nothing about the revision, and going further back would only drop its keys.
+                break;
+            }
+            catch (EtcdConfigurationException)
+            {
+                continue;
+            }
+
+            yield return earlier;
+        }
+
+        if (saved is not null)
+            yield return saved;
+    }
+
+    // Options that fail regardless of a change do not block it.
+    private static EtcdConfigurationException? Blame(IEnumerable<OptionsFailure> failures, SettingsSnapshot baseline) =>
+        failures.Select(failure => failure.Blame(baseline)).FirstOrDefault(invalid => invalid is not null);
+
+    /// <summary>Retries a rejected revision: parsers and validators may depend on a vault or on other configuration sources.</summary>
+    private async Task RetryAsync(CancellationToken cancellation)
+    {
+        for (int attempt = 1; ; attempt++)
+        {
+            await Task.Delay(Backoff.After(attempt), _source.TimeProvider, cancellation).ConfigureAwait(false);
+            await _gate.WaitAsync(cancellation).ConfigureAwait(false);
+            try
+            {
+                if (_rejection is { IsRetryable: true } && _view is { } view)
+                    await UseAsync(view, null, cancellation).ConfigureAwait(false);
+                if (_rejection is not { IsRetryable: true })
+                {
+                    _retrying = null;
+                    return;
+                }
+            }
+            catch (EtcdConfigurationException e)
+            {
+                SetProblem(e);
+            }
+            catch (Exception e) when (!cancellation.IsCancellationRequested)
+            {
+                ConfigurationLog.ListenerFailed(_log, e);
+            }
+            finally
+            {
+                _gate.Release();
+            }
+        }
+    }
+}

@@ -1,0 +1,20 @@
+namespace Etcd.Configuration.Mapping;
+
+/// <summary>The settings of one revision.</summary>
+/// <param name="Origin">Where they were read.</param>
+/// <param name="Revision">Their revision.</param>
+/// <param name="Values">The values by setting name.</param>
+internal sealed record SettingsSnapshot(EtcdConfigurationOrigin Origin, long Revision, IDictionary<string, string?> Values)
+{
+    /// <summary>The key that each setting comes from. Empty for settings from the last known good file.</summary>
+    public IReadOnlyDictionary<string, string> Keys { get; init; } = new Dictionary<string, string>();
+
+    public static SettingsSnapshot Empty() =>
+        new(EtcdConfigurationOrigin.None, 0, new Dictionary<string, string?>(StringComparer.OrdinalIgnoreCase));
+
+    /// <summary>Returns the names of the settings that were added, changed or removed.</summary>
+    public IEnumerable<string> ChangedSince(SettingsSnapshot other) => Values
+        .Where(setting => !other.Values.TryGetValue(setting.Key, out string? value) || value != setting.Value)
+        .Select(setting => setting.Key)
+        .Concat(other.Values.Keys.Where(name => !Values.ContainsKey(name)));
+}

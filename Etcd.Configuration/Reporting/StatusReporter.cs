@@ -1,0 +1,123 @@
+using System.Text.Json.Nodes;
+using System.Threading.Channels;
+using Etcd.Client;
+using Etcd.Configuration.Diagnostics;
+using Etcd.Configuration.Mapping;
+using Etcd.Configuration.Reading;
+using Microsoft.Extensions.Logging;
+
+namespace Etcd.Configuration.Reporting;
+
+/// <summary>
+/// Keeps a provider's latest status in a leased key, in the background, so that reporting never delays or fails a reload.
+/// <para>Key: <c>config-status/{service}/{instance}/{random}</c>; an instance may have several providers. Value:
+/// <c>{"service":"Orders","instance":"host-7","layers":["config/"],"revision":41,"rejectedRevision":42,"reason":"..."}</c>. The last two
+/// properties are present only while a revision is rejected.</para>
+/// </summary>
+internal sealed class StatusReporter : IAsyncDisposable
+{
+    // How long a crashed instance stays listed.
+    private static readonly TimeSpan TimeToLive = TimeSpan.FromSeconds(15);
+
+    private readonly IEtcdClient _client;
+    private readonly EtcdConfigurationSource _source;
+    private readonly ILogger _log;
+    private readonly string _instance;
+    private readonly string _key;
+    private readonly CancellationTokenSource _stopping = new();
+    private readonly Channel<Status> _latest =
+        Channel.CreateBounded<Status>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropOldest });
+
+    private readonly Task _running;
+    private Status? _reported;
+
+    public StatusReporter(IEtcdClient client, EtcdConfigurationSource source, ILogger log)
+    {
+        _client = client;
+        _source = source;
+        _log = log;
+        _instance = source.InstanceName ?? $"{Environment.MachineName}-{Environment.ProcessId}";
+        _key = $"{BookkeepingKeys.ReportPrefix}{source.ReportAs}/{_instance}/{Guid.NewGuid().ToString("N")[..8]}";
+        _running = RunAsync(_stopping.Token);
+    }
+
+    /// <summary>Queues a status. Called under the provider's gate.</summary>
+    /// <param name="revision">The revision in use.</param>
+    /// <param name="newestRevision">The newest revision that the provider has seen.</param>
+    /// <param name="reason">Why that one is rejected; null if it is not.</param>
+    public void Report(long revision, long newestRevision, string? reason)
+    {
+        var status = new Status(revision, newestRevision, reason);
+        if (status != _reported)
+            _latest.Writer.TryWrite(status);
+        _reported = status;
+    }
+
+    /// <summary>Revokes the lease, which deletes the report. May be called more than once.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        await _stopping.CancelAsync().ConfigureAwait(false);
+        await _running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    private async Task RunAsync(CancellationToken cancellation)
+    {
+        Status status = await _latest.Reader.ReadAsync(cancellation).ConfigureAwait(false);
+        EtcdSession? session = null;
+        try
+        {
+            for (int failures = 0; ;)
+            {
+                try
+                {
+                    session ??= await _client.Leases.CreateSessionAsync(TimeToLive, cancellation).ConfigureAwait(false);
+                    using var leased = CancellationTokenSource.CreateLinkedTokenSource(cancellation, session.LostToken);
+                    status = _latest.Reader.TryRead(out Status newer) ? newer : status;
+                    var options = new EtcdPutOptions { Lease = session.LeaseId };
+                    await _client.Kv.PutAsync(_key, ToJson(status), options, leased.Token).ConfigureAwait(false);
+                    failures = 0;
+                    await _latest.Reader.WaitToReadAsync(leased.Token).ConfigureAwait(false);
+                }
+                catch (Exception e) when (!cancellation.IsCancellationRequested)
+                {
+                    // Other failures keep the lease: an instance that dropped off the list would no longer be waited for.
+                    if (session is not null && (session.IsLost || e is EtcdLeaseNotFoundException))
+                    {
+                        session.Orphan();
+                        session = null;
+                        continue;
+                    }
+
+                    if (++failures == 1)
+                        ConfigurationLog.ReportFailed(_log, _key, e is EtcdAuthException ? $"{e.Message} for {_source.User}" : e.Message);
+                    await Task.Delay(Backoff.After(failures), _source.TimeProvider, cancellation).ConfigureAwait(false);
+                }
+            }
+        }
+        finally
+        {
+            if (session is not null)
+                await session.DisposeAsync().ConfigureAwait(false);
+        }
+    }
+
+    private string ToJson(Status status)
+    {
+        var report = new JsonObject
+        {
+            ["service"] = _source.ReportAs,
+            ["instance"] = _instance,
+            ["layers"] = new JsonArray([.. _source.SelectKeys().Select(selection => JsonValue.Create(selection.Layer))]),
+            ["revision"] = status.Revision,
+        };
+        if (status.Reason is not null)
+        {
+            report["rejectedRevision"] = status.NewestRevision;
+            report["reason"] = status.Reason;
+        }
+
+        return report.ToJsonString();
+    }
+
+    private readonly record struct Status(long Revision, long NewestRevision, string? Reason);
+}

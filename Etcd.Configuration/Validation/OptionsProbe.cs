@@ -1,0 +1,52 @@
+using System.Diagnostics.CodeAnalysis;
+using Etcd.Configuration.Mapping;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
+
+namespace Etcd.Configuration.Validation;
+
+/// <summary>Creates throwaway instances of one options type through the application's own factory, bypassing its caches.</summary>
+internal abstract class OptionsProbe
+{
+    [UnconditionalSuppressMessage("AOT", "IL3050", Justification = "Options are reference types, which share generic code.")]
+    [UnconditionalSuppressMessage("Trimming", "IL2071", Justification = "The application's use of its options keeps their constructors.")]
+    public static OptionsProbe For(Type options) => (OptionsProbe)Activator.CreateInstance(typeof(Typed<>).MakeGenericType(options))!;
+
+    /// <summary>Tries every named instance against a provider's candidate settings.</summary>
+    public abstract IEnumerable<OptionsFailure> Run(IServiceProvider services, IConfigurationProvider provider, SettingsSnapshot candidate);
+
+    private sealed class Typed<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicParameterlessConstructor)] T> : OptionsProbe
+        where T : class
+    {
+        public override IEnumerable<OptionsFailure> Run(IServiceProvider services, IConfigurationProvider provider, SettingsSnapshot candidate)
+        {
+            IOptionsFactory<T> factory;
+            string[] names;
+            try
+            {
+                // Resolved outside the trial, so that no singleton is constructed from the candidate.
+                factory = services.GetRequiredService<IOptionsFactory<T>>();
+                names = [.. NamesIn(services).Distinct()];
+            }
+            catch (Exception e) when (e is not ObjectDisposedException)
+            {
+                // The application cannot create these options either, whatever the candidate is.
+                return [];
+            }
+
+            return names.Select(name => Trial.Run(provider, candidate, typeof(T), () => factory.Create(name))).OfType<OptionsFailure>();
+        }
+
+        private static IEnumerable<string> NamesIn(IServiceProvider services) => services.GetServices<IConfigureOptions<T>>()
+            .Select(configure => configure switch
+            {
+                ConfigureNamedOptions<T> named => named.Name,
+                ConfigureNamedOptions<T, IConfiguration> named => named.Name,
+                IConfigureNamedOptions<T> => null,
+                _ => Options.DefaultName,
+            })
+            .OfType<string>()
+            .Concat(services.GetServices<IOptionsChangeTokenSource<T>>().Select(source => source.Name ?? Options.DefaultName));
+    }
+}

@@ -1,0 +1,55 @@
+using Etcd.Client;
+using Etcd.Configuration.Tests.Suites;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.Time.Testing;
+
+namespace Etcd.Configuration.Tests;
+
+/// <summary>Goal: a revision whose parser failed is applied once the parser recovers, without another put.</summary>
+public sealed class ParserTests(OurEtcd etcd) : ConfigurationSuite, IClassFixture<OurEtcd>
+{
+    private volatile bool _isDown;
+
+    protected override string Url => etcd.Url;
+
+    [Theory]
+    [InlineData("throws", nameof(IOException))]
+    [InlineData("throws asynchronously", nameof(IOException))]
+    [InlineData("hangs", nameof(TimeoutException))]
+    public async Task A_failed_parser_is_retried(string failure, string reported)
+    {
+        IEnumerable<KeyValuePair<string, string?>> Decrypt(EtcdKeyValue item) =>
+            _isDown ? throw new IOException("The vault is down.") : [new("", item.Value.ToString().ToUpperInvariant())];
+        async ValueTask<IEnumerable<KeyValuePair<string, string?>>> DecryptAsync(EtcdKeyValue item, CancellationToken ignored)
+        {
+            await Task.Yield();
+            if (_isDown && failure == "hangs")
+                await new TaskCompletionSource().Task;
+            return Decrypt(item);
+        }
+
+        await PutAsync("Secret", "old");
+        var clock = new FakeTimeProvider();
+        IConfigurationRoot root = Follow(source =>
+        {
+            EtcdKeySelection all = source.Selections[0];
+            source.Selections = [failure == "throws" ? all with { Parser = Decrypt } : all with { AsyncParser = DecryptAsync }];
+            source.TimeProvider = clock;
+            source.StaleAfter = Timeout.InfiniteTimeSpan;
+        });
+        Task AdvanceUntilAsync(Func<bool> condition) => UntilAsync(() =>
+        {
+            clock.Advance(TimeSpan.FromSeconds(1));
+            return condition();
+        });
+
+        _isDown = true;
+        await PutAsync("Secret", "new");
+        await AdvanceUntilAsync(() => ProviderOf(root).Status.Problem?.Message.Contains(reported, StringComparison.Ordinal) == true);
+        Assert.Equal("OLD", root["Secret"]);
+
+        _isDown = false;
+        await AdvanceUntilAsync(() => root["Secret"] == "NEW");
+        Assert.Null(ProviderOf(root).Status.Problem);
+    }
+}

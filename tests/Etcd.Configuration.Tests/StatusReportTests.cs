@@ -1,0 +1,74 @@
+using System.Text.Json.Nodes;
+using Etcd.Client;
+using Etcd.Configuration.Tests.Suites;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+
+namespace Etcd.Configuration.Tests;
+
+/// <summary>Goal: for as long as an instance runs, etcd holds the revision that it uses, or why it rejected one.</summary>
+public sealed class StatusReportTests(OurEtcd etcd) : ConfigurationSuite, IClassFixture<OurEtcd>
+{
+    private static readonly EtcdRange Reports = EtcdRange.Prefix("config-status/orders/");
+
+    protected override string Url => etcd.Url;
+
+    [Fact]
+    public async Task An_instance_reports_applied_and_rejected_revisions_until_it_stops()
+    {
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new() { ApplicationName = "orders" });
+        builder.AddEtcdConfiguration(
+            "etcd",
+            settings => (settings.ConnectionString, settings.Prefixes, settings.UseLayers, settings.ReportStatus) = (Url, [Prefix], true, true),
+            source => source.InstanceName = "one");
+        builder.Services.AddOptions<ValidationTests.ShopOptions>().BindConfiguration("Shop").ValidateDataAnnotations().ValidateOnStart();
+        using IHost host = builder.Build();
+        await host.StartAsync(Token);
+
+        await PutAsync("common/Shop/Limit", "5");
+        long same = await PutAsync("orders/Shop/Limit", "5");
+        Assert.Equal(
+            $$"""{"service":"orders","instance":"one","layers":["{{Prefix}}common/","{{Prefix}}Production/","{{Prefix}}orders/"],"revision":{{same}}}""",
+            (await ReportAsync("revision", same)).Value.ToString());
+
+        EtcdKeyValue rejected = await ReportAsync("rejectedRevision", await PutAsync("orders/Shop/Limit", "500"));
+        Assert.Equal(same, (long?)Read(rejected, "revision"));
+        Assert.Contains("between 1 and 100", (string?)Read(rejected, "reason"), StringComparison.Ordinal);
+
+        await Client.Leases.RevokeAsync(rejected.Lease, null, Token);
+        Assert.Null(Read(await ReportAsync("revision", await PutAsync("orders/Shop/Limit", "5")), "reason"));
+
+        await host.StopAsync(Token);
+        await UntilAsync(async () => await Client.Kv.CountAsync(Reports, null, Token) == 0);
+    }
+
+    [Fact]
+    public async Task Reports_and_history_are_neither_settings_nor_a_reason_to_report_again()
+    {
+        await PutAsync("config@history/1", "old");
+        IConfigurationRoot root = Follow(
+            source => (source.Selections, source.ReportAs) = ([EtcdKeySelection.Prefix("")], "orders"), $"Endpoints={Url};Namespace={Prefix}");
+
+        for (int i = 0; i < 10; i++)
+        {
+            EtcdKeyValue report = await ReportAsync("revision", await PutAsync("Count", $"{i}"), Client.WithNamespace(Prefix));
+            Assert.InRange(report.Version, 1, i + 2);
+        }
+
+        Assert.Equal("Count", Assert.Single(root.GetChildren()).Key);
+    }
+
+    private static JsonNode? Read(EtcdKeyValue report, string property) => JsonNode.Parse(report.Value.Span)![property];
+
+    private async Task<EtcdKeyValue> ReportAsync(string property, long revision, IEtcdClient? client = null)
+    {
+        EtcdKeyValue? report = null;
+        await UntilAsync(async () =>
+        {
+            report = (await (client ?? Client).Kv.GetRangeAsync(Reports, null, Token)).Items.SingleOrDefault();
+            return report is not null && (long?)Read(report, property) >= revision;
+        });
+        return report!;
+    }
+}

@@ -1,0 +1,222 @@
+using System.Collections.Concurrent;
+using System.ComponentModel.DataAnnotations;
+using Etcd.Client;
+using Etcd.Configuration.Tests.Suites;
+using Etcd.TestKit;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Testing;
+using Microsoft.Extensions.Options;
+
+namespace Etcd.Configuration.Tests;
+
+/// <summary>Goal: a value that fails the application's options reaches neither the application nor the last known good file.</summary>
+public sealed class ValidationTests(OurEtcd etcd) : ConfigurationSuite, IClassFixture<OurEtcd>, IDisposable
+{
+    private readonly string _folder = Directory.CreateTempSubdirectory("etcd-valid-").FullName;
+    private readonly FakeLogCollector _log = new();
+
+    public enum Setup
+    {
+        Hosting,
+        OneLine,
+        None,
+        Disabled,
+    }
+
+    protected override string Url => etcd.Url;
+
+    private string GoodFile => Path.Combine(_folder, "settings.json");
+
+    public void Dispose() => Directory.Delete(_folder, recursive: true);
+
+    [Theory]
+    [InlineData(Setup.Hosting, "Shop/Limit", "-500", "between 1 and 100")]
+    [InlineData(Setup.OneLine, "Shop/Limit", "-500", "between 1 and 100")]
+    [InlineData(Setup.Hosting, "Shop/Limit", "hunter2", "System.Int32")]
+    [InlineData(Setup.Hosting, "Shop/Limit", "qq", "System.Int32")]
+    [InlineData(Setup.Hosting, "Shop/Name", "two words", "*** has a space")]
+    [InlineData(Setup.Hosting, "Outlet/Limit", "-500", "too low")]
+    [InlineData(Setup.Hosting, "Logging/LogLevel/Default", "Verbose", "LoggerFilterOptions")]
+    public async Task An_invalid_revision_is_rejected_by_running_and_starting_instances(Setup setup, string key, string value, string rule)
+    {
+        await PutTogetherAsync(("Shop/Limit", "100"), ("Shop/Name", "old"), ("Color", "blue"));
+        WebApplication running = Start(setup);
+        ConcurrentQueue<string?> seen = Record(running.Configuration, () => running.Configuration["Color"]);
+
+        await PutTogetherAsync((key, value), ("Color", "red"));
+        await UntilAsync(() => StatusOf(running).Problem is not null);
+        await PutAsync("Later", "change");
+        WebApplication started = Start(setup, hasFile: false);
+
+        foreach (WebApplication app in new[] { running, started })
+        {
+            Assert.Equal((100, "old", "blue"), (OptionsOf(app).Limit, OptionsOf(app).Name, app.Configuration["Color"]));
+            HealthReport health = await app.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync(Token);
+            HealthReportEntry entry = Assert.Single(health.Entries.Values);
+            Assert.Equal(HealthStatus.Degraded, entry.Status);
+            Assert.Contains($"'{Prefix}{key}' is not valid", entry.Description, StringComparison.Ordinal);
+            Assert.Contains(rule, entry.Description, StringComparison.Ordinal);
+            Assert.DoesNotContain(value, $"{entry.Description} {entry.Exception}", StringComparison.Ordinal);
+        }
+
+        Assert.Empty(seen);
+        Assert.DoesNotContain(value, string.Concat(_log.GetSnapshot().Select(r => r.Message + r.Exception)), StringComparison.Ordinal);
+        Assert.DoesNotContain(value, await File.ReadAllTextAsync(GoodFile, Token), StringComparison.Ordinal);
+
+        await Client.Kv.DeleteAsync(Prefix + key, Token);
+        await UntilAsync(() => running.Configuration["Color"] == "red" && started.Configuration["Color"] == "red");
+        Assert.Null(StatusOf(started).Problem);
+    }
+
+    [Fact]
+    public async Task Other_threads_do_not_see_a_revision_while_it_is_validated()
+    {
+        await PutAsync("Shop/Limit", "5");
+        var seen = new ConcurrentQueue<(int Validated, string? Visible)>();
+        WebApplication app = Start(configure: builder => builder.Services.PostConfigure<ShopOptions>(options =>
+        {
+            var reader = new Thread(() => seen.Enqueue((options.Limit, builder.Configuration["Shop:Limit"])));
+            reader.Start();
+            reader.Join();
+        }));
+
+        await PutAsync("Shop/Limit", "500");
+        await UntilAsync(() => StatusOf(app).Problem is not null);
+
+        Assert.Contains((500, "5"), seen);
+    }
+
+    [Fact]
+    public async Task Deleting_a_required_setting_is_rejected()
+    {
+        static void Require(WebApplicationBuilder builder) => builder.Services.AddOptions<ShopOptions>().Validate(o => o.Hosts.Count != 0);
+        await PutAsync("Shop/Hosts/0", "a");
+        await PutAsync("Shop/Limit", "5");
+        WebApplication running = Start(configure: Require);
+        await PutAsync("Shop/Hosts/0", "b");
+
+        await Client.Kv.DeleteAsync(Prefix + "Shop/Hosts/0", Token);
+        await Client.Kv.PutAsync("unrelated", "", null, Token);
+        await UntilAsync(() => StatusOf(running).Problem is not null);
+
+        Assert.Equal(Prefix + "Shop/Hosts/0", Assert.IsType<EtcdConfigurationException>(StatusOf(running).Problem).Key);
+        Assert.Equal(["b"], OptionsOf(running).Hosts);
+        Assert.Equal(["b"], OptionsOf(Start(configure: Require, hasFile: false)).Hosts);
+    }
+
+    [Theory]
+    [InlineData(Setup.Hosting)]
+    [InlineData(Setup.OneLine)]
+    public async Task After_compaction_an_instance_starts_from_its_file_or_not_at_all(Setup setup)
+    {
+        await PutAsync("Shop/Limit", "5");
+        await Start(setup).DisposeAsync();
+        await Client.Kv.CompactAsync(await PutAsync("Shop/Limit", "500"), cancellationToken: Token);
+
+        Assert.Equal(5, OptionsOf(Start(setup)).Limit);
+        Assert.Equal(EtcdConfigurationOrigin.LastKnownGoodFile, StatusOf(Start(setup)).Origin);
+        Assert.Equal(Prefix + "Shop/Limit", Assert.Throws<EtcdConfigurationException>(() => Start(setup, hasFile: false)).Key);
+    }
+
+    [Fact]
+    public async Task History_is_preferred_to_an_older_file()
+    {
+        await PutAsync("Shop/Limit", "5");
+        await Start().Configuration.GetEtcdProviders().Single().DisposeAsync();
+        await PutAsync("Shop/Limit", "6");
+        await PutAsync("Shop/Limit", "500");
+
+        Assert.Equal(6, OptionsOf(Start()).Limit);
+    }
+
+    [Fact]
+    public async Task If_the_very_first_value_is_invalid_an_instance_starts_with_its_defaults()
+    {
+        await PutAsync("Shop/Limit", "500");
+
+        Assert.Equal(1, OptionsOf(Start()).Limit);
+    }
+
+    [Fact]
+    public async Task Overridden_values_and_options_that_always_fail_block_nothing()
+    {
+        WebApplication app = Start(configure: builder =>
+        {
+            builder.Configuration.AddCommandLine(["--Shop:Limit=7"]);
+            builder.Services.AddOptions<List<int>>().BindConfiguration("Unused").Validate(_ => false);
+        });
+
+        await PutTogetherAsync(("Shop/Limit", "500"), ("Shop/Name", "new"));
+
+        await UntilAsync(() => OptionsOf(app) is { Limit: 7, Name: "new" });
+        Assert.Null(StatusOf(app).Problem);
+    }
+
+    [Theory]
+    [InlineData(Setup.None, "500")]
+    [InlineData(Setup.Disabled, "hunter2")]
+    public async Task Without_validation_a_revision_that_made_the_options_throw_is_not_saved(Setup setup, string value)
+    {
+        await PutAsync("Shop/Limit", "5");
+        WebApplication running = Start(setup);
+        Assert.Equal(5, OptionsOf(running).Limit);
+
+        await PutAsync("Shop/Limit", value);
+        await running.Configuration.GetEtcdProviders().Single().ReloadAsync(Token);
+        Assert.Equal(Prefix + "Shop/Limit", Assert.IsType<EtcdConfigurationException>(StatusOf(running).Problem).Key);
+        Assert.Contains("\"Shop:Limit\":\"5\"", await File.ReadAllTextAsync(GoodFile, Token), StringComparison.Ordinal);
+
+        WebApplication restarted = Start(setup);
+        Assert.ThrowsAny<Exception>(() => OptionsOf(restarted));
+        Assert.Contains("\"Shop:Limit\":\"5\"", await File.ReadAllTextAsync(GoodFile, Token), StringComparison.Ordinal);
+    }
+
+    private static ShopOptions OptionsOf(WebApplication app) => app.Services.GetRequiredService<IOptionsMonitor<ShopOptions>>().CurrentValue;
+
+    private static EtcdConfigurationStatus StatusOf(WebApplication app) => app.Configuration.GetEtcdProviders().Single().Status;
+
+    private WebApplication Start(Setup setup = Setup.Hosting, Action<WebApplicationBuilder>? configure = null, bool hasFile = true)
+    {
+        void Connect(EtcdConfigurationSource source)
+        {
+            source.ConnectionString = Url;
+            source.Selections = [EtcdKeySelection.Prefix(Prefix)];
+            source.ReloadOnChange = true;
+            source.LoadTimeout = Patience;
+            source.LoggerFactory = _log.Factory;
+            source.LastKnownGoodFile = hasFile ? GoodFile : null;
+        }
+
+        WebApplicationBuilder builder = WebApplication.CreateSlimBuilder(["--hostBuilder:reloadConfigOnChange=false"]);
+        builder.Logging.ClearProviders();
+        builder.Services.AddOptions<ShopOptions>().BindConfiguration("Shop").ValidateDataAnnotations();
+        if (setup is Setup.Hosting or Setup.Disabled)
+            builder.AddEtcdConfiguration("etcd", settings => settings.DisableValidation = setup == Setup.Disabled, Connect);
+        else
+            builder.Configuration.AddEtcd(Connect);
+        if (setup == Setup.OneLine)
+            builder.Services.AddEtcdConfiguration().AddHealthChecks().AddEtcdConfiguration();
+        builder.Services.AddOptions<ShopOptions>("outlet").BindConfiguration("Outlet").Validate(options => options.Limit > 0, "too low");
+        configure?.Invoke(builder);
+        Keep(builder.Configuration.GetEtcdProviders().Single());
+        return Keep(builder.Build());
+    }
+
+    public sealed class ShopOptions : IValidatableObject
+    {
+        [Range(1, 100)]
+        public int Limit { get; set; } = 1;
+
+        public string Name { get; set; } = "";
+
+        public IList<string> Hosts { get; } = [];
+
+        public IEnumerable<ValidationResult> Validate(ValidationContext validationContext) =>
+            Name.Contains(' ', StringComparison.Ordinal) ? [new($"{Name} has a space")] : [];
+    }
+}
