@@ -33,6 +33,7 @@ var root = new RootCommand("Benchmarks for the server, the SDK and the Raft core
     RestoreCommand.Create(),
     LoadCommand.Create(),
     SdkCommand.Create(),
+    SettingsCommand.Create(),
     TestServerCommand.Create(),
     RaftCommand.Create(),
 };

@@ -1,0 +1,89 @@
+using System.Diagnostics;
+using System.Threading.Channels;
+using Etcd.Bench.Load;
+using Etcd.Client;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Options;
+
+namespace Etcd.Bench.Settings;
+
+/// <summary>Service instances in one process. Each has its own host, connections and validated options, so they share only the CPU and the heap.</summary>
+internal sealed class ProviderFleet(string endpoints, bool hasLayers, bool reports) : IAsyncDisposable
+{
+    private const int OtherSettings = 20;
+
+    // Lets one change's reports finish before the next change.
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan Deadline = TimeSpan.FromMinutes(1);
+
+    private readonly EtcdClient _writer = new(endpoints);
+    private readonly List<IHost> _hosts = [];
+    private readonly Channel<(int Limit, long At)> _applied = Channel.CreateUnbounded<(int, long)>();
+    private int _limit;
+
+    public async Task StartAsync(int count, CancellationToken cancellationToken)
+    {
+        for (int i = 0; i < OtherSettings; i++)
+            await _writer.Kv.PutAsync($"config/{(hasLayers && i % 2 == 0 ? "common" : "shop")}/Other/{i}", "value", null, cancellationToken);
+        for (int i = 0; i < count; i++)
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            _hosts.Add(BuildHost());
+        }
+    }
+
+    /// <summary>Records, for every change and instance, the time from sending the put until the options monitor has the new value.</summary>
+    public async Task<LatencyHistogram> MeasureAsync(int changes, CancellationToken cancellationToken)
+    {
+        var latency = new LatencyHistogram();
+        for (int change = 0; change < changes; change++)
+        {
+            await Task.Delay(Pause, cancellationToken);
+            long sent = Stopwatch.GetTimestamp();
+            await _writer.Kv.PutAsync("config/shop/Shop/Limit", $"{++_limit}", null, cancellationToken);
+            for (int i = 0; i < _hosts.Count; i++)
+            {
+                (int limit, long at) = await _applied.Reader.ReadAsync(cancellationToken).AsTask().WaitAsync(Deadline, cancellationToken);
+                if (limit != _limit)
+                    throw new LoadFailedException($"an instance applied {limit} instead of {_limit}");
+                latency.Record((long)Stopwatch.GetElapsedTime(sent, at).TotalNanoseconds);
+            }
+        }
+
+        return latency;
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await Task.WhenAll(_hosts.SelectMany(host => host.Services.GetRequiredService<IConfiguration>().GetEtcdProviders())
+            .Select(provider => provider.DisposeAsync().AsTask()));
+        _hosts.ForEach(host => host.Dispose());
+        await _writer.DisposeAsync();
+    }
+
+    private IHost BuildHost()
+    {
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new() { ApplicationName = "shop" });
+        builder.Configuration.AddEtcd(source =>
+        {
+            _ = hasLayers ? source.AddLayers("config/", builder.Environment) : source.AddPrefix("config/shop/");
+            source.ConnectionString = endpoints;
+            source.ReloadOnChange = true;
+            source.ReportAs = reports ? "shop" : null;
+            source.LoggerFactory = NullLoggerFactory.Instance;
+        });
+        builder.Services.AddEtcdConfiguration().AddOptions<ShopOptions>().BindConfiguration("Shop").Validate(options => options.Limit >= 0);
+        IHost host = builder.Build();
+        host.Services.GetRequiredService<IOptionsMonitor<ShopOptions>>()
+            .OnChange(options => _applied.Writer.TryWrite((options.Limit, Stopwatch.GetTimestamp())));
+        return host;
+    }
+
+    private sealed class ShopOptions
+    {
+        public int Limit { get; set; }
+    }
+}
