@@ -155,8 +155,10 @@ public sealed partial class EtcdConfigurationProvider
 
     private void Report()
     {
+        // Settings that make the options throw do not count as applied.
+        long applied = _optionsFailure is null ? _status.Revision : _lastAccepted.Revision;
         if (!AwaitsValidation)
-            _reporter?.Report(_status.Revision, _view?.ContentRevision ?? 0, (_rejection ?? _optionsFailure)?.Message);
+            _reporter?.Report(applied, _view?.ContentRevision ?? 0, (_rejection ?? _optionsFailure)?.Message);
     }
 
     /// <summary>

@@ -174,7 +174,7 @@ public sealed class EtcdConfigurationSource : IConfigurationSource
 
     /// <summary>
     /// Lists the settings that the selected keys currently define, sorted by name, each with its layer and the values that it overrides. A key that
-    /// cannot be parsed is listed with its <see cref="EtcdEffectiveSetting.Problem"/>.
+    /// cannot be parsed is listed with its <see cref="EtcdEffectiveSetting.Problem"/>. Flag lists merge by id, so their names may repeat.
     /// </summary>
     /// <param name="client">The client to read with. The source's own connection is not used and need not be set.</param>
     /// <param name="cancellationToken">Cancels the read.</param>

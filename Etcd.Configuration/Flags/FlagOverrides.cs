@@ -56,7 +56,10 @@ internal sealed class FlagOverrides(IReadOnlySet<string>? earlierIds)
         return merge(replacesFilters ? [] : earlier, section);
     }
 
-    /// <summary>Rewrites the flags of a layer, and removes the entries that they replace from the layers below it.</summary>
+    /// <summary>
+    /// Rewrites the flags of a layer, and removes the entries that they replace from the layers below it. A setting that is moved or added keeps
+    /// the <see cref="EtcdEffectiveSetting.Name"/> and <see cref="EtcdEffectiveSetting.Item"/> of the one that it derives from.
+    /// </summary>
     public void Apply(Layer layer, Layer lower)
     {
         bool sharesList = earlierIds is not { Count: 0 } || _listedIds.Count != 0;
@@ -108,6 +111,7 @@ internal sealed class FlagOverrides(IReadOnlySet<string>? earlierIds)
 
     private static void Define(string kind, string id, Layer flag, Layer layer, Layer lower)
     {
+        Remove(lower, id, DotnetSection);
         Remove(lower, Named + id);
         Remove(lower, Tentative + id);
         Remove(layer, Named + id);
@@ -115,7 +119,7 @@ internal sealed class FlagOverrides(IReadOnlySet<string>? earlierIds)
         if ((flag.GetValueOrDefault("") ?? flag.GetValueOrDefault("EnabledFor")) is { Value.Length: > 0 } plain)
             flag = new Layer(Names) { ["enabled"] = plain with { Value = (ParseSwitch(plain.Value) == true).ToString() } };
         flag.TryAdd("enabled", origin with { Value = flag.ContainsKey("EnabledFor:0:Name").ToString() });
-        flag["id"] = origin with { Value = id };
+        flag["id"] = flag.GetValueOrDefault("id", origin) with { Value = id };
         Add(layer, kind + id, flag);
     }
 

@@ -1,13 +1,12 @@
 using Etcd.Client;
 using Etcd.Configuration.Management;
 using Etcd.Protocol.Errors;
+using static Etcd.Configuration.Mapping.BookkeepingKeys;
 
 namespace Etcd.Configuration;
 
 public sealed partial class EtcdSettingsStore
 {
-    private const string ReportPrefix = "config-status/";
-
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
 
     /// <summary>Returns the reports of the running instances that read settings below the prefix, by service and instance.</summary>

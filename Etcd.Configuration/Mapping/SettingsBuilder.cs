@@ -36,15 +36,29 @@ internal sealed class SettingsBuilder(IReadOnlyList<SelectedKeys> selections, Fu
     /// <summary>Lists the settings of a view with their layers, including keys that cannot be read.</summary>
     public IReadOnlyList<EtcdEffectiveSetting> Explain(StoreView view, ParsedValues parsed)
     {
-        var settings = new SortedDictionary<string, EtcdEffectiveSetting>(StringComparer.OrdinalIgnoreCase);
+        var settings = new Dictionary<string, EtcdEffectiveSetting>(StringComparer.OrdinalIgnoreCase);
+        var stored = new Dictionary<(string Name, EtcdKey Key), EtcdEffectiveSetting>();
+        var flags = new FlagOverrides(earlierIds: null);
         foreach (SelectedKeys selection in selections)
         {
-            foreach (EtcdEffectiveSetting setting in ToLayer(view.In(selection.Range).SelectMany(item => TryRead(selection, item, parsed))).Values)
-                settings[setting.Name] = setting with { Overrides = settings.GetValueOrDefault(setting.Name) };
+            Dictionary<string, EtcdEffectiveSetting> layer = ToLayer(view.In(selection.Range).SelectMany(item => TryRead(selection, item, parsed)));
+            var lower = settings.ToDictionary(s => s.Key, s => stored[Identity(s.Value)], settings.Comparer);
+            foreach (EtcdEffectiveSetting setting in layer.Values)
+                stored[Identity(setting)] = setting;
+            flags.Apply(layer, settings);
+            foreach ((string name, EtcdEffectiveSetting setting) in layer)
+            {
+                settings[name] = setting;
+                if (stored[Identity(setting)] is { Overrides: null } original)
+                    stored[Identity(setting)] = original with { Overrides = lower.GetValueOrDefault(name) };
+            }
         }
 
-        return [.. settings.Values];
+        // Show flags as they are stored, not as they were rewritten.
+        return [.. settings.Values.Select(Identity).Distinct().Select(id => stored[id]).OrderBy(s => s.Name, StringComparer.OrdinalIgnoreCase)];
     }
+
+    private static (string Name, EtcdKey Key) Identity(EtcdEffectiveSetting setting) => (setting.Name, setting.Item.Key);
 
     // Two keys may map to one setting: names are case-insensitive, and a document's entry may also exist as a key. The newest wins.
     private Dictionary<string, EtcdEffectiveSetting> ToLayer(IEnumerable<EtcdEffectiveSetting> settings)

@@ -1,7 +1,8 @@
-using System.Text.Json.Nodes;
+using System.Text.Json;
 using System.Threading.Channels;
 using Etcd.Client;
 using Etcd.Configuration.Diagnostics;
+using Etcd.Configuration.Management;
 using Etcd.Configuration.Mapping;
 using Etcd.Configuration.Reading;
 using Microsoft.Extensions.Logging;
@@ -12,7 +13,7 @@ namespace Etcd.Configuration.Reporting;
 /// Keeps a provider's latest status in a leased key, in the background, so that reporting never delays or fails a reload.
 /// <para>Key: <c>config-status/{service}/{instance}/{random}</c>; an instance may have several providers. Value:
 /// <c>{"service":"Orders","instance":"host-7","layers":["config/"],"revision":41,"rejectedRevision":42,"reason":"..."}</c>. The last two
-/// properties are present only while a revision is rejected.</para>
+/// properties are null unless a revision is rejected.</para>
 /// </summary>
 internal sealed class StatusReporter : IAsyncDisposable
 {
@@ -22,22 +23,22 @@ internal sealed class StatusReporter : IAsyncDisposable
     private readonly IEtcdClient _client;
     private readonly EtcdConfigurationSource _source;
     private readonly ILogger _log;
-    private readonly string _instance;
     private readonly string _key;
     private readonly CancellationTokenSource _stopping = new();
-    private readonly Channel<Status> _latest =
-        Channel.CreateBounded<Status>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropOldest });
+    private readonly Channel<EtcdInstanceReport> _latest =
+        Channel.CreateBounded<EtcdInstanceReport>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropOldest });
 
     private readonly Task _running;
-    private Status? _reported;
+    private EtcdInstanceReport _reported;
 
     public StatusReporter(IEtcdClient client, EtcdConfigurationSource source, ILogger log)
     {
         _client = client;
         _source = source;
         _log = log;
-        _instance = source.InstanceName ?? $"{Environment.MachineName}-{Environment.ProcessId}";
-        _key = $"{BookkeepingKeys.ReportPrefix}{source.ReportAs}/{_instance}/{Guid.NewGuid().ToString("N")[..8]}";
+        string instance = source.InstanceName ?? $"{Environment.MachineName}-{Environment.ProcessId}";
+        _key = $"{BookkeepingKeys.ReportPrefix}{source.ReportAs}/{instance}/{Guid.NewGuid().ToString("N")[..8]}";
+        _reported = new(source.ReportAs!, instance, [.. source.SelectKeys().Select(selection => selection.Layer)], Revision: -1);
         _running = RunAsync(_stopping.Token);
     }
 
@@ -47,7 +48,7 @@ internal sealed class StatusReporter : IAsyncDisposable
     /// <param name="reason">Why that one is rejected; null if it is not.</param>
     public void Report(long revision, long newestRevision, string? reason)
     {
-        var status = new Status(revision, newestRevision, reason);
+        EtcdInstanceReport status = _reported with { Revision = revision, RejectedRevision = reason is null ? null : newestRevision, Reason = reason };
         if (status != _reported)
             _latest.Writer.TryWrite(status);
         _reported = status;
@@ -62,7 +63,7 @@ internal sealed class StatusReporter : IAsyncDisposable
 
     private async Task RunAsync(CancellationToken cancellation)
     {
-        Status status = await _latest.Reader.ReadAsync(cancellation).ConfigureAwait(false);
+        EtcdInstanceReport status = await _latest.Reader.ReadAsync(cancellation).ConfigureAwait(false);
         EtcdSession? session = null;
         try
         {
@@ -72,9 +73,9 @@ internal sealed class StatusReporter : IAsyncDisposable
                 {
                     session ??= await _client.Leases.CreateSessionAsync(TimeToLive, cancellation).ConfigureAwait(false);
                     using var leased = CancellationTokenSource.CreateLinkedTokenSource(cancellation, session.LostToken);
-                    status = _latest.Reader.TryRead(out Status newer) ? newer : status;
-                    var options = new EtcdPutOptions { Lease = session.LeaseId };
-                    await _client.Kv.PutAsync(_key, ToJson(status), options, leased.Token).ConfigureAwait(false);
+                    status = _latest.Reader.TryRead(out EtcdInstanceReport? newer) ? newer : status;
+                    string json = JsonSerializer.Serialize(status, SettingsJson.Stored.EtcdInstanceReport);
+                    await _client.Kv.PutAsync(_key, json, new EtcdPutOptions { Lease = session.LeaseId }, leased.Token).ConfigureAwait(false);
                     failures = 0;
                     await _latest.Reader.WaitToReadAsync(leased.Token).ConfigureAwait(false);
                 }
@@ -100,24 +101,4 @@ internal sealed class StatusReporter : IAsyncDisposable
                 await session.DisposeAsync().ConfigureAwait(false);
         }
     }
-
-    private string ToJson(Status status)
-    {
-        var report = new JsonObject
-        {
-            ["service"] = _source.ReportAs,
-            ["instance"] = _instance,
-            ["layers"] = new JsonArray([.. _source.SelectKeys().Select(selection => JsonValue.Create(selection.Layer))]),
-            ["revision"] = status.Revision,
-        };
-        if (status.Reason is not null)
-        {
-            report["rejectedRevision"] = status.NewestRevision;
-            report["reason"] = status.Reason;
-        }
-
-        return report.ToJsonString();
-    }
-
-    private readonly record struct Status(long Revision, long NewestRevision, string? Reason);
 }

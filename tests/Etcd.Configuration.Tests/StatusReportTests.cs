@@ -28,9 +28,10 @@ public sealed class StatusReportTests(OurEtcd etcd) : ConfigurationSuite, IClass
 
         await PutAsync("common/Shop/Limit", "5");
         long same = await PutAsync("orders/Shop/Limit", "5");
-        Assert.Equal(
-            $$"""{"service":"orders","instance":"one","layers":["{{Prefix}}common/","{{Prefix}}Production/","{{Prefix}}orders/"],"revision":{{same}}}""",
-            (await ReportAsync("revision", same)).Value.ToString());
+        await ReportAsync("revision", same);
+        EtcdInstanceReport applied = Assert.Single((await new EtcdSettingsStore(Client, Prefix).GetRolloutAsync(Token)).Applied);
+        Assert.Equal(("orders", "one", same), (applied.Service, applied.Instance, applied.Revision));
+        Assert.Equal([Prefix + "common/", Prefix + "Production/", Prefix + "orders/"], applied.Layers);
 
         EtcdKeyValue rejected = await ReportAsync("rejectedRevision", await PutAsync("orders/Shop/Limit", "500"));
         Assert.Equal(same, (long?)Read(rejected, "revision"));

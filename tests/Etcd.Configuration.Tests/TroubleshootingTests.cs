@@ -63,4 +63,17 @@ public sealed class TroubleshootingTests(OurEtcd etcd) : ConfigurationSuite, ICl
             settings.Select(s => $"{s.Name}={s.Value} {s.Layer} {s.Item.Key} {s.Overrides?.Value}"));
         Assert.Equal([true, false, false], settings.Select(s => s.Problem is not null));
     }
+
+    [Fact]
+    public async Task Effective_flags_are_those_that_the_provider_applies()
+    {
+        const string First = "feature_management/feature_flags/0/id";
+        await PutTogetherAsync(("a/FeatureManagement/X/EnabledFor/0/Name", "AlwaysOn"), ("b/FeatureManagement/X", "false"));
+        await PutTogetherAsync(("a/" + First, "A"), ("b/" + First, "B"));
+
+        IReadOnlyList<EtcdEffectiveSetting> settings =
+            await new EtcdConfigurationSource().AddPrefix(Prefix + "a").AddPrefix(Prefix + "b").ExplainAsync(Client, Token);
+
+        Assert.Equal(["A>", "B>", "false>AlwaysOn"], settings.Select(s => $"{s.Value}>{s.Overrides?.Value}").Order(StringComparer.Ordinal));
+    }
 }
