@@ -8,7 +8,8 @@ public static partial class EtcdSecrets
     private const string Words = "passw(or)?d|passphrase|pwd|secret|credential|authorization|connection_?string|webhook"
         + "|(api|access|account|private|signing|encryption|license)[_-]?key";
 
-    [GeneratedRegex($"{Words}|(keys?|tokens?|salt|dsn|(^|[^a-z])pass|(?-i:Pass))([:/]?[0-9]+)?$", RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
+    [GeneratedRegex(
+        $"{Words}|(keys?|tokens?|salt|dsn|(^|[^a-z])pass|(?-i:Pass))([:/]?[0-9]+)?$", RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
     private static partial Regex SecretName { get; }
 
     // An assignment in a connection string, query or document; a URL with a password; a PEM key; a JWT; well-known token prefixes.

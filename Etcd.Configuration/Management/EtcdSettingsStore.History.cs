@@ -44,7 +44,7 @@ public sealed partial class EtcdSettingsStore
         EtcdSettingsHistoryEntry entry = history.FirstOrDefault(candidate => candidate.Revision == revision)
             ?? throw new EtcdConfigurationException($"The history of '{Prefix}' has no change at revision {revision}.");
         if (entry.Changes.FirstOrDefault(change => SettingText.IsPlaceholder(change.OldValue)) is { Key: var lost })
-            throw new EtcdConfigurationException($"Revision {revision} cannot be reverted: the old value of '{lost}' was not recorded.") { Key = lost };
+            throw new EtcdConfigurationException($"Cannot revert: the old value of '{lost}' was not recorded.") { Key = lost };
 
         FolderSnapshot now = await FolderSnapshot.ReadAsync(_kv, Prefix, 0, cancellationToken).ConfigureAwait(false);
         EtcdSettingChange[] undone = [.. entry.Changes.Where(change => now.TextOf(change.Key) != change.OldValue)];

@@ -57,7 +57,7 @@ internal sealed class SettingsWriter(IEtcdKv kv, string prefix, TimeProvider clo
 
     // A range comparison misses deletions, and the outer txn has no room for one per key. A nested txn aborts it with an invalid operation:
     // keeping the value of a key that does not exist. Servers validate all chosen branches before they apply any.
-    private EtcdOp AbortIfDeleted(EtcdSettingChange[] changes) => EtcdOp.Txn(new EtcdTxn()
+    private EtcdOp<EtcdTxnResult> AbortIfDeleted(EtcdSettingChange[] changes) => EtcdOp.Txn(new EtcdTxn()
         .If([.. changes.Select(change => EtcdCompare.Exists(change.Key))])
         .Else(EtcdOp.Put(HistoryKeys.NewEntry(prefix), default, new EtcdPutOptions { KeepValue = true })));
 

@@ -38,9 +38,15 @@ internal static class YamlValues
         catch (YamlException e)
         {
             // Do not attach the cause: its message may contain a part of the value.
-            throw new FormatException($"it is not valid YAML at line {e.Start.Line}, column {e.Start.Column}");
+            throw new FormatException($"it is not valid YAML at line {e.Start.Line}, column {e.Start.Column}{TabHint(yaml)}");
         }
     }
+
+    // For a tab, the parser reports the start of the enclosing mapping.
+    private static string TabHint(string yaml) =>
+        Array.FindIndex(yaml.Split('\n'), line => line.TrimStart(' ').StartsWith('\t')) is >= 0 and int index
+            ? $" (line {index + 1} is indented with a tab; use spaces)"
+            : "";
 
     // Check the depth first: the stream's Load is recursive, and a stack overflow ends the process.
     private static void RequireShallow(string yaml)

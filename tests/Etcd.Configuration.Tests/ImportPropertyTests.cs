@@ -12,7 +12,8 @@ namespace Etcd.Configuration.Tests;
 /// </summary>
 public sealed class ImportPropertyTests(OurEtcd etcd) : ConfigurationSuite, IClassFixture<OurEtcd>
 {
-    private static readonly string[] EnvNames = ["Shop", "shop", "Limit", "0", "1", "01", "System.Text.Json", "a-b", "größe", "null", "export", "Shop:x"];
+    private static readonly string[] EnvNames =
+        ["Shop", "shop", "Limit", "0", "1", "01", "System.Text.Json", "a-b", "größe", "null", "export", "Shop:x"];
     private static readonly string[] AnyNames = [.. EnvNames, "", ":y", "a b", "a__b", "<<", "#", "\"", "@seed", "z@value", "😀", "\n", "~"];
     private static readonly string[] Literals = ["true", "false", "null", "0", "-0", "1.50", "1E+400", "12345678901234567890123", "[]", "{}"];
     private static readonly Encoding[] Encodings = [new UTF8Encoding(false), Encoding.UTF8, Encoding.Unicode, Encoding.BigEndianUnicode];

@@ -27,6 +27,7 @@ public sealed class SettingsFileTests
     [InlineData("a.json", """{"": {"A": "hunter2"}}""", "without a name")]
     [InlineData("a.yml", "A: 1\nA: hunter2", "line 2")]
     [InlineData("a.yaml", "A: [hunter2\nB: 1", "not valid YAML")]
+    [InlineData("a.yaml", "A:\n\tB: hunter2", "line 2 is indented with a tab")]
     [InlineData("a.yaml", "A=hunter2", "single value")]
     public void An_invalid_file_is_refused_without_its_values(string name, string text, string reason)
     {

@@ -4,7 +4,7 @@ namespace Etcd.Configuration.Management;
 
 /// <summary>Reads and writes .env files. Quoted values may span lines, and the last assignment of a name wins, as in a shell.</summary>
 /// <example>
-/// <code>
+/// <code language="text">
 /// export Shop__Limit=10  # a comment
 /// Shop__Path='C:\literal'
 /// Shop__Banner="two\nlines"

@@ -5,7 +5,7 @@ namespace Etcd.Configuration.Management;
 /// permission that covers the history either covers the whole top folder too, or was granted for the history itself.
 /// </summary>
 /// <example>
-/// <code>
+/// <code language="text">
 /// config/orders/Limit                  a setting
 /// config@history/orders/Limit@value    its last recorded value, which reveals outside changes after a compaction
 /// config@history/orders/@ID@change     an EtcdSettingsHistoryEntry as JSON; revision 0 stands for this key's create revision

@@ -19,7 +19,8 @@ internal sealed class HistorySnapshot(string prefix, FolderSnapshot stored)
     public IEnumerable<(string Key, EtcdSettingsHistoryEntry Entry)> OwnEntries => Entries.Where(e => e.Key.IndexOf('/', stored.Prefix.Length) < 0);
 
     /// <summary>Reads the settings and their history at the same revision.</summary>
-    public static async Task<(FolderSnapshot Settings, HistorySnapshot History)> ReadAsync(IEtcdKv kv, string prefix, CancellationToken cancellation)
+    public static async Task<(FolderSnapshot Settings, HistorySnapshot History)> ReadAsync(
+        IEtcdKv kv, string prefix, CancellationToken cancellation)
     {
         string history = HistoryKeys.Of(prefix);
         while (true)

@@ -20,7 +20,8 @@ internal sealed class ChangeOutput(bool showsSecrets)
         {
             foreach (EtcdSettingsHistoryEntry entry in history)
             {
-                string origin = entry.IsOutside ? "made outside" : $"{TimeOf(entry)}  {KeyText.Of(entry.Author!)}  {KeyText.Of(entry.Comment ?? "")}";
+                string origin = entry.IsOutside ? "made outside"
+                    : $"{TimeOf(entry)}  {KeyText.Of(entry.Author!)}  {KeyText.Of(entry.Comment ?? "")}";
                 output.WriteLine($"revision {entry.Revision}  {origin}".TrimEnd());
                 foreach (EtcdSettingChange change in entry.Changes)
                     output.WriteLine("  " + LineOf(change));

@@ -50,7 +50,8 @@ internal abstract class ConfigWriteCommand : ConfigCommand
 
         string?[] authors = [call.Get(_author), server.Settings.Options.Username, Environment.UserName];
         string author = authors.FirstOrDefault(name => !string.IsNullOrEmpty(name)) ?? "unknown";
-        EtcdSettingsResult result = await store.ApplyAsync(plan, author, call.Has(_comment) ? call.Get(_comment) : DefaultComment(call), cancellation);
+        string comment = call.Has(_comment) ? call.Get(_comment) : DefaultComment(call);
+        EtcdSettingsResult result = await store.ApplyAsync(plan, author, comment, cancellation);
         server.Answer(output.Of(result));
         if (!call.Get(_wait))
             return;

@@ -142,6 +142,6 @@ public abstract partial class SettingsStoreSuite
     private async Task<string[]> HistoryAsync(EtcdSettingsStore? store = null) =>
         [.. (await (store ?? Store).GetHistoryAsync(Token)).Select(e => $"{(e.IsOutside ? "outside" : e.Author)} {Text(e.Changes)}")];
 
-    private async Task RevertAsync(long revision, bool force = false) =>
+    private async Task<EtcdSettingsResult> RevertAsync(long revision, bool force = false) =>
         await Store.ApplyAsync(await Store.PlanRevertAsync(revision, force, Token), "bob", null, Token);
 }

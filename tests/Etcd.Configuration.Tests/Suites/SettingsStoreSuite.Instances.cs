@@ -24,6 +24,28 @@ public abstract partial class SettingsStoreSuite
         Assert.Equal("||fast,slow", Names(await Store.WaitForRolloutAsync(await ImportAsync("a:X=2"), TimeSpan.Zero, Token)));
     }
 
+    [Fact]
+    public async Task Providers_report_a_rejected_import_and_its_revert()
+    {
+        await ImportAsync("Limit=1");
+        foreach (EtcdValueFormat format in new[] { EtcdValueFormat.Raw, EtcdValueFormat.Json })
+        {
+            Build(source =>
+            {
+                source.AddPrefix(Prefix, format).ReloadOnChange = true;
+                (source.ReportAs, source.InstanceName) = ("Orders", format.ToString());
+            });
+        }
+
+        await UntilAsync(async () => (await Store.GetRolloutAsync(Token)).Applied.Count == 2);
+        EtcdSettingsResult typo = await ImportAsync("Limit=1o");
+        EtcdRollout rollout = await Store.WaitForRolloutAsync(typo, Patience, Token);
+
+        Assert.Equal("Raw|Json|", Names(rollout));
+        Assert.Contains(Prefix + "Limit", rollout.Rejected[0].Reason);
+        Assert.Equal("Json,Raw||", Names(await Store.WaitForRolloutAsync(await RevertAsync(typo.Revision), Patience, Token)));
+    }
+
     private static string Names(EtcdRollout rollout) => string.Join(
         '|', new[] { rollout.Applied, rollout.Rejected, rollout.Pending }.Select(list => string.Join(',', list.Select(r => r.Instance))));
 
