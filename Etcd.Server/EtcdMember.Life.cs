@@ -100,6 +100,7 @@ internal sealed partial class EtcdMember
         await _prepared.StopAsync();
         // Nothing writes to the folders any more, so another process may lock them from here on.
         _recovered.Dispose();
+        AuditOutput?.Dispose();
         _meter.Dispose();
         (_auth.Tokens as IDisposable)?.Dispose();
         _leadership.Dispose();
@@ -336,7 +337,7 @@ internal sealed partial class EtcdMember
         if (!_auth.IsEnabled)
             await _started.Task;
 
-        var proposals = new StartupProposals(_node, _clock);
+        var proposals = new StartupProposals(_node, Api.Audit, _clock);
         await new InitialRoot(proposals, _auth, _log).EnableAsync(password.Value, stopping);
 
         // A service that starts with the cluster must find its user. Without a quorum, this continues in the background.

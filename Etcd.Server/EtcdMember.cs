@@ -1,5 +1,6 @@
 using Etcd.Protocol.Errors;
 using Etcd.Server.Api;
+using Etcd.Server.Api.Audit;
 using Etcd.Server.Api.Authentication;
 using Etcd.Server.Api.Metrics;
 using Etcd.Server.Apply;
@@ -184,6 +185,9 @@ internal sealed partial class EtcdMember : IMemberStatus, IReads, IWatchesAndLea
     /// <inheritdoc/>
     public LeaseManager Leases { get; }
 
+    /// <summary>Receives audit records, and is disposed of with the member; null for none.</summary>
+    public IAuditOutput? AuditOutput { get; init; }
+
     /// <summary>The dependencies of the API services.</summary>
     public ApiContext Api => new(this, _node, this, this, _changes, _alarms, _leaseRouter, Ids, new ApiOptions
     {
@@ -195,6 +199,7 @@ internal sealed partial class EtcdMember : IMemberStatus, IReads, IWatchesAndLea
         Metrics = _metrics,
         Clock = _settings.Leases.Clock ?? _clock,
         Auth = _auth,
+        Audit = AuditOutput is null ? null : new AuditLog(AuditOutput, _auth, this, _clock),
         Downgrades = _downgrades,
         Restores = _restores,
         ArchiveLineage = _archive is null ? null : () => _archive.Lineage?.ToString(),

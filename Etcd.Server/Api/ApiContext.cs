@@ -1,3 +1,4 @@
+using Etcd.Server.Api.Audit;
 using Etcd.Server.Api.Authentication;
 using Etcd.Server.Api.Calls;
 using Etcd.Server.Api.Metrics;
@@ -49,6 +50,9 @@ internal sealed record ApiContext(
 
     /// <summary>Identifies callers and checks their permissions.</summary>
     public required CallerAuth Auth { get; init; }
+
+    /// <summary>Null without --audit-log.</summary>
+    public AuditLog? Audit { get; init; }
 }
 
 /// <summary>Limits of the API that flags set.</summary>

@@ -107,8 +107,8 @@ internal static class EtcdApiExtensions
         where TService : class
     {
         services.AddSingleton<TService>();
-        services.AddSingleton<IServiceMethodProvider<Metered<TService>>>(
-            provider => new MeteredMethods<TService>(provider.GetRequiredService<TService>(), bind, provider.GetRequiredService<GrpcMetrics>()));
+        services.AddSingleton<IServiceMethodProvider<Metered<TService>>>(provider => new MeteredMethods<TService>(
+            provider.GetRequiredService<TService>(), bind, provider.GetRequiredService<GrpcMetrics>(), provider.GetRequiredService<ApiContext>().Audit));
         services.ServeWithoutScope<Metered<TService>>();
     }
 

@@ -14,6 +14,7 @@ internal sealed class QueuedOutput
 {
     private readonly ILogOutput _output;
     private readonly Func<long, OutputLine> _describeGap;
+    private readonly Tally _droppedTotal;
     private readonly Thread _writer;
 
     // Guards the fields below. Never held during a write.
@@ -26,10 +27,12 @@ internal sealed class QueuedOutput
     /// <summary>Starts the writer thread.</summary>
     /// <param name="output">The output. The writer thread disposes of it, since closing a file can block too.</param>
     /// <param name="describeGap">Formats the line that reports a number of dropped lines.</param>
-    public QueuedOutput(ILogOutput output, Func<long, OutputLine> describeGap)
+    /// <param name="droppedTotal">The metric that counts them.</param>
+    public QueuedOutput(ILogOutput output, Func<long, OutputLine> describeGap, Tally droppedTotal)
     {
         _output = output;
         _describeGap = describeGap;
+        _droppedTotal = droppedTotal;
         _writer = new Thread(WriteAll) { Name = "etcd-logger", IsBackground = true };
         _writer.Start();
     }
@@ -47,7 +50,7 @@ internal sealed class QueuedOutput
             {
                 _queuedBytes -= oldest.Bytes.Length;
                 _dropped++;
-                LoggerMetrics.DroppedLines.Add();
+                _droppedTotal.Add();
             }
 
             _lines.Enqueue(line);
@@ -56,7 +59,8 @@ internal sealed class QueuedOutput
     }
 
     /// <summary>Accepts no more lines, and waits up to <paramref name="timeout"/> until the queued ones are written.</summary>
-    public void Complete(TimeSpan timeout)
+    /// <returns>False if it timed out.</returns>
+    public bool Complete(TimeSpan timeout)
     {
         lock (_gate)
         {
@@ -64,7 +68,7 @@ internal sealed class QueuedOutput
             Monitor.Pulse(_gate);
         }
 
-        _writer.Join(timeout);
+        return _writer.Join(timeout);
     }
 
     private void WriteAll()
@@ -79,7 +83,7 @@ internal sealed class QueuedOutput
             if (!TryWrite(line))
             {
                 unreported++;
-                LoggerMetrics.DroppedLines.Add();
+                _droppedTotal.Add();
             }
         }
 

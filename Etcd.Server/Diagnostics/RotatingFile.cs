@@ -15,6 +15,7 @@ internal sealed class RotatingFile : ILogOutput
     private readonly string _path;
     private readonly LogRotation _rotation;
     private readonly TimeProvider _clock;
+    private readonly bool _canRotate;
     private FileStream _file;
     private Task _tidying = Task.CompletedTask;
 
@@ -29,6 +30,8 @@ internal sealed class RotatingFile : ILogOutput
         _clock = clock;
         Directory.CreateDirectory(Folder);
         _file = LogOutput.OpenFile(_path);
+        // A pipe has no length, and renaming a link such as /dev/stdout would break it.
+        _canRotate = _file.CanSeek && _path is not ("/dev/stdout" or "/dev/stderr");
         Tidy();
     }
 
@@ -38,7 +41,7 @@ internal sealed class RotatingFile : ILogOutput
     public void Write(Microsoft.Extensions.Logging.LogLevel level, string caller, ReadOnlySpan<byte> line)
     {
         // An empty file accepts a line of any length: better an oversized file than a lost line.
-        if (_file.Length > 0 && _file.Length + line.Length > _rotation.BytesMax)
+        if (_canRotate && _file.Length > 0 && _file.Length + line.Length > _rotation.BytesMax)
             Rotate();
 
         _file.Write(line);

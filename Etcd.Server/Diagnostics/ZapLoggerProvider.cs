@@ -3,6 +3,7 @@ using System.Collections.Concurrent;
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
+using Etcd.Server.Primitives;
 using Microsoft.Extensions.Logging;
 
 namespace Etcd.Server.Diagnostics;
@@ -34,7 +35,7 @@ internal sealed class ZapLoggerProvider : ILoggerProvider
         _clock = clock;
         // Open all before starting a thread for any: opening may throw.
         ILogOutput[] opened = [.. outputs.Select(output => LogOutput.Open(output, rotation, clock))];
-        _outputs = [.. opened.Select(output => new QueuedOutput(output, DescribeGap))];
+        _outputs = [.. opened.Select(output => new QueuedOutput(output, DescribeGap, LoggerMetrics.DroppedLines))];
     }
 
     /// <inheritdoc/>

@@ -1,4 +1,5 @@
 using Etcd.Server.Api.Calls;
+using Etcd.Server.Diagnostics;
 using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Io;
 using Etcd.Server.Membership.Bootstrap;
@@ -78,7 +79,16 @@ internal sealed class MemberThreads : IMemberHost
         {
             Faults = options.Faults,
         };
-        return new EtcdMember(settings, host, bootstrap ?? ClusterBootstrap.New(options));
+        AuditOutput? audit = options.AuditLog.Length == 0 ? null : new(LogOutput.Open(options.AuditLog, options.AuditLogRotation, clock), clock, log);
+        try
+        {
+            return new EtcdMember(settings, host, bootstrap ?? ClusterBootstrap.New(options)) { AuditOutput = audit };
+        }
+        catch
+        {
+            audit?.Dispose();
+            throw;
+        }
     }
 
     /// <inheritdoc/>

@@ -152,6 +152,12 @@ internal static partial class Limits
     /// <summary>Bytes of lines queued for one of --log-outputs. Beyond: the oldest are dropped and counted. (etcd blocks.)</summary>
     public const int LoggerQueueBytesMax = 4 * 1024 * 1024;
 
+    /// <summary>Keys in the audit record of a refused call. The rest are counted, so that a few such calls cannot fill the queue.</summary>
+    public const int AuditRefusedKeysMax = 16;
+
+    /// <summary>Bytes of a key, or characters of a name, in an audit record. The rest is cut off.</summary>
+    public const int AuditFieldLengthMax = 1024;
+
     /// <summary>Lifetime of an unused simple token (--auth-token-ttl, etcd's default).</summary>
     public static readonly TimeSpan SimpleTokenLifetime = TimeSpan.FromSeconds(300);
 

@@ -51,9 +51,23 @@ internal sealed class CallerAuth(AuthStore store, IMemberStatus status, IReads r
             return default;
 
         HttpContext http = call.GetHttpContext();
-        return TokenOf(http.Request.Headers) is { } token
+        ValueTask<AuthInfo?> found = TokenOf(http.Request.Headers) is { } token
             ? FindAsync(token, call.CancellationToken)
             : new ValueTask<AuthInfo?>(options.ByCertificate ? NamedByCertificate(http) : null);
+        return options.IsAudited ? RememberAsync(found, http) : found;
+    }
+
+    /// <summary>The user as whom a call ran, even if its token has since been revoked; empty if there is none. Never waits.</summary>
+    public string NameOf(HttpContext http)
+    {
+        if (http.Features.Get<IdentifiedCaller>()?.Name is { } name)
+            return name;
+
+        // Authentication is off, or the call was refused before its user mattered.
+        if (TokenOf(http.Request.Headers) is { } token)
+            return IsEnabled && store.Tokens.TryFind(WithoutScheme(token), Current.Revision, out AuthInfo who) ? who.Username : "";
+
+        return options.ByCertificate ? NamedByCertificate(http)?.Username ?? "" : "";
     }
 
     /// <summary>Identifies the caller; <see cref="AuthInfo.Anonymous"/> if the call names no user.</summary>
@@ -68,7 +82,7 @@ internal sealed class CallerAuth(AuthStore store, IMemberStatus status, IReads r
     public ValueTask<AuthInfo?> FindAsync(string token, CancellationToken cancellation)
     {
         ArgumentNullException.ThrowIfNull(token);
-        token = token.StartsWith(Bearer, StringComparison.Ordinal) ? token[Bearer.Length..] : token;
+        token = WithoutScheme(token);
         // Read the applied index first: a token issued by an entry up to there must be found. And the revision before the token: see AuthStore.
         LogIndex applied = status.Applied;
         ulong revision = store.Current.Revision;
@@ -123,6 +137,18 @@ internal sealed class CallerAuth(AuthStore store, IMemberStatus status, IReads r
     public EtcdError? Recheck(AuthSnapshot before, AuthInfo who) =>
         ReferenceEquals(before, Current) && (who.Revision == 0 || who.Revision == before.Revision) ? null : EtcdErrors.AuthOldRevision;
 
+    private static async ValueTask<AuthInfo?> RememberAsync(ValueTask<AuthInfo?> found, HttpContext http)
+    {
+        // Before the wait, which may outlast the call: Kestrel reuses its context.
+        IdentifiedCaller caller = http.Features.Get<IdentifiedCaller>() ?? new();
+        http.Features.Set(caller);
+        AuthInfo? who = await found;
+        caller.Name = who?.Username;
+        return who;
+    }
+
+    private static string WithoutScheme(string token) => token.StartsWith(Bearer, StringComparison.Ordinal) ? token[Bearer.Length..] : token;
+
     private static string? TokenOf(IHeaderDictionary headers)
     {
         StringValues values = headers[TokenKey];
@@ -168,9 +194,15 @@ internal sealed class CallerAuth(AuthStore store, IMemberStatus status, IReads r
         AuthLog.InvalidToken(log, Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(token)))[..12]);
         return EtcdErrors.InvalidAuthToken.ToException();
     }
+
+    private sealed class IdentifiedCaller
+    {
+        public string? Name { get; set; }
+    }
 }
 
 /// <summary>Auth settings from flags.</summary>
 /// <param name="ByCertificate">Whether the common name of a client certificate names a user (--client-cert-auth).</param>
 /// <param name="PasswordCost">The cost of hashing a new password (--bcrypt-cost).</param>
-internal sealed record CallerAuthOptions(bool ByCertificate, int PasswordCost);
+/// <param name="IsAudited">Whether a call remembers its user for the audit log (--audit-log).</param>
+internal sealed record CallerAuthOptions(bool ByCertificate, int PasswordCost, bool IsAudited);

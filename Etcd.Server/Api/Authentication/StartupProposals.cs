@@ -1,4 +1,5 @@
 using Etcd.Protocol.Errors;
+using Etcd.Server.Api.Audit;
 using Etcd.Server.Auth;
 using Etcd.Server.Commands;
 using Etcd.Server.Node;
@@ -7,7 +8,7 @@ using Google.Protobuf;
 namespace Etcd.Server.Api.Authentication;
 
 /// <summary>Proposes the changes to users and roles that a member's own flags ask for.</summary>
-internal sealed class StartupProposals(IProposals proposals, TimeProvider clock)
+internal sealed class StartupProposals(IProposals proposals, AuditLog? audit, TimeProvider clock)
 {
     // A proposal that is forwarded to the leader may get lost.
     private static readonly TimeSpan ProposalTimeout = TimeSpan.FromSeconds(2);
@@ -23,6 +24,7 @@ internal sealed class StartupProposals(IProposals proposals, TimeProvider clock)
         try
         {
             await proposals.ProposeAsync(command).WaitAsync(ProposalTimeout, clock, stopping);
+            audit?.ChangedAtStartup(kind, request);
             return true;
         }
         catch (Exception e) when (e is EtcdErrorException or TimeoutException)

@@ -32,8 +32,9 @@ internal sealed class LocalKeys(ApiContext api)
 
         await api.Auth.RequireUserAsync(call);
         LeaseId made = api.Ids.NextLease();
-        byte[] grant = new LeaseGrantRequest { ID = made.Value, TTL = LeaseSeconds }.ToByteArray();
-        await api.ProposeAsync(RaftCommand.Create(RaftCommandKind.LeaseGrant, grant, api.Auth.UserRoom), call);
+        var grant = new LeaseGrantRequest { ID = made.Value, TTL = LeaseSeconds };
+        ApplyOutcome outcome = await api.ProposeAsync(RaftCommand.Create(RaftCommandKind.LeaseGrant, grant.ToByteArray(), api.Auth.UserRoom), call);
+        api.Audit?.WroteFor(call, grant, outcome);
         return made;
     }
 
@@ -47,6 +48,7 @@ internal sealed class LocalKeys(ApiContext api)
             throw error.ToException();
 
         ApplyOutcome outcome = await api.ProposeAsync(command, call);
+        api.Audit?.WroteFor(call, command, outcome);
         TxnResponse response = TxnResponse.Parser.ParseFrom(outcome.Body.Span);
         response.Header = ResponseHeader.Message(api.Status, outcome.Revision);
         return response;
@@ -64,6 +66,7 @@ internal sealed class LocalKeys(ApiContext api)
         ApplyOutcome outcome = await (call.CancellationToken.IsCancellationRequested
             ? api.ProposeCleanupAsync(command, call)
             : api.ProposeAsync(command, call));
+        api.Audit?.WroteFor(call, command, outcome);
         return ResponseHeader.Message(api.Status, outcome.Revision);
     }
 

@@ -1,4 +1,5 @@
 using Etcd.Protocol.Wire;
+using Etcd.Server.Api.Audit;
 using Etcd.Server.Api.Calls;
 using Etcd.Server.Api.Metrics;
 using Etcd.Server.Commands;
@@ -32,11 +33,12 @@ internal sealed class KvMethods(ApiContext api, KvService service) : IServiceMet
         context.AddUnaryMethod(
             new Method<RangeExchange, RangeExchange>(MethodType.Unary, Service, "Range", range, range),
             [],
-            WellFormed<RangeExchange, RangeExchange>(service.Range));
+            api.Audit.Unary(WellFormed<RangeExchange, RangeExchange>(service.Range)));
         context.AddServerStreamingMethod(
             rangeStream,
             [],
-            (_, request, chunks, call) => CallErrors.TranslateAsync(_streamer.Stream(request, chunks, call), call));
+            api.Audit.ServerStream<KvService, RangeExchange, RangeChunk>(
+                (_, request, chunks, call) => CallErrors.TranslateAsync(_streamer.Stream(request, chunks, call), call)));
         AddCommand(context, "Put", RaftCommandKind.Put, outcome, service.Put);
         AddCommand(context, "DeleteRange", RaftCommandKind.DeleteRange, outcome, service.DeleteRange);
         AddCommand(context, "Txn", RaftCommandKind.Txn, outcome, service.Txn);
@@ -49,7 +51,7 @@ internal sealed class KvMethods(ApiContext api, KvService service) : IServiceMet
         RaftCommandKind kind,
         Marshaller<ApplyOutcome> outcome,
         UnaryServerMethod<RaftCommand, ApplyOutcome> serve) =>
-        context.AddUnaryMethod(Command(name, kind, outcome), [], WellFormed(serve));
+        context.AddUnaryMethod(Command(name, kind, outcome), [], api.Audit.Unary(WellFormed(serve)));
 
     /// <summary>
     /// The services parse requests while they check them, before their first await. Malformed bytes end the call with the same

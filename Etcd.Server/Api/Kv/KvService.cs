@@ -105,7 +105,8 @@ internal sealed class KvService(ApiContext api)
         return physical ? WhenFinishedAsync(compacted, revision, context.CancellationToken) : compacted;
     }
 
-    private static (long Revision, bool Physical) ReadCompaction(ReadOnlySpan<byte> message)
+    /// <summary>Parses an etcdserverpb.CompactionRequest.</summary>
+    public static (long Revision, bool Physical) ReadCompaction(ReadOnlySpan<byte> message)
     {
         long revision = 0;
         bool physical = false;

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Buffers.Binary;
 using Etcd.Protocol.Oncepb;
 using Etcd.Protocol.Wire;
+using Etcd.Server.Api.Audit;
 using Etcd.Server.Api.Metrics;
 using Etcd.Server.Commands;
 using Etcd.Server.Primitives;
@@ -68,7 +69,7 @@ internal sealed class RetryableWriteMethods(ApiContext api, RetryableWrites serv
         context.AddUnaryMethod(
             new Method<RaftCommand, ApplyOutcome>(MethodType.Unary, Service, name, requests, responses),
             [counted],
-            (_, command, call) => service.WriteAsync(command, call));
+            api.Audit.Unary<RetryableWrites, RaftCommand, ApplyOutcome>((_, command, call) => service.WriteAsync(command, call)));
     }
 
     private RaftCommand Read(RaftCommandKind kind, DeserializationContext payload)

@@ -1,3 +1,4 @@
+using Etcd.Server.Api.Audit;
 using Etcd.Server.Api.Calls;
 using Google.Protobuf;
 using Grpc.AspNetCore.Server.Model;
@@ -18,42 +19,48 @@ internal sealed class Metered<TService>
 /// <param name="service">The object for all calls.</param>
 /// <param name="bind">The generated method that lists the service's calls.</param>
 /// <param name="metrics">Where messages are counted.</param>
-internal sealed class MeteredMethods<TService>(TService service, Action<ServiceBinderBase, TService> bind, GrpcMetrics metrics)
+/// <param name="audit">Records the calls; null for none.</param>
+internal sealed class MeteredMethods<TService>(TService service, Action<ServiceBinderBase, TService> bind, GrpcMetrics metrics, AuditLog? audit)
     : IServiceMethodProvider<Metered<TService>>
     where TService : class
 {
     /// <inheritdoc/>
-    public void OnServiceMethodDiscovery(ServiceMethodProviderContext<Metered<TService>> context) => bind(new Binder(context, metrics), service);
+    public void OnServiceMethodDiscovery(ServiceMethodProviderContext<Metered<TService>> context) =>
+        bind(new Binder(context, metrics, audit), service);
 
     /// <summary>
     /// To gRPC, all messages are of the type <see cref="object"/>. It makes dozens of generic types for each pair of request and response, which would
     /// take a third of a native member's start.
     /// </summary>
-    private sealed class Binder(ServiceMethodProviderContext<Metered<TService>> context, GrpcMetrics metrics) : ServiceBinderBase
+    private sealed class Binder(ServiceMethodProviderContext<Metered<TService>> context, GrpcMetrics metrics, AuditLog? audit) : ServiceBinderBase
     {
         public override void AddMethod<TRequest, TResponse>(
             Method<TRequest, TResponse> method, UnaryServerMethod<TRequest, TResponse>? handler) => context.AddUnaryMethod(
             Counted(method, method.RequestMarshaller.ContextualDeserializer),
             [],
-            (_, request, call) => CallErrors.TranslateAsync(UntypedAsync(handler!((TRequest)request, call), ResultOf<TResponse>)));
+            audit.Unary<Metered<TService>, object, object>(
+                (_, request, call) => CallErrors.TranslateAsync(UntypedAsync(handler!((TRequest)request, call), ResultOf<TResponse>))));
 
         public override void AddMethod<TRequest, TResponse>(
             Method<TRequest, TResponse> method, ClientStreamingServerMethod<TRequest, TResponse>? handler) => context.AddClientStreamingMethod(
             Counted(method, method.RequestMarshaller.ContextualDeserializer),
             [],
-            (_, requests, call) => UntypedAsync(handler!(new Requests<TRequest>(requests), call), ResultOf<TResponse>));
+            audit.ClientStream<Metered<TService>>(
+                (_, requests, call) => UntypedAsync(handler!(new Requests<TRequest>(requests), call), ResultOf<TResponse>)));
 
         public override void AddMethod<TRequest, TResponse>(
             Method<TRequest, TResponse> method, ServerStreamingServerMethod<TRequest, TResponse>? handler) => context.AddServerStreamingMethod(
             Counted(method, method.RequestMarshaller.ContextualDeserializer),
             [],
-            (_, request, responses, call) => CallErrors.TranslateAsync(handler!((TRequest)request, responses, call), call));
+            audit.ServerStream<Metered<TService>, object, object>(
+                (_, request, responses, call) => CallErrors.TranslateAsync(handler!((TRequest)request, responses, call), call)));
 
         public override void AddMethod<TRequest, TResponse>(
             Method<TRequest, TResponse> method, DuplexStreamingServerMethod<TRequest, TResponse>? handler) => context.AddDuplexStreamingMethod(
             Counted(method, method.RequestMarshaller.ContextualDeserializer),
             [],
-            (_, requests, responses, call) => CallErrors.TranslateAsync(handler!(new Requests<TRequest>(requests), responses, call), call));
+            audit.Duplex<Metered<TService>>(
+                (_, requests, responses, call) => CallErrors.TranslateAsync(handler!(new Requests<TRequest>(requests), responses, call), call)));
 
         private static object ResultOf<TResponse>(Task answered)
             where TResponse : class => ((Task<TResponse>)answered).Result;

@@ -27,6 +27,10 @@ internal static class ProcessMetrics
             "etcd_server_logger_dropped_lines_total",
             "The total number of log lines dropped because an output was blocked or failing.",
             LoggerMetrics.DroppedLines.Value);
+        text.Counter(
+            "etcd_server_audit_dropped_records_total",
+            "The total number of audit records dropped because the output was blocked or failing.",
+            LoggerMetrics.DroppedAuditRecords.Value);
         if (Directory.Exists(Descriptors))
             WriteDescriptors(text);
 

@@ -81,6 +81,7 @@ internal sealed class WatchService(ApiContext api)
 
             if (api.Auth.IsEnabled && await WatchPermission.RefuseAsync(api.Auth, requests.Current, context, cancellation) is { } refusal)
             {
+                api.Audit?.CallFailed(context, requests.Current.CreateRequest, refusal.ToException());
                 stream.Refuse(refusal.StatusText);
             }
             else

@@ -54,7 +54,7 @@ internal static class AuthSettings
             cost = PasswordHash.CostDefault;
         }
 
-        return new CallerAuthOptions(options.ClientCertAuth, cost);
+        return new CallerAuthOptions(options.ClientCertAuth, cost, IsAudited: options.AuditLog.Length > 0);
     }
 
     private static (string Kind, Dictionary<string, string> Options) Read(string text)

@@ -115,6 +115,7 @@ internal static class EffectiveSettings
     [
         new("log-outputs", o.LogOutputs),
         new("enable-log-rotation", o.EnableLogRotation),
+        new("audit-log", o.AuditLog),
         new("metrics", o.Metrics == MetricsDetail.Extensive ? "extensive" : "basic"),
         new("distributed-tracing-address", o.DistributedTracing.IsEnabled ? o.DistributedTracing.Address : ""),
     ];

@@ -361,6 +361,12 @@ internal sealed record ServerOptions
     /// <summary>The maximum size of a log file, and which old files to keep (--log-rotation-config-json).</summary>
     public LogRotation LogRotation { get; init; } = new();
 
+    /// <summary>Where audit records go (--audit-log); empty for nowhere.</summary>
+    public string AuditLog { get; init; } = "";
+
+    /// <summary>Rotation of that file (--audit-log-rotation-config-json). Bounded by default, because it may share the data's disk.</summary>
+    public LogRotation AuditLogRotation { get; init; } = new() { FilesMax = 10 };
+
     /// <summary>
     /// The export of traces by etcd's flags (--enable-distributed-tracing and others), which override OpenTelemetry's environment variables.
     /// </summary>

@@ -40,6 +40,7 @@ public sealed partial class HealthAndMetricsComparisonTests
         "etcd_server_fast_elections_total",
         // It neither steps aside nor drops log lines.
         "etcd_server_unavailable", "etcd_server_leader_handovers_total", "etcd_server_logger_dropped_lines_total",
+        "etcd_server_audit_dropped_records_total",
     ];
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;

@@ -53,7 +53,8 @@ public sealed class QueuedOutputTests
 
     private static OutputLine Line(string text) => new(LogLevel.Warning, "test", Encoding.UTF8.GetBytes(text));
 
-    private QueuedOutput Start(Action<string> beforeWrite) => new(new Output(beforeWrite + _written.Add), count => Line($"{count} dropped"));
+    private QueuedOutput Start(Action<string> beforeWrite) =>
+        new(new Output(beforeWrite + _written.Add), count => Line($"{count} dropped"), LoggerMetrics.DroppedLines);
 
     private sealed class Output(Action<string> write) : ILogOutput
     {

@@ -1,0 +1,90 @@
+using System.Buffers;
+using System.Net;
+using System.Text.Json;
+using Etcd.Protocol.Errors;
+using Etcd.Protocol.Etcdserverpb;
+using Etcd.Server.Api.Authentication;
+using Etcd.Server.Commands;
+using Etcd.Server.Node;
+using Grpc.Core;
+using Microsoft.AspNetCore.Http;
+
+namespace Etcd.Server.Api.Audit;
+
+/// <summary>Records the writes, administration and denied calls that this member serves, in the format of docs/audit.md. Thread-safe.</summary>
+internal sealed class AuditLog(IAuditOutput output, CallerAuth auth, IMemberStatus member, TimeProvider clock)
+{
+    public void CallSucceeded(ServerCallContext call, object? request, object? response)
+    {
+        if (!AuditPolicy.IsRead(call.Method, request) && !AuditPolicy.RecordsOwnWrites(call.Method))
+            Write(RecordOf(call, request) with { Response = response });
+    }
+
+    public void CallFailed(ServerCallContext call, object? request, Exception failure)
+    {
+        AuditRecord record = RecordOf(call, request) with
+        {
+            Error = failure switch
+            {
+                RpcException rpc => rpc.Status.Detail,
+                OperationCanceledException => "context canceled",
+                // Other messages might quote a value.
+                _ => failure.GetType().Name,
+            },
+        };
+        bool isDenied = IsDenial(record.Error, record.User);
+        if (isDenied || !AuditPolicy.IsRead(call.Method, request))
+            Write(record with { IsDenied = isDenied });
+    }
+
+    /// <summary>Records a write that the lock or election service made on behalf of a caller.</summary>
+    public void WroteFor(ServerCallContext call, object request, ApplyOutcome outcome) => Write(RecordOf(call, request) with { Response = outcome });
+
+    /// <summary>Records a change to users or roles that the member's flags asked for. It has no user and no address.</summary>
+    public void ChangedAtStartup(RaftCommandKind kind, object request)
+    {
+        string operation = kind == RaftCommandKind.AuthEnable ? kind.ToString() : kind.ToString()["Auth".Length..];
+        Write(new AuditRecord(User: "", Address: "", operation, request));
+    }
+
+    private static string AddressOf(ConnectionInfo connection) => connection.RemoteIpAddress is { } ip
+        ? new IPEndPoint(ip.IsIPv4MappedToIPv6 ? ip.MapToIPv4() : ip, connection.RemotePort).ToString()
+        : "unix";
+
+    private AuditRecord RecordOf(ServerCallContext call, object? request)
+    {
+        HttpContext http = call.GetHttpContext();
+        string user = request switch
+        {
+            // An unknown name may be a password that was typed into the wrong field.
+            AuthenticateRequest login => auth.Current.Users.ContainsKey(login.Name) ? login.Name : "",
+            _ => auth.NameOf(http),
+        };
+        return new AuditRecord(user, AddressOf(http.Connection), AuditPolicy.MethodOf(call.Method).ToString(), request);
+    }
+
+    // By text, because the lock and election services replace the status code.
+    private bool IsDenial(string text, string user) => EtcdErrors.TryFromText(text, out EtcdError? error) && error.Id switch
+    {
+        EtcdErrorId.PermissionDenied or EtcdErrorId.InvalidAuthToken or EtcdErrorId.AuthOldRevision => true,
+        EtcdErrorId.AuthFailed or EtcdErrorId.NoPasswordUser => true,
+        // These refer either to the caller or to the user in an administrator's request.
+        EtcdErrorId.UserEmpty or EtcdErrorId.UserNotFound => auth.IsEnabled && !auth.Current.Users.ContainsKey(user),
+        _ => false,
+    };
+
+    private void Write(in AuditRecord record)
+    {
+        var line = new ArrayBufferWriter<byte>(1024);
+        using (var json = new Utf8JsonWriter(line))
+        {
+            json.WriteStartObject();
+            json.WriteString("time", clock.GetUtcNow().UtcDateTime);
+            json.WriteString("member", member.MemberId.ToString());
+            record.WriteFields(json);
+            json.WriteEndObject();
+        }
+
+        output.Add([.. line.WrittenSpan, (byte)'\n']);
+    }
+}
