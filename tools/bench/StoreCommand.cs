@@ -2,6 +2,7 @@ using System.CommandLine;
 using Etcd.Bench.Compare;
 using Etcd.Bench.Options;
 using Etcd.Bench.Store;
+using Etcd.Bench.Store.Large;
 
 namespace Etcd.Bench;
 
@@ -17,6 +18,10 @@ internal static class StoreCommand
     private static readonly Option<double> Seconds = Values.Number("--seconds", "the least time of each phase under load", 8, 1);
     private static readonly Option<int> Passes = Values.Whole("--passes", "passes of the phases under load, of which the report has the medians", 5);
     private static readonly Option<int> Clients = Values.Whole("--clients", "clients of the loads", 256);
+    private static readonly Option<double> Gigabytes =
+        Values.Number("--gigabytes", "measure maintenance of a Kubernetes-shaped store of this size instead", null, 0.001);
+    private static readonly Option<int> Members = ServerOptions.Members(1, 1, 3);
+    private static readonly Option<string[]> Steps = Values.Names("--steps", "what to measure with --gigabytes", LargeRun.StepNames);
     private static readonly Option<string> Markdown = CommandOptions.Markdown("by default tools/bench/RESULTS-store.md if nothing is narrowed");
 
     public static Command Create()
@@ -26,9 +31,16 @@ internal static class StoreCommand
             "What a store of many keys costs: restart, memory, folder after overwriting and compacting, all keys read and counted; and what a "
             + "compaction with its rewriting and a Defragment cost those who put meanwhile, at half of the most puts that the server can.")
         {
-            Part, Keys, Revisions, Seconds, Passes, Clients, Markdown,
+            Part, Keys, Revisions, Seconds, Passes, Clients, Gigabytes, Members, Steps, Markdown,
         };
         command.AddSides();
+        command.Validators.Add(result =>
+        {
+            bool large = result.GetResult(Gigabytes) is { Implicit: false };
+            Option[] unused = large ? [Part, Keys, Revisions, Passes, Clients] : [Members, Steps];
+            foreach (Option option in unused.Where(option => result.GetResult(option) is { Implicit: false }))
+                result.AddError($"{option.Name} {(large ? "excludes" : "requires")} --gigabytes");
+        });
         command.SetAction((typed, stop) => Task.FromResult(Run(Read(typed), stop)));
         return command;
     }
@@ -54,8 +66,9 @@ internal static class StoreCommand
     internal static StoreOptions Read(ParseResult typed)
     {
         bool whole = !typed.HasAny(
-            Keys, Revisions, Part, Seconds, Passes, ServerOptions.EtcdOnly, ServerOptions.OursOnly, ServerOptions.Server);
+            Keys, Revisions, Part, Seconds, Passes, Steps, ServerOptions.EtcdOnly, ServerOptions.OursOnly, ServerOptions.Server);
         StorePart part = typed.GetValue(Part);
+        bool large = typed.HasAny(Gigabytes);
         return new StoreOptions
         {
             Keys = typed.GetValue(Keys),
@@ -63,8 +76,9 @@ internal static class StoreCommand
             Revisions = typed.GetValue(Revisions),
             Phase = TimeSpan.FromSeconds(typed.GetValue(Seconds)),
             Passes = typed.GetValue(Passes),
-            AtRest = part != StorePart.Load,
-            UnderLoad = part != StorePart.Rest,
+            AtRest = !large && part != StorePart.Load,
+            UnderLoad = !large && part != StorePart.Rest,
+            Large = large ? new LargeOptions(typed.GetValue(Gigabytes), typed.GetValue(Members), typed.GetValue(Steps)!) : null,
             RunEtcd = !typed.GetValue(ServerOptions.OursOnly),
             RunOurs = !typed.GetValue(ServerOptions.EtcdOnly),
             ServerPath = typed.GetValue(ServerOptions.Server)?.FullName,
@@ -90,6 +104,12 @@ internal static class StoreCommand
             var run = new LoadedRun(server, options.Clients, options.Revisions, options.Phase, options.Passes);
             report.UnderLoad.Add((side.Name, Guarded(server, () => run.Run(cancellationToken))));
         }
+
+        if (options.Large is { } large)
+        {
+            using var server = RunningServer.StartHealthy(side, large.Members, folder, side.Name, cancellationToken, flags: [LargeRun.Quota]);
+            report.Large.AddRange(new LargeRun(server, large, options.Phase, cancellationToken).RunAsync().GetAwaiter().GetResult());
+        }
     }
 
     private static T Guarded<T>(RunningServer server, Func<T> measure)
@@ -111,6 +131,12 @@ internal static class StoreCommand
 
         if (options.UnderLoad)
             ResultsFile.Write(markdown, "store-under-load", report.RenderUnderLoad(), StoreReport.Title);
+
+        if (options.Large is { } large)
+        {
+            string section = FormattableString.Invariant($"store-{large.Gigabytes}-gb-on-{large.Members}");
+            ResultsFile.Write(markdown, section, report.RenderLarge(large), StoreReport.Title);
+        }
 
         Console.WriteLine($"Written: {markdown}");
     }

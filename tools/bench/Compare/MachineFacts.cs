@@ -21,7 +21,9 @@ internal sealed record MachineFacts(
         RuntimeInformation.FrameworkDescription,
         string.Create(CultureInfo.InvariantCulture,
             $"{WorkFolder.Format(workFolder)}, median of {SyncSamples} writes of 4 KiB with fsync: {SyncMilliseconds(workFolder):0.00} ms"),
-        File.ReadAllText("/proc/loadavg").Split(' ')[0]);
+        LoadAverage());
+
+    public static string LoadAverage() => File.ReadAllText("/proc/loadavg").Split(' ')[0];
 
     private static string? Field(string file, string name) => File.ReadLines(file)
         .FirstOrDefault(line => line.StartsWith(name, StringComparison.Ordinal))?.Split(':', 2)[1].Trim();

@@ -90,11 +90,12 @@ internal sealed partial class ServerMember : IDisposable
     }
 
     /// <summary>Starts the process again with its data, once it has ended.</summary>
-    public void Restart()
+    /// <param name="flags">Additional flags, for this start only.</param>
+    public void Restart(params string[] flags)
     {
         _process.WaitForExit();
         _process.Dispose();
-        _process = Launch();
+        _process = Launch(flags);
     }
 
     /// <summary>Keeps the process from running until <see cref="Resume"/>.</summary>
@@ -127,7 +128,7 @@ internal sealed partial class ServerMember : IDisposable
             _ = Kill(_process.Id, signal);
     }
 
-    private Process Launch() => _host.Start(_executable, _flags, _log);
+    private Process Launch(params string[] flags) => _host.Start(_executable, [.. _flags, .. flags], _log);
 
     [LibraryImport("libc", EntryPoint = "kill", SetLastError = true)]
     private static partial int Kill(int processId, int signal);

@@ -31,6 +31,9 @@ internal static class ProcessFacts
     /// <summary>The part of the resident set that is mapped from files, and shared with other processes that map them.</summary>
     public static long ResidentFileBytes(int processId) => StatusBytes(processId, "RssFile:");
 
+    /// <summary>The part of the resident set that no file backs, so the kernel cannot reclaim it.</summary>
+    public static long PrivateBytes(int processId) => StatusBytes(processId, "RssAnon:");
+
     /// <summary>The most that it has had at once so far.</summary>
     public static long MostResidentBytes(int processId) => StatusBytes(processId, "VmHWM:");
 

@@ -1,3 +1,5 @@
+using Etcd.Bench.Store.Large;
+
 namespace Etcd.Bench.Store;
 
 /// <summary>Options for the command <c>store</c>.</summary>
@@ -14,6 +16,9 @@ internal sealed record StoreOptions
 
     /// <summary>Whether to measure the part under load.</summary>
     public required bool UnderLoad { get; init; }
+
+    /// <summary>The large store to measure instead of the other parts; null for none.</summary>
+    public LargeOptions? Large { get; init; }
 
     /// <summary>The number of revisions that the compaction under load drops.</summary>
     public required int Revisions { get; init; }

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using Etcd.Bench.Compare;
+using Etcd.Bench.Store.Large;
 
 namespace Etcd.Bench.Store;
 
@@ -16,6 +17,9 @@ internal sealed class StoreReport(StoreOptions options, MachineFacts machine)
     /// <summary>The results under load, by side.</summary>
     public List<(string Side, LoadedFigures Figures)> UnderLoad { get; } = [];
 
+    /// <summary>The steps of all sides with a large store.</summary>
+    public List<StepFigures> Large { get; } = [];
+
     public string Tables()
     {
         var text = new StringBuilder();
@@ -24,6 +28,9 @@ internal sealed class StoreReport(StoreOptions options, MachineFacts machine)
 
         if (UnderLoad.Count > 0)
             text.AppendLine(LoadedFigures.Table(UnderLoad));
+
+        if (Large.Count > 0)
+            text.AppendLine(LargeTable());
 
         return text.ToString();
     }
@@ -53,6 +60,18 @@ internal sealed class StoreReport(StoreOptions options, MachineFacts machine)
             {LoadedFigures.Table(UnderLoad)}
             """);
     }
+
+    /// <summary>Renders the section for a large store.</summary>
+    public string RenderLarge(LargeOptions large) =>
+        Head(FormattableString.Invariant($"{large.Gigabytes} GB on {(large.Members == 1 ? "one member" : $"{large.Members} members")}")) + $"""
+        - Kubernetes-shaped keys, values of 2 to 20 KB, half of them history. The leader receives {BackgroundPuts.PerSecond} puts/s.
+        - Restart and replacement end with the member's first linearizable read. Memory is that of the largest member.
+
+        {LargeTable()}
+        """;
+
+    private string LargeTable() =>
+        string.Join('\n', [StepFigures.Header, .. Large.GroupBy(step => step.Step).SelectMany(sides => sides).Select(step => step.Row())]);
 
     private string Head(string title) => string.Create(
         CultureInfo.InvariantCulture,
