@@ -210,7 +210,7 @@ internal sealed partial class RaftNode
                 break;
         }
 
-        if (from.Match >= _log.Applied)
+        if (from.Match >= _log.Applied && from.InstallTimeouts == 0)
             from.EndCatchUp();
 
         if (!AdvanceCommit() && from.CanRaiseCommit(_log.Committed))
@@ -251,6 +251,7 @@ internal sealed partial class RaftNode
     private void OnHeartbeatAnswer(Progress from, ReadOnlySpan<byte> mark)
     {
         from.RecentActive = true;
+        from.IdleTimeouts = 0;
         // Reads cause thousands of heartbeats a second. An append for each would flood a follower that is only slow.
         if (!from.WasRetried)
         {

@@ -8,8 +8,13 @@ namespace Etcd.Server.Raft;
 /// </content>
 internal sealed partial class RaftNode
 {
-    // A follower that acknowledges nothing for so many election timeouts after its snapshot is not worth the memory.
+    // A follower that is silent for so many election timeouts after its snapshot is not worth the memory. Heartbeat responses count:
+    // installing a large snapshot takes minutes, and the follower stops accepting entries once too many are unapplied.
     private const int CatchUpIdleTimeoutsMax = 60;
+
+    // A follower's log may catch up during the install and then stall. No message tells when the install ends, so assume this multiple of
+    // the transfer time. An overestimate costs nothing while the follower keeps up.
+    private const int InstallTimeFactor = 20;
 
     // Dropping visits each entry, and heartbeats wait meanwhile. Ticks drop the rest of a long backlog.
     private const ulong TrimEntriesMax = 64 * 1024;
@@ -34,12 +39,19 @@ internal sealed partial class RaftNode
     {
         for (int i = 0; i < _members.Count; i++)
         {
+            if (_members[i] is not { CatchesUpAfter: not null } member)
+                continue;
+
             // The transport ends a snapshot transfer that makes no progress.
-            if (_members[i] is { CatchesUpAfter: not null, State: not ProgressState.Snapshot } member
-                && ++member.IdleTimeouts > CatchUpIdleTimeoutsMax)
+            if (member.State == ProgressState.Snapshot)
             {
-                member.EndCatchUp();
+                member.InstallTimeouts = InstallTimeFactor * member.TransferTimeouts++;
+                continue;
             }
+
+            member.InstallTimeouts = Math.Max(0, member.InstallTimeouts - 1);
+            if (++member.IdleTimeouts > CatchUpIdleTimeoutsMax)
+                member.EndCatchUp();
         }
     }
 }

@@ -57,6 +57,36 @@ public sealed class RetentionTests
         Assert.Equal(Newest, Retained);
     }
 
+    [Fact]
+    public void Entries_stay_for_a_follower_that_only_answers_heartbeats_during_a_long_install()
+    {
+        _group.Step(3, Assert.Single(_group.Sent, _group.Drop));
+        _group.Drop = m => m.To == Group.Id(3) && m.Type != MessageType.Heartbeat;
+        _group.Settle();
+
+        _group.Tick(1, 1000);
+
+        Assert.Single(_group.Sent, m => m.Type == MessageType.Snap);
+        Assert.Equal(20UL, Retained);
+    }
+
+    [Theory]
+    [InlineData(100, 30)]
+    [InlineData(1200, Newest)]
+    public void After_a_long_transfer_a_follower_may_catch_up_and_stall_again_for_a_while(int ticksLater, ulong retained)
+    {
+        _group.Tick(1, 50);
+        _group.Step(3, Assert.Single(_group.Sent, _group.Drop));
+        _group.Tick(1, ticksLater);
+        Write(1);
+        Assert.Equal(_group[1].LastIndex, _group[3].LastIndex);
+
+        _group.Drop = m => m.To == Group.Id(3) && m.Type != MessageType.Heartbeat;
+        Write(30);
+
+        Assert.Equal(retained, Retained);
+    }
+
     private void Write(int entries)
     {
         for (int i = 0; i < entries; i++)

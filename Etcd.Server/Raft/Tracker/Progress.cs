@@ -33,8 +33,14 @@ internal sealed class Progress(MemberId id, bool isLearner, Inflights inflights)
     /// <summary>From the start of a snapshot until the member has caught up: the index after which it needs the log. Else null.</summary>
     public LogIndex? CatchesUpAfter { get; private set; }
 
-    /// <summary>Election timeouts in which <see cref="CatchesUpAfter"/> has not advanced.</summary>
+    /// <summary>Election timeouts in which <see cref="CatchesUpAfter"/> has not advanced and no heartbeat was answered.</summary>
     public int IdleTimeouts { get; set; }
+
+    /// <summary>Election timeouts that have ended during the transfer of the last snapshot.</summary>
+    public int TransferTimeouts { get; set; }
+
+    /// <summary>Election timeouts for which the member may still be installing that snapshot.</summary>
+    public int InstallTimeouts { get; set; }
 
     /// <summary>
     /// Whether a large probe is unanswered. On a slow link it takes many heartbeat intervals, so its retries must not repeat the entries.
@@ -104,7 +110,7 @@ internal sealed class Progress(MemberId id, bool isLearner, Inflights inflights)
         PendingSnapshot = index;
         Next = index.Next;
         SentCommit = index;
-        (CatchesUpAfter, IdleTimeouts) = (index, 0);
+        (CatchesUpAfter, IdleTimeouts, TransferTimeouts, InstallTimeouts) = (index, 0, 0, 0);
     }
 
     /// <summary>The log is no longer retained for this member.</summary>
