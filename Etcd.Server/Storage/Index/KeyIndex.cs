@@ -21,6 +21,9 @@ internal sealed class KeyIndex
 
     public EpochGate Epochs { get; } = new();
 
+    /// <summary>Any thread.</summary>
+    public RemainingCounts RemainingCounts { get; } = new();
+
     public KeyTree Tree { get; }
 
     public KeyVersions Versions { get; }

@@ -129,6 +129,8 @@ internal static class RangeExecutor
             walker = reader.From(range.Start);
 
         long count = 0;
+        uint firstKey = 0;
+        uint lastKey = 0;
         for (; walker.IsValid; walker.Next())
         {
             if (limit > 0 && found >= limit)
@@ -140,7 +142,10 @@ internal static class RangeExecutor
             if ((isCurrent && !walker.IsLive) || !index.Versions.TryFind(walker.Key, atMain, out KeyVersion version) || version.IsTombstone)
                 continue;
 
-            count++;
+            lastKey = walker.Key;
+            if (count++ == 0)
+                firstKey = lastKey;
+
             if (!Passes(query, version))
                 continue;
 
@@ -149,10 +154,13 @@ internal static class RangeExecutor
                 (result.Pinned ??= new PinnedRecords(state.Segments)).Take(result.Items);
         }
 
-        if (isCurrent)
-            result.Count = total;
-        else
-            result.Count = withCount ? count + CountOlder(index, walker, range, atMain) : count;
+        result.Count = isCurrent ? total : count;
+        if (isCurrent || !withCount || limit == 0 || found < limit)
+            return;
+
+        // The last key is the one beyond the query's limit, so the next page begins with it.
+        result.Count = index.RemainingCounts.Find(atMain, firstKey, range.End) ?? (count + CountOlder(index, walker, range, atMain));
+        index.RemainingCounts.Add(atMain, lastKey, range.End, result.Count - count + 1);
     }
 
     // If records are pinned during the search, the found keys need not be visited again.
