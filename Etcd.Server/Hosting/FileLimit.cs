@@ -24,23 +24,28 @@ internal static class FileLimit
     public static int? Current => ProcessMetrics.DescriptorsMax() is { } files and < int.MaxValue ? (int)files : null;
 
     /// <summary>How many connections clients may open; null for no limit.</summary>
-    public static int? ConnectionsMax(ServerOptions options) => Current is { } files ? Math.Max(files - Reserved(options), ConnectionsMin) : null;
+    public static int? ConnectionsMax(ServerOptions options) => Current is { } files ? ConnectionsMax(options, files) : null;
+
+    /// <summary>The same for a given limit. A quota above the advised maximum takes at most half of the clients' share.</summary>
+    public static int ConnectionsMax(ServerOptions options, int files) =>
+        (int)Math.Max(Math.Max(files - FilesFor(QuotaOf(options)), (files - Required(options)) / 2), ConnectionsMin);
 
     /// <summary>Refuses to start if no files are left for clients, as etcd does.</summary>
     /// <param name="options">The flags; the quota bounds the number of store files.</param>
     /// <exception cref="IOException">The limit is too low.</exception>
     public static void EnsureEnough(ServerOptions options)
     {
-        int least = Reserved(options) + ConnectionsMin;
+        int least = Required(options) + ConnectionsMin;
         if (Current is { } files && files < least)
             throw new IOException($"file descriptor limit of etcd process is too low; please set higher: it is {files}, but must be at least {least} (ulimit -n)");
     }
 
-    // While another member's store replaces this one, both exist. A quota above the advised maximum says little about the real size.
-    private static int Reserved(ServerOptions options)
-    {
-        long quota = options.QuotaBackendBytes < 0 ? Limits.QuotaBytesAdvisedMax : Math.Min(options.QuotaBackendBytes, Limits.QuotaBytesAdvisedMax);
-        long more = Math.Max(quota - Limits.QuotaBytesDefault, 0) / StoreFormat.FileBytes * 2;
-        return OfRuntime + OfMember + (int)more;
-    }
+    // A quota above the advised maximum says little about the real size, so it does not prevent a start.
+    private static int Required(ServerOptions options) => (int)FilesFor(Math.Min(QuotaOf(options), Limits.QuotaBytesAdvisedMax));
+
+    private static long QuotaOf(ServerOptions options) => options.QuotaBackendBytes < 0 ? long.MaxValue : options.QuotaBackendBytes;
+
+    // While another member's store replaces this one, both exist.
+    private static long FilesFor(long storeBytes) =>
+        OfRuntime + OfMember + (Math.Max(storeBytes - Limits.QuotaBytesDefault, 0) / StoreFormat.FileBytes * 2);
 }
