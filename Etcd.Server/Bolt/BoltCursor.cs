@@ -9,6 +9,9 @@ internal abstract class BoltCursor
     /// <summary>The value; valid until the next <see cref="MoveNext"/>.</summary>
     public abstract ReadOnlySpan<byte> Value { get; }
 
+    /// <summary>The length of <see cref="Value"/>, which a cursor may know without reading it.</summary>
+    public virtual int ValueLength => Value.Length;
+
     /// <summary>Moves to the next key, at first to the first one. False at the end.</summary>
     public abstract bool MoveNext();
 }

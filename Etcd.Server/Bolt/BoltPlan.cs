@@ -11,6 +11,10 @@ namespace Etcd.Server.Bolt;
 /// </summary>
 internal sealed class BoltPlan
 {
+    // A leaf for each large value would waste half a page per value. bbolt does not split a node of up to four elements either.
+    private const int OverflowElementsMax = 4;
+    private const int OverflowBytesMax = 128 * 1024;
+
     private readonly List<List<Node>> _levels = [];
 
     private BoltPlan(List<Node> leaves, ulong firstPage)
@@ -60,8 +64,8 @@ internal sealed class BoltPlan
         {
             int key = content.Key.Length;
             Invariant.Check(key is > 0 and <= BoltFormat.KeyBytesMax, "a key of a bbolt database has 1 to 32768 bytes");
-            long size = BoltFormat.LeafElementBytes + key + (long)content.Value.Length;
-            if (count > 0 && bytes + size > BoltFormat.PageBytes)
+            long size = BoltFormat.LeafElementBytes + key + (long)content.ValueLength;
+            if (count > 0 && bytes + size > (count < OverflowElementsMax ? OverflowBytesMax : BoltFormat.PageBytes))
             {
                 leaves.Add(new Node(count, bytes, firstKey));
                 count = 0;

@@ -6,8 +6,8 @@ using Etcd.Server.Primitives;
 namespace Etcd.Server.Bolt;
 
 /// <summary>
-/// Writes a whole bbolt database from front to back. The constructor reads all content once and computes the layout, so <see cref="Length"/>
-/// is exact; <see cref="WriteTo"/> reads it again. Memory: some 20 bytes per page of content and a buffer, never the content itself. Every
+/// Writes a whole bbolt database from front to back. The constructor reads keys and value lengths and computes the layout, so <see cref="Length"/>
+/// is exact; <see cref="WriteTo"/> reads the content. Memory: some 20 bytes per page of content and a buffer, never the content itself. Every
 /// page below the high-water mark is in use, as bbolt's full check requires. One thread.
 /// </summary>
 internal sealed class BoltWriter

@@ -16,6 +16,9 @@ internal sealed class MemberHashes(RepairParts parts) : IHashSource
     // The other members scan as much data, and may have slower disks. With the timeout alone, a large store would never return a hash in time.
     private const int TimesOwnHash = 4;
 
+    // etcd and older versions read every value, however fast this member is with its stored checksums.
+    private const long PeerBytesPerSecond = 100_000_000;
+
     // Several comparisons run at once, and may find the same.
     private readonly ConcurrentDictionary<RaisedAlarm, bool> _raising = [];
     private long _ownHashTicks;
@@ -30,7 +33,7 @@ internal sealed class MemberHashes(RepairParts parts) : IHashSource
     public async Task<(HistoryHash Hash, long Revision)> HashAsync(CancellationToken cancellation)
     {
         long began = parts.Clock.GetTimestamp();
-        (ReadStatus status, HistoryHash hash, long revision) = await parts.Store.HashKvAsync(0, cancellation);
+        (ReadStatus status, HistoryHash hash, long revision) = await parts.Store.HashKvAsync(0, readsValues: false, cancellation);
         Invariant.Check(status == ReadStatus.Ok, "the current revision can always be read");
         Volatile.Write(ref _ownHashTicks, parts.Clock.GetElapsedTime(began).Ticks);
         return (hash, revision);
@@ -63,7 +66,9 @@ internal sealed class MemberHashes(RepairParts parts) : IHashSource
         if (parts.Peers.ActiveFor(member.Id) is null)
             return new PeerHashAnswer(member.Id, member.PeerUrls, null);
 
-        using var limit = new CancellationTokenSource(parts.RequestTimeout + new TimeSpan(TimesOwnHash * Volatile.Read(ref _ownHashTicks)), parts.Clock);
+        TimeSpan scan = new TimeSpan(TimesOwnHash * Volatile.Read(ref _ownHashTicks))
+            + TimeSpan.FromSeconds(parts.Store.SizeInUseBytes / PeerBytesPerSecond);
+        using var limit = new CancellationTokenSource(parts.RequestTimeout + scan, parts.Clock);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellation, limit.Token);
         try
         {

@@ -14,6 +14,13 @@ internal static class Crc32C
 {
     private const int BlockBytes = 512;
 
+    // Polynomials are bit-reversed: the highest bit is the coefficient of x^0.
+    private const uint Polynomial = 0x82F63B78;
+    private const uint One = 1U << 31;
+
+    // For each byte of a length, the factor that appends so many zero bytes.
+    private static readonly uint[] LengthFactors = MakeLengthFactors();
+
     // For each byte of a value, the effect of a block of zeros after it.
     private static readonly uint[] ZeroShifts = MakeZeroShifts();
 
@@ -37,6 +44,43 @@ internal static class Crc32C
             state = BitOperations.Crc32C(state, value);
 
         return ~state;
+    }
+
+    /// <summary>As <see cref="Append"/>, for data of which only the CRC and the length are known.</summary>
+    public static uint Combine(uint crc, uint dataCrc, int dataLength)
+    {
+        for (int row = 0; dataLength > 0; row += 256, dataLength >>= 8)
+            crc = Multiply(crc, LengthFactors[row | (dataLength & 0xFF)]);
+
+        return crc ^ dataCrc;
+    }
+
+    private static uint Multiply(uint a, uint b)
+    {
+        uint product = 0;
+        for (; a != 0; a <<= 1)
+        {
+            product ^= (a >> 31) * b;
+            b = (b >> 1) ^ ((b & 1) * Polynomial);
+        }
+
+        return product;
+    }
+
+    private static uint[] MakeLengthFactors()
+    {
+        uint[] table = new uint[4 * 256];
+        uint step = One >> 8;
+        for (int row = 0; row < table.Length; row += 256)
+        {
+            table[row] = One;
+            for (int value = 1; value < 256; value++)
+                table[row | value] = Multiply(table[row | (value - 1)], step);
+
+            step = Multiply(table[row | 255], step);
+        }
+
+        return table;
     }
 
     private static uint AppendThree(uint state, ReadOnlySpan<byte> data)

@@ -17,7 +17,7 @@ internal interface ISnapshotStore
     /// <summary>Opens the state of a saved snapshot; seekable, disposed by the caller.</summary>
     Stream OpenDatabase(LogIndex index);
 
-    /// <summary>Deletes snapshots older than one that is installed and recorded in the log.</summary>
+    /// <summary>Deletes snapshots older than one that is installed and recorded in the log. Any thread.</summary>
     void PurgeBefore(LogIndex index);
 
     /// <summary>Deletes a received file that raft rejected.</summary>

@@ -157,8 +157,8 @@ internal sealed class MemberNode : IProposals, IPeerInbox
         _shared.Parts.Events.OnApplyWork();
     }
 
-    /// <summary>The store is durable up to an index: snapshots up to there are no longer needed.</summary>
-    public void ForgetSnapshotsThrough(LogIndex index) => _shared.Log.PurgeBefore(index.Next);
+    /// <summary>Deletes the snapshots that a checkpoint covers, on the caller's thread: freeing gigabytes would stall the log thread.</summary>
+    public void ForgetSnapshotsThrough(LogIndex index) => _shared.Parts.Snapshots.PurgeBefore(index.Next);
 
     /// <summary>Stops the member: fails pending requests and accepts no more. The log store keeps its contents.</summary>
     public void Stop() => _owner.Stop();

@@ -11,7 +11,7 @@ namespace Etcd.Server.Snapshots;
 /// never leaves half of it.
 /// <para>A received snapshot is stored in this order: database file, .snap file, record in the log. Without that record the snapshot does not
 /// count, so a crash in between discards it.</para>
-/// <para>One thread at a time, except for <see cref="OpenDatabase"/>. The caller must treat all disk errors as final.</para>
+/// <para>One thread at a time, except for <see cref="OpenDatabase"/> and <see cref="PurgeBefore"/>. All disk errors are final.</para>
 /// </summary>
 /// <param name="files">The file system.</param>
 /// <param name="directory">The folder; in etcd, <c>member/snap</c>.</param>
@@ -21,6 +21,8 @@ internal sealed class SnapshotDirectory(IFileSystem files, string directory)
     private const string DatabaseExtension = ".snap.db";
     private const string BrokenExtension = ".broken";
     private const string TemporaryExtension = ".tmp";
+
+    private readonly Lock _purging = new();
 
     public string Directory { get; } = directory;
 
@@ -125,6 +127,7 @@ internal sealed class SnapshotDirectory(IFileSystem files, string directory)
     /// <param name="index">The oldest snapshot to keep.</param>
     public void PurgeBefore(LogIndex index)
     {
+        using Lock.Scope scope = _purging.EnterScope();
         foreach (string name in Names(DatabaseExtension).Where(name => IndexOf(name) < index))
             files.DeleteFile(PathOf(name));
 

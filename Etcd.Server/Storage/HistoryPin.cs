@@ -60,6 +60,9 @@ internal sealed class HistoryPin : IDisposable
         /// <summary>The stored bytes: an encoded mvccpb.KeyValue; for a tombstone only the key. Valid until <see cref="MoveNext"/>.</summary>
         public ReadOnlySpan<byte> Stored => LogSegment.Stored(_record.ReadBytes(_bytes), _record.IsTombstone);
 
+        /// <summary>The length of <see cref="Stored"/>, without reading it.</summary>
+        public int StoredLength => _record.StoredLength;
+
         /// <summary>Moves to the next record. False at the end.</summary>
         public bool MoveNext()
         {

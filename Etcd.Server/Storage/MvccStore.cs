@@ -178,17 +178,18 @@ internal sealed class MvccStore : IEventHistory, IStoreSize
     /// <param name="currentRevision">The store's revision.</param>
     /// <returns>Ok, or why there is no hash.</returns>
     public ReadStatus HashKv(long revision, out HistoryHash hash, out long currentRevision) =>
-        HashKv(revision, CancellationToken.None, out hash, out currentRevision);
+        HashKv(revision, readsValues: true, CancellationToken.None, out hash, out currentRevision);
 
     /// <summary>As the other overload, but can be cancelled, because compaction waits for it.</summary>
     /// <param name="revision">The revision, as for the other overload.</param>
+    /// <param name="readsValues">See <see cref="HistoryHasher.ReadsValues"/>.</param>
     /// <param name="cancellation">Takes effect within some hundred records.</param>
     /// <param name="hash">The hash.</param>
     /// <param name="currentRevision">The store's revision.</param>
     /// <returns>Ok, or why there is no hash.</returns>
     /// <exception cref="OperationCanceledException">The call was cancelled.</exception>
-    public ReadStatus HashKv(long revision, CancellationToken cancellation, out HistoryHash hash, out long currentRevision) =>
-        _hashes.HashKv(revision, cancellation, out hash, out currentRevision);
+    public ReadStatus HashKv(long revision, bool readsValues, CancellationToken cancellation, out HistoryHash hash, out long currentRevision) =>
+        _hashes.HashKv(revision, readsValues, cancellation, out hash, out currentRevision);
 
     /// <summary>Finds the newest revision at the beginning of a second. Any thread.</summary>
     /// <param name="second">The second, in Unix time.</param>

@@ -145,6 +145,8 @@ public sealed class ArgumentTests
     [InlineData("--part all-of-it: it is one of all, rest, load", "--part", "all-of-it")]
     [InlineData("--revisions 3: a whole number of at least 1000 is needed", "--revisions", "3")]
     [InlineData("Unrecognized command or argument '--rate'.", "--rate", "1")]
+    [InlineData("--members requires --gigabytes", "--members", "3")]
+    [InlineData("--part excludes --gigabytes", "--gigabytes", "3", "--part", "rest")]
     public void What_is_wrong_with_a_run_of_the_store_is_said(string message, params string[] arguments) =>
         Assert.Contains(message, Errors(StoreCommand.Create(), arguments));
 

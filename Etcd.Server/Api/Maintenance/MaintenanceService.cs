@@ -157,7 +157,7 @@ internal sealed class MaintenanceService(ApiContext api) : Protocol.Etcdserverpb
         await api.Auth.RequireAdminAsync(context);
         long began = Stopwatch.GetTimestamp();
         (ReadStatus status, HistoryHash hash, long revision) = await FullReads.RunAsync(
-            () => api.Reads.Store.HashKvAsync(request.Revision, context.CancellationToken), context.CancellationToken);
+            () => api.Reads.Store.HashKvAsync(request.Revision, readsValues: true, context.CancellationToken), context.CancellationToken);
         if (status.ToError() is { } error)
             throw error.ToException();
 

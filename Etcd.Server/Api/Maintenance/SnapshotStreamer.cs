@@ -45,7 +45,7 @@ internal sealed class SnapshotStreamer(ApiContext api)
         StateExport state, IServerStreamWriter<SnapshotResponse> responses, StallLimit limit, CancellationToken cancellation)
     {
         string version = state.StorageVersion ?? "";
-        // Computing the length reads every record: keep it off the threads that serve connections.
+        // Computing the length visits every record: keep it off the threads that serve connections.
         long remaining = await FullReads.RunAsync(() => LongWork.RunAsync(() => state.Length, cancellation), cancellation);
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
         foreach (ReadOnlyMemory<byte> piece in state.Pieces())

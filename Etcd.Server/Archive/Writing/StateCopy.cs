@@ -19,7 +19,7 @@ internal static class StateCopy
     /// <returns>The description.</returns>
     public static StateDescription Write(IArchiveTarget target, TimelineName timeline, StateName name, StateExport state, int partBytes, Action meanwhile)
     {
-        // The whole state is read once before the first piece: its layout follows from the lengths of all records.
+        // All records are visited before the first piece: the layout follows from their lengths.
         var writer = new BoltWriter(state.Buckets.Select(b => new BoltBucket(b.Name, () => new InterruptedCursor(b.Open(), meanwhile))));
         int parts = 0;
         var part = new MemoryStream(partBytes / 2);
@@ -62,6 +62,8 @@ internal static class StateCopy
         public override ReadOnlySpan<byte> Key => cursor.Key;
 
         public override ReadOnlySpan<byte> Value => cursor.Value;
+
+        public override int ValueLength => cursor.ValueLength;
 
         public override bool MoveNext()
         {

@@ -23,7 +23,7 @@ internal static class StateHashes
         var hashes = new Dictionary<MemberId, uint>();
         try
         {
-            HashResult own = await store.HashKvAsync(revision, cancellation);
+            HashResult own = await store.HashKvAsync(revision, readsValues: false, cancellation);
             if (own.Status != ReadStatus.Ok)
                 return hashes;
 

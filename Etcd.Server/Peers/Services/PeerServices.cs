@@ -63,7 +63,7 @@ internal sealed class PeerServices(
         HashResult result;
         try
         {
-            result = await store.HashKvAsync(revision, cancellation);
+            result = await store.HashKvAsync(revision, readsValues: false, cancellation);
         }
         catch (StoreException)
         {

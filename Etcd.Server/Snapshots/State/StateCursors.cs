@@ -16,6 +16,8 @@ internal sealed class HistoryCursor(HistoryPin history) : BoltCursor
 
     public override ReadOnlySpan<byte> Value => _reader.Stored;
 
+    public override int ValueLength => _reader.StoredLength;
+
     public override bool MoveNext()
     {
         if (!_reader.MoveNext())

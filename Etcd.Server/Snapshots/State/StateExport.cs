@@ -9,7 +9,7 @@ namespace Etcd.Server.Snapshots.State;
 
 /// <summary>
 /// The replicated state at one index, as etcd's database. Creating one is cheap (<see cref="IStateSnapshots.Export"/>), but the first use of
-/// <see cref="Length"/> reads all records. One thread at a time, and not one that serves requests.
+/// <see cref="Length"/> visits all records. One thread at a time, and not one that serves requests.
 /// </summary>
 internal sealed class StateExport : ISnapshotContent
 {

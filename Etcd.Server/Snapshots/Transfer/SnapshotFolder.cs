@@ -64,6 +64,9 @@ internal sealed class SnapshotFolder(IFileSystem files, string path)
             Length += bytes.Length;
         }
 
+        /// <summary>Makes the content so far durable. May run concurrently with <see cref="Write"/>.</summary>
+        public void Sync() => file.DataSync();
+
         /// <summary>Makes the file durable under its final name and returns its path. Blocks on the disk.</summary>
         /// <param name="index">The last entry included.</param>
         /// <param name="syncs">Receives the duration of the sync.</param>

@@ -3,6 +3,7 @@ using Etcd.Server.Io;
 using Etcd.Server.Peers;
 using Etcd.Server.Peers.Codec;
 using Etcd.Server.Peers.Http;
+using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
 using Microsoft.AspNetCore.Http;
 
@@ -14,6 +15,14 @@ namespace Etcd.Server.Snapshots.Transfer;
 /// </summary>
 internal sealed class SnapshotReceiver(PeerContext context, SnapshotFolder folder)
 {
+    /// <summary>
+    /// The interval between syncs. A single sync of gigabytes at the end would stall the WAL, and could outlast the sender's timeout on
+    /// every attempt.
+    /// </summary>
+    public const int SyncBytes = 16 << 20;
+
+    private const int WriteBytes = 256 * 1024;
+
     /// <summary>Handles the rest of the request.</summary>
     /// <param name="http">The request.</param>
     /// <param name="message">The message that preceded the content.</param>
@@ -53,7 +62,7 @@ internal sealed class SnapshotReceiver(PeerContext context, SnapshotFolder folde
                 PeerLog.SnapshotNotSaved(context.Log, self, message.From.ToString(), index, Cause.Of(e));
                 if (e is FileSystemException { Error: FileSystemError.NoSpace })
                 {
-                    // Wait, because the leader retries at once and reads all its records each time.
+                    // Wait, because the leader retries at once and visits all its records each time.
                     await Task.Delay(context.Options.StreamTimeout, context.Clock, http.RequestAborted)
                         .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 }
@@ -84,12 +93,30 @@ internal sealed class SnapshotReceiver(PeerContext context, SnapshotFolder folde
         long began = context.Clock.GetTimestamp();
         // Go members do not send the length.
         using SnapshotFolder.Incoming incoming = folder.Begin(http.Request.ContentLength ?? 0);
-        do
+        Task syncing = Task.CompletedTask;
+        try
         {
-            incoming.Write(buffer.Received);
-            buffer.Take(buffer.Received.Length);
+            long synced = 0;
+            for (bool hasEnded = false; !hasEnded;)
+            {
+                hasEnded = await PeerEndpoints.ReadSomeAsync(http, buffer, context.Options.SnapshotStall) == 0;
+                if (!hasEnded && buffer.Received.Length < WriteBytes)
+                    continue;
+
+                incoming.Write(buffer.Received);
+                buffer.Take(buffer.Received.Length);
+                if (incoming.Length - synced < SyncBytes)
+                    continue;
+
+                await syncing;
+                synced = incoming.Length;
+                syncing = LongWork.RunAsync(incoming.Sync, CancellationToken.None);
+            }
         }
-        while (await PeerEndpoints.ReadSomeAsync(http, buffer, context.Options.SnapshotStall) > 0);
+        finally
+        {
+            await syncing;
+        }
 
         // Syncing a large file may take long, so use a separate thread.
         string file = await Task.Factory.StartNew(

@@ -77,7 +77,6 @@ internal sealed class SnapshotSender(PeerContext context, PeerLink link, Cancell
         string? failure = null;
         try
         {
-            // The first use of the length reads every record, and may find damaged ones.
             bytes += content.Length;
             PeerLog.SendingSnapshot(context.Log, index, link.Member.ToString(), bytes);
             transfer.LastProgress = context.Clock.GetTimestamp();

@@ -3,7 +3,7 @@ using Etcd.Server.Storage.Index;
 namespace Etcd.Server.Storage.Disk;
 
 /// <summary>Deleted files that are still open because readers may use them. Writer thread only.</summary>
-internal sealed class ClosingFiles
+internal sealed class ClosingFiles(StoreWorker worker)
 {
     private readonly List<ClosingFile> _files = [];
     private readonly List<LeftState> _left = [];
@@ -23,7 +23,7 @@ internal sealed class ClosingFiles
     /// <summary>Keeps all files open until the readers of a replaced state are gone. Call once readers can see the new state.</summary>
     public void AddReplaced(KeyIndex index) => _left.Add(new LeftState(index, index.Epochs.GraceEpoch));
 
-    /// <summary>Closes the files whose last readers are gone.</summary>
+    /// <summary>Has the worker close the files whose last readers are gone.</summary>
     /// <returns>Whether any are waiting for readers. Files held by an export are checked again when there is other work.</returns>
     public bool Close()
     {
@@ -39,13 +39,13 @@ internal sealed class ClosingFiles
         if (_left.Count > 0)
             return true;
 
-        _files.RemoveAll(static closing =>
+        _files.RemoveAll(closing =>
         {
             closing.Index.Collect();
             if (!closing.Index.Epochs.HasReached(closing.Epoch) || closing.File.IsPinned)
                 return false;
 
-            closing.File.Close();
+            worker.Close(closing.File);
             return true;
         });
         return Any;

@@ -14,7 +14,7 @@ internal sealed class DiskJobs(WorkingState state, StoreWorker worker, FileSpace
 {
     private readonly FileRewrites _rewrites = new();
     private readonly ResidentRecords _resident = new();
-    private readonly ClosingFiles _closing = new();
+    private readonly ClosingFiles _closing = new(worker);
     private readonly List<StoreFile> _loadedFiles = [];
     private SegmentWriter? _importedBy;
     private StoreJob? _job;

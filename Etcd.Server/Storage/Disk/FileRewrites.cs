@@ -25,6 +25,9 @@ internal sealed class FileRewrites
     private ulong _forcedThrough;
     private long _copiedBytes;
 
+    // The segments of all chosen files. Choosing visits the whole log, so doing it for each job would take quadratic time.
+    private Queue<LogSegment> _planned = new();
+
     /// <summary>Whether a file may need to be copied.</summary>
     public bool MayBeNeeded { get; private set; } = true;
 
@@ -48,6 +51,7 @@ internal sealed class FileRewrites
     public void Repair(ulong file)
     {
         _damaged.Add(file);
+        _planned.Clear();
         MayBeNeeded = true;
     }
 
@@ -57,6 +61,7 @@ internal sealed class FileRewrites
         MayBeNeeded = false;
         _forcedThrough = 0;
         _damaged.Clear();
+        _planned.Clear();
     }
 
     /// <summary>Counts copied bytes whose sources still exist.</summary>
@@ -69,9 +74,19 @@ internal sealed class FileRewrites
     /// <param name="segments">The log.</param>
     /// <param name="except">A file to leave alone; may be null.</param>
     /// <returns>The runs; none if no file needs to be copied.</returns>
-    public List<JobRun> Next(LogSegment[] segments, StoreFile? except) => Choose(segments, except) is { } file ? RunsOf(file, segments) : [];
+    public List<JobRun> Next(LogSegment[] segments, StoreFile? except)
+    {
+        if (TakePlanned(segments) is { Count: > 0 } runs)
+            return runs;
 
-    private StoreFile? Choose(LogSegment[] segments, StoreFile? except)
+        HashSet<StoreFile> files = [.. Choose(segments, except)];
+        if (files.Count > 0)
+            _planned = new(segments.Where(s => s.Extent is { } extent && files.Contains(extent.File)).OrderBy(s => s.Extent!.File.Id));
+
+        return TakePlanned(segments);
+    }
+
+    private IEnumerable<StoreFile> Choose(LogSegment[] segments, StoreFile? except)
     {
         var live = new Dictionary<StoreFile, double>();
         foreach (LogSegment segment in segments)
@@ -83,33 +98,39 @@ internal sealed class FileRewrites
             live[extent.File] = live.GetValueOrDefault(extent.File) + (share * (extent.Place.DataBytes + extent.Place.IndexBytes));
         }
 
-        KeyValuePair<StoreFile, double>[] others = [.. live.Where(f => f.Key != except).OrderBy(f => f.Key.Id)];
+        KeyValuePair<StoreFile, double>[] others = [.. live.Where(f => f.Key != except)];
         bool manySmall = others.Count(f => f.Value < StoreFormat.FileBytes / 8) > SmallFilesMax;
         foreach ((StoreFile file, double bytes) in others)
         {
             bool isForced = file.Id <= _forcedThrough;
             double share = bytes / Math.Max(1, file.Length - StoreFormat.FileHeadBytes);
             if (_damaged.Contains(file.Id) || share < (isForced ? LiveShareMinForced : LiveShareMin) || (manySmall && bytes < StoreFormat.FileBytes / 8))
-                return file;
+                yield return file;
         }
-
-        return null;
     }
 
-    private static List<JobRun> RunsOf(StoreFile file, LogSegment[] segments)
+    private List<JobRun> TakePlanned(LogSegment[] segments)
     {
         var runs = new List<JobRun>();
-        long bytes = 0;
-        for (int at = 0; at < segments.Length && bytes < CopyBytesMax;)
+        for (long bytes = 0; bytes < CopyBytesMax && _planned.TryPeek(out LogSegment? next);)
         {
-            int first = at;
-            while (at < segments.Length && segments[at].Extent?.File == file && bytes < CopyBytesMax)
-                bytes += segments[at++].UsedBytes;
+            if (runs.Count > 0 && next.Extent!.File != runs[0].Sources[0].Segment.Extent!.File)
+                break;
 
+            int first = Math.Max(0, RevisionLog.IndexOf(segments, next.First));
+            int at = first;
+            while (bytes < CopyBytesMax && at < segments.Length && segments[at].Extent?.File == next.Extent!.File
+                && _planned.TryPeek(out LogSegment? planned) && planned == segments[at])
+            {
+                bytes += _planned.Dequeue().UsedBytes;
+                at++;
+            }
+
+            // A checkpoint may have replaced a planned segment.
             if (at > first)
                 runs.Add(new JobRun(first, Array.ConvertAll(segments[first..at], SegmentSource.Of)));
             else
-                at++;
+                _planned.Dequeue();
         }
 
         return runs;

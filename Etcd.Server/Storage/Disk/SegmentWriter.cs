@@ -177,14 +177,16 @@ internal sealed class SegmentWriter(StoreFolder folder, PageCache cache, bool is
         uint[] crcs = Extent.PageCrcs(data.Span);
         _index.Clear();
         ExtentIndex.Write(_index, segment, data, crcs);
+        uint indexCrc = Crc32C.Append(0, _index.Written);
+        byte[] trailer = RecordChecksums.Encode(segment, indexCrc);
         StoreFile file = FileForNext();
         if (!_unsynced.Contains(file))
             _unsynced.Add(file);
 
-        long offset = file.Append([data, _index.Memory]);
-        CountAside(data.Length + _index.Length);
-        folder.Count(data.Length + _index.Length);
-        segment.Place(new Extent(cache, file, new ExtentPlace(offset, data.Length, _index.Length, Crc32C.Append(0, _index.Written)), crcs));
+        long offset = file.Append(trailer.Length == 0 ? [data, _index.Memory] : [data, _index.Memory, trailer]);
+        CountAside(file.Length - offset);
+        folder.Count(file.Length - offset);
+        segment.Place(new Extent(cache, file, new ExtentPlace(offset, data.Length, _index.Length, indexCrc), crcs));
         if (!keepBlock)
             segment.DropBlock();
 

@@ -53,7 +53,7 @@ internal sealed class StoreJob(RevisionLog log)
 
     /// <summary>Bytes that the copied runs take up in files.</summary>
     public long SourceFileBytes => Runs.Sum(static r => r.Sources.Sum(
-        static s => s.Segment.Extent is { } extent ? (long)extent.Place.DataBytes + extent.Place.IndexBytes : 0));
+        static s => s.Segment.Extent?.Place is { } place ? (long)place.DataBytes + place.IndexBytes + RecordChecksums.LengthFor(s.Segment) : 0));
 
     /// <summary>Whether the job was given up because the disk is full. Nothing has changed then.</summary>
     public bool IsOutOfSpace { get; set; }

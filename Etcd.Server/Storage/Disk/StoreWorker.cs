@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Etcd.Server.Io;
 using Etcd.Server.Storage.Log;
 
@@ -15,6 +16,7 @@ internal sealed class StoreWorker(StoreFolder folder, PageCache cache, IStoreEve
 {
     private readonly SegmentWriter _writer = new(folder, cache);
     private readonly HashSet<StoreFile> _files = [];
+    private readonly ConcurrentQueue<StoreFile> _toClose = new();
     private StoreJob? _job;
 
     /// <summary>The file being appended to; may be outdated at once.</summary>
@@ -27,12 +29,22 @@ internal sealed class StoreWorker(StoreFolder folder, PageCache cache, IStoreEve
         events.OnDiskWork();
     }
 
-    /// <summary>Runs the pending job.</summary>
-    /// <returns>False if there was none.</returns>
+    /// <summary>Hands over a deleted file without readers. Closing it frees its blocks, which takes too long for the writer thread.</summary>
+    public void Close(StoreFile file)
+    {
+        _toClose.Enqueue(file);
+        events.OnDiskWork();
+    }
+
+    /// <summary>Closes a deleted file and runs the pending job.</summary>
+    /// <returns>False if there was neither.</returns>
     public bool RunOnce()
     {
+        if (_toClose.TryDequeue(out StoreFile? deleted))
+            deleted.Close();
+
         if (Interlocked.Exchange(ref _job, null) is not { } job)
-            return false;
+            return deleted is not null;
 
         job.Adopted?.HandOver(_writer);
         _files.UnionWith(job.LoadedFiles);

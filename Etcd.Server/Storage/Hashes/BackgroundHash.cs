@@ -3,15 +3,16 @@ using Etcd.Server.Primitives;
 namespace Etcd.Server.Storage.Hashes;
 
 /// <summary>
-/// Hashes a store's history off the caller's thread: it reads everything, and the caller may have connections to serve.
+/// Hashes a store's history off the caller's thread: it visits every record, and the caller may have connections to serve.
 /// </summary>
 internal static class BackgroundHash
 {
     /// <summary>The hash up to a revision, 0 for the current one; valid if the status is Ok.</summary>
-    public static Task<HashResult> HashKvAsync(this MvccStore store, long revision, CancellationToken cancellation) => LongWork.RunAsync(
+    public static Task<HashResult> HashKvAsync(
+        this MvccStore store, long revision, bool readsValues, CancellationToken cancellation) => LongWork.RunAsync(
         () =>
         {
-            ReadStatus status = store.HashKv(revision, cancellation, out HistoryHash hash, out long current);
+            ReadStatus status = store.HashKv(revision, readsValues, cancellation, out HistoryHash hash, out long current);
             return new HashResult(status, hash, current);
         },
         cancellation);

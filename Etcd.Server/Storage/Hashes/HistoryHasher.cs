@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using Etcd.Server.Io;
 using Etcd.Server.Primitives;
+using Etcd.Server.Storage.Disk;
 using Etcd.Server.Storage.Index;
 using Etcd.Server.Storage.Log;
 
@@ -24,19 +25,36 @@ namespace Etcd.Server.Storage.Hashes;
 internal struct HistoryHasher(KeyIndex index, long compactRevision, long revision, bool tombstonesKept)
 {
     private readonly SegmentBytes _bytes = new();
+    private readonly RecordChecksums _checksums = new();
     private uint _filtered = OfNothing;
     private uint _unfiltered = OfNothing;
     private bool _keepsAny;
 
     public static uint OfNothing { get; } = Crc32C.Append(0, "key"u8);
 
+    /// <summary>Whether to read records even if their checksums are stored. The hash is the same, but damage is found.</summary>
+    public bool ReadsValues { get; init; }
+
     public readonly uint Value => _keepsAny ? _filtered : _unfiltered;
 
     /// <summary>Adds the next record. Skips dead records, and does not read those that do not count.</summary>
     public void Add(in LogRecord record)
     {
-        if (!record.IsDead && Counts(record.Revision, record.IsTombstone, record.Key, out bool isFiltered, out bool isUnfiltered))
+        if (record.IsDead || !Counts(record.Revision, record.IsTombstone, record.Key, out bool isFiltered, out bool isUnfiltered))
+            return;
+
+        if (ReadsValues || record.ReadChecksum(_checksums) is not { } crc)
+        {
             Append(record.Revision, record.IsTombstone, LogSegment.Stored(record.ReadBytes(_bytes), record.IsTombstone), isFiltered, isUnfiltered);
+            return;
+        }
+
+        Append(record.Revision, record.IsTombstone, stored: [], isFiltered, isUnfiltered);
+        if (isFiltered)
+            _filtered = Crc32C.Combine(_filtered, crc, record.StoredLength);
+
+        if (isUnfiltered)
+            _unfiltered = Crc32C.Combine(_unfiltered, crc, record.StoredLength);
     }
 
     /// <summary>Adds the next record of a database.</summary>

@@ -11,7 +11,7 @@ internal sealed class HistoryHashes(PublishedState published, CompactionHashes c
     /// Hashes the history up to a revision. Takes time in proportion to the number of records, and compaction waits meanwhile. For a revision
     /// that was compacted to, returns the hash left by that compaction, with the previous compaction's revision.
     /// </summary>
-    public ReadStatus HashKv(long revision, CancellationToken cancellation, out HistoryHash hash, out long currentRevision)
+    public ReadStatus HashKv(long revision, bool readsValues, CancellationToken cancellation, out HistoryHash hash, out long currentRevision)
     {
         foreach (HistoryHash stored in compactions.All)
         {
@@ -36,7 +36,7 @@ internal sealed class HistoryHashes(PublishedState published, CompactionHashes c
         if (status != ReadStatus.Ok)
             return status;
 
-        var hasher = new HistoryHasher(state.Index, state.CompactRevision, atMain, tombstonesKept: false);
+        var hasher = new HistoryHasher(state.Index, state.CompactRevision, atMain, tombstonesKept: false) { ReadsValues = readsValues };
         var walker = new LogWalker(state.Segments, default);
         for (int at = 0; walker.TryNext(atMain, out LogRecord record); at++)
         {

@@ -1,4 +1,5 @@
 using Etcd.Server.Primitives;
+using Etcd.Server.Storage.Disk;
 
 namespace Etcd.Server.Storage.Log;
 
@@ -34,6 +35,9 @@ internal readonly struct LogRecord
     /// <summary>Size in bytes; zero for a bumped revision.</summary>
     public int Length { get; }
 
+    /// <summary>The length of <see cref="LogSegment.Stored"/>, without reading the record.</summary>
+    public int StoredLength => IsTombstone ? Length - KeyValueCodec.Size(new KeyValueFields { ModRevision = Revision.Main }) : Length;
+
     /// <summary>
     /// Reads the event's mvccpb.KeyValue. For a put, this is what is stored and hashed. For a tombstone, it ends with the mod_revision that
     /// only events carry (<see cref="LogSegment.Stored"/> cuts it off).
@@ -42,4 +46,7 @@ internal readonly struct LogRecord
 
     /// <summary>As <see cref="ReadBytes()"/>, for callers that read all records.</summary>
     public ReadOnlySpan<byte> ReadBytes(SegmentBytes bytes) => bytes.Of(_segment, _at);
+
+    /// <inheritdoc cref="RecordChecksums.Of"/>
+    public uint? ReadChecksum(RecordChecksums checksums) => checksums.Of(_segment, _at);
 }

@@ -126,8 +126,6 @@ internal sealed class RevisionLog
     /// <param name="copies">The copies, in files.</param>
     public void Replace(int first, ReadOnlySpan<SegmentSource> sources, IReadOnlyList<LogSegment> copies)
     {
-        LogSegment[] before = _segments[..first];
-        LogSegment[] after = _segments[(first + sources.Length)..];
         LogSegment[] replaced = [.. copies];
         for (int i = 0; i < sources.Length; i++)
         {
@@ -143,7 +141,7 @@ internal sealed class RevisionLog
         foreach (LogSegment copy in replaced)
             UsedBytes += copy.UsedBytes;
 
-        _segments = [.. before, .. replaced, .. after];
+        _segments = [.. _segments.AsSpan(0, first), .. replaced, .. _segments.AsSpan(first + sources.Length)];
     }
 
     /// <summary>Index of the only segment that can contain a revision.</summary>

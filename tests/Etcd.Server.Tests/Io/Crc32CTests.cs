@@ -38,6 +38,21 @@ public sealed class Crc32CTests
         }
     }
 
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    [InlineData(255)]
+    [InlineData(256)]
+    [InlineData(65_536)]
+    [InlineData(0x1020304)]
+    public void Combining_equals_appending(int length)
+    {
+        byte[] bytes = new byte[length];
+        bytes.AsSpan().Fill(7);
+
+        Assert.Equal(Crc32C.Append(0xC0FFEE, bytes), Crc32C.Combine(0xC0FFEE, Crc32C.Append(0, bytes), length));
+    }
+
     private static uint Next(uint state, byte value)
     {
         state ^= value;

@@ -147,6 +147,14 @@ public sealed partial class MemberOrderTests
     }
 
     [Fact]
+    public void Snapshots_that_a_checkpoint_covers_are_deleted_without_the_log_thread()
+    {
+        _node.ForgetSnapshotsThrough(new LogIndex(10));
+
+        Assert.Equal(["purge 11"], _trace);
+    }
+
+    [Fact]
     public void A_snapshot_is_durable_then_recorded_then_answered_then_installed()
     {
         _node.DeliverSnapshot(SnapshotAt(10, 2), "file");

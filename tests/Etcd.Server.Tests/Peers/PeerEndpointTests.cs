@@ -6,6 +6,8 @@ using Etcd.Server.Peers;
 using Etcd.Server.Peers.Codec;
 using Etcd.Server.Primitives;
 using Etcd.Server.Tests.Clusters;
+using Etcd.Server.Snapshots.Transfer;
+using Etcd.Server.Tests.Io;
 using Etcd.TestKit.Disk;
 using Etcd.TestKit.Processes;
 using Google.Protobuf;
@@ -217,6 +219,21 @@ public sealed class PeerEndpointTests : IAsyncLifetime
         Assert.Equal((new MemberId(2), false), Assert.Single(_side.Inbox.SentSnapshots));
         await _rig.UntilAsync("the state to be let go", () => content.IsDisposed);
         Assert.Empty(two.Inbox.Snapshots);
+    }
+
+    [Fact]
+    public async Task A_large_snapshot_is_synced_while_it_arrives()
+    {
+        var files = new ObservedFiles(_rig.Files);
+        _rig.Files = files;
+        await using var two = (LoopbackRig.Side)await _rig.StartAsync(2, 7, null);
+        two.Transport.SetPeers([_rig.Address(1)], []);
+        await _rig.UntilAsync("acquaintance", () => _side.Transport.ActiveFor(new MemberId(2)) is not null);
+
+        _side.Transport.SendSnapshot(MessageSamples.Snap(1, 2, 77), new PatternContent(SnapshotReceiver.SyncBytes * 5 / 2));
+
+        await _rig.UntilAsync("the snapshot", () => two.Inbox.Snapshots.Count > 0);
+        Assert.Equal(2, files.DataSyncs);
     }
 
     /// <summary>The log is on that disk, too, and a member whose log cannot go on ends.</summary>

@@ -125,7 +125,7 @@ internal sealed class DiskRig : IStoreEvents, IDisposable
     {
         for (int i = 0; i < 1_000_000; i++)
         {
-            if (Step() || Store.IsWriting || (Store.WantsCheckpoint && !WasFull && TryBegin()))
+            if (Step() || Store.IsWriting || Store.RunDiskOnce() || (Store.WantsCheckpoint && !WasFull && TryBegin()))
                 continue;
 
             return;

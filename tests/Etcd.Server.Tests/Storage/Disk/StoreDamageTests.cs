@@ -1,8 +1,8 @@
-using Etcd.Server.Io;
 using Etcd.Server.Primitives;
 using Etcd.Server.Storage;
 using Etcd.Server.Storage.Damage;
 using Etcd.Server.Storage.Disk;
+using Etcd.Server.Tests.Io;
 using Etcd.TestKit.Disk;
 using Google.Protobuf;
 
@@ -109,7 +109,7 @@ public sealed class StoreDamageTests
     [Fact]
     public void A_sector_that_cannot_be_read_is_damage_too()
     {
-        var files = new UnreadableFiles(_disk);
+        var files = new ObservedFiles(_disk);
         using var rig = new DiskRig(files);
         files.Fails = true;
         StoreException found = Assert.Throws<StoreException>(() => rig.Store.HashKv(0, out _, out _));
@@ -398,8 +398,8 @@ public sealed class StoreDamageTests
         using var rig = new DiskRig(_disk);
         using var cancelled = new CancellationTokenSource();
         cancelled.Cancel();
-        Assert.Throws<OperationCanceledException>(() => rig.Store.HashKv(0, cancelled.Token, out _, out _));
-        Assert.Equal(ReadStatus.Ok, rig.Store.HashKv(0, CancellationToken.None, out _, out _));
+        Assert.Throws<OperationCanceledException>(() => rig.Store.HashKv(0, readsValues: true, cancelled.Token, out _, out _));
+        Assert.Equal(ReadStatus.Ok, rig.Store.HashKv(0, readsValues: true, CancellationToken.None, out _, out _));
     }
 
     private static bool Crashes(DiskRig rig)
@@ -437,59 +437,4 @@ public sealed class StoreDamageTests
 
     // Behind the head of the file: in the first page of records.
     private void FlipRecords() => _disk.FlipBits(DiskRig.Folder + "/0000000000000001.seg", 4000, 4);
-
-    /// <summary>A disk that reads no segment when told so.</summary>
-    private sealed class UnreadableFiles(IFileSystem inner) : IFileSystem
-    {
-        public bool Fails { get; set; }
-
-        public IDataFile Open(string path, FileOpenMode mode) => new UnreadableFile(this, inner.Open(path, mode));
-
-        public IDataFile? TryOpenLocked(string path, FileOpenMode mode) => inner.TryOpenLocked(path, mode);
-
-        public bool FileExists(string path) => inner.FileExists(path);
-
-        public bool DirectoryExists(string path) => inner.DirectoryExists(path);
-
-        public void CreateDirectory(string path) => inner.CreateDirectory(path);
-
-        public IReadOnlyList<string> List(string directory) => inner.List(directory);
-
-        public void Rename(string from, string to) => inner.Rename(from, to);
-
-        public void DeleteFile(string path) => inner.DeleteFile(path);
-
-        public void DeleteDirectory(string path) => inner.DeleteDirectory(path);
-
-        public long FreeBytes(string directory) => inner.FreeBytes(directory);
-
-        public void SyncDirectory(string path) => inner.SyncDirectory(path);
-    }
-
-    private sealed class UnreadableFile(UnreadableFiles files, IDataFile inner) : IDataFile
-    {
-        public string Path => inner.Path;
-
-        public long Length => inner.Length;
-
-        public int ReadAt(Span<byte> buffer, long offset) => files.Fails
-            ? throw new FileSystemException(FileSystemError.Device, "read", Path, "input/output error")
-            : inner.ReadAt(buffer, offset);
-
-        public void WriteAt(ReadOnlySpan<byte> bytes, long offset) => inner.WriteAt(bytes, offset);
-
-        public void WriteAt(IReadOnlyList<ReadOnlyMemory<byte>> parts, long offset) => inner.WriteAt(parts, offset);
-
-        public void SetLength(long length) => inner.SetLength(length);
-
-        public bool IsPoisoned => inner.IsPoisoned;
-
-        public void Preallocate(long length) => inner.Preallocate(length);
-
-        public void DataSync() => inner.DataSync();
-
-        public void FullSync() => inner.FullSync();
-
-        public void Dispose() => inner.Dispose();
-    }
 }
