@@ -66,8 +66,16 @@ internal sealed class OptionsValidation
     private OptionsCheck Check(OptionsProbe[] probes) => (provider, candidate) =>
     {
         // Options for IOptionsSnapshot may depend on scoped services.
-        using IServiceScope scope = _services.CreateScope();
-        return [.. probes.SelectMany(probe => probe.Run(scope.ServiceProvider, provider, candidate))];
+        AsyncServiceScope scope = _services.CreateAsyncScope();
+        try
+        {
+            return [.. probes.SelectMany(probe => probe.Run(scope.ServiceProvider, provider, candidate))];
+        }
+        finally
+        {
+            // Dispose throws if a service is only IAsyncDisposable. The thread pool avoids the caller's blocked synchronization context.
+            Task.Run(() => scope.DisposeAsync().AsTask()).GetAwaiter().GetResult();
+        }
     };
 
     private sealed class BeforeBinding<T>(OptionsValidation validation) : IConfigureNamedOptions<T>

@@ -92,6 +92,20 @@ public sealed class ValidationTests(OurEtcd etcd) : ConfigurationSuite, IClassFi
     }
 
     [Fact]
+    public async Task A_validator_may_use_a_service_that_is_only_asynchronously_disposable()
+    {
+        await PutAsync("Shop/Limit", "5");
+        await using var service = new AsyncService();
+        WebApplication app = Start(configure: builder =>
+            builder.Services.AddTransient(_ => service).AddOptions<ShopOptions>().Validate<AsyncService>((_, _) => true));
+        Assert.True(service.IsDisposed);
+
+        await PutAsync("Shop/Limit", "6");
+
+        await UntilAsync(() => OptionsOf(app).Limit == 6);
+    }
+
+    [Fact]
     public async Task Deleting_a_required_setting_is_rejected()
     {
         static void Require(WebApplicationBuilder builder) => builder.Services.AddOptions<ShopOptions>().Validate(o => o.Hosts.Count != 0);
@@ -205,6 +219,17 @@ public sealed class ValidationTests(OurEtcd etcd) : ConfigurationSuite, IClassFi
         configure?.Invoke(builder);
         Keep(builder.Configuration.GetEtcdProviders().Single());
         return Keep(builder.Build());
+    }
+
+    private sealed class AsyncService : IAsyncDisposable
+    {
+        public bool IsDisposed { get; private set; }
+
+        public async ValueTask DisposeAsync()
+        {
+            await Task.Yield();
+            IsDisposed = true;
+        }
     }
 
     public sealed class ShopOptions : IValidatableObject
