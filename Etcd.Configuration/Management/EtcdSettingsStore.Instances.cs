@@ -68,7 +68,13 @@ public sealed partial class EtcdSettingsStore
     {
         List<EtcdInstanceReport> applied = [], rejected = [], pending = [];
         foreach (EtcdInstanceReport report in reports.Where(report => result.Changes.Any(change => report.Reads(change.Key))))
-            (report.Revision >= result.Revision ? applied : report.RejectedRevision >= result.Revision ? rejected : pending).Add(report);
+        {
+            // After a restore, an instance that rejects the new data still runs a revision of the old store, which may be higher.
+            bool isFromOldStore = report.RejectedRevision <= report.Revision;
+            bool isApplied = !isFromOldStore && report.Revision >= result.Revision;
+            (isApplied ? applied : report.RejectedRevision >= result.Revision ? rejected : pending).Add(report);
+        }
+
         return new(applied, rejected, pending);
     }
 

@@ -25,6 +25,18 @@ public abstract partial class SettingsStoreSuite
     }
 
     [Fact]
+    public async Task A_revision_from_before_a_restore_does_not_count_as_applied()
+    {
+        static string Rejecting(long revision) => $",\"rejectedRevision\":{revision},\"reason\":\"Y is missing\"";
+        EtcdSettingsResult result = await ImportAsync("X=1");
+        await ReportAsync("ahead", Prefix, result.Revision, Rejecting(result.Revision + 1));
+        await ReportAsync("stuck", Prefix, result.Revision + 1000, Rejecting(result.Revision));
+        await ReportAsync("slow", Prefix, result.Revision + 1000, Rejecting(result.Revision - 1));
+
+        Assert.Equal("ahead|stuck|slow", Names(await Store.WaitForRolloutAsync(result, TimeSpan.Zero, Token)));
+    }
+
+    [Fact]
     public async Task Providers_report_a_rejected_import_and_its_revert()
     {
         await ImportAsync("Limit=1");
