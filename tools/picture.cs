@@ -61,6 +61,21 @@ for (int position = 980; !await past.GetByText("Roll back this key").IsVisibleAs
 }
 
 await SaveAsync(past, "browser");
+
+// An invalid price, which every instance rejects.
+IPage settings = await OpenAsync($"{keys}/settings?service=Orders", ColorScheme.Light);
+await settings.SetViewportSizeAsync(1600, 900);
+ILocator dialog = settings.Locator("fluent-dialog-body");
+await settings.GetByLabel("Edit Shop:Price").ClickAsync();
+await dialog.GetByLabel("Value").FillAsync("-5");
+await dialog.GetByText("Review").ClickAsync();
+await dialog.GetByLabel("Author").FillAsync("ann");
+await dialog.GetByText("Save").ClickAsync();
+await settings.GetByText("5 of 5 instances rejected").WaitForAsync();
+await SaveAsync(settings, "settings");
+await settings.GetByRole(AriaRole.Button, new() { Name = "Revert" }).First.ClickAsync();
+await dialog.GetByText("Save").ClickAsync();
+await settings.GetByText("5 of 5 applied").WaitForAsync();
 return 0;
 
 static Task SaveAsync(IPage page, string name) => page.ScreenshotAsync(new() { Path = $"docs/images/{name}.png" });

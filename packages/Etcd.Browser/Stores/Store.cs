@@ -25,6 +25,15 @@ internal sealed class Store(BrowserOptions options, Sessions sessions, Authentic
     /// <summary>Whether the program was started with the user, so that nobody signs in.</summary>
     public bool IsSharedUser { get; private set; }
 
+    /// <summary>Whether the visitor has signed in with a user of their own.</summary>
+    public bool IsSignedIn => User is not null && !IsSharedUser;
+
+    /// <summary>The name that a visitor who is not signed in has typed.</summary>
+    public string? VisitorName { get; set; }
+
+    /// <summary>The name for the settings history.</summary>
+    public string Author => string.IsNullOrWhiteSpace(VisitorName) ? User ?? "anonymous" : VisitorName.Trim();
+
     /// <summary>The keys that the person may read.</summary>
     public KeyRanges Readable { get; private set; } = KeyRanges.All;
 

@@ -23,5 +23,12 @@ internal static class Parts
 
         /// <summary>What came of the last write.</summary>
         public ILocator Status => page.Locator("span[role=status]");
+
+        public async Task SignInAsync(string user, string password)
+        {
+            await page.GetByLabel("User").FillAsync(user);
+            await page.GetByLabel("Password").FillAsync(password);
+            await page.Button("Sign in").ClickAsync();
+        }
     }
 }

@@ -21,9 +21,9 @@ public sealed class SignInTests
         await store.Etcd.AddUserAsync("ann", "pass word;", EtcdRange.Prefix("hers/"), EtcdPermissionType.Read, Cancel);
 
         IPage page = await store.OpenAsync("?key=his/color");
-        await SignInAsync(page, "ann", "wrong");
+        await page.SignInAsync("ann", "wrong");
         await Expect(page.GetByText("Incorrect user name or password.")).ToBeVisibleAsync();
-        await SignInAsync(page, "ann", "pass word;");
+        await page.SignInAsync("ann", "pass word;");
         await page.Row("hers/").ClickAsync();
         await Expect(page.Row("his/")).ToHaveCountAsync(0);
         await page.Row("color").ClickAsync();
@@ -63,7 +63,7 @@ public sealed class SignInTests
         await ExpectDeniedAsync("green");
 
         await page.GetByRole(AriaRole.Link, new() { Name = "Sign in" }).ClickAsync();
-        await SignInAsync(page, "ann", "secret");
+        await page.SignInAsync("ann", "secret");
         await page.Row("hers/").ClickAsync();
         await page.Row("color").ClickAsync();
         await Expect(page.Value).ToHaveValueAsync("green");
@@ -82,12 +82,5 @@ public sealed class SignInTests
             await Expect(page.GetByRole(AriaRole.Heading, new() { Name = "Access denied" })).ToBeVisibleAsync();
             await Expect(page.Value).ToHaveCountAsync(0);
         }
-    }
-
-    private static async Task SignInAsync(IPage page, string user, string password)
-    {
-        await page.GetByLabel("User").FillAsync(user);
-        await page.GetByLabel("Password").FillAsync(password);
-        await page.Button("Sign in").ClickAsync();
     }
 }

@@ -1,0 +1,51 @@
+using Etcd.Client;
+using Etcd.Configuration;
+
+namespace Etcd.Browser.Settings;
+
+/// <summary>An unsaved edit of one key, which holds either a setting or a whole document.</summary>
+public sealed class SettingDraft(string folder)
+{
+    private readonly string _originalFolder = folder;
+    private string? _originalText;
+
+    public string Folder { get; set; } = folder;
+
+    /// <summary>The key relative to the folder, with ':' for '/'.</summary>
+    public string Name { get; set; } = "";
+
+    /// <summary>The new value; null deletes the key.</summary>
+    public string? Text { get; set; } = "";
+
+    public bool IsNew { get; private init; } = true;
+
+    /// <summary>Starts from the current text of the key that holds a setting.</summary>
+    public static async Task<SettingDraft> OfAsync(IEtcdClient client, EtcdEffectiveSetting setting, CancellationToken cancellationToken)
+    {
+        var draft = new SettingDraft(Layers.FolderOf(setting.Layer)) { Name = KeyNameOf(setting), Text = null, IsNew = false };
+        // A planned deletion yields the text as providers decode it, whatever its encoding.
+        EtcdSettingsPlan deletion = await draft.PlanAsync(client, cancellationToken);
+        draft._originalText = deletion.Changes.FirstOrDefault(change => change.Key == setting.Item.Key.ToString())?.OldValue;
+        draft.Text = draft._originalText ?? "";
+        return draft;
+    }
+
+    /// <summary>Whether a setting is only a part of its key's value.</summary>
+    public static bool IsInDocument(EtcdEffectiveSetting setting) => KeyNameOf(setting) != setting.Name;
+
+    public static string KeyNameOf(EtcdEffectiveSetting setting) =>
+        setting.Item.Key.ToString()[Layers.FolderOf(setting.Layer).Length..].Replace('/', ':');
+
+    public Task<EtcdSettingsPlan> PlanAsync(IEtcdClient client, CancellationToken cancellationToken)
+    {
+        // A textarea turns CRLF into LF.
+        bool lostCrlf = _originalText?.Contains("\r\n", StringComparison.Ordinal) == true && Text?.Contains('\r', StringComparison.Ordinal) == false;
+        string? text = lostCrlf ? Text!.Replace("\n", "\r\n", StringComparison.Ordinal) : Text;
+        return new EtcdSettingsStore(client, Folder)
+            .PlanEditAsync(new Dictionary<string, string?> { [IsNew ? Name.Trim().Replace('/', ':') : Name] = text }, cancellationToken);
+    }
+
+    /// <summary>Whether a plan replaces something other than what the edit started from.</summary>
+    public bool Overwrites(EtcdSettingsPlan plan) =>
+        plan.Changes.Any(change => change.OldValue != (Folder == _originalFolder ? _originalText : null));
+}

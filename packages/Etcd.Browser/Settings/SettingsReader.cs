@@ -1,0 +1,97 @@
+using Etcd.Client;
+using Etcd.Configuration;
+
+namespace Etcd.Browser.Settings;
+
+/// <summary>Reads the settings, instances and history of some layers. It reads layer by layer, since permissions are granted that way.</summary>
+internal sealed class SettingsReader(IEtcdClient client, IReadOnlyList<string> layers)
+{
+    // Layers are read whole, and anyone can type the prefix of an application's data.
+    private const int KeysMax = 10_000;
+
+    // Reconstructing outside changes takes many reads, so the history is reused while no key changes, for up to this many polls.
+    private const int HistoryReusesMax = 15;
+
+    private readonly string[] _folders = [.. layers.Select(Layers.FolderOf).Where(static folder => folder != "").Distinct()];
+    private SettingsView? _last;
+    private int _reads;
+
+    /// <exception cref="EtcdConfigurationException">A layer is too large.</exception>
+    public async Task<SettingsView> ReadAsync(CancellationToken cancellationToken)
+    {
+        // Reports do not name a value format, so the key's extension decides.
+        var source = new EtcdConfigurationSource();
+        foreach (string layer in layers)
+        {
+            bool isPrefix = layer == "" || Layers.IsPrefix(layer);
+            if (isPrefix && await client.Kv.CountAsync(EtcdRange.Prefix(layer), null, cancellationToken) > KeysMax)
+                throw new EtcdConfigurationException($"'{layer}' has more than {KeysMax} keys. Choose a narrower layer.");
+
+            _ = isPrefix ? source.AddPrefix(layer, EtcdValueFormat.ByExtension) : source.AddKey(layer, EtcdValueFormat.ByExtension);
+        }
+
+        IReadOnlyList<EtcdEffectiveSetting> settings = await source.ExplainAsync(client, cancellationToken);
+        Listing<HistoryItem> history = ++_reads % HistoryReusesMax != 0 && _last is { } last
+            && last.Settings.SelectMany(RevisionsOf).SequenceEqual(settings.SelectMany(RevisionsOf))
+                ? last.History
+                : await ReadHistoryAsync(cancellationToken);
+        return _last = new(settings, await ReadInstancesAsync(cancellationToken), history);
+    }
+
+    private static IEnumerable<long> RevisionsOf(EtcdEffectiveSetting? setting) =>
+        setting is null ? [] : RevisionsOf(setting.Overrides).Append(setting.Item.ModRevision);
+
+    private async Task<Listing<Instance>> ReadInstancesAsync(CancellationToken cancellationToken)
+    {
+        Listing<Instance> found = await ReadFoldersAsync<Instance>(async store =>
+        {
+            EtcdRollout rollout = await store.GetRolloutAsync(cancellationToken);
+            return
+            [
+                .. rollout.Rejected.Select(static report => new Instance(report, InstanceState.Rejected)),
+                .. rollout.Pending.Select(static report => new Instance(report, InstanceState.Pending)),
+                .. rollout.Applied.Select(static report => new Instance(report, InstanceState.Applied)),
+            ];
+        });
+        IEnumerable<Instance> worst = found.Items
+            .Where(i => i.Report.Layers.Any(read => read == "" || layers.Any(l => Layers.Contains(l, read) || Layers.Contains(read, l))))
+            .OrderBy(static i => i.State)
+            .DistinctBy(static i => (i.Report.Service, i.Report.Instance));
+        return found with { Items = [.. worst] };
+    }
+
+    private async Task<Listing<HistoryItem>> ReadHistoryAsync(CancellationToken cancellationToken)
+    {
+        Listing<HistoryItem> found = await ReadFoldersAsync(async store =>
+            (await store.GetHistoryAsync(cancellationToken)).Select(entry => new HistoryItem(store.Prefix, entry)));
+
+        // A transaction that spans layers is one item. Reverting it through their common folder keeps that atomic too.
+        IEnumerable<HistoryItem> merged =
+            from item in found.Items
+            group item by (item.Entry.Revision, item.Entry.Time, Root: item.Folder.Split('/')[0]) into parts
+            let changes = parts.SelectMany(static p => p.Entry.Changes).Where(c => layers.Any(l => Layers.Contains(l, c.Key))).Distinct().ToArray()
+            where changes.Length > 0
+            orderby parts.Key.Revision descending
+            select new HistoryItem(parts.Select(static p => p.Folder).Aggregate(Layers.CommonFolder), parts.First().Entry with { Changes = changes });
+        return found with { Items = [.. merged] };
+    }
+
+    private async Task<Listing<T>> ReadFoldersAsync<T>(Func<EtcdSettingsStore, Task<IEnumerable<T>>> read)
+    {
+        List<T> items = [];
+        string? problem = null;
+        foreach (string folder in _folders)
+        {
+            try
+            {
+                items.AddRange(await read(new EtcdSettingsStore(client, folder)));
+            }
+            catch (Exception e) when (e is EtcdConfigurationException or EtcdAuthException)
+            {
+                problem ??= e.Message;
+            }
+        }
+
+        return new(items, problem);
+    }
+}

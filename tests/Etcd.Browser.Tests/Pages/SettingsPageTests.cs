@@ -1,0 +1,129 @@
+using Etcd.Client;
+using Etcd.TestKit.Processes;
+using Microsoft.Playwright;
+using static Etcd.Browser.Tests.Pages.ShownStore;
+
+namespace Etcd.Browser.Tests.Pages;
+
+/// <summary>The Settings page in a real browser. The AppHost's tests cover it with running services.</summary>
+[Trait("Category", "CI")]
+[Needs("chromium")]
+public sealed class SettingsPageTests(ShownStore store) : IClassFixture<ShownStore>
+{
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    [Fact]
+    public async Task Secrets_stay_out_of_the_page_until_they_are_revealed()
+    {
+        await PutAsync("masked/common/Db", "Host=a;Password=hunter1");
+        await PutAsync("masked/cart/Db", "Host=b;Password=hunter2");
+        await PutAsync("masked/cart/Mail.json", """{ "Salt": "hunter3", "Host": "smtp" }""");
+        IPage page = await store.OpenAsync("settings?layer=masked/common/&layer=masked/cart/");
+
+        await page.GetByLabel("Edit Mail:Host").ClickAsync();
+        await Expect(page.OpenDialog.GetByText("Reveal")).ToBeVisibleAsync();
+        await Expect(page.Value).ToHaveCountAsync(0);
+        await Expect(page.GetByRole(AriaRole.Article)).ToHaveCountAsync(3);
+        Assert.DoesNotContain("hunter", await page.ContentAsync(), StringComparison.Ordinal);
+
+        await page.Button("Cancel").ClickAsync();
+        await Setting(page, "Mail:Salt").GetByText("Reveal").ClickAsync();
+        await Expect(Setting(page, "Mail:Salt")).ToContainTextAsync("hunter3");
+    }
+
+    [Fact]
+    [Trait("Category", "Slow")]
+    public async Task Settings_are_overridden_deleted_added_and_switched()
+    {
+        await PutAsync("edit/common/Limit", "10");
+        await PutAsync("edit/cart/Name", "cart");
+        IPage page = await store.OpenAsync("settings?prefix=edit/");
+        await page.GetByRole(AriaRole.Link, new() { Name = "edit/cart/" }).ClickAsync();
+
+        await page.GetByLabel("Edit Limit").ClickAsync();
+        await page.GetByRole(AriaRole.Combobox).SelectOptionAsync("edit/cart/");
+        await ReviewAsync(page, "20");
+        await page.Button("Save").ClickAsync();
+        await Expect(Setting(page, "Limit")).ToContainTextAsync("overrides 10 in edit/common/");
+
+        await page.GetByLabel("Delete Limit").ClickAsync();
+        await page.Button("Save").ClickAsync();
+        await Expect(Setting(page, "Limit").GetByRole(AriaRole.Link)).ToHaveTextAsync("edit/common/");
+
+        await page.Button("Add setting").ClickAsync();
+        await page.OpenDialog.GetByLabel("Name").FillAsync("FeatureManagement:Beta");
+        await ReviewAsync(page, "off");
+        await page.Button("Save").ClickAsync();
+        await page.GetByRole(AriaRole.Switch, new() { Checked = false }).ClickAsync();
+        await page.Button("Save").ClickAsync();
+        await Expect(page.GetByRole(AriaRole.Switch)).ToBeCheckedAsync();
+        Assert.Equal("true", await GetAsync("edit/cart/FeatureManagement/Beta"));
+
+        await page.SetViewportSizeAsync(390, 800);
+        Assert.Equal(390, await page.EvaluateAsync<int>("document.querySelector('.list').scrollWidth"));
+    }
+
+    [Fact]
+    [Trait("Category", "Slow")]
+    public async Task Another_change_is_never_overwritten_silently()
+    {
+        await PutAsync("race/a.yaml", "x: 1\r\ny: old\r\nz: 1");
+        IPage page = await store.OpenAsync("settings?layer=race/");
+        await page.GetByLabel("Edit a:y").ClickAsync();
+        await ReviewAsync(page, "x: 1\ny: mine\nz: 1");
+        await Expect(page.OpenDialog.Locator("del, ins")).ToHaveTextAsync(["y: old", "y: mine"]);
+
+        await PutAsync("race/a.yaml", "y: theirs");
+        await page.Button("Save").ClickAsync();
+        await Expect(page.OpenDialog).ToContainTextAsync("Nothing was written");
+        await page.Button("Back").ClickAsync();
+        await page.Button("Review").ClickAsync();
+        await Expect(page.OpenDialog.Locator("del")).ToHaveTextAsync("y: theirs");
+        await page.Button("Overwrite").ClickAsync();
+        await Expect(page.Locator("article b")).ToHaveTextAsync(["anonymous", "Outside change", "Outside change"]);
+        Assert.Equal("x: 1\r\ny: mine\r\nz: 1", await GetAsync("race/a.yaml"));
+
+        await page.Button("Revert").Nth(1).ClickAsync();
+        await page.Button("Overwrite").ClickAsync();
+        await Expect(Setting(page, "a:y")).ToContainTextAsync("old");
+    }
+
+    [Fact]
+    [Trait("Category", "Slow")]
+    public async Task A_user_sees_only_what_the_permissions_allow_and_is_the_author()
+    {
+        await using ShownStore secured = await WithUsersAsync("root-secret");
+        await secured.Client.Kv.PutAsync("config/cart/Limit", "10", null, Cancel);
+        await secured.Etcd.AddUserAsync("ann", "secret", EtcdRange.Prefix("config/cart/"), EtcdPermissionType.ReadWrite, Cancel);
+        IPage page = await secured.OpenAsync("sign-in");
+        await page.SignInAsync("ann", "secret");
+        await page.GetByRole(AriaRole.Link, new() { Name = "Settings" }).ClickAsync();
+        await Expect(page.GetByRole(AriaRole.Region, new() { Name = "Instances" })).ToContainTextAsync("config-status/");
+        await Expect(page.GetByRole(AriaRole.Region, new() { Name = "History" })).ToContainTextAsync("config@history/cart/");
+
+        await page.GetByLabel("Edit Limit").ClickAsync();
+        await ReviewAsync(page, "20");
+        await page.Button("Save").ClickAsync();
+        await Expect(page.OpenDialog).ToContainTextAsync("config@history/cart/");
+        string role = (await secured.Client.Auth.GetUserRolesAsync("ann", null, Cancel))[0];
+        await secured.Client.Auth.GrantPermissionAsync(role, EtcdPermissionType.ReadWrite, EtcdRange.Prefix("config@history/cart/"), null, Cancel);
+        await page.Button("Save").ClickAsync();
+        await Expect(page.Locator("article b").First).ToHaveTextAsync("ann");
+
+        await secured.Client.Auth.RevokeRoleAsync("ann", role, null, Cancel);
+        await Expect(page.GetByText("Access denied")).ToBeVisibleAsync();
+        await Expect(Setting(page, "Limit")).ToHaveCountAsync(0);
+    }
+
+    private static ILocator Setting(IPage page, string name) => page.GetByRole(AriaRole.Row).Filter(new() { Has = page.GetByLabel($"Edit {name}") });
+
+    private static async Task ReviewAsync(IPage page, string value)
+    {
+        await page.Value.FillAsync(value);
+        await page.Button("Review").ClickAsync();
+    }
+
+    private async Task PutAsync(string key, string value) => await store.Client.Kv.PutAsync(key, value, null, Cancel);
+
+    private async Task<string?> GetAsync(string key) => (await store.Client.Kv.GetAsync(key, null, Cancel))?.Value.ToString();
+}

@@ -1,0 +1,77 @@
+using Etcd.Browser.Settings;
+using Etcd.Browser.Stores;
+using Etcd.Client;
+using Etcd.Configuration;
+using Etcd.Testing;
+
+namespace Etcd.Browser.Tests.Settings;
+
+/// <summary>What the Settings page reads and writes, against a real member but without a web browser.</summary>
+public sealed class SettingsTests : IAsyncLifetime
+{
+    private EtcdTestServer _etcd = null!;
+    private EtcdClient _client = null!;
+
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    public async ValueTask InitializeAsync()
+    {
+        _etcd = await EtcdTestServer.StartAsync(new(), Cancel);
+        _client = _etcd.CreateClient();
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _client.DisposeAsync();
+        await _etcd.DisposeAsync();
+    }
+
+    [Theory]
+    [InlineData("flags/", "flags/New", "New", "OFF", "on")]
+    [InlineData("c/", "c/FeatureManagement/New", "FeatureManagement:New", "1", "false")]
+    [InlineData("c/", "c/FeatureManagement/New", "FeatureManagement:New:enabled", """{"enabled": "no"}""", """{"enabled": "true"}""")]
+    [InlineData("c/", "c/a.json", "a:on", "{ /* é */ \"a\": {\"on\": true},\r\n\"on\": true, }", "{ /* é */ \"a\": {\"on\": true},\r\n\"on\": false, }")]
+    [InlineData("c/a.json", "c/a.json", "list:1:on", """{"list": [{"on": false}, {"on": false}]}""", """{"list": [{"on": false}, {"on": true}]}""")]
+    public async Task A_switch_changes_only_its_own_value(string layer, string key, string name, string before, string after)
+    {
+        await _client.Kv.PutAsync(key, before, null, Cancel);
+        EtcdEffectiveSetting setting = (await ReadAsync(layer)).Settings.Single(s => s.Name == name);
+        SettingDraft draft = await SettingDraft.OfAsync(_client, setting, Cancel);
+
+        draft.Text = FlagSwitch.Flip(setting, draft.Text!);
+
+        Assert.Equal([new(key, before, after)], (await draft.PlanAsync(_client, Cancel)).Changes);
+    }
+
+    [Fact]
+    public async Task A_change_of_several_layers_is_one_item_that_reverts_whole()
+    {
+        var root = new EtcdSettingsStore(_client, "config/");
+        var settings = new Dictionary<string, string?> { ["common:Host"] = "a", ["cart:Port"] = "1" };
+        await root.ApplyAsync(await root.PlanEditAsync(settings, Cancel), "ann", null, Cancel);
+
+        HistoryItem item = Assert.Single((await ReadAsync("config/common/", "config/cart/")).History.Items);
+
+        Assert.Equal(("config/", "ann", 2), (item.Folder, item.Entry.Author, item.Entry.Changes.Count));
+    }
+
+    [Fact]
+    public async Task An_instance_is_listed_once_and_is_pending_while_it_lacks_a_change_in_any_layer()
+    {
+        long first = (await _client.Kv.PutAsync("config/common/A", "1", null, Cancel)).Header.Revision;
+        await _client.Kv.PutAsync("config/cart/B", "1", null, Cancel);
+        foreach (string service in new[] { "cart", "stock" })
+        {
+            string report = $$"""{"service":"{{service}}","instance":"a","layers":["config/common/","config/{{service}}/"],"revision":{{first}}}""";
+            await _client.Kv.PutAsync($"config-status/{service}/a/0", report, null, Cancel);
+        }
+
+        ServiceCatalog catalog = await ServiceCatalog.ReadAsync(_client, KeyRanges.All, "config", Cancel);
+        SettingsView view = await ReadAsync([.. catalog.Services[0].Layers]);
+
+        Assert.Equal(["cart Pending", "stock Applied"], view.Instances.Items.Select(static i => $"{i.Report.Service} {i.State}"));
+        Assert.Equal(["config/", "config/common/ config/cart/", "config/common/"], catalog.Folders.Select(static f => string.Join(' ', f.Layers)));
+    }
+
+    private Task<SettingsView> ReadAsync(params string[] layers) => new SettingsReader(_client, layers).ReadAsync(Cancel);
+}
