@@ -200,6 +200,7 @@ public static class EtcdBuilderExtensions
         ICollection<HealthCheckRegistration> checks = e.Services.GetRequiredService<IOptions<HealthCheckServiceOptions>>().Value.Registrations;
         foreach (EtcdClusterResource cluster in clusters)
         {
+            cluster.Seed?.Read();
             while (cluster.Places.Count < MembersMax)
                 builder.AddPlace(cluster, checks.Add);
         }

@@ -1,5 +1,6 @@
 using Aspire.Hosting.Connections;
 using Aspire.Hosting.Publish;
+using Aspire.Hosting.Run;
 using Aspire.Hosting.Users;
 
 namespace Aspire.Hosting.ApplicationModel;
@@ -67,6 +68,9 @@ public class EtcdClusterResource(string name) : Resource(name), IResourceWithCon
 
     /// <summary>Whether the program asks for the key browser.</summary>
     internal bool HasBrowser { get; set; }
+
+    /// <summary>The settings files to import; null for none.</summary>
+    internal SettingsSeed? Seed { get; set; }
 
     /// <summary>The program that members run; null for the server that comes with this package.</summary>
     internal string? Executable { get; set; }

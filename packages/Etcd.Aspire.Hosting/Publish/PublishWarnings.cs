@@ -100,6 +100,9 @@ internal static partial class PublishWarnings
         if (cluster.Executable is not null)
             yield return "WithExecutable has no effect on published members.";
 
+        if (cluster.Seed is not null)
+            yield return "WithSettings has no effect on a published cluster: run 'etcdctl config import' in your deployment pipeline.";
+
         if (cluster.HasTls)
         {
             string files = cluster.PublishedServer is null ? "ca.crt, member.crt and member.key" : "member.crt and member.key";

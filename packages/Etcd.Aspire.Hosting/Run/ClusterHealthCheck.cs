@@ -25,6 +25,9 @@ internal sealed class ClusterHealthCheck(EtcdClusterResource cluster, ClusterCli
         }
 
         cluster.HasServed = true;
+        if (cluster.Seed is { } seed && await seed.TryApplyAsync(await clients.GetAsync(cluster, cancellationToken), cancellationToken) is { } problem)
+            return HealthCheckResult.Unhealthy(problem);
+
         // Resources that wait for the cluster should get a connection string with all members.
         if (cluster.PendingMembers.Count > 0)
             return HealthCheckResult.Unhealthy($"Growing to {cluster.DeclaredMembers} members.");

@@ -15,7 +15,7 @@ namespace Etcd.AppHost.Tests.AppHost;
 /// </summary>
 public sealed partial class ReadmeStepsTests : IDisposable
 {
-    private static readonly string[] Packed = ["Etcd.Protocol", "Etcd.Client", "packages/Etcd.Aspire.Hosting"];
+    private static readonly string[] Packed = ["Etcd.Protocol", "Etcd.Client", "Etcd.Configuration", "packages/Etcd.Aspire.Hosting"];
 
     private readonly string _directory = Directory.CreateTempSubdirectory("readme-").FullName;
 

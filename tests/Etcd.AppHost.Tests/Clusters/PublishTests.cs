@@ -95,10 +95,11 @@ public sealed partial class PublishTests : IDisposable
     public async Task Each_setting_without_effect_on_etcds_image_gets_a_warning()
     {
         string manifest = await PublishAsync(static builder => builder.AddEtcd("etcd", 5000, builder.AddParameter("password", secret: true))
+            .WithSettings("settings.json")
             .WithArchive("archive").WithDataDirectory("data").WithBrowser().WithExecutable("etcd").WithAutoCompaction(TimeSpan.FromMinutes(5)));
 
         Assert.Equal(
-            ["WithPassword", "WithArchive", "WithDataDirectory", "WithClientPort", "WithBrowser", "WithExecutable"],
+            ["WithPassword", "WithArchive", "WithDataDirectory", "WithClientPort", "WithBrowser", "WithExecutable", "WithSettings"],
             Warnings.Where(static w => w.Contains("has no effect", StringComparison.Ordinal)).Select(static w => w.Split(' ')[0]));
         Assert.DoesNotContain("--archive", manifest, StringComparison.Ordinal);
         Assert.Contains("300s", manifest, StringComparison.Ordinal);
