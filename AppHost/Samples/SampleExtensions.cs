@@ -2,7 +2,7 @@ using Aspire.Hosting.Dashboard;
 
 namespace AppHost.Samples;
 
-/// <summary>Adds the applications in samples/. They use the cluster's connection string and start when the cluster is healthy.</summary>
+/// <summary>Adds the applications in samples/. Each has its own etcd user, and starts once the cluster is healthy and seeded.</summary>
 internal static class SampleExtensions
 {
     /// <summary>The resource with the page.</summary>
@@ -13,7 +13,11 @@ internal static class SampleExtensions
 
     public static void AddSamples(this IDistributedApplicationBuilder builder, IResourceBuilder<EtcdClusterResource> cluster)
     {
-        IResourceBuilder<ProjectResource> shop = builder.AddSample<Projects.Shop>(ShopName, cluster)
+        cluster.WithSettings("../samples/settings/common.json", "config/common/").WithSettings("../samples/settings/orders.yaml", "config/Orders/");
+
+        IResourceBuilder<ProjectResource> shop = builder
+            .AddSample<Projects.Shop>(
+                ShopName, cluster, read: ["services/orders/", "orders/", "elections/scheduler/", "shipped"], readWrite: ["config/common/Shop/"])
             .WithIconName("BuildingShop")
             .WithServer()
             .WithUrlForEndpoint("http", url => url.DisplayText = "page")
@@ -22,13 +26,15 @@ internal static class SampleExtensions
 
         for (int i = 0; i < Instances; i++)
         {
-            IResourceBuilder<ProjectResource> orders = builder.AddSample<Projects.Orders>($"orders-{i}", cluster).WithIconName("Cart").WithServer();
-            // Service discovery sends requests for http://orders to the instances in turn.
-            shop.WithEnvironment($"services__orders__http__{i}", orders.GetEndpoint("http"));
+            IResourceBuilder<ProjectResource> orders = builder
+                .AddSample<Projects.Orders>(
+                    $"orders-{i}", cluster, read: [], readWrite: ["services/orders/", "locks/customers/", "customers/", "orders/", "outbox/"])
+                .WithIconName("Cart")
+                .WithServer();
             PlainUrls.Use(orders.Resource);
 
-            string scheduler = $"scheduler-{i}";
-            builder.AddSample<Projects.Scheduler>(scheduler, cluster).WithIconName("CalendarClock").WithEnvironment("Scheduler__Name", scheduler);
+            builder.AddSample<Projects.Scheduler>($"scheduler-{i}", cluster, read: [], readWrite: ["elections/scheduler/", "outbox/", "shipped"])
+                .WithIconName("CalendarClock");
         }
     }
 
@@ -38,18 +44,24 @@ internal static class SampleExtensions
 
 #pragma warning disable ASPIRECERTIFICATES001 // WithoutHttpsCertificate is still experimental in Aspire.
     private static IResourceBuilder<ProjectResource> AddSample<T>(
-        this IDistributedApplicationBuilder builder, string name, IResourceBuilder<EtcdClusterResource> cluster)
+        this IDistributedApplicationBuilder builder, string name, IResourceBuilder<EtcdClusterResource> cluster, string[] read, string[] readWrite)
         where T : IProjectMetadata, new() => builder
             .AddProject<T>(name, launchProfileName: null)
             .WithEnvironment("DOTNET_ENVIRONMENT", "Development")
+            .WithEnvironment("InstanceName", name)
             // In development Aspire sets always_on, which would trace the shop's unsampled polling.
             .WithEnvironment("OTEL_TRACES_SAMPLER", "parentbased_always_on")
             // All of them start at once. On a busy machine, it takes more than the usual ten seconds until each has its settings.
             .WithEnvironment("Aspire__Etcd__Configuration__LoadTimeout", "00:01:00")
             // The samples use http, so do not require a development certificate or warn that it is missing.
             .WithoutHttpsCertificate()
+            // Besides its data, a service reads its settings layers and writes its status reports. Its instances share the user.
+            .WithEtcdUser(
+                cluster,
+                read: ["config/common/", "config/Development/", $"config/{typeof(T).Name}/", .. read],
+                readWrite: [$"config-status/{typeof(T).Name}/", .. readWrite],
+                userName: typeof(T).Name)
             // Wait for the cluster, not for each member: it serves requests without some of them.
-            .WithReference(cluster)
             .WaitFor(cluster);
 #pragma warning restore ASPIRECERTIFICATES001
 }

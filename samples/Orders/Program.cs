@@ -6,11 +6,11 @@ using Samples;
 WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
 builder.AddServiceDefaults();
 builder.AddEtcdClient("etcd");
-
-// Keys below config/common/ are settings of all services, those below config/Orders/ of this one. They change while it runs.
-builder.AddEtcdConfiguration("etcd", settings => settings.UseLayers = true);
-builder.Services.Configure<ShopSettings>(builder.Configuration.GetSection("Shop"));
+builder.AddShopSettings();
 builder.Services.AddSingleton<OrderBook>();
+
+// While this instance runs, the shop finds it as http://orders.
+builder.Services.AddEtcdServiceRegistration("orders");
 
 WebApplication app = builder.Build();
 app.MapDefaultEndpoints();

@@ -16,7 +16,7 @@ internal sealed partial class Shipping(IEtcdClient etcd, IOptionsMonitor<ShopSet
     {
         while (true)
         {
-            await Task.Delay(TimeSpan.FromSeconds(Math.Clamp(settings.CurrentValue.ShipEvery, 0.1, 60)), stoppingToken);
+            await Task.Delay(TimeSpan.FromSeconds(settings.CurrentValue.ShipEvery), stoppingToken);
             try
             {
                 while (await ShipAsync(leadership, stoppingToken) == ParcelMax)

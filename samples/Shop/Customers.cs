@@ -36,7 +36,10 @@ internal sealed class Customers(IHttpClientFactory http, IEtcdClient etcd, Audit
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
-        // It starts before the first order, so that it reports all of them.
+        // The services start together, and an order would fail until an instance of the orders service has registered.
+        await new EtcdEndpointManager(etcd, $"services/{Orders}").FollowAsync(stoppingToken).FirstAsync(set => set.Endpoints.Count > 0, stoppingToken);
+
+        // The watch starts before the first order, so that it reports all of them.
         await using EtcdWatcher orders = await etcd.Watch.StartAsync(
             EtcdRange.Prefix("orders/"), new() { OnCompaction = EtcdCompactionPolicy.ListAgain, NoDeletes = true }, stoppingToken);
         Task[] shopping = s_names.Select((name, i) => ShopAsync(name, i, stoppingToken)).ToArray();

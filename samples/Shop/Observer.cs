@@ -22,7 +22,6 @@ internal sealed class Observer(
     private Probe[] _members = [];
     private string? _scheduler;
     private long _shipped;
-    private ShopSettings _settings = new();
     private PageState? _now;
 
     /// <summary>Yields the state twice a second.</summary>
@@ -127,21 +126,8 @@ internal sealed class Observer(
         var orders = new OrderFigures(
             minute.Orders, audit.Lost, audit.Doubled, minute.Errors, minute.Price, now.Length / 2.0, Quantile(now, 0.5), Quantile(all, 0.99));
         _now = new PageState(
-            members, _scheduler, _shipped, CurrentSettings(), orders, moments, _notes.Newest, customers.AreHurried, _control is not null);
+            members, _scheduler, _shipped, settings.CurrentValue, orders, moments, _notes.Newest, customers.AreHurried, _control is not null);
         return ValueTask.CompletedTask;
-    }
-
-    /// <summary>The settings, or the last good ones while a price is no number. Orders fail until it is one again.</summary>
-    private ShopSettings CurrentSettings()
-    {
-        try
-        {
-            return _settings = settings.CurrentValue;
-        }
-        catch (InvalidOperationException)
-        {
-            return _settings;
-        }
     }
 
     private static double Quantile(double[] sorted, double share) => sorted.Length == 0 ? 0 : sorted[(int)(sorted.Length * share)];

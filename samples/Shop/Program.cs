@@ -9,8 +9,8 @@ using Shop;
 WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
 builder.AddServiceDefaults();
 builder.AddEtcdClient("etcd");
-builder.AddEtcdConfiguration("etcd", settings => settings.UseLayers = true);
-builder.Services.Configure<ShopSettings>(builder.Configuration.GetSection("Shop"));
+builder.AddShopSettings();
+builder.Services.AddEtcdServiceEndpointProvider();
 
 // An order that fails is sent again, to either instance of the orders service. It keeps its id, so it is placed once.
 builder.Services.AddHttpClient(Customers.Orders, http => http.BaseAddress = new Uri("http://orders"));

@@ -15,6 +15,9 @@ public sealed class RunningAppHost : IAsyncLifetime
 
     internal OtlpReceiver Receiver { get; private set; } = null!;
 
+    /// <summary>Whether authentication is on, as when published. That enforces each sample's permissions.</summary>
+    internal bool HasPassword { get; init; }
+
     public async ValueTask InitializeAsync()
     {
         using var limit = new CancellationTokenSource(s_patience);
@@ -24,6 +27,13 @@ public sealed class RunningAppHost : IAsyncLifetime
             // As in a user's launch profile. Aspire then configures telemetry differently.
             ["--environment", "Development", "--cluster", _cluster, "--port-base", $"{FreePorts.TakeRow(6)}"],
             limit.Token);
+        if (HasPassword)
+        {
+            builder.CreateResourceBuilder<EtcdClusterResource>("etcd")
+                .WithPassword(builder.AddParameter("password", "secret", secret: true))
+                .WithMemberArgs("--bcrypt-cost=4");
+        }
+
         foreach (IResourceWithEnvironment resource in builder.Resources.OfType<IResourceWithEnvironment>().ToArray())
         {
             builder.CreateResourceBuilder(resource)
@@ -35,7 +45,7 @@ public sealed class RunningAppHost : IAsyncLifetime
 
         Application = await builder.BuildAsync(limit.Token);
         await Application.StartAsync(limit.Token);
-        foreach (string name in new[] { "etcd", "etcd-0", "etcd-1", "etcd-2", "shop", "orders-0", "orders-1" })
+        foreach (string name in new[] { "etcd", "etcd-0", "etcd-1", "etcd-2", "etcd-browser", "shop", "orders-0", "orders-1" })
             await Application.ResourceNotifications.WaitForResourceHealthyAsync(name, limit.Token);
     }
 

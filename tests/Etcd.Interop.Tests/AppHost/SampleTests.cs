@@ -126,7 +126,7 @@ public sealed class SampleTests
         string first = (await EtcdElection.GetLeaderAsync(client, "elections/scheduler", Cancel))!.Value.ToString();
 
         if (dies)
-            Signals.Send(run.ProcessId("Scheduler", $"\0Scheduler__Name={first}\0"), Signal.Kill);
+            Signals.Send(run.ProcessId("Scheduler", $"\0InstanceName={first}\0"), Signal.Kill);
         else
             await run.TypeAsync($"stop {first}");
 
