@@ -106,6 +106,14 @@ internal sealed class TypedCommands(
     private async Task ExecuteAndDescribeAsync(IResource resource, string command, CancellationToken cancellationToken)
     {
         ExecuteCommandResult result = await commands.ExecuteCommandAsync(resource, command, cancellationToken);
+        if (!result.Success && resource is ProjectResource && command == KnownResourceCommands.RestartCommand)
+        {
+            // Without a quorum, a service that revokes its leases takes longer to stop than Aspire waits. It would then stay stopped.
+            Console.WriteLine($"{command} {resource.Name}: {result.Message} Starting it once it has stopped.");
+            await states.WaitForResourceAsync(resource.Name, KnownResourceStates.TerminalStates, cancellationToken);
+            result = await commands.ExecuteCommandAsync(resource, KnownResourceCommands.StartCommand, cancellationToken);
+        }
+
         if (!result.Success)
         {
             Console.WriteLine($"{command} {resource.Name}: {result.Message}");
