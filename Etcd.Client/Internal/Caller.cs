@@ -117,7 +117,7 @@ internal sealed class Caller
         return await RetryAsync(state, requireLeader, started, activity, cancellation).ConfigureAwait(false);
     }
 
-    /// <summary>Runs a call once, at the given endpoint only.</summary>
+    /// <summary>Runs a call at the given endpoint only. Retries once if the token is refused, and not otherwise.</summary>
     public async ValueTask<TResponse> CallAtAsync<TRequest, TResponse>(
         string address, Rpc<TRequest, TResponse> rpc, TRequest request, EtcdCallOptions? options, CancellationToken cancellation)
         where TRequest : class
@@ -129,12 +129,25 @@ internal sealed class Caller
         Endpoint endpoint = _pool.EnterAt(address);
         try
         {
-            CallHeaders headers = await _tokens.GetAsync(cancellation).ConfigureAwait(false);
-            var callOptions = new CallOptions(
-                headers.For(options?.RequireLeader ?? _options.RequireLeader), DeadlineOf(options), cancellation);
-            TResponse response = await endpoint.Invoker.AsyncUnaryCall(rpc.Method, null, callOptions, request).ResponseAsync.ConfigureAwait(false);
-            Telemetry.Succeeded(rpc.Operation, endpoint, started, activity);
-            return response;
+            DateTime? deadline = null;
+            for (bool mayRetry = _tokens.CanRenew && _options.Retry.MaxRetries != 0; ; mayRetry = false)
+            {
+                CallHeaders headers = await _tokens.GetAsync(cancellation).ConfigureAwait(false);
+                deadline ??= DeadlineOf(options);
+                var callOptions = new CallOptions(headers.For(options?.RequireLeader ?? _options.RequireLeader), deadline, cancellation);
+                try
+                {
+                    TResponse response = await endpoint.Invoker.AsyncUnaryCall(rpc.Method, null, callOptions, request).ResponseAsync.ConfigureAwait(false);
+                    Telemetry.Succeeded(rpc.Operation, endpoint, started, activity);
+                    return response;
+                }
+                catch (RpcException e) when (ErrorMapper.Map(e, address, changes: false).Advice == RetryAdvice.WithNewToken)
+                {
+                    _tokens.Refused(headers);
+                    if (!mayRetry)
+                        throw;
+                }
+            }
         }
         catch (Exception e) when (Translate(e, endpoint, !rpc.Repeatable, cancellation) is { } translated)
         {
