@@ -76,7 +76,7 @@ internal sealed class StoreReader(IEtcdClient client, IReadOnlyList<EtcdRange> r
     }
 
     /// <summary>
-    /// Returns the view after a change of one range. Reads the other ranges at the same revision: the transaction may have changed them too, and
+    /// Returns the view after a change of one range. Checks the other ranges at the same revision: the transaction may have changed them too, and
     /// their watches may lag behind.
     /// </summary>
     /// <exception cref="EtcdCompactedException">The revision was compacted before the other ranges were read.</exception>
@@ -89,6 +89,8 @@ internal sealed class StoreReader(IEtcdClient client, IReadOnlyList<EtcdRange> r
         return await InTimeAsync(
             async limit =>
             {
+                if (await AreOthersUnchangedAsync(view, root, change.Revision, limit).ConfigureAwait(false))
+                    return new StoreView(view.ClusterId, change.Revision, [.. roots.Select((_, i) => i == root ? changed : view.Root(i))]);
                 ImmutableArray<ImmutableSortedDictionary<EtcdKey, EtcdKeyValue>>.Builder all = ImmutableArray.CreateBuilder<ImmutableSortedDictionary<EtcdKey, EtcdKeyValue>>(roots.Count);
                 for (int i = 0; i < roots.Count; i++)
                     all.Add(i == root ? changed : (await ListAsync(roots[i], view.ClusterId, change.Revision, limit).ConfigureAwait(false)).Items);
@@ -140,6 +142,26 @@ internal sealed class StoreReader(IEtcdClient client, IReadOnlyList<EtcdRange> r
         }
 
         return builder.ToImmutable();
+    }
+
+    // Most changes touch one layer, and all instances ask at once, so this takes one small request. A put shows as a newer key, and a deletion in
+    // the count, which ignores the revision filter.
+    private async Task<bool> AreOthersUnchangedAsync(StoreView view, int root, long revision, CancellationToken limit)
+    {
+        var newer = new EtcdRangeOptions { Revision = revision, MinModRevision = view.ContentRevision + 1, KeysOnly = true, Limit = 1 };
+        (EtcdOp<EtcdRangeResult> Read, int Count)[] others =
+            [.. Enumerable.Range(0, roots.Count).Where(i => i != root).Select(i => (EtcdOp.Get(roots[i], newer), view.Root(i).Count))];
+        try
+        {
+            EtcdTxn reads = new EtcdTxn().Then([.. others.Select(other => other.Read)]);
+            EtcdTxnResult result = await client.Kv.CommitAsync(reads, new EtcdCallOptions { Timeout = timeout }, limit).ConfigureAwait(false);
+            return result.Header.ClusterId == view.ClusterId
+                && others.All(other => result.ResultOf(other.Read) is { Items.Count: 0 } found && found.Count == other.Count);
+        }
+        catch (EtcdException e) when (e.ErrorId == EtcdErrorId.TooManyOps)
+        {
+            return false;
+        }
     }
 
     // Deletions leave no trace in a view. But since its newest put, only they can have changed the number of keys. So step back in growing strides

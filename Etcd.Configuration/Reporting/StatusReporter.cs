@@ -20,6 +20,9 @@ internal sealed class StatusReporter : IAsyncDisposable
     // How long a crashed instance stays listed.
     private static readonly TimeSpan TimeToLive = TimeSpan.FromSeconds(15);
 
+    // Keeps the writes of the first instances from slowing the reads of those that are still applying the change.
+    private static readonly TimeSpan Delay = TimeSpan.FromMilliseconds(250);
+
     private readonly IEtcdClient _client;
     private readonly EtcdConfigurationSource _source;
     private readonly ILogger _log;
@@ -78,6 +81,7 @@ internal sealed class StatusReporter : IAsyncDisposable
                     await _client.Kv.PutAsync(_key, json, new EtcdPutOptions { Lease = session.LeaseId }, leased.Token).ConfigureAwait(false);
                     failures = 0;
                     await _latest.Reader.WaitToReadAsync(leased.Token).ConfigureAwait(false);
+                    await Task.Delay(Delay, _source.TimeProvider, leased.Token).ConfigureAwait(false);
                 }
                 catch (Exception e) when (!cancellation.IsCancellationRequested)
                 {

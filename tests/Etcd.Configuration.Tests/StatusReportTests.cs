@@ -1,7 +1,7 @@
+using System.Collections.Concurrent;
 using System.Text.Json.Nodes;
 using Etcd.Client;
 using Etcd.Configuration.Tests.Suites;
-using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 
@@ -48,16 +48,20 @@ public sealed class StatusReportTests(OurEtcd etcd) : ConfigurationSuite, IClass
     public async Task Reports_and_history_are_neither_settings_nor_a_reason_to_report_again()
     {
         await PutAsync("config@history/1", "old");
-        IConfigurationRoot root = Follow(
-            source => (source.Selections, source.ReportAs) = ([EtcdKeySelection.Prefix("")], "orders"), $"Endpoints={Url};Namespace={Prefix}");
-
-        for (int i = 0; i < 10; i++)
+        var parsed = new ConcurrentQueue<string>();
+        IEnumerable<KeyValuePair<string, string?>> Parse(EtcdKeyValue item)
         {
-            EtcdKeyValue report = await ReportAsync("revision", await PutAsync("Count", $"{i}"), Client.WithNamespace(Prefix));
-            Assert.InRange(report.Version, 1, i + 2);
+            parsed.Enqueue(item.Value.ToString());
+            return [];
         }
 
-        Assert.Equal("Count", Assert.Single(root.GetChildren()).Key);
+        EtcdKeySelection all = EtcdKeySelection.Prefix("") with { Parser = Parse };
+        Follow(source => (source.Selections, source.ReportAs) = ([all], "orders"), $"Endpoints={Url};Namespace={Prefix}");
+
+        await ReportAsync("revision", await PutAsync("Count", "1"), Client.WithNamespace(Prefix));
+        await ReportAsync("revision", await PutAsync("Count", "2"), Client.WithNamespace(Prefix));
+
+        Assert.Equal(["1", "2"], parsed);
     }
 
     private static JsonNode? Read(EtcdKeyValue report, string property) => JsonNode.Parse(report.Value.Span)![property];

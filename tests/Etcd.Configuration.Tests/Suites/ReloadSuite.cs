@@ -13,6 +13,20 @@ namespace Etcd.Configuration.Tests.Suites;
 public abstract class ReloadSuite : ConfigurationSuite
 {
     [Fact]
+    public async Task Deletions_in_several_prefixes_are_one_reload()
+    {
+        await PutTogetherAsync(("0/A", "a"), ("1/B", "b"), ("1/C", "c"));
+        IConfigurationRoot root = Follow(source =>
+            source.Selections = [.. Enumerable.Range(0, 3).Select(i => EtcdKeySelection.Prefix($"{Prefix}{i}"))]);
+        ConcurrentQueue<string> seen = Record(root, () => root["A"] + root["B"] + root["C"]);
+
+        await Client.Kv.CommitAsync(new EtcdTxn().Then(EtcdOp.Delete(Prefix + "0/A"), EtcdOp.Delete(Prefix + "1/B")), null, Token);
+
+        await UntilAsync(() => !seen.IsEmpty);
+        Assert.Equal(["c"], seen);
+    }
+
+    [Fact]
     public async Task Puts_and_deletes_show_and_are_told()
     {
         await PutAsync("Color", "blue");

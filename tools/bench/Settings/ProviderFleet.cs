@@ -15,7 +15,7 @@ internal sealed class ProviderFleet(string endpoints, bool hasLayers, bool repor
 {
     private const int OtherSettings = 20;
 
-    // Lets one change's reports finish before the next change.
+    // Lets one change's reports, and the lease renewals that a collection held up, finish before the next change.
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan Deadline = TimeSpan.FromMinutes(1);
 
@@ -41,6 +41,9 @@ internal sealed class ProviderFleet(string endpoints, bool hasLayers, bool repor
         var latency = new LatencyHistogram();
         for (int change = 0; change < changes; change++)
         {
+            await Task.Delay(Pause, cancellationToken);
+            // Collect between changes: a pause of the shared heap stops all instances at once, which separate processes never see.
+            GC.Collect();
             await Task.Delay(Pause, cancellationToken);
             long sent = Stopwatch.GetTimestamp();
             await _writer.Kv.PutAsync("config/shop/Shop/Limit", $"{++_limit}", null, cancellationToken);
