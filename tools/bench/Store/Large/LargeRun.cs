@@ -3,6 +3,7 @@ using Etcd.Bench.Faults;
 using Etcd.Bench.Faults.Clients;
 using Etcd.Bench.Limits;
 using Etcd.Protocol.Etcdserverpb;
+using Etcd.Server.Storage.Disk;
 
 namespace Etcd.Bench.Store.Large;
 
@@ -59,7 +60,7 @@ internal sealed class LargeRun
             "snapshot" => UnderLoad(client.SnapshotAsync),
             "archive" when follower is null && _server.Side.Name == Side.Ours => ArchiveAsync(leader),
             "replace" when follower is not null => ReplaceAsync(client, leader, follower),
-            "compact" => UnderLoad(token => CompactAsync(client, leader, token)),
+            "compact" => UnderLoad(token => CompactAsync(client, token)),
             "defragment" => UnderLoad(token => client.Maintenance.DefragmentAsync(new(), cancellationToken: token).ResponseAsync),
             _ => Task.CompletedTask,
         });
@@ -119,11 +120,17 @@ internal sealed class LargeRun
             throw _server.Explain("the membership change was refused");
     }
 
-    private static async Task CompactAsync(StoreClient client, ServerMember member, CancellationToken token)
+    private async Task CompactAsync(StoreClient client, CancellationToken token)
     {
         long revision = (await client.StatusAsync(token)).Header.Revision;
         await client.Kv.CompactAsync(new CompactionRequest { Revision = revision, Physical = true }, cancellationToken: token);
-        await Task.Run(() => SpaceWatch.WaitUntilFreed(member.Folder, Polling.Interval, TimeSpan.MaxValue, token), token);
+
+        // This server then rewrites files until at most a fifth of each is dead. etcd frees space only when it defragments.
+        while (_server.Side.Name == Side.Ours && await client.StatusAsync(token) is var status
+            && status.DbSize > (status.DbSizeInUse * 1.3) + StoreFormat.FileBytes)
+        {
+            await Task.Delay(Polling.Interval, token);
+        }
     }
 
     /// <summary>Starts a stopped member and waits for a linearizable read, which proves that it has caught up.</summary>
