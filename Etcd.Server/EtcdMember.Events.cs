@@ -52,7 +52,13 @@ internal sealed partial class EtcdMember : IMemberEvents
 
     void IMemberEvents.OnSnapshotInstalled(Snapshot snapshot) => _stateLog.Applied(snapshot);
 
-    void IMemberEvents.OnQuotaExceeded() => QuotaLog.BeyondQuota(_log, Quota.Bytes, HumanBytes.Of(Quota.Bytes), EtcdErrors.NoSpace.Text);
+    void IMemberEvents.OnQuotaExceeded()
+    {
+        if (Quota.IsIndexFull)
+            QuotaLog.IndexFull(_log, Quota.IndexBytes, Quota.IndexBytesMax, MemoryBudget.LimitFor(Quota.IndexBytes));
+        else
+            QuotaLog.BeyondQuota(_log, Quota.Bytes, HumanBytes.Of(Quota.Bytes), EtcdErrors.NoSpace.Text);
+    }
 
     void IMemberEvents.OnRevokeFailed(LeaseId lease, EtcdError error) => MemberLog.LeaseRevokeFailed(_log, lease.ToString(), error.Text);
 

@@ -71,7 +71,10 @@ internal sealed record MemberSettings(ServerOptions Options)
         PreVote = Options.PreVote,
         Extensions = true,
         CatchUpEntries = Options.SnapshotCatchUpEntries,
-        CatchUpBytesMax = Math.Min(Limits.CatchUpBytesMax, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 8),
+        CatchUpBytesMax = Math.Min(Limits.CatchUpBytesMax, MemoryBudget.RaftStageBytes),
+        UncommittedBytesMax = Math.Min(Limits.UncommittedBytesMax, MemoryBudget.RaftStageBytes),
+        UnappliedBytesMax = Math.Min(Limits.UnappliedBytesMax, MemoryBudget.RaftStageBytes),
+        InflightBytesMax = MemoryBudget.PeerQueueBytes / (Limits.PeerStreamBytesMax / Limits.PeerInflightBytesMax),
 #pragma warning disable RS0030 // With a fixed seed, two members whose votes split after one start would do so after each. The simulator brings its own.
         Random = Random.Shared.Next,
 #pragma warning restore RS0030

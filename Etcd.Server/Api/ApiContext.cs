@@ -71,10 +71,10 @@ internal sealed record ApiOptions
     public required TimeSpan RequestTimeout { get; init; }
 
     /// <summary>Approximate memory limit for responses in transit; see <see cref="ResponseBudget"/>.</summary>
-    public long AnswerBytesMax { get; init; } = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 16;
+    public long AnswerBytesMax { get; init; } = MemoryBudget.ResponseBytes;
 
     /// <summary>Memory limit for long requests while memory is scarce; see <see cref="RequestBudget"/>.</summary>
-    public long RequestsBytesMax { get; init; } = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 16;
+    public long RequestsBytesMax { get; init; } = MemoryBudget.RequestBytes;
 
     /// <summary>How long a client may stall while a response is sent in pieces; see <see cref="StallLimit"/>.</summary>
     public TimeSpan ClientStall { get; init; } = TimeSpan.FromMilliseconds(Limits.ClientStallMilliseconds);

@@ -8,6 +8,9 @@ internal sealed record CheckpointOptions
     /// <summary>Checkpoint after this many entries (--snapshot-count).</summary>
     public long Entries { get; init; } = Limits.CheckpointEntries;
 
-    /// <summary>Checkpoint after this many bytes of records, if that comes first.</summary>
-    public long Bytes { get; init; } = Limits.CheckpointBytes;
+    /// <summary>Checkpoint after this many bytes of records or of entries, if that comes first.</summary>
+    public long Bytes { get; init; } = MemoryBudget.CheckpointBytes;
+
+    /// <summary>With this many bytes of records in memory only, further entries wait for a checkpoint.</summary>
+    public long UnwrittenBytesMax { get; init; } = MemoryBudget.UnwrittenBytes;
 }

@@ -45,6 +45,9 @@ internal interface IStateMachine
     /// <summary>Whether <see cref="Maintain"/> has work to do.</summary>
     bool NeedsMaintenance { get; }
 
+    /// <summary>Whether further entries should wait until <see cref="Maintain"/> has moved earlier ones from memory to the disk.</summary>
+    bool IsBacklogged => false;
+
     /// <summary>
     /// Does one small step of background work (such as freeing compacted versions). Called between batches, never while applied
     /// entries are unpublished.

@@ -32,7 +32,15 @@ internal sealed partial class StateMachine
     private CheckpointMark _writing;
     private LogIndex _writingPrepared;
 
+    // Since the last checkpoint began. Refused entries leave no records, but a restart loads them too.
+    private long _entryBytes;
+
     public CheckpointOptions Checkpoints { get; init; } = new();
+
+    /// <inheritdoc/>
+    /// <remarks>Not while no checkpoint can succeed: the entries that make room, or raise an alarm, must still be applied.</remarks>
+    public bool IsBacklogged => _store.UnwrittenBytes >= Checkpoints.UnwrittenBytesMax
+        && _store is { HasDisk: true, IsAbandoned: false, IsDamaged: false } && CanCheckpoint;
 
     /// <summary>
     /// Returns the space freed by compaction to the file system; completes when that is done. Readers and writers continue. Thread-safe;
@@ -64,11 +72,16 @@ internal sealed partial class StateMachine
 
     /// <summary>Whether disk work is in progress or pending.</summary>
     private bool UsesDisk => _store.HasDisk && !_store.IsAbandoned
-        && (_store.IsWriting || (WantsCheckpoint && CanCheckpoint) || _store.IsDefragmenting || !_defragmentsAsked.IsEmpty || !_toWriteAgain.IsEmpty);
+        && (_store.IsWriting || IsBacklogged || (WantsCheckpoint && CanCheckpoint) || _store.IsDefragmenting
+            || !_defragmentsAsked.IsEmpty || !_toWriteAgain.IsEmpty);
 
     private bool CanCheckpoint => _last.Index >= _notBefore && _last.Index != LogIndex.Zero;
 
-    private void Remember(in Entry entry) => _last = new CheckpointMark(entry.Index, entry.Term);
+    private void Remember(in Entry entry)
+    {
+        _last = new CheckpointMark(entry.Index, entry.Term);
+        _entryBytes += entry.Data.Length;
+    }
 
     private void CheckpointIfDue()
     {
@@ -77,7 +90,7 @@ internal sealed partial class StateMachine
 
         TakeDiskWork();
         ulong since = _last.Index.Value - _checkpointed.Value;
-        bool isDue = since >= (ulong)Checkpoints.Entries || _store.UnwrittenBytes >= Checkpoints.Bytes;
+        bool isDue = since >= (ulong)Checkpoints.Entries || Math.Max(_store.UnwrittenBytes, _entryBytes) >= Checkpoints.Bytes;
         if (isDue)
             BeginCheckpoint();
 
@@ -94,6 +107,7 @@ internal sealed partial class StateMachine
         IReadOnlyList<MetaRecord> records = table.ToRecords();
         IReadOnlyList<LeaseRecord> leases = _leaseRoom.Records();
         _writing = _last;
+        _entryBytes = 0;
         _writingPrepared = PreparedState;
         _store.BeginCheckpoint(
             _last,
@@ -188,6 +202,9 @@ internal sealed partial class StateMachine
 
         TakeDiskWork();
         BeginDefragments();
+        if (IsBacklogged)
+            BeginCheckpoint();
+
         // Start copies first, even during a rest: one checkpoint serves many.
         if (Rests)
             return StoreWork.Waiting;

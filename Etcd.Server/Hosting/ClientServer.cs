@@ -48,7 +48,7 @@ internal static class ClientServer
 
         builder.Services.Configure<EtcdListenerOptions>(listeners =>
         {
-            listeners.ConnectionsMax = FileLimit.ConnectionsMax(options);
+            listeners.ConnectionsMax = Math.Min(FileLimit.ConnectionsMax(options) ?? int.MaxValue, MemoryBudget.Connections);
             listeners.FilesSpared = FilesSpared;
             listeners.PrepareConnections = socketThread.Prepare;
         });

@@ -64,6 +64,9 @@ internal static class EtcdProgram
             return 0;
         }
 
+        if (parsed.Options.MemoryLimitBytes > 0)
+            MemoryBudget.LimitProcess(parsed.Options.MemoryLimitBytes);
+
         if (SystemRootUse.CanSkip(parsed.Options, EnvironmentVariables()))
             SystemRoots.Skip();
 
@@ -124,7 +127,7 @@ internal static class EtcdProgram
             return await ServeAsync(AdvertisedHost.Provide(options, parsed.Set, AdvertisedHost.Detect, log), logging, log);
         }
         catch (Exception e) when (e is IOException or ClusterStartException or FormatException or NotSupportedException
-            or System.Security.Cryptography.CryptographicException or UnauthorizedAccessException)
+            or System.Security.Cryptography.CryptographicException or UnauthorizedAccessException or InsufficientMemoryException)
         {
             // Errors that an operator can cause and fix: a port in use, or a folder that is damaged, locked or foreign.
             HostingLog.FailedToStart(log, e);

@@ -1,4 +1,3 @@
-using Etcd.Server.Api.Calls;
 using Etcd.Server.Diagnostics;
 using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Io;
@@ -18,11 +17,13 @@ namespace Etcd.Server.Hosting;
 internal sealed class MemberThreads : IMemberHost
 {
     private static readonly MemberStep[] Steps = Enum.GetValues<MemberStep>();
+    private static readonly TimeSpan CollectInterval = TimeSpan.FromSeconds(5);
 
     private readonly Func<PeerIdentity, Action, IPeerConnections> _connect;
     private readonly WorkerThread[] _threads;
     private EtcdMember? _member;
     private IAsyncDisposable? _ticker;
+    private long _collectedAt;
 
     /// <summary>Nothing runs before <see cref="Start"/>.</summary>
     public MemberThreads(IFileSystem files, TimeProvider clock, ILogger log, Func<PeerIdentity, Action, IPeerConnections> connect)
@@ -160,5 +161,12 @@ internal sealed class MemberThreads : IMemberHost
 
         member.Tick();
         MemoryLoad.Sample();
+        // A member that refuses calls allocates little, so it might never learn that the memory is free again.
+        if (MemoryLoad.IsExhausted && Clock.GetElapsedTime(_collectedAt) > CollectInterval)
+        {
+            _collectedAt = Clock.GetTimestamp();
+            HostingLog.MemoryExhausted(Log, MemoryBudget.HeapBytes);
+            GC.Collect(GC.MaxGeneration, GCCollectionMode.Forced, blocking: false);
+        }
     }
 }

@@ -55,16 +55,16 @@ internal sealed class LeaseEntry(LeaseId id, long ttlSeconds)
     /// <summary>Callbacks for its end; null if there are none.</summary>
     public List<LeaseEndWaiter>? Waiters { get; set; }
 
-    public void Attach(ReadOnlyMemory<byte> key)
+    public bool Attach(ReadOnlyMemory<byte> key)
     {
         lock (_keys)
-            _keys.Add(key);
+            return _keys.Add(key);
     }
 
-    public void Detach(ReadOnlyMemory<byte> key)
+    public bool Detach(ReadOnlyMemory<byte> key)
     {
         lock (_keys)
-            _keys.Remove(key);
+            return _keys.Remove(key);
     }
 
     public T? FirstOfKeys<T>(Func<ReadOnlyMemory<byte>, T?> look)

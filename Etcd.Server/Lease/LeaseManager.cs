@@ -16,6 +16,10 @@ namespace Etcd.Server.Lease;
 /// </remarks>
 internal sealed partial class LeaseManager : ILeaseAttachments
 {
+    // A lease with its set of keys and its copy in a checkpoint; a key in that set, besides its text.
+    private const int LeaseBytes = 512;
+    private const int KeyBytes = 96;
+
     private readonly TimeProvider _time;
     private readonly LeaseOptions _options;
     private volatile ConcurrentDictionary<LeaseId, LeaseEntry> _leases = new();
@@ -38,6 +42,9 @@ internal sealed partial class LeaseManager : ILeaseAttachments
 
     /// <summary>The number of leases. Thread-safe.</summary>
     public int Count => _leases.Count;
+
+    /// <summary>Approximate memory of the leases and their keys. Any thread.</summary>
+    public long MemoryBytes { get; private set; }
 
     /// <summary>Grants a lease. Apply thread.</summary>
     /// <param name="id">The id; chosen by the caller if the client gave none.</param>
@@ -62,6 +69,7 @@ internal sealed partial class LeaseManager : ILeaseAttachments
                 StartTime(lease, lease.SecondsToRun);
         }
 
+        MemoryBytes += LeaseBytes;
         Metrics.CountGrant(lease.TtlSeconds);
         return new LeaseGrant(LeaseStatus.Ok, lease.TtlSeconds);
     }
@@ -88,6 +96,7 @@ internal sealed partial class LeaseManager : ILeaseAttachments
             waiters = TakeWaiters(lease);
         }
 
+        MemoryBytes -= LeaseBytes;
         Metrics.CountRevoke();
         waiters?.ForEach(w => w.End(LeaseEnd.Revoked));
         return LeaseStatus.Ok;
@@ -129,14 +138,15 @@ internal sealed partial class LeaseManager : ILeaseAttachments
     {
         bool exists = _leases.TryGetValue(lease, out LeaseEntry? entry);
         Invariant.Check(exists, "a key is attached only to a lease that was found in the same command");
-        entry!.Attach(key);
+        if (entry!.Attach(key))
+            MemoryBytes += KeyBytes + key.Length;
     }
 
     /// <inheritdoc/>
     public void Detach(LeaseId lease, ReadOnlyMemory<byte> key)
     {
-        if (_leases.TryGetValue(lease, out LeaseEntry? entry))
-            entry.Detach(key);
+        if (_leases.TryGetValue(lease, out LeaseEntry? entry) && entry.Detach(key))
+            MemoryBytes -= KeyBytes + key.Length;
     }
 
     /// <summary>
@@ -157,14 +167,16 @@ internal sealed partial class LeaseManager : ILeaseAttachments
             };
         }
 
+        long bytes = (long)leases.Count * LeaseBytes;
         foreach (LeasedKey key in keys ?? [])
         {
-            if (leases.TryGetValue(key.Lease, out LeaseEntry? lease))
-                lease.Attach(key.Key);
+            if (leases.TryGetValue(key.Lease, out LeaseEntry? lease) && lease.Attach(key.Key))
+                bytes += KeyBytes + key.Key.Length;
         }
 
         Demote();
         _leases = leases;
+        MemoryBytes = bytes;
     }
 
     /// <summary>

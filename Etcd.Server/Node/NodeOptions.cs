@@ -33,7 +33,7 @@ internal sealed record NodeOptions
     public int PendingRequestSlots { get; init; } = 1 << 16;
 
     /// <summary>How many retryable writes a member remembers, at about 70 bytes each.</summary>
-    public int RememberedWrites { get; init; } = 1 << 18;
+    public int RememberedWrites { get; init; } = (int)Math.Min(1 << 18, MemoryBudget.RememberedBytes / 70);
 
     /// <summary>How long it remembers them.</summary>
     public TimeSpan RememberWritesFor { get; init; } = TimeSpan.FromMinutes(1);

@@ -98,6 +98,9 @@ internal static class PeerPaths
     /// <summary>POST: renew a lease.</summary>
     public const string Leases = "/leases";
 
+    /// <summary>POST: renew several leases. etcd does not have it.</summary>
+    public const string LeaseBatch = "/leases/batch";
+
     /// <summary>POST: the remaining time of a lease.</summary>
     public const string LeasesInternal = "/leases/internal";
 

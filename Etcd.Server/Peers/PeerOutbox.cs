@@ -129,8 +129,10 @@ internal sealed class StreamOutbox(StreamKind kind) : IDisposable
             if (_encoder is null)
                 return AddResult.NotAttached;
 
+            // Entries must not crowd out heartbeats and votes.
+            long bytesMax = message.Entries.IsEmpty ? Limits.PeerStreamBytesMax : MemoryBudget.PeerQueueBytes;
             if (_messages >= Limits.PeerStreamMessagesMax
-                || (_messages > 0 && _filling.Length + (long)MessageCodec.Size(message) > Limits.PeerStreamBytesMax))
+                || (_messages > 0 && _filling.Length + (long)MessageCodec.Size(message) > bytesMax))
             {
                 return AddResult.Full;
             }
@@ -214,9 +216,10 @@ internal sealed class PipelineOutbox
     public bool Add(in Message message)
     {
         int size = MessageCodec.Size(message);
+        long bytesMax = Math.Min(Limits.PeerPipelineBytesMax, MemoryBudget.PeerQueueBytes);
         lock (_gate)
         {
-            if (_items.Count >= Limits.PeerPipelineMessagesMax || (_items.Count > 0 && _bytes + size > Limits.PeerPipelineBytesMax))
+            if (_items.Count >= Limits.PeerPipelineMessagesMax || (_items.Count > 0 && _bytes + size > bytesMax))
                 return false;
 
             byte[] bytes = new byte[size];

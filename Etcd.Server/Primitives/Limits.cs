@@ -2,6 +2,7 @@ namespace Etcd.Server.Primitives;
 
 /// <summary>
 /// All limits of the server: the value, its source, and what happens beyond it. If a flag overrides a limit, the value is the flag's default.
+/// <see cref="MemoryBudget"/> lowers the sizes of queues and caches where memory is limited.
 /// </summary>
 internal static partial class Limits
 {
@@ -19,6 +20,9 @@ internal static partial class Limits
 
     /// <summary>Committed entries that are not yet applied. Beyond: "too many requests" (etcd: maxGapBetweenApplyAndCommitIndex).</summary>
     public const ulong CommittedApplyGapMax = 5000;
+
+    /// <summary>Entries that a leader has not committed, bytes (etcd's value). Beyond: proposals wait or are dropped.</summary>
+    public const long UncommittedBytesMax = 1L << 30;
 
     /// <summary>
     /// Memory for entries that are committed but not applied, bytes. Beyond: the member accepts no entries until some are applied; the leader
@@ -104,7 +108,7 @@ internal static partial class Limits
     /// <summary>Memory for all responses that a member keeps for retries.</summary>
     public const int RememberedResponsesBytesMax = 16 << 20;
 
-    /// <summary>Bytes of requests waiting to be proposed. Beyond: "too many requests". (etcd has no such limit.)</summary>
+    /// <summary>Bytes of requests waiting to be applied. Beyond: "too many requests". (etcd has no such limit.)</summary>
     public const long ProposalQueueBytesMax = 256L * 1024 * 1024;
 
     /// <summary>Requests waiting to be proposed. Beyond: "too many requests".</summary>

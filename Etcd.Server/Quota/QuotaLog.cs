@@ -29,4 +29,10 @@ internal static partial class QuotaLog
 
     [LoggerMessage(1307, LogLevel.Warning, "message exceeded backend quota; raising alarm")]
     public static partial void BeyondQuota(ILogger log, long quotaSizeBytes, string quotaSize, string error);
+
+    [LoggerMessage(1308, LogLevel.Warning, "the key index has used most of its memory; compact, delete keys or raise the memory limit")]
+    public static partial void IndexNearlyFull(ILogger log, long indexBytes, long indexLimitBytes);
+
+    [LoggerMessage(1309, LogLevel.Warning, "the key index has reached its memory limit; raising alarm")]
+    public static partial void IndexFull(ILogger log, long indexBytes, long indexLimitBytes, long neededMemoryLimitBytes);
 }

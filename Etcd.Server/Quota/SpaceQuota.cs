@@ -8,7 +8,7 @@ namespace Etcd.Server.Quota;
 /// <summary>
 /// The size limit of the store (--quota-backend-bytes), and whether a request still fits. The store is measured periodically
 /// (<see cref="Measure"/>), not for every request; as in etcd, writes in between can exceed the quota.
-/// Thread-safe.
+/// Nothing fits either while the index has used up its share of the memory. Thread-safe.
 /// </summary>
 internal sealed class SpaceQuota
 {
@@ -16,13 +16,17 @@ internal sealed class SpaceQuota
     public const double NearlyFullShare = 0.8;
 
     private readonly IStoreSize _store;
+    private readonly Func<long>? _measureIndex;
     private long _used;
+    private long _index;
 
     /// <summary>Creates a quota.</summary>
     /// <param name="store">The store to measure.</param>
     /// <param name="bytes">The limit; zero for etcd's default, negative for none.</param>
-    public SpaceQuota(IStoreSize store, long bytes)
+    /// <param name="measureIndex">Returns the memory of the index and the leases; null for no limit.</param>
+    public SpaceQuota(IStoreSize store, long bytes, Func<long>? measureIndex = null)
     {
+        _measureIndex = measureIndex;
         _store = store;
         Bytes = bytes == 0 ? Limits.QuotaBytesDefault : bytes;
         Measure();
@@ -41,11 +45,24 @@ internal sealed class SpaceQuota
 
     public bool IsNearlyFull => UsedShare >= NearlyFullShare;
 
-    public void Measure() => Volatile.Write(ref _used, _store.SizeBytes);
+    /// <summary>The memory of the index and the leases when it was last measured.</summary>
+    public long IndexBytes => Volatile.Read(ref _index);
+
+    public long IndexBytesMax { get; } = MemoryBudget.IndexBytes;
+
+    public double IndexShare => IndexBytes / (double)IndexBytesMax;
+
+    public bool IsIndexFull => IndexBytes >= IndexBytesMax;
+
+    public void Measure()
+    {
+        Volatile.Write(ref _used, _store.SizeBytes);
+        Volatile.Write(ref _index, _measureIndex?.Invoke() ?? 0);
+    }
 
     /// <summary>Whether a request fits. One that needs no space always does.</summary>
     /// <param name="cost">The cost according to <see cref="WriteCost"/>.</param>
-    public bool HasRoomFor(long cost) => !IsLimited || cost == 0 || UsedBytes + cost < Bytes;
+    public bool HasRoomFor(long cost) => cost == 0 || (!IsIndexFull && (!IsLimited || UsedBytes + cost < Bytes));
 
     public bool HasRoomFor(in PutRequestView put) => HasRoomFor(WriteCost.Put(put));
 

@@ -28,6 +28,9 @@ internal sealed class EntryChunks
     // The number of chunks that a few batches fill between proposal and application.
     private const int SparesMax = 4;
 
+    // Beyond this, a shared chunk is replaced by a copy without its forgotten entries.
+    private const int DroppedBytesMax = 1 << 20;
+
     private readonly Stack<Entry[]> _spares = new(SparesMax);
     private Chunk[] _ring = new Chunk[2];
     private ulong _firstChunk;
@@ -211,10 +214,25 @@ internal sealed class EntryChunks
     private void ClearHead(LogIndex from, LogIndex through)
     {
         ref Chunk chunk = ref _ring[Place(_firstChunk)];
-        if (!chunk.IsShared && Number(through) == _firstChunk)
+        if (Number(through) != _firstChunk)
+            return;
+
+        int kept = Slot(through) + 1;
+        Span<Entry> dropped = chunk.Entries.AsSpan((Number(from) == _firstChunk ? Slot(from) : 0)..kept);
+        if (!chunk.IsShared)
         {
-            int first = Number(from) == _firstChunk ? Slot(from) : 0;
-            chunk.Entries.AsSpan(first, Slot(through) + 1 - first).Clear();
+            dropped.Clear();
+            return;
+        }
+
+        foreach (ref readonly Entry entry in dropped)
+            chunk.DroppedBytes += entry.Data.Length;
+
+        if (chunk.DroppedBytes > DroppedBytesMax)
+        {
+            Entry[] copy = TakeSpare();
+            chunk.Entries.AsSpan(kept).CopyTo(copy.AsSpan(kept));
+            chunk = new Chunk { Entries = copy };
         }
     }
 
@@ -224,5 +242,8 @@ internal sealed class EntryChunks
 
         /// <summary>Whether a message may still be using the entries.</summary>
         public bool IsShared;
+
+        /// <summary>Data of forgotten entries that could not be cleared, because the chunk is shared.</summary>
+        public long DroppedBytes;
     }
 }

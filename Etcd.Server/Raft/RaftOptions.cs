@@ -39,7 +39,7 @@ internal sealed record RaftOptions
     public long InflightBytesMax { get; init; } = Limits.PeerInflightBytesMax;
 
     /// <summary>The most bytes of uncommitted entries; a leader drops proposals beyond that (etcd: 1 GiB).</summary>
-    public long UncommittedBytesMax { get; init; } = 1L << 30;
+    public long UncommittedBytesMax { get; init; } = Limits.UncommittedBytesMax;
 
     /// <summary>
     /// The most memory for entries that are committed but not applied. Beyond it, a follower ignores new entries as if they were lost, and a

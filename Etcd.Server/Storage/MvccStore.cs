@@ -68,6 +68,9 @@ internal sealed class MvccStore : IEventHistory, IStoreSize
     /// <summary>Size of the live records. Any thread; equally approximate.</summary>
     public long SizeInUseBytes => StoreFormat.FileHeadBytes + _state.Log.LiveBytes;
 
+    /// <summary>Memory that cannot be evicted: the index, and records for which the disk has no room. Any thread; equally approximate.</summary>
+    public long MemoryBytes => IndexMemory.Of(_state.Index, _state.Log) + (_disk is { Jobs.IsDiskFull: true } ? UnwrittenBytes : 0);
+
     /// <summary>
     /// Number of reads in progress: reads of the index, which take microseconds, and responses and exports, which hold the log until they are
     /// done. Any thread.
@@ -287,7 +290,15 @@ internal sealed class MvccStore : IEventHistory, IStoreSize
 
     /// <summary>Begins a state that will replace this one. A large one is written to the folder while it is built.</summary>
     /// <param name="staysInMemory">Whether it must not need space on the disk.</param>
-    public StoreImport NewImport(bool staysInMemory) => _disk?.NewImport(staysInMemory) ?? new StoreImport();
+    public StoreImport NewImport(bool staysInMemory)
+    {
+        StoreImport import = _disk?.NewImport(staysInMemory) ?? new StoreImport();
+        import.IndexBytesMax = MemoryBudget.AllIndexesBytes - MemoryBytes;
+        return import;
+    }
+
+    /// <summary>Shrinks the page cache while memory is scarce. Any thread.</summary>
+    public void TrimCache() => _disk?.TrimCache();
 
     /// <inheritdoc cref="NewImport(bool)"/>
     public StoreImport NewImport() => NewImport(staysInMemory: false);

@@ -36,6 +36,9 @@ internal enum EventReadStatus
 
     /// <summary>The first requested revision is compacted, so the history is incomplete.</summary>
     Compacted,
+
+    /// <summary>The first revision has too many events for this member's memory. The history continues at the next revision.</summary>
+    TooLarge,
 }
 
 /// <summary>History for watchers. Any thread may call it at any time; it never blocks a writer, nor is blocked by one.</summary>
@@ -56,7 +59,7 @@ internal interface IEventHistory
     /// <param name="into">Receives the events.</param>
     /// <param name="nextRevision">Where to continue: all events below it were delivered.</param>
     /// <param name="bytesMax">As <paramref name="eventsMax"/>, for the size of the events, which are all in memory on return.</param>
-    /// <returns>Ok, or Compacted with nothing delivered.</returns>
+    /// <returns>Ok, or why nothing was delivered.</returns>
     EventReadStatus ReadEvents(
         long fromRevision, int eventsMax, List<StoreEvent> into, out long nextRevision, long bytesMax = long.MaxValue);
 
@@ -80,6 +83,7 @@ internal interface IEventSink
 
     /// <summary>
     /// The store now holds another state, whose revision is not below the last delivered one. Changes in between are only in its history.
+    /// Also called for a batch with too many events to deliver.
     /// </summary>
     void OnStoreReplaced();
 }

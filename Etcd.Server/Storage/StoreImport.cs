@@ -12,10 +12,14 @@ namespace Etcd.Server.Storage;
 internal sealed class StoreImport
 {
     /// <summary>The most unwritten bytes to keep in memory while building a state.</summary>
-    internal const long UnwrittenBytesMax = 8L << 20;
+    internal static long UnwrittenBytesMax => MemoryBudget.BufferBytes;
 
     private readonly bool _isCheck;
     private Revision _last;
+    private long _recordsLeftOut;
+
+    /// <summary>Beyond this, records are only counted, so that <see cref="RequireComplete"/> can name the memory that they need.</summary>
+    public long IndexBytesMax { get; set; } = long.MaxValue;
 
     /// <summary>Whether nothing is written before the state is in use, however large it is.</summary>
     public bool StaysInMemory { get; set; }
@@ -101,6 +105,23 @@ internal sealed class StoreImport
             Log = new RevisionLog();
         else
             WriteOut(Log);
+    }
+
+    /// <summary>As <see cref="Add"/> while the index is within <see cref="IndexBytesMax"/>.</summary>
+    public void AddIfRoom(Revision revision, bool isTombstone, ReadOnlySpan<byte> stored)
+    {
+        if (IndexMemory.Of(Index, Log) > IndexBytesMax)
+            _recordsLeftOut++;
+        else
+            Add(revision, isTombstone, stored);
+    }
+
+    /// <summary>Call after the last <see cref="AddIfRoom"/>.</summary>
+    /// <exception cref="InsufficientMemoryException">Not all records had room.</exception>
+    public void RequireComplete()
+    {
+        if (_recordsLeftOut > 0)
+            throw MemoryBudget.IndexTooLarge(IndexMemory.Of(Index, Log) / Math.Max(1, Log.Records) * (Log.Records + _recordsLeftOut));
     }
 
     /// <summary>Discards the state and everything written for it.</summary>

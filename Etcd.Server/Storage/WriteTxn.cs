@@ -182,8 +182,11 @@ internal sealed class WriteTxn : IStoreReads
     private LeaseId LeaseOf(in KeyVersion version) =>
         KeyValueCodec.Read(RevisionLog.Read(_state.Log.Segments, version.Modified).Span).Lease;
 
-    private void Emit(StoreEventType type, Revision revision, ReadOnlyMemory<byte> record, bool isCreate) =>
-        _events.Add(new StoreEvent(type, revision, KeyOf(record), record, isCreate));
+    private void Emit(StoreEventType type, Revision revision, ReadOnlyMemory<byte> record, bool isCreate)
+    {
+        if (_events.Count <= BatchWriter.EventsMax)
+            _events.Add(new StoreEvent(type, revision, KeyOf(record), record, isCreate));
+    }
 
     private static ReadOnlyMemory<byte> KeyOf(ReadOnlyMemory<byte> record)
     {

@@ -21,6 +21,7 @@ internal sealed class MemberUpkeep
     private readonly ServerOptions _options;
     private readonly ClusterState _cluster;
     private readonly SpaceQuota _quota;
+    private readonly MvccStore _store;
     private readonly ILogger _log;
     private readonly SpaceMonitor _space;
     private readonly AutoCompactor? _compactor;
@@ -38,6 +39,7 @@ internal sealed class MemberUpkeep
         _options = options;
         _cluster = parts.Cluster;
         _quota = quota;
+        _store = store;
         _log = log;
         _space = new SpaceMonitor(node, self, parts.Cluster, parts.Machine.Alarms, quota, options.QuotaAutoDisarm, clock, log);
         _tick = TickOnce;
@@ -90,6 +92,7 @@ internal sealed class MemberUpkeep
     private void TickOnce()
     {
         _space.Tick();
+        _store.TrimCache();
         _compactor?.Tick();
     }
 

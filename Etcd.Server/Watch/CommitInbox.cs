@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Etcd.Server.Primitives;
 using Etcd.Server.Storage;
 
 namespace Etcd.Server.Watch;
@@ -33,13 +34,10 @@ internal sealed class CommitInbox(int eventsMax, long bytesMax)
         {
             bool fits = HasListeners && gathered.Count + events.Length <= eventsMax && gathered.Bytes <= bytesMax;
             if (fits)
-            {
                 gathered.Add(events);
-            }
-            else
-            {
+
+            if (!fits || gathered.Bytes > MemoryBudget.WatchRevisionBytes)
                 gathered.Drop();
-            }
         }
 
         bool isPlenty = gathered.Count >= Plenty;

@@ -72,6 +72,7 @@ internal sealed class EventRun
     /// would miss the rest. Stops loading previous values at about <paramref name="previousBytesMax"/>.
     /// </summary>
     /// <returns>The first revision left for later because of that limit; <see cref="long.MaxValue"/> if there is none.</returns>
+    /// <exception cref="InsufficientMemoryException">The previous values do not fit into memory.</exception>
     public static long Build(
         List<WatchEvent> matched,
         long minRevision,
@@ -150,6 +151,8 @@ internal sealed class EventRun
             }
 
             bytes += e.EncodedSize(withPrevious: true);
+            if (bytes > MemoryBudget.WatchRevisionBytes)
+                throw new InsufficientMemoryException();
         }
 
         return changed ?? events;

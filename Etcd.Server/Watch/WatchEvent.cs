@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Runtime.InteropServices;
 using Etcd.Server.Primitives;
 using Etcd.Server.Storage;
 
@@ -14,7 +15,12 @@ internal sealed class WatchEvent
     private ReadOnlyMemory<byte> _previous;
     private bool _previousKnown;
 
-    public WatchEvent(in StoreEvent source) => _event = source;
+    public WatchEvent(in StoreEvent source)
+    {
+        ReadOnlyMemory<byte> record = Detach(source.KeyValue);
+        bool hasKey = source.KeyValue.Span.Overlaps(source.Key.Span, out int at);
+        _event = source with { KeyValue = record, Key = hasKey ? record.Slice(at, source.Key.Length) : source.Key };
+    }
 
     public StoreEvent Source => _event;
 
@@ -34,7 +40,7 @@ internal sealed class WatchEvent
             return;
 
         if (!_event.IsCreate)
-            _previous = history.PreviousKeyValue(_event.Key.Span, _event.Revision.Main);
+            _previous = Detach(history.PreviousKeyValue(_event.Key.Span, _event.Revision.Main));
 
         // Only now: if the value is damaged, the next watcher must not take it for compacted.
         _previousKnown = true;
@@ -80,6 +86,10 @@ internal sealed class WatchEvent
             yield return _previous;
         }
     }
+
+    // In the queue of a slow client, each small record would keep a whole block of the store alive.
+    private static ReadOnlyMemory<byte> Detach(ReadOnlyMemory<byte> record) =>
+        MemoryMarshal.TryGetArray(record, out ArraySegment<byte> block) && block.Array!.Length / 4 > record.Length ? record.ToArray() : record;
 
     private void WriteHead(ref FieldWriter wire, bool withPrevious)
     {

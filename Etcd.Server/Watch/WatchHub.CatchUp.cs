@@ -75,9 +75,10 @@ internal sealed partial class WatchHub
 
     private void ReadFor(Watcher first, long from)
     {
+        long next = 0;
         try
         {
-            if (from >= _history.CompactRevision && MatchHistory(from, out long next))
+            if (from >= _history.CompactRevision && MatchHistory(from, out next))
             {
                 ServeCohort(from, next);
                 return;
@@ -92,11 +93,11 @@ internal sealed partial class WatchHub
         }
 
         StopWaiting(first);
-        EndAsCompacted(first);
+        EndAsCompacted(first, next);
     }
 
     /// <summary>Matches a slice of history with the lagging watchers. Reads the ring if it holds the slice, else the store.</summary>
-    /// <returns>False if the slice is compacted.</returns>
+    /// <returns>False if the slice is compacted or too large.</returns>
     private bool MatchHistory(long from, out long next)
     {
         EventReadStatus status = EventReadStatus.Ok;
@@ -146,6 +147,11 @@ internal sealed partial class WatchHub
                 StopWaiting(watcher);
                 EndAsDamaged(watcher);
             }
+            catch (InsufficientMemoryException)
+            {
+                StopWaiting(watcher);
+                EndAsCompacted(watcher, next);
+            }
         }
 
         _cohort.Clear();
@@ -193,13 +199,14 @@ internal sealed partial class WatchHub
         });
     }
 
-    private void EndAsCompacted(Watcher watcher)
+    /// <summary>Also for a revision that does not fit into memory: clients know this response, and read the current state.</summary>
+    private void EndAsCompacted(Watcher watcher, long resumesAt)
     {
         watcher.State = WatcherState.Compacted;
         watcher.Stream.Answer(new WatchBatch(watcher.Id, revision: 0)
         {
             Canceled = true,
-            CompactRevision = _history.CompactRevision,
+            CompactRevision = Math.Max(resumesAt, _history.CompactRevision),
         });
     }
 

@@ -93,6 +93,13 @@ internal sealed partial class WatchHub
                 _synced.Remove(watcher);
                 EndAsDamaged(watcher);
             }
+            catch (InsufficientMemoryException)
+            {
+                // Catch-up loads the previous values in smaller steps.
+                _synced.Remove(watcher);
+                watcher.MinRevision = Math.Max(watcher.MinRevision, interest.Matched[0].Revision);
+                Wait(watcher);
+            }
         }
     }
 
@@ -149,14 +156,14 @@ internal sealed partial class WatchHub
         return true;
     }
 
-    /// <summary>Null if a previous value that these watchers want is damaged.</summary>
+    /// <summary>Null if a previous value that the watchers want is damaged, or there are too many.</summary>
     private EventRuns? TryRunsFor(in WatcherForm form, Interest interest)
     {
         try
         {
             return RunsFor(form, interest, previousBytesMax: long.MaxValue);
         }
-        catch (StoreException)
+        catch (Exception e) when (e is StoreException or InsufficientMemoryException)
         {
             return null;
         }

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Etcd.Protocol.Errors;
 
 namespace Etcd.Server.Watch;
 
@@ -16,6 +17,7 @@ internal sealed partial class WatchHub
 
     private readonly ConcurrentQueue<Request> _requests = new();
     private readonly HashSet<WatchStream> _streams = [];
+    private int _watcherCount;
 
     private enum RequestKind : byte
     {
@@ -117,6 +119,7 @@ internal sealed partial class WatchHub
             { StartRevision: < 0 } => CompactedText,
             _ when end.IsEmptyFrom(key) => EmptyRangeText,
             _ when create.WatchId != 0 && stream.Watchers.ContainsKey(create.WatchId) => DuplicateIdText,
+            _ when _watcherCount >= _options.WatchersMax => EtcdErrors.TooManyRequests.Text,
             _ => null,
         };
         if (refusal is not null)
@@ -126,6 +129,7 @@ internal sealed partial class WatchHub
         }
 
         var watcher = new Watcher(stream, ChooseId(stream, create.WatchId), key, end, create);
+        _watcherCount++;
         _streams.Add(stream);
         stream.Watchers.Add(watcher.Id, watcher);
         stream.Answer(new WatchBatch(watcher.Id, _revision) { Created = true, AnswersRequest = true });
@@ -229,6 +233,7 @@ internal sealed partial class WatchHub
                 break;
         }
 
+        _watcherCount--;
         watcher.State = WatcherState.Ended;
         if (watcher.ProgressNotify)
             watcher.Stream.ProgressWatchers--;

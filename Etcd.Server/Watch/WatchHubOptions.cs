@@ -15,10 +15,13 @@ internal sealed record WatchHubOptions
     /// Bytes of keys and values that the ring may reference, so that a run of large values does not pin memory that the
     /// store could free. Beyond that: as <see cref="RingEventsMax"/>.
     /// </summary>
-    public long RingBytesMax { get; init; } = 32 * 1024 * 1024;
+    public long RingBytesMax { get; init; } = MemoryBudget.WatchRingBytes;
+
+    /// <summary>Watchers of all streams. Beyond that new ones are refused.</summary>
+    public int WatchersMax { get; init; } = MemoryBudget.Watchers;
 
     /// <summary>Unsent bytes allowed on one stream. Beyond that its watchers fall back to catch-up.</summary>
-    public int StreamPendingBytesMax { get; init; } = Limits.WatchStreamPendingBytesMax;
+    public int StreamPendingBytesMax { get; init; } = MemoryBudget.WatchStreamBytes;
 
     /// <summary>
     /// A response takes no further revisions beyond this size. A single larger revision still goes out whole (or in fragments);

@@ -1,3 +1,4 @@
+using Etcd.Protocol.Errors;
 using Etcd.Server.Api.Metrics;
 using Microsoft.AspNetCore.Http;
 
@@ -21,6 +22,9 @@ internal sealed class CallPipeline
     {
         if (CallAdmission.Refuse(http, _api.Status) is { } refusal)
             return CallAnswer.EndAsync(http, refusal);
+
+        if (route.Metrics is { Open.AreTooMany: true })
+            return CallAnswer.EndAsync(http, EtcdErrors.TooManyRequests.ToStatus());
 
         RequestBody.Count(http, _api.Requests);
         DeadlineResponse.Guard(http);

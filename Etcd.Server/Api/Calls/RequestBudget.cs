@@ -1,3 +1,5 @@
+using Etcd.Server.Primitives;
+
 namespace Etcd.Server.Api.Calls;
 
 /// <summary>
@@ -8,13 +10,13 @@ namespace Etcd.Server.Api.Calls;
 /// <param name="bytesMax">The limit while memory is scarce; otherwise it is higher. A single request may exceed it if there is no other.</param>
 internal sealed class RequestBudget(long bytesMax)
 {
-    /// <summary>Requests up to this size are always allowed.</summary>
-    public const int ShortBytes = 64 * 1024;
-
     // With plenty of memory, the limit is a quarter of it, and a request exists twice while it is read. It also holds between memory checks.
     private const int Share = 4;
 
     private long _taken;
+
+    /// <summary>Requests up to this size are always allowed.</summary>
+    public static int ShortBytes => MemoryBudget.UncountedMessageBytes;
 
     /// <summary>Bytes reserved now.</summary>
     public long Taken => Volatile.Read(ref _taken);

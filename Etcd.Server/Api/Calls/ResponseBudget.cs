@@ -10,18 +10,20 @@ namespace Etcd.Server.Api.Calls;
 /// <summary>
 /// Limits the memory of responses until their clients have read them. Many clients may request megabytes and read slowly. The less memory is
 /// left, the shorter a response may be to be built in memory; longer ones are read from the store while they are sent. Responses that cannot be
-/// streamed are refused if there is no memory left. Small responses are not counted. Thread-safe.
+/// streamed are refused if there is no memory left. Small responses are counted apart. Thread-safe.
 /// </summary>
 /// <param name="bytesMax">The limit. A single response may exceed it if there is no other.</param>
 internal sealed class ResponseBudget(long bytesMax) : IResponseBudget
 {
-    /// <summary>Responses up to this size are always allowed.</summary>
+    /// <summary>Responses up to this size are always built in memory, and long ones cannot crowd them out.</summary>
     public const int SmallBytes = 64 * 1024;
 
     // One response may take a quarter of what is left, so that the next ones fit too.
     private const int Share = 4;
 
     private long _taken;
+
+    private ResponseBudget Small => field ??= new(bytesMax);
 
     /// <summary>Bytes reserved now.</summary>
     public long Taken => Volatile.Read(ref _taken);
@@ -38,6 +40,11 @@ internal sealed class ResponseBudget(long bytesMax) : IResponseBudget
             Take(bytes, http, bytesMax);
             http.Features.Set(this);
         }
+        else if (bytes > MemoryBudget.UncountedMessageBytes)
+        {
+            Small.Take(bytes, http, bytesMax);
+            http.Features.Set(this);
+        }
     }
 
     /// <summary>
@@ -47,7 +54,9 @@ internal sealed class ResponseBudget(long bytesMax) : IResponseBudget
     /// <param name="http">The call, already over for gRPC.</param>
     /// <param name="stopping">Stops the wait when the member stops.</param>
     public Task WhenTakenAsync(HttpContext http, CancellationToken stopping) =>
-        Taken > 0 && http.Features.Get<ResponseBudget>() is not null && http.Response.HasStarted ? FlushAsync(http.Response.BodyWriter, stopping) : Task.CompletedTask;
+        Taken + Small.Taken > 0 && http.Features.Get<ResponseBudget>() is not null && http.Response.HasStarted
+            ? FlushAsync(http.Response.BodyWriter, stopping)
+            : Task.CompletedTask;
 
     /// <summary>As <see cref="Take(long, HttpContext)"/>, for a response that cannot be refused once built, and then exists several times.</summary>
     /// <exception cref="EtcdErrorException">Not enough memory: too many requests; or it never fits: request is too large.</exception>

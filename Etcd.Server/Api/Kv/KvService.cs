@@ -180,7 +180,7 @@ internal sealed class KvService(ApiContext api)
         if (exchange.Result.Pinned is not null)
             return _longRange.SendAsync(exchange, context);
 
-        if (exchange.Result.KvBytes > ResponseBudget.SmallBytes)
+        if (exchange.Result.KvBytes > MemoryBudget.UncountedMessageBytes)
             api.Answers.Take(exchange.Result.KvBytes, context.GetHttpContext());
 
         return Task.FromResult(exchange);

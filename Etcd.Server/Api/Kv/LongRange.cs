@@ -76,9 +76,15 @@ internal sealed class LongRange(ApiContext api)
         {
             for (int i = 0; i < piece.Kvs.Length; i++)
             {
-                RangeExchange.WriteRecord(output, piece.Kvs[i].Span);
-                if (output.WrittenCount >= WriteBytes)
-                    await SendAsync(output, body, limit);
+                ReadOnlyMemory<byte> record = piece.Kvs[i];
+                RangeExchange.WriteRecordHead(output, record.Length);
+                // In slices, or each buffer on the way would grow to the size of the largest value.
+                for (int at = 0; at < record.Length; at += WriteBytes)
+                {
+                    output.Write(record.Span.Slice(at, Math.Min(WriteBytes, record.Length - at)));
+                    if (output.WrittenCount >= WriteBytes)
+                        await SendAsync(output, body, limit);
+                }
             }
         }
         finally

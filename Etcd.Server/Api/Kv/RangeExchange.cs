@@ -69,11 +69,11 @@ internal sealed class RangeExchange
     /// <summary>Size of what <see cref="WriteRest"/> writes.</summary>
     public int RestSize() => RangeFields.Size([], Result.More, Result.Count);
 
-    /// <summary>Writes a record as an element of the response.</summary>
-    public static void WriteRecord(IBufferWriter<byte> output, ReadOnlySpan<byte> record)
+    /// <summary>Writes what precedes a record in the response.</summary>
+    public static void WriteRecordHead(IBufferWriter<byte> output, int length)
     {
         var fields = new FieldWriter(output);
-        fields.Bytes(RangeFields.KvsTag, record);
+        fields.Length(RangeFields.KvsTag, length);
         fields.Flush();
     }
 

@@ -1,5 +1,6 @@
 using Etcd.Server.Api.Calls;
 using Etcd.Server.Commands.Requests;
+using Etcd.Server.Primitives;
 using Etcd.Server.Storage;
 using Etcd.Server.Storage.Disk;
 using Grpc.Core;
@@ -38,7 +39,7 @@ internal sealed class WriteResponseBudget(ApiContext api)
 
     private void Take(long bytes, ServerCallContext call)
     {
-        if (bytes > ResponseBudget.SmallBytes)
+        if (bytes > MemoryBudget.UncountedMessageBytes)
             api.Answers.TakeAhead(bytes, call.GetHttpContext());
     }
 

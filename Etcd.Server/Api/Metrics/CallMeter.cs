@@ -31,6 +31,7 @@ internal static class CallMeter
 
         api.Metrics.Grpc.CountClient(method.IsUnary, http.Request.Headers[ClientVersion]);
         method.Started.Add();
+        method.Open.Enter();
         long began = Stopwatch.GetTimestamp();
         Task call = next(http, route);
         if (!call.IsCompletedSuccessfully)
@@ -56,6 +57,7 @@ internal static class CallMeter
 
     private static void End(HttpContext http, MethodMetrics method, ApiContext api, long began)
     {
+        method.Open.Leave();
         StatusCode status = StatusOf(http, api);
         method.CountHandled(status);
         TimeSpan took = Stopwatch.GetElapsedTime(began);

@@ -1,6 +1,7 @@
 using Etcd.Server.Apply;
 using Etcd.Server.Lease;
 using Etcd.Server.Node;
+using Etcd.Server.Primitives;
 using Etcd.Server.Quota;
 using Etcd.Server.Storage;
 using Etcd.Server.Watch;
@@ -117,6 +118,12 @@ internal sealed partial class MemberFigures
                 .As("etcd.server.quota.used_share", "1"),
             new Figure(FigureType.Gauge, null, "1 if at least 80 % of the quota is used.", () => [new(quota.IsNearlyFull ? 1 : 0)])
                 .As("etcd.server.quota.nearly_full", "1"),
+            Gauge("etcd_server_memory_heap_limit_bytes", "Limit of the managed heap.", static () => MemoryBudget.HeapBytes)
+                .As("etcd.server.memory.heap.limit", "By"),
+            Gauge("etcd_server_memory_index_bytes", "Memory of the key index and the leases.", () => quota.IndexBytes)
+                .As("etcd.server.memory.index.used", "By"),
+            Gauge("etcd_server_memory_index_limit_bytes", "Index memory at which NOSPACE is raised.", () => quota.IndexBytesMax)
+                .As("etcd.server.memory.index.limit", "By"),
         ];
     }
 

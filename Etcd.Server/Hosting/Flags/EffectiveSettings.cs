@@ -89,6 +89,7 @@ internal static class EffectiveSettings
     [
         new("auto-compaction-mode", o.AutoCompactionMode),
         new("auto-compaction-retention", o.AutoCompactionRetention),
+        new("memory-limit-bytes", o.MemoryLimitBytes),
         new("quota-auto-disarm", o.QuotaAutoDisarm),
         new("feature-gates", string.Join(',', FeatureGates.Metrics(o).Select(f => $"{f.Name}={(f.IsEnabled ? "true" : "false")}"))),
         new("corrupt-check-time", Text(o.CorruptCheckTime)),

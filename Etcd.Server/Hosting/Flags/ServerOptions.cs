@@ -156,6 +156,9 @@ internal sealed record ServerOptions
     /// <summary>Whether to disarm the NOSPACE alarm automatically once enough space is free (--quota-auto-disarm).</summary>
     public bool QuotaAutoDisarm { get; init; }
 
+    /// <summary>Memory limit of the process; zero for that of its container or machine (--memory-limit-bytes).</summary>
+    public long MemoryLimitBytes { get; init; }
+
     /// <summary>
     /// Minimum number of megabytes that a defragmentation at startup must free (--bootstrap-defrag-threshold-megabytes); zero for never.
     /// </summary>

@@ -103,6 +103,8 @@ internal static class SupportedFlags
             (o, v) => o with { WatchProgressNotifyInterval = Wait(v) is { Ticks: > 0 } time ? time : Defaults.WatchProgressNotifyInterval }),
         new("quota-backend-bytes", "0", "Maximum size of the store in bytes; 0 means 2 GiB, negative means no limit.",
             (o, v) => o with { QuotaBackendBytes = GoInteger.Parse(v, long.MinValue, long.MaxValue) }),
+        new("memory-limit-bytes", "0", "Memory limit of the process, at least 128 MiB; 0 means that of the container or machine.",
+            (o, v) => o with { MemoryLimitBytes = v == "0" ? 0 : GoInteger.Parse(v, MemoryBudget.LimitBytesMin, long.MaxValue) }),
         new("quota-auto-disarm", "false", "Disarm this member's NOSPACE alarm once less than 80 % of the quota is used.",
             (o, v) => o with { QuotaAutoDisarm = Bool(v) }, IsBool: true),
         new("bootstrap-defrag-threshold-megabytes", "0", "Defragment at startup if that frees at least this many megabytes; 0 means never.",

@@ -1,3 +1,4 @@
+using Etcd.Server.Primitives;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 
@@ -26,10 +27,10 @@ internal static class KestrelDefaults
     public const int StreamsPerConnectionCeiling = 1 << 27;
 
     /// <summary>Flow control window of a call towards the server.</summary>
-    public const int StreamWindowBytes = 1024 * 1024;
+    public static int StreamWindowBytes => MemoryBudget.ReceiveBytes;
 
     /// <summary>Flow control window of a connection: enough for several calls, so that a slow one does not block the others.</summary>
-    public const int ConnectionWindowBytes = 16 * 1024 * 1024;
+    public static int ConnectionWindowBytes => 16 * StreamWindowBytes;
 
     /// <summary>
     /// Metadata may contain tokens, and grpc-go allows 16 MiB or more. 1 MiB is enough for real clients and bounds the memory that a hostile one can
@@ -64,6 +65,7 @@ internal static class KestrelDefaults
         // Clients reconnect all at once. The system caps the value at net.core.somaxconn.
         sockets.Backlog = 4096;
         sockets.NoDelay = true;
+        sockets.MaxReadBufferSize = MemoryBudget.ReceiveBytes;
 
         // With fewer queues, a wake-up handles more ready sockets. On two cores and with 100 clients, an empty call costs 4.3 µs of CPU with one
         // queue, and 5.1 with Kestrel's two; with a single client, 20 and 69.

@@ -23,7 +23,8 @@ internal sealed class ApplyLoop(SharedParts shared, NoSpaceAlarm noSpace)
     private readonly StateInstaller _installer = new(shared);
     private int _running;
 
-    private bool HasWork => _exports.HasAny || _committed.HasWork(snapshots: !_retry.IsWaiting) || _replacement.IsDue || _leaseRole.IsDue;
+    private bool HasWork => _exports.HasAny || _replacement.IsDue || _leaseRole.IsDue
+        || (!_maintenance.IsBacklogged && _committed.HasWork(snapshots: !_retry.IsWaiting));
 
     /// <summary>Does one step of the state machine's maintenance, if no thread is applying.</summary>
     /// <returns>When to call again, as <see cref="IStateMachine.Maintain"/> says.</returns>

@@ -43,6 +43,9 @@ internal sealed class EntryApplier(SharedParts shared, NoSpaceAlarm noSpace)
     /// <returns>Whether there was any.</returns>
     public bool ApplyBatch()
     {
+        if (shared.Maintenance.IsBacklogged)
+            return false;
+
         LogIndex last = default;
         Term term = default;
         long time = _clock.GetTimestamp();
@@ -51,7 +54,8 @@ internal sealed class EntryApplier(SharedParts shared, NoSpaceAlarm noSpace)
         long revision = 0;
         ApplyNews? news = null;
         // A membership change ends its batch: raft must learn of it soon, but not before it is visible.
-        while (count < BatchMax && time < until && news is null && !_progress.IsDamaged && _committed.TryPeekEntry(out Entry entry))
+        while (count < BatchMax && time < until && news is null && !_progress.IsDamaged
+            && (count == 0 || !_machine.IsBacklogged) && _committed.TryPeekEntry(out Entry entry))
         {
             _committed.Take();
             count++;

@@ -9,6 +9,10 @@ namespace Etcd.Server.Node.Apply;
 internal sealed class StoreMaintenance(IStateMachine machine)
 {
     private volatile bool _isExpected = machine.NeedsMaintenance;
+    private volatile bool _isBacklogged = machine.IsBacklogged;
+
+    /// <summary>Whether entries wait for <see cref="Run"/>. Thread-safe.</summary>
+    public bool IsBacklogged => _isBacklogged;
 
     /// <summary>Whether <see cref="Run"/> may have something to do. Thread-safe.</summary>
     public bool IsExpected => _isExpected;
@@ -29,9 +33,10 @@ internal sealed class StoreMaintenance(IStateMachine machine)
     // if after, the flag it set stays.
     public void Update()
     {
+        _isBacklogged = machine.IsBacklogged;
         _isExpected = false;
         Interlocked.MemoryBarrier();
-        if (machine.NeedsMaintenance)
+        if (machine.NeedsMaintenance || _isBacklogged)
             _isExpected = true;
     }
 }

@@ -21,7 +21,7 @@ internal sealed class ForwardedProposals(MemberParts parts, GuardedProposals gua
 
         // A leader that is not transferring drops proposals to shed load.
         if (result == StepResult.Dropped && (_raft.Role != RaftRole.Leader || !_raft.TransferTarget.IsNone)
-            && _bytes + arrival.Bytes <= Limits.PeerArrivingBytesMax)
+            && _bytes + arrival.Bytes <= MemoryBudget.PeerQueueBytes)
         {
             _bytes += arrival.Bytes;
             _parked.Enqueue((arrival, parts.Clock.GetTimestamp()));

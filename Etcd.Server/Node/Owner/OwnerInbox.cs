@@ -29,7 +29,8 @@ internal sealed class OwnerInbox
     {
         int bytes = BytesOf(message);
         long waiting = Interlocked.Add(ref _arrivingBytes, bytes);
-        if (waiting > Limits.PeerArrivingBytesMax && waiting > bytes)
+        // Entries must not crowd out heartbeats and votes.
+        if (waiting > (message.Entries.IsEmpty ? Limits.PeerArrivingBytesMax : MemoryBudget.PeerQueueBytes) && waiting > bytes)
         {
             Interlocked.Add(ref _arrivingBytes, -bytes);
             return false;

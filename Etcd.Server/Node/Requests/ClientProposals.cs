@@ -9,10 +9,15 @@ namespace Etcd.Server.Node.Requests;
 /// <summary>Proposes commands and membership changes, and completes them once they are applied here. Thread-safe, never blocking.</summary>
 internal sealed class ClientProposals(SharedParts shared, RaftOwner owner)
 {
+    // Large values must not crowd out deletes, compactions, leases and locks.
+    private const int SmallCommandBytes = 1024;
+
     private readonly MemberParts _parts = shared.Parts;
     private readonly TimeProvider _clock = shared.Parts.Clock;
     private readonly TimeProvider _writeClock = shared.Parts.WriteClock ?? shared.Parts.Clock;
     private readonly long _timeout = shared.Parts.Options.RequestTimeoutTimestamps(shared.Parts.Clock);
+
+    private bool IsFarBehind => shared.Status.Committed > shared.Progress.Applied + Limits.CommittedApplyGapMax;
 
     /// <inheritdoc cref="IProposals.ProposeAsync"/>
     public Task<ApplyOutcome> ProposeAsync(RaftCommand command)
@@ -28,12 +33,15 @@ internal sealed class ClientProposals(SharedParts shared, RaftOwner owner)
         if (shared.Status.Outage is { } outage)
             return Refuse(outage);
 
-        if ((!isDamaged && shared.Status.Committed > shared.Progress.Applied + Limits.CommittedApplyGapMax) || shared.Proposals.IsFull)
+        if (shared.Proposals.IsFull || (command.Kind != RaftCommandKind.Alarm && IsFarBehind))
             return Task.FromException<ApplyOutcome>(EtcdErrors.TooManyRequests.ToException());
 
         command.Seal(_parts.Ids.Next(), _writeClock.GetUtcNow().ToUnixTimeSeconds());
         if (command.Data.Length - (command.Retryable is null ? 0 : RetryableWrite.FieldBytes) > _parts.Options.RequestBytesMax)
             return Task.FromException<ApplyOutcome>(EtcdErrors.RequestTooLarge.ToException());
+
+        if (command.Data.Length > SmallCommandBytes && shared.Pending.Bytes >= MemoryBudget.PendingWriteBytes)
+            return Task.FromException<ApplyOutcome>(EtcdErrors.TooManyRequests.ToException());
 
         return Propose(command, onlyIn: default, seen: null);
     }

@@ -19,6 +19,11 @@ internal sealed class PendingRequests(int slots = 1 << 16)
     // For each page of the ring, whether a request may be there. With few requests, a sweep reads a page or two.
     private readonly bool[] _isUsed = new bool[(slots + PageSlots - 1) / PageSlots];
 
+    private long _bytes;
+
+    /// <summary>Size of the waiting requests.</summary>
+    public long Bytes => Volatile.Read(ref _bytes);
+
     /// <summary>Approximate number of waiting requests. Scans every slot.</summary>
     public int Count
     {
@@ -34,6 +39,7 @@ internal sealed class PendingRequests(int slots = 1 << 16)
 
     public void Add(Proposal proposal)
     {
+        Interlocked.Add(ref _bytes, proposal.Data.Length);
         int slot = Slot(proposal.Id);
         if (Interlocked.CompareExchange(ref _ring[slot], proposal, null) is not null)
         {
@@ -78,11 +84,15 @@ internal sealed class PendingRequests(int slots = 1 << 16)
         if (there is not null && there.Id == id
             && ReferenceEquals(Interlocked.CompareExchange(ref slot, null, there), there))
         {
-            proposal = there;
+            proposal = Taken(there);
             return true;
         }
 
-        return _overflow.TryRemove(id, out proposal!);
+        if (!_overflow.TryRemove(id, out proposal!))
+            return false;
+
+        Taken(proposal);
+        return true;
     }
 
     /// <summary>Takes all requests whose deadline is before a timestamp. One thread at a time.</summary>
@@ -119,7 +129,7 @@ internal sealed class PendingRequests(int slots = 1 << 16)
                 continue;
 
             if (there.Deadline < before && ReferenceEquals(Interlocked.CompareExchange(ref _ring[i], null, there), there))
-                into.Add(there);
+                into.Add(Taken(there));
             else
                 isLeft = true;
         }
@@ -132,8 +142,14 @@ internal sealed class PendingRequests(int slots = 1 << 16)
         foreach ((ulong id, Proposal there) in _overflow)
         {
             if (there.Deadline < before && _overflow.TryRemove(id, out _))
-                into.Add(there);
+                into.Add(Taken(there));
         }
+    }
+
+    private Proposal Taken(Proposal proposal)
+    {
+        Interlocked.Add(ref _bytes, -proposal.Data.Length);
+        return proposal;
     }
 
     private int Slot(ulong id) => (int)(id & (ulong)(_ring.Length - 1));

@@ -11,11 +11,15 @@ internal sealed class ProposalInbox
     private readonly CountedQueue<Proposal> _changes = new();
     private long _waitingBytes;
 
-    /// <summary>Whether there are requests other than membership changes.</summary>
-    public bool HasRequests => !_requests.IsEmpty;
+    // Dequeued by DropSettled. A queue that was peeked would keep the requests of a whole segment alive, with their data.
+    private volatile Proposal? _first;
 
+    /// <summary>Whether there are requests other than membership changes.</summary>
+    public bool HasRequests => !_requests.IsEmpty || _first is not null;
+
+    /// <summary>Requests that have timed out are no longer pending, but may still be here.</summary>
     public bool IsFull =>
-        _requests.Count >= Limits.ProposalQueueMax || Volatile.Read(ref _waitingBytes) >= Limits.ProposalQueueBytesMax;
+        _requests.Count >= Limits.ProposalQueueMax || Volatile.Read(ref _waitingBytes) >= 2 * MemoryBudget.PendingWriteBytes;
 
     /// <summary>Whether the limit of waiting membership changes is reached.</summary>
     public bool HasManyChanges => _changes.Count >= Limits.MemberChangesWaitingMax;
@@ -34,7 +38,8 @@ internal sealed class ProposalInbox
 
     public bool TryTakeRequest([NotNullWhen(true)] out Proposal? request)
     {
-        if (!_requests.TryDequeue(out request))
+        (request, _first) = (_first, null);
+        if (request is null && !_requests.TryDequeue(out request))
             return false;
 
         Interlocked.Add(ref _waitingBytes, -request.Data.Length);
@@ -49,8 +54,15 @@ internal sealed class ProposalInbox
     /// <summary>Drops requests that were given up while there was no leader.</summary>
     public void DropSettled()
     {
-        while (_requests.TryPeek(out Proposal? first) && first.IsSettled)
-            TryTakeRequest(out _);
+        while (TryTakeRequest(out Proposal? first))
+        {
+            if (!first.IsSettled)
+            {
+                Interlocked.Add(ref _waitingBytes, first.Data.Length);
+                _first = first;
+                break;
+            }
+        }
 
         while (_changes.TryPeek(out Proposal? change) && change.IsSettled)
             TakeChange();

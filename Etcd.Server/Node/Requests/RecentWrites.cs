@@ -90,7 +90,7 @@ internal sealed class RecentWrites(NodeOptions options, TimeProvider clock)
         _responseBytes += ResponseOverheadBytes + write.Outcome.Body.Length;
 
         // Large responses evict other responses, but no ids: that would make new writes stale.
-        while (_responseBytes > Limits.RememberedResponsesBytesMax)
+        while (_responseBytes > Math.Min(Limits.RememberedResponsesBytesMax, MemoryBudget.RememberedBytes))
             DropOldestResponse();
 
         return response;

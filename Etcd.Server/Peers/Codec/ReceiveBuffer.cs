@@ -1,5 +1,3 @@
-using System.Buffers;
-
 namespace Etcd.Server.Peers.Codec;
 
 /// <summary>
@@ -11,7 +9,7 @@ internal sealed class ReceiveBuffer : IDisposable
     private const int FirstBytes = 16 * 1024;
     private const int KeptBytesMax = 1024 * 1024;
 
-    private byte[] _bytes = ArrayPool<byte>.Shared.Rent(FirstBytes);
+    private byte[] _bytes = PeerBuffers.Rent(FirstBytes);
     private int _start;
     private int _end;
 
@@ -46,7 +44,7 @@ internal sealed class ReceiveBuffer : IDisposable
         byte[] bytes = Interlocked.Exchange(ref _bytes, []);
         _start = _end = 0;
         if (bytes.Length > 0)
-            ArrayPool<byte>.Shared.Return(bytes);
+            PeerBuffers.Return(bytes);
     }
 
     private void MakeRoom()
@@ -66,9 +64,9 @@ internal sealed class ReceiveBuffer : IDisposable
 
     private void Replace(int size)
     {
-        byte[] other = ArrayPool<byte>.Shared.Rent(size);
+        byte[] other = PeerBuffers.Rent(size);
         Received.CopyTo(other);
-        ArrayPool<byte>.Shared.Return(_bytes);
+        PeerBuffers.Return(_bytes);
         _end -= _start;
         _start = 0;
         _bytes = other;

@@ -1,5 +1,3 @@
-using System.Buffers;
-
 namespace Etcd.Server.Peers.Codec;
 
 /// <summary>
@@ -43,15 +41,15 @@ internal sealed class SendBuffer : IDisposable
         Length = 0;
         byte[] bytes = Interlocked.Exchange(ref _bytes, []);
         if (bytes.Length > 0)
-            ArrayPool<byte>.Shared.Return(bytes);
+            PeerBuffers.Return(bytes);
     }
 
     private void Grow(int count)
     {
-        byte[] larger = ArrayPool<byte>.Shared.Rent(Math.Max(checked(Length + count), Math.Max(4096, (int)Math.Min(2L * _bytes.Length, Array.MaxLength))));
+        byte[] larger = PeerBuffers.Rent(Math.Max(checked(Length + count), Math.Max(4096, (int)Math.Min(2L * _bytes.Length, Array.MaxLength))));
         _bytes.AsSpan(0, Length).CopyTo(larger);
         if (_bytes.Length > 0)
-            ArrayPool<byte>.Shared.Return(_bytes);
+            PeerBuffers.Return(_bytes);
 
         _bytes = larger;
     }

@@ -20,16 +20,13 @@ internal sealed class PeerCalls(PeerHttp http, PeerIdentity self) : IPeerCalls
 {
     private const int PreparedBufferBytes = 256 * 1024;
 
+    // A race only costs a batch.
+    private RenewalBatches Renewals =>
+        field ??= new(RenewOneAsync, (url, ids, stop) => PostLeaseAsync(url, PeerPaths.LeaseBatch, ids, stop), TimeProvider.System);
+
     /// <inheritdoc/>
-    public Task<long> RenewAsync(IReadOnlyList<string> leaderUrls, LeaseId lease, CancellationToken cancellation) => FirstAsync(
-        leaderUrls,
-        async url =>
-        {
-            byte[] answer = await PostLeaseAsync(url, PeerPaths.Leases, new LeaseKeepAliveRequest { ID = lease.Value }, cancellation);
-            LeaseKeepAliveResponse renewed = LeaseKeepAliveResponse.Parser.ParseFrom(answer);
-            return renewed.ID == lease.Value ? renewed.TTL : throw new PeerCallException("lease: renew id mismatch");
-        },
-        cancellation);
+    public Task<long> RenewAsync(IReadOnlyList<string> leaderUrls, LeaseId lease, CancellationToken cancellation) =>
+        FirstAsync(leaderUrls, url => Renewals.RenewAsync(url, lease, cancellation), cancellation);
 
     /// <inheritdoc/>
     public Task<PeerLease> LeaseTimeToLiveAsync(
@@ -38,7 +35,7 @@ internal sealed class PeerCalls(PeerHttp http, PeerIdentity self) : IPeerCalls
         async url =>
         {
             var question = new LeaseInternalRequest { LeaseTimeToLiveRequest = new LeaseTimeToLiveRequest { ID = lease.Value, Keys = withKeys } };
-            byte[] body = await PostLeaseAsync(url, PeerPaths.LeasesInternal, question, cancellation);
+            byte[] body = await PostLeaseAsync(url, PeerPaths.LeasesInternal, question.ToByteArray(), cancellation);
             LeaseTimeToLiveResponse? answer = LeaseInternalResponse.Parser.ParseFrom(body).LeaseTimeToLiveResponse;
             return answer?.ID == lease.Value
                 ? new PeerLease(answer.TTL, answer.GrantedTTL, [.. answer.Keys.Select(k => k.Memory)])
@@ -271,10 +268,17 @@ internal sealed class PeerCalls(PeerHttp http, PeerIdentity self) : IPeerCalls
         },
         cancellation);
 
-    private async Task<byte[]> PostLeaseAsync(string url, string path, IMessage question, CancellationToken cancellation)
+    private async Task<long> RenewOneAsync(string url, LeaseId lease, CancellationToken cancellation)
+    {
+        byte[] answer = await PostLeaseAsync(url, PeerPaths.Leases, new LeaseKeepAliveRequest { ID = lease.Value }.ToByteArray(), cancellation);
+        LeaseKeepAliveResponse renewed = LeaseKeepAliveResponse.Parser.ParseFrom(answer);
+        return renewed.ID == lease.Value ? renewed.TTL : throw new PeerCallException("lease: renew id mismatch");
+    }
+
+    private async Task<byte[]> PostLeaseAsync(string url, string path, byte[] question, CancellationToken cancellation)
     {
         using HttpRequestMessage request = http.NewRequest(HttpMethod.Post, url, path);
-        request.Content = new ByteArrayContent(question.ToByteArray());
+        request.Content = new ByteArrayContent(question);
         request.Content.Headers.ContentType = new MediaTypeHeaderValue("application/protobuf");
         (int status, byte[] body, _) = await SendAsync(request, cancellation);
         return status switch

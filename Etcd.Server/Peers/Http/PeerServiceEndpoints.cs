@@ -32,6 +32,7 @@ internal static class PeerServiceEndpoints
         app.Map(PeerPaths.Replacement, http => FirstStartEndpoints.ReplaceAsync(http, transport.Identity, services));
         app.Map(PeerPaths.HashKv, http => HashKv(http, transport, services));
         app.Map(PeerPaths.Leases, http => Lease(http, services, isInternal: false));
+        app.Map(PeerPaths.LeaseBatch, http => Lease(http, services, isInternal: false, isBatch: true));
         app.Map(PeerPaths.LeasesInternal, http => Lease(http, services, isInternal: true));
         app.Map(PeerPaths.Version, http => Version(http, transport, services));
         app.Map(PeerPaths.State, new StateEndpoint(transport, services).ServeAsync);
@@ -157,7 +158,7 @@ internal static class PeerServiceEndpoints
         }
     }
 
-    private static async Task Lease(HttpContext http, IPeerServices services, bool isInternal)
+    private static async Task Lease(HttpContext http, IPeerServices services, bool isInternal, bool isBatch = false)
     {
         if (PeerReply.IsOtherMethod(http, HttpMethods.Post, naming: false))
         {
@@ -181,6 +182,12 @@ internal static class PeerServiceEndpoints
 
         try
         {
+            if (isBatch)
+            {
+                await PeerReply.BytesAsync(http, "application/octet-stream", await RenewalBatches.AnswerAsync(body, services, http.RequestAborted));
+                return;
+            }
+
             byte[] answer = isInternal
                 ? await TimeToLiveAsync(LeaseInternalRequest.Parser.ParseFrom(body), services, http.RequestAborted)
                 : await RenewAsync(LeaseKeepAliveRequest.Parser.ParseFrom(body), services, http.RequestAborted);

@@ -34,6 +34,7 @@ internal sealed class SpaceMonitor(
     private long? _checkedAt;
     private int _looksWithRoom;
     private bool _warned;
+    private bool _warnedOfIndex;
     private int _disarming;
 
     /// <summary>Call once per heartbeat interval.</summary>
@@ -46,6 +47,7 @@ internal sealed class SpaceMonitor(
         _checkedAt = now;
         quota.Measure();
         Warn();
+        WarnOfIndex();
         Disarm();
     }
 
@@ -62,9 +64,18 @@ internal sealed class SpaceMonitor(
         }
     }
 
+    private void WarnOfIndex()
+    {
+        bool warns = quota.IndexShare >= (_warnedOfIndex ? RelaxedShare : SpaceQuota.NearlyFullShare);
+        if (warns && !_warnedOfIndex)
+            QuotaLog.IndexNearlyFull(log, quota.IndexBytes, quota.IndexBytesMax);
+
+        _warnedOfIndex = warns;
+    }
+
     private void Disarm()
     {
-        bool hasRoom = disarms && !quota.IsNearlyFull && alarms.Raised.Any(IsOurs);
+        bool hasRoom = disarms && !quota.IsNearlyFull && quota.IndexShare < SpaceQuota.NearlyFullShare && alarms.Raised.Any(IsOurs);
         _looksWithRoom = hasRoom ? _looksWithRoom + 1 : 0;
         if (_looksWithRoom >= LooksBeforeDisarm && Interlocked.CompareExchange(ref _disarming, 1, 0) == 0)
         {

@@ -60,7 +60,7 @@ internal sealed class PreparedFiles(IFileSystem files, string folder)
     public bool MayStayInMemory(PreparedName name)
     {
         using IDataFile file = files.Open(PathOf(name), FileOpenMode.Read);
-        return file.Length <= SpareMemory.Bytes && file.Length <= files.FreeBytes(folder) - Limits.DiskReserveBytes;
+        return file.Length <= MemoryBudget.SpareStateBytes && file.Length <= files.FreeBytes(folder) - Limits.DiskReserveBytes;
     }
 
     /// <summary>Opens a state as it is sent to other members: the database, and its SHA-256.</summary>

@@ -53,7 +53,7 @@ internal sealed class ScratchState : IDisposable
         {
             IsAwaited = static _ => false,
             // Nobody needs what is on the disk once this is gone, so it is only for what does not fit into memory.
-            Checkpoints = new CheckpointOptions { Entries = EntriesInMemoryMax, Bytes = SpareMemory.Bytes },
+            Checkpoints = new CheckpointOptions { Entries = EntriesInMemoryMax, Bytes = MemoryBudget.SpareStateBytes },
         };
     }
 

@@ -109,6 +109,7 @@ internal sealed class StateImport
             }
         }
 
+        store.RequireComplete();
         return import;
     }
 
@@ -154,7 +155,7 @@ internal sealed class StateImport
             {
                 case StateBuckets.Key:
                     Revision revision = StateBuckets.ReadRevision(entry.Key, out bool isTombstone);
-                    Store.Add(revision, isTombstone, entry.Value);
+                    Store.AddIfRoom(revision, isTombstone, entry.Value);
                     break;
                 case StateBuckets.Lease:
                     TakeLease(entry.Value);

@@ -35,6 +35,9 @@ internal sealed class DiskJobs(WorkingState state, StoreWorker worker, FileSpace
     /// <summary>Whether deleted files are only waiting for <see cref="CloseFiles"/>.</summary>
     public bool HasFilesToClose => _closing.Any;
 
+    /// <summary>Whether the last checkpoint found the disk full. Any thread.</summary>
+    public bool IsDiskFull { get; private set; }
+
     public void BeginCheckpoint(CheckpointMark mark, IEnumerable<MetaRecord> meta)
     {
         Invariant.Check(_job is null, "one job at a time");
@@ -100,7 +103,14 @@ internal sealed class DiskJobs(WorkingState state, StoreWorker worker, FileSpace
     }
 
     /// <summary>Looks for files to copy, because a compaction has marked records dead.</summary>
-    public void OnRecordsDied() => _rewrites.Resume();
+    public void OnRecordsDied()
+    {
+        // Dead records keep their table entries until their file is copied, and the current file may have a million.
+        StoreFile? current = worker.Current;
+        long records = state.Log.Segments.Where(s => s.DeadBytes > 0 && s.Extent?.File == current).Sum(static s => (long)s.Count);
+        _startsNewFile |= records * IndexMemory.RecordBytes > MemoryBudget.IndexBytes / 8;
+        _rewrites.Resume();
+    }
 
     /// <summary>Closes deleted files whose last readers are gone.</summary>
     /// <returns>Whether any are waiting for readers.</returns>
@@ -114,6 +124,7 @@ internal sealed class DiskJobs(WorkingState state, StoreWorker worker, FileSpace
 
         _job = null;
         space.EndJob();
+        IsDiskFull = job.Checkpoint is null ? IsDiskFull : job.IsOutOfSpace;
         if (job.IsOutOfSpace || job.IsDamaged)
         {
             TakeFailure(job);

@@ -1,3 +1,4 @@
+using Etcd.Server.Primitives;
 using Etcd.Server.Storage.Damage;
 
 namespace Etcd.Server.Storage.Disk;
@@ -28,7 +29,7 @@ internal sealed class PageCache(long bytesMax)
         byte turn = NumberOf(turns);
         byte last = lastRead;
         lastRead = turn;
-        return last == turn || (turns > 0 && last == NumberOf(turns - 1)) || Volatile.Read(ref _bytes) + StoreFormat.PageBytes <= bytesMax;
+        return last == turn || (turns > 0 && last == NumberOf(turns - 1)) || Volatile.Read(ref _bytes) + StoreFormat.PageBytes <= MemoryLoad.Shrink(bytesMax);
     }
 
     /// <summary>Adds a page, unless another thread has added it in the meantime.</summary>
@@ -40,26 +41,40 @@ internal sealed class PageCache(long bytesMax)
                 return;
 
             _bytes += page.Bytes.Length;
-            while (_bytes > bytesMax && _pages.Count > 0)
+            Evict();
+            _pages.Add(page);
+        }
+    }
+
+    /// <summary>Evicts pages if memory has become scarce, even if nothing is read any more.</summary>
+    public void Trim()
+    {
+        if (Volatile.Read(ref _bytes) <= MemoryLoad.Shrink(bytesMax))
+            return;
+
+        lock (_gate)
+            Evict();
+    }
+
+    private void Evict()
+    {
+        while (_bytes > MemoryLoad.Shrink(bytesMax) && _pages.Count > 0)
+        {
+            if (_hand >= _pages.Count)
+                _hand = 0;
+
+            Page candidate = _pages[_hand];
+            if (candidate.WasUsed)
             {
-                if (_hand >= _pages.Count)
-                    _hand = 0;
-
-                Page candidate = _pages[_hand];
-                if (candidate.WasUsed)
-                {
-                    candidate.WasUsed = false;
-                    _hand++;
-                    continue;
-                }
-
-                candidate.Extent.Forget(candidate);
-                _bytes -= candidate.Bytes.Length;
-                _pages[_hand] = _pages[^1];
-                _pages.RemoveAt(_pages.Count - 1);
+                candidate.WasUsed = false;
+                _hand++;
+                continue;
             }
 
-            _pages.Add(page);
+            candidate.Extent.Forget(candidate);
+            _bytes -= candidate.Bytes.Length;
+            _pages[_hand] = _pages[^1];
+            _pages.RemoveAt(_pages.Count - 1);
         }
     }
 

@@ -1,3 +1,4 @@
+using Etcd.Server.Primitives;
 using Etcd.Server.Storage.Log;
 
 namespace Etcd.Server.Storage.Disk;
@@ -5,8 +6,6 @@ namespace Etcd.Server.Storage.Disk;
 /// <summary>The newest records in files, which also stay in memory up to a limit. Writer thread only.</summary>
 internal sealed class ResidentRecords
 {
-    private const long BytesMax = 32L << 20;
-
     private readonly Queue<LogSegment> _segments = new();
     private long _bytes;
 
@@ -18,7 +17,7 @@ internal sealed class ResidentRecords
 
         _segments.Enqueue(segment);
         _bytes += segment.BlockLength;
-        while (_bytes > BytesMax)
+        while (_bytes > MemoryLoad.Shrink(MemoryBudget.ResidentBytes))
         {
             LogSegment oldest = _segments.Dequeue();
             _bytes -= oldest.BlockLength;

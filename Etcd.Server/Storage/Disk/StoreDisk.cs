@@ -1,3 +1,4 @@
+using Etcd.Server.Primitives;
 using Etcd.Server.Storage.Damage;
 using Etcd.Server.Storage.Reads;
 using Etcd.Server.Storage.Writes;
@@ -7,10 +8,8 @@ namespace Etcd.Server.Storage.Disk;
 /// <summary>The parts of a store that is kept in a folder. Each belongs to one thread.</summary>
 internal sealed class StoreDisk
 {
-    private const long PageCacheBytes = 32L << 20;
-
     private readonly StoreFolder _folder;
-    private readonly PageCache _pages = new(PageCacheBytes);
+    private readonly PageCache _pages = new(MemoryBudget.PageCacheBytes);
 
     public StoreDisk(StoreFolder folder, IStoreEvents events, WorkingState state)
     {
@@ -41,7 +40,23 @@ internal sealed class StoreDisk
     public Scrubber Scrubber { get; }
 
     /// <summary>Reads the folder's checkpoint; null if there is none.</summary>
-    public StoreImport? LoadCheckpoint() => _folder.Current is null ? null : StoreLoader.Load(_folder, _pages);
+    /// <exception cref="InsufficientMemoryException">Its index does not fit.</exception>
+    public StoreImport? LoadCheckpoint()
+    {
+        try
+        {
+            return _folder.Current is null ? null : StoreLoader.Load(_folder, _pages);
+        }
+        catch (Exception e) when (e.GetBaseException() is OutOfMemoryException)
+        {
+            // The partial index is garbage only after this block.
+        }
+
+        throw MemoryBudget.IndexTooLarge(IndexMemory.Estimate(_folder, _pages));
+    }
+
+    /// <inheritdoc cref="PageCache.Trim"/>
+    public void TrimCache() => _pages.Trim();
 
     /// <summary>Begins a state that is written to the folder while it is built, or later.</summary>
     public StoreImport NewImport(bool staysInMemory) => new(new SegmentWriter(_folder, _pages, isAside: true)) { StaysInMemory = staysInMemory };

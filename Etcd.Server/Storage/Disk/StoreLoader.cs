@@ -33,7 +33,7 @@ internal sealed class StoreLoader
         {
             return Load(folder, cache, files);
         }
-        catch (StoreException)
+        catch (Exception e) when (e is StoreException or OutOfMemoryException)
         {
             // Another state may take this one's place; then the files must be deletable.
             foreach (StoreFile file in files.Values)

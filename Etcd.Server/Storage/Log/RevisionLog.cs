@@ -27,6 +27,9 @@ internal sealed class RevisionLog
     /// <summary>The current segments. The array never changes.</summary>
     public LogSegment[] Segments => _segments;
 
+    /// <summary>Number of records, including dead ones.</summary>
+    public long Records { get; private set; }
+
     /// <summary>Bytes in records.</summary>
     public long UsedBytes { get; private set; }
 
@@ -63,6 +66,7 @@ internal sealed class RevisionLog
     /// <summary>Adds the record that was written to the reserved room.</summary>
     public ReadOnlyMemory<byte> Commit(Revision revision, int bytes, bool tombstone, uint key)
     {
+        Records++;
         UsedBytes += bytes;
         LiveBytes += bytes;
         UnwrittenBytes += bytes;
@@ -131,6 +135,7 @@ internal sealed class RevisionLog
         {
             LogSegment source = _segments[first + i];
             Invariant.Check(source == sources[i].Segment, "only the run that was copied is replaced");
+            Records -= source.Count;
             UsedBytes -= source.UsedBytes;
             UnwrittenBytes -= source.Extent is null ? source.UsedBytes : 0;
             UnwrittenLiveBytes -= source.Extent is null ? source.LiveBytes : 0;
@@ -139,7 +144,10 @@ internal sealed class RevisionLog
         }
 
         foreach (LogSegment copy in replaced)
+        {
+            Records += copy.Count;
             UsedBytes += copy.UsedBytes;
+        }
 
         _segments = [.. _segments.AsSpan(0, first), .. replaced, .. _segments.AsSpan(first + sources.Length)];
     }
@@ -185,6 +193,7 @@ internal sealed class RevisionLog
 
     private void Count(LogSegment segment, int sign)
     {
+        Records += sign * segment.Count;
         UsedBytes += sign * segment.UsedBytes;
         LiveBytes += sign * segment.LiveBytes;
         if (segment.Extent is not null)

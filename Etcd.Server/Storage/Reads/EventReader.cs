@@ -7,6 +7,9 @@ namespace Etcd.Server.Storage.Reads;
 /// <summary>Reads the history for watchers, as <see cref="IEventHistory"/> describes. Any thread.</summary>
 internal sealed class EventReader(PublishedState published)
 {
+    // An event on its way to watchers, besides its record.
+    private const int EventOverheadBytes = 256;
+
     public EventReadStatus ReadEvents(long fromRevision, int eventsMax, List<StoreEvent> into, out long nextRevision, long bytesMax)
     {
         using EpochGate.Pin pin = published.Enter(out StoreState state);
@@ -39,6 +42,13 @@ internal sealed class EventReader(PublishedState published)
             {
                 into.RemoveRange(wholeRevisions, into.Count - wholeRevisions);
                 return EventReadStatus.Ok;
+            }
+
+            if (isFirst && bytes + ((long)(into.Count - before) * EventOverheadBytes) > MemoryBudget.WatchRevisionBytes)
+            {
+                into.RemoveRange(before, into.Count - before);
+                nextRevision = reading + 1;
+                return EventReadStatus.TooLarge;
             }
 
             into.Add(ToEvent(record));

@@ -9,6 +9,9 @@ namespace Etcd.Server.Storage.Writes;
 /// </summary>
 internal sealed class BatchWriter
 {
+    /// <summary>A batch stops collecting events once it has more, so that a mass delete needs little memory. Watchers read the history.</summary>
+    public const int EventsMax = Limits.WatchRingEvents - 1;
+
     // Capacity beyond this, from an unusual batch (a delete of a whole prefix), is released.
     private const int EventsKept = 16 * 1024;
 
@@ -57,7 +60,11 @@ internal sealed class BatchWriter
         if (_events.Count == 0)
             return;
 
-        _sink?.OnCommitted(CollectionsMarshal.AsSpan(_events), _state.Revision);
+        if (_events.Count > EventsMax)
+            _sink?.OnStoreReplaced();
+        else
+            _sink?.OnCommitted(CollectionsMarshal.AsSpan(_events), _state.Revision);
+
         _events.Clear();
         if (_events.Capacity > EventsKept)
             _events.Capacity = 0;

@@ -30,8 +30,9 @@ public sealed class MemoryTests : IAsyncLifetime
 
     public async ValueTask InitializeAsync()
     {
-        _server.Environment = new Dictionary<string, string> { ["DOTNET_GCHeapHardLimit"] = "0x20000000" };
+        _server.Environment = HeapLimit.Variables(512);
         await _server.StartAsync(Token);
+        await HeapLimit.RequireAsync(_server.ClientUrl, 512);
         _channel = GrpcChannel.ForAddress(_server.ClientUrl, new GrpcChannelOptions { MaxReceiveMessageSize = null });
         var value = ByteString.CopyFrom(new byte[ValueBytes]);
         for (int i = 0; i < Values; i++)

@@ -27,6 +27,7 @@ public sealed partial class HealthAndMetricsComparisonTests
     [
         "etcd_server_request_duration_seconds", "etcd_server_range_duration_seconds", "etcd_server_client_requests_total",
         "etcd_debugging_server_watch_send_loop_", "etcd_network_server_stream_failures_total", "etcd_server_feature_enabled",
+        "etcd_server_memory_",
         // The real one shows it after a restart only.
         "etcd_network_known_peers",
         // Of etcd 3.4, for its dashboards.

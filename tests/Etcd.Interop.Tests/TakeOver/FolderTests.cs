@@ -1,3 +1,4 @@
+using Etcd.Interop.Tests.Exhaustion;
 using Etcd.Interop.Tests.Snapshots;
 using Etcd.Protocol.Etcdserverpb;
 using Etcd.TestKit.Processes;
@@ -37,9 +38,10 @@ public sealed class FolderTests : IDisposable
 
         await etcd.TerminateAsync(Token);
         await using var ours = ServerProcess.Create(ServerProgram.Ours, "--unsafe-no-fsync");
-        ours.Environment = new Dictionary<string, string> { ["DOTNET_GCHeapHardLimit"] = "0xC000000" };
+        ours.Environment = HeapLimit.Variables(192);
         Directory.Move(etcd.DataFolder, ours.DataFolder);
         await ours.StartAsync(Token);
+        await HeapLimit.RequireAsync(ours.ClientUrl, 192);
         Assert.Equal(301, await RevisionAsync(ours.ClientUrl));
     }
 

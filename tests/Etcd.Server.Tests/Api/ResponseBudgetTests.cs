@@ -1,6 +1,7 @@
 using System.Net;
 using System.Text;
 using Etcd.Protocol.Etcdserverpb;
+using Etcd.Server.Primitives;
 using Google.Protobuf;
 using Grpc.Core;
 
@@ -73,10 +74,10 @@ public sealed class ResponseBudgetTests : IAsyncLifetime
         await ApiHost.UntilAsync("larger pieces", async () =>
         {
             // Other tests of this process leave gigabytes of garbage, which counts as memory in use.
-            if (Server.Api.Calls.MemoryLoad.IsScarce && collections++ < 3)
+            if (MemoryLoad.IsScarce && collections++ < 3)
             {
                 GC.Collect();
-                Server.Api.Calls.MemoryLoad.Sample();
+                MemoryLoad.Sample();
             }
 
             return (await StreamAsync()).Select(p => p.Kvs.Count).SequenceEqual([10, 20, 10]);

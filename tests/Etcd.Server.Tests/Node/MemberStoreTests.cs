@@ -39,6 +39,38 @@ public sealed class MemberStoreTests
     }
 
     [Fact]
+    public void Entries_wait_for_a_slow_checkpoint_instead_of_filling_the_memory()
+    {
+        _member.Checkpoints = new() { Bytes = 20_000, UnwrittenBytesMax = 50_000 };
+        Restart();
+        _member.IsStoreStalled = true;
+        Task[] puts = [.. Enumerable.Range(0, 200).Select(i => _member.Put($"n{i}", new string('v', 900)))];
+        _cluster.Run();
+        Assert.InRange(_member.Store.UnwrittenBytes, 50_000, 51_000);
+        Assert.False(puts[^1].IsCompleted);
+
+        _member.IsStoreStalled = false;
+        _cluster.Run();
+        Assert.All(puts, static put => Assert.True(put.IsCompletedSuccessfully));
+        Assert.Equal(501, _member.Store.CurrentRevision);
+    }
+
+    [Fact]
+    public void Refused_entries_do_not_pile_up_for_a_restart()
+    {
+        _member.Checkpoints = new() { Bytes = 20_000 };
+        Restart();
+        for (int i = 0; i < 100; i++)
+        {
+            _member.Put("k", new string('v', 900), lease: 8);
+            _cluster.Run();
+        }
+
+        Restart();
+        Assert.InRange(_member.Recovered.Log.Entries.Count, 0, 25);
+    }
+
+    [Fact]
     public void The_log_before_a_checkpoint_goes()
     {
         string[] segments = [.. _member.Disk.List(TestMember.Folders.Wal).Where(n => n.EndsWith(".wal", StringComparison.Ordinal))];

@@ -240,6 +240,10 @@ internal sealed class TestMember(TestCluster cluster, MemberId id, MemberBootstr
 
     public bool IsApplyStalled { get; set; }
 
+    public bool IsStoreStalled { get; set; }
+
+    public CheckpointOptions Checkpoints { get; set; } = new() { Entries = TestCluster.CheckpointEntries };
+
     /// <summary>What the store is said to take.</summary>
     public FakeStoreSize Size { get; } = new();
 
@@ -292,7 +296,7 @@ internal sealed class TestMember(TestCluster cluster, MemberId id, MemberBootstr
             Folders = Folders,
             Wal = Wal,
             StoreSize = Size,
-            Checkpoints = new CheckpointOptions { Entries = TestCluster.CheckpointEntries },
+            Checkpoints = Checkpoints,
             Raft = self => new RaftOptions
             {
                 Id = self,
@@ -376,7 +380,7 @@ internal sealed class TestMember(TestCluster cluster, MemberId id, MemberBootstr
     {
         try
         {
-            return Store.RunDiskOnce();
+            return !IsStoreStalled && Store.RunDiskOnce();
         }
         catch (Exception e)
         {

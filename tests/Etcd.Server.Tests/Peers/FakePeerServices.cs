@@ -15,6 +15,8 @@ internal sealed class FakePeerServices : IPeerServices
     /// <summary>What everything is refused with, if set.</summary>
     public EtcdError? Refusal { get; set; }
 
+    public LeaseId? HangingLease { get; set; }
+
     public string? Token { get; private set; }
 
     public IReadOnlyList<Member> Members { get; set; } = [One, Learner];
@@ -37,7 +39,8 @@ internal sealed class FakePeerServices : IPeerServices
 
     public ValueTask<PeerHash> HashKvAsync(long revision, CancellationToken cancellation) => Answer(new PeerHash(revision + 5, 4_000_000_000, 3, revision));
 
-    public ValueTask<long> RenewAsync(LeaseId lease, CancellationToken cancellation) => Answer(lease.Value + 1);
+    public ValueTask<long> RenewAsync(LeaseId lease, CancellationToken cancellation) =>
+        lease == HangingLease ? new(new TaskCompletionSource<long>().Task) : Answer(lease.Value + 1);
 
     public ValueTask<PeerLease> LeaseTimeToLiveAsync(LeaseId lease, bool withKeys, CancellationToken cancellation) =>
         Answer(new PeerLease(-1, lease.Value, withKeys ? [new byte[] { 1 }, new byte[] { 2, 3 }] : []));

@@ -44,6 +44,15 @@ public sealed class PeerEndpointTests : IAsyncLifetime
         await _rig.DisposeAsync();
     }
 
+    [Fact]
+    public async Task A_batch_of_renewals_is_answered_without_the_one_that_hangs()
+    {
+        _services.HangingLease = new LeaseId(2);
+        using var ids = new ByteArrayContent(Convert.FromHexString($"{1:x16}{2:x16}{3:x16}"));
+        using HttpResponseMessage response = await _http.PostAsync(new Uri(_side.Url + "/leases/batch"), ids, Cancel);
+        Assert.Equal($"{2:x16}{0:x16}{4:x16}", Convert.ToHexString(await response.Content.ReadAsByteArrayAsync(Cancel)));
+    }
+
     [Theory]
     [InlineData("GET", "/raft/stream/message/2", "7", "1", 200, null)]
     [InlineData("GET", "/raft/stream/msgapp/2", "7", "1", 200, null)]

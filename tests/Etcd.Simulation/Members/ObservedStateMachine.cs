@@ -24,6 +24,8 @@ internal sealed class ObservedStateMachine(
 
     public bool NeedsMaintenance => inner.NeedsMaintenance;
 
+    public bool IsBacklogged => inner.IsBacklogged;
+
     public ApplyOutcome? Apply(in Entry entry, out ulong requestId)
     {
         block(BlockingCall.Apply);

@@ -15,6 +15,8 @@ internal abstract class WrappedStateMachine(IStateMachine inner) : IStateMachine
 
     public bool NeedsMaintenance => inner.NeedsMaintenance;
 
+    public bool IsBacklogged => inner.IsBacklogged;
+
     public virtual ApplyOutcome? Apply(in Entry entry, out ulong requestId) => inner.Apply(entry, out requestId);
 
     public ApplyOutcome ApplyConfChange(in Entry entry, out ulong requestId, out ConfChange change) =>

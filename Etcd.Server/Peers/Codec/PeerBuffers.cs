@@ -1,0 +1,18 @@
+using System.Buffers;
+using Etcd.Server.Primitives;
+
+namespace Etcd.Server.Peers.Codec;
+
+/// <summary>Pools the buffers of peer streams. The shared pool alone would keep a large array of each size for every thread. Thread-safe.</summary>
+internal static class PeerBuffers
+{
+    private const int SharedBytesMax = 64 * 1024;
+
+    private static readonly ArrayPool<byte> Large = ArrayPool<byte>.Create(Math.Min(2 * MemoryBudget.BufferBytes, 4 << 20), maxArraysPerBucket: 2);
+
+    public static byte[] Rent(int bytes) => PoolFor(bytes).Rent(bytes);
+
+    public static void Return(byte[] buffer) => PoolFor(buffer.Length).Return(buffer);
+
+    private static ArrayPool<byte> PoolFor(int bytes) => bytes <= SharedBytesMax ? ArrayPool<byte>.Shared : Large;
+}

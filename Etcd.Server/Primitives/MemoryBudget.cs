@@ -1,0 +1,113 @@
+namespace Etcd.Server.Primitives;
+
+/// <summary>
+/// Divides the heap of this process among the index, the caches and the queues (docs/sizing.md). Members of one cluster may have different
+/// budgets, so the effect of a committed entry must never depend on these numbers. The shares assume that not all queues are full at once;
+/// <see cref="MemoryLoad"/> covers the rest.
+/// </summary>
+internal static class MemoryBudget
+{
+    /// <summary>The smallest memory limit that a flag may set.</summary>
+    public const long LimitBytesMin = 128 * MiB;
+
+    private const long MiB = 1 << 20;
+
+    // An idle member, fixed buffers, and room for the garbage collector.
+    private const long BaseBytes = 32 * MiB;
+
+    // Less than half: a member holds two indexes while it installs a snapshot, and deletes grow the index until they are compacted.
+    private const int IndexPercent = 40;
+
+    /// <summary>The heap's limit; without one, the machine's memory.</summary>
+    public static long HeapBytes { get; private set; } = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
+
+    /// <summary>The key index and the leases. Beyond: the NOSPACE alarm.</summary>
+    public static long IndexBytes => Divisible / 100 * IndexPercent;
+
+    /// <summary>The current index and one that is being imported. Beyond: the import fails.</summary>
+    public static long AllIndexesBytes => Divisible;
+
+    /// <summary>Cached pages of the store's files.</summary>
+    public static long PageCacheBytes => Share(16, 56 * MiB);
+
+    /// <summary>The newest records, which stay in memory after their checkpoint.</summary>
+    public static long ResidentBytes => Share(64, 4 * MiB);
+
+    /// <summary>Records, or entries, that trigger a checkpoint. A restart holds the entries after the last one.</summary>
+    public static long CheckpointBytes => Share(24, Limits.CheckpointBytes);
+
+    /// <summary>Records that wait for a checkpoint. Beyond: apply waits for the disk.</summary>
+    public static long UnwrittenBytes => Share(10, 8 * Limits.CheckpointBytes);
+
+    /// <summary>Writes of this member's clients that are not applied yet. Beyond: "too many requests".</summary>
+    public static long PendingWriteBytes => Share(24, Limits.ProposalQueueBytesMax);
+
+    /// <summary>Entries in each of three stages: uncommitted, unapplied, and retained for followers.</summary>
+    public static long RaftStageBytes => Share(8);
+
+    /// <summary>Entries in a queue to or from peers. Beyond: dropped, as if lost.</summary>
+    public static long PeerQueueBytes => Share(12, Limits.PeerStreamBytesMax);
+
+    /// <summary>The ids of retryable writes, and again their responses. Beyond: the oldest are forgotten.</summary>
+    public static long RememberedBytes => Share(32);
+
+    /// <summary>The newest events. Beyond: watchers read the store.</summary>
+    public static long WatchRingBytes => Share(32, 32 * MiB);
+
+    /// <summary>Unsent events of one watch stream. Beyond: its watchers catch up later.</summary>
+    public static int WatchStreamBytes => (int)Share(512, Limits.WatchStreamPendingBytesMax);
+
+    /// <summary>The events of one revision, or their previous values. Beyond: watchers are cancelled as if it were compacted.</summary>
+    public static long WatchRevisionBytes => Share(4);
+
+    /// <summary>Long requests while memory is scarce; otherwise four times as much.</summary>
+    public static long RequestBytes => Share(32);
+
+    /// <summary>Responses that clients have not read yet.</summary>
+    public static long ResponseBytes => Share(16);
+
+    /// <summary>The largest request or response that is not counted. Counting costs an allocation.</summary>
+    public static int UncountedMessageBytes => HeapBytes < 4096 * MiB ? 8 * 1024 : 64 * 1024;
+
+    /// <summary>Received bytes that one connection or call has not looked at. Beyond: flow control slows the client.</summary>
+    public static int ReceiveBytes => (int)Math.Max(64 * 1024, Share(1024, MiB));
+
+    /// <summary>One buffer of an import or of the archive.</summary>
+    public static int BufferBytes => (int)Share(64, 8 * MiB);
+
+    /// <summary>A state that is kept in memory only because that is faster.</summary>
+    public static long SpareStateBytes => Share(16);
+
+    /// <summary>Client connections, at about 32 KiB each. Beyond: closed at once.</summary>
+    public static int Connections => (int)Share(96 * 1024, int.MaxValue);
+
+    /// <summary>Open calls of one gRPC method. Beyond: "too many requests".</summary>
+    public static int CallsPerMethod => (int)Share(64 * 1024, int.MaxValue);
+
+    /// <summary>Watchers, at less than 1 KiB each. Beyond: new ones are cancelled with "too many requests".</summary>
+    public static int Watchers => (int)Share(4 * 1024, int.MaxValue);
+
+    private static long Divisible => Math.Max(HeapBytes - BaseBytes, HeapBytes / 2);
+
+    /// <summary>Limits the heap as .NET does in a container of this size, unless its limit is lower. Call before a member is built.</summary>
+    public static void LimitProcess(long bytes)
+    {
+        long heap = bytes / 4 * 3;
+        if (heap >= HeapBytes)
+            return;
+
+        AppContext.SetData("GCHeapHardLimit", (ulong)heap);
+        GC.RefreshMemoryLimit();
+        HeapBytes = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
+    }
+
+    /// <summary>The memory limit of a process in which an index takes three quarters of its share, below the warning.</summary>
+    public static long LimitFor(long indexBytes) => ((indexBytes / 3 * 4 / IndexPercent * 100) + BaseBytes) / 3 * 4;
+
+    /// <summary>The error for an index that cannot be built.</summary>
+    public static InsufficientMemoryException IndexTooLarge(long indexBytes) => new(
+        $"the key index needs about {indexBytes / MiB} MiB, which does not fit into the heap of {HeapBytes / MiB} MiB: "
+        + $"raise the memory limit to {Math.Max(LimitFor(indexBytes), 2 * HeapBytes) / MiB} MiB");
+
+    private static long Share(int divisor, long max = long.MaxValue) => Math.Min(Divisible / divisor, max);
+}

@@ -1,0 +1,60 @@
+using Etcd.Server.Storage.Disk;
+using Etcd.Server.Storage.Index;
+using Etcd.Server.Storage.Log;
+
+namespace Etcd.Server.Storage;
+
+/// <summary>The memory that grows with a store and cannot be evicted: keys, versions, and the tables that locate their records.</summary>
+internal static class IndexMemory
+{
+    /// <summary>An entry in a segment's table.</summary>
+    public const int RecordBytes = 16;
+
+    // In the slabs: a key with one version, besides its text; a further version.
+    private const int KeyBytes = 48;
+    private const int VersionBytes = 18;
+
+    // The checksum and the cache slot of a page, and its share of its segment's objects.
+    private const int BytesPerPage = 16;
+
+    /// <summary>Any thread; approximate while the store is written.</summary>
+    public static long Of(KeyIndex index, RevisionLog log) => Of(index.Slabs.UsedBytes, log.Records, log.UsedBytes);
+
+    /// <summary>Estimates it for a checkpoint, reading one run at a time. Errs high: a key counts once per run.</summary>
+    public static long Estimate(StoreFolder folder, PageCache cache)
+    {
+        long bytes = 0;
+        foreach (IGrouping<ulong, ManifestExtent> extents in folder.Current!.Extents.GroupBy(static e => e.File))
+        {
+            StoreFile file = folder.OpenFile(extents.Key);
+            foreach (ManifestExtent extent in extents)
+            {
+                List<ExtentIndex.KeyCursor> keys = [];
+                LogSegment segment = StoreLoader.Open(file, extent, cache, keys);
+                bytes += Of(keys.Sum(SlabBytes), segment.Count, segment.UsedBytes);
+            }
+
+            folder.Unopen(file);
+        }
+
+        return bytes;
+    }
+
+    // The tree's nodes add about a quarter to the slabs.
+    private static long Of(long slabBytes, long records, long dataBytes) =>
+        (slabBytes / 4 * 5) + (records * RecordBytes) + (dataBytes / StoreFormat.PageBytes * BytesPerPage);
+
+    private static long SlabBytes(ExtentIndex.KeyCursor keys)
+    {
+        long bytes = 0;
+        byte[] previous = [];
+        do
+        {
+            bytes += keys.Key.SequenceEqual(previous) ? VersionBytes : KeyBytes + keys.Key.Length;
+            previous = keys.Key.ToArray();
+        }
+        while (keys.MoveNext());
+
+        return bytes;
+    }
+}
