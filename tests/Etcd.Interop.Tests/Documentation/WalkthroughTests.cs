@@ -1,0 +1,178 @@
+using System.Security.Cryptography;
+using System.Text.Json.Nodes;
+using Etcd.Configuration;
+using Etcd.TestKit.Processes;
+using Microsoft.Extensions.Configuration;
+
+namespace Etcd.Interop.Tests.Documentation;
+
+/// <summary>Goal: the manual's shell examples work. Method: each test follows a page on its own servers, and does what the prose asks for.</summary>
+[Trait("Category", "CI")]
+public sealed class WalkthroughTests
+{
+    private const string GetColor = "etcdctl get config/color --print-value-only";
+
+    [Theory]
+    [InlineData("docs/locks.md", "done")]
+    [InlineData("docs/maintenance.md", "compacted revision 2")]
+    [InlineData("docs/monitoring.md", "IS LEADER")]
+    [InlineData("docs/upgrade.md", "Downgrade enable success")]
+    public async Task A_page_works_on_a_running_member(string name, string output)
+    {
+        await using var page = new Walkthrough(name);
+        page.Placeholders["REVISION"] = await StartWithKeyAsync(page);
+
+        Assert.Contains(output, await page.FollowAsync(), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Imported_settings_reach_an_application_and_are_reverted()
+    {
+        await using var page = new Walkthrough("docs/settings.md");
+        page.Folder.Write("appsettings.json", """{ "Shop": { "Limit": 50 } }""");
+        await StartWithKeyAsync(page);
+        var source = new EtcdConfigurationSource { ConnectionString = page.Endpoint, ReloadOnChange = true, ReportAs = "orders" };
+        source.AddPrefix("config/orders/");
+        await page.RunAsync("etcdctl put config/orders/Shop/Limit 10");
+        using var application = (ConfigurationRoot)new ConfigurationBuilder().Add(source).Build();
+        await page.RetryAsync("etcdctl get --prefix config-status/", output: "orders");
+
+        Assert.Contains("1 of 1", await page.FollowAsync(until: "revert"), StringComparison.Ordinal);
+        Assert.Equal("50", application["Shop:Limit"]);
+
+        string imported = await page.RunAsync("etcdctl get config/orders/Shop/Limit -w json");
+        page.Placeholders["42"] = JsonNode.Parse(imported)!["kvs"]![0]!["mod_revision"]!.ToString();
+        await page.FollowAsync();
+        Assert.Equal("10", await page.RunAsync("etcdctl get config/orders/Shop/Limit --print-value-only"));
+    }
+
+    [Fact]
+    public async Task One_member_and_then_three_start()
+    {
+        await using var page = new Walkthrough("docs/cluster.md");
+        Assert.Contains("hello", await page.FollowAsync(until: "--initial-cluster"), StringComparison.Ordinal);
+        await page.FollowWithThreeMembersAsync();
+        await page.FollowAsync();
+
+        Assert.Equal(3, (await page.RunAsync("etcdctl member list")).Split('\n').Length);
+    }
+
+    [Fact]
+    public async Task A_cluster_bootstraps_with_authentication()
+    {
+        await using var page = new Walkthrough("docs/bootstrap.md");
+        page.Placeholders["0.0.0.0:23"] = page.Placeholders["a:23"] = "127.0.0.1:23";
+        page.Placeholders["b:23"] = "127.0.0.1:223";
+        page.Placeholders["c:23"] = "127.0.0.1:323";
+        page.Placeholders["--user root"] = "--user root:secret";
+        page.Folder.Write("root", "secret");
+        page.Folder.Write("join", RandomNumberGenerator.GetHexString(64));
+
+        await page.FollowWithThreeMembersAsync();
+        await page.FollowAsync();
+
+        Assert.Contains("Status: true", await page.RunAsync("etcdctl --user root auth status"), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_member_is_added_and_removed()
+    {
+        await using var page = new Walkthrough("docs/members.md");
+        await StartWithKeyAsync(page);
+
+        page.Placeholders["ID"] = (await page.FollowAsync(until: "member remove")).Split(' ', StringSplitOptions.RemoveEmptyEntries)[1];
+
+        Assert.Contains("removed from cluster", await page.FollowAsync(), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_user_signs_in_with_both_token_types()
+    {
+        await using var page = new Walkthrough("docs/auth.md");
+        using var key = RSA.Create();
+        page.Folder.Write("jwt.key", key.ExportRSAPrivateKeyPem());
+        page.Folder.Write("jwt.pub", key.ExportSubjectPublicKeyInfoPem());
+        await StartWithKeyAsync(page);
+
+        await page.FollowAsync();
+
+        Assert.Equal("1", await page.RunAsync("etcdctl --user web:secret2 get app/x --print-value-only"));
+    }
+
+    [Fact]
+    public async Task A_client_connects_with_mutual_tls()
+    {
+        await using var page = new Walkthrough("docs/tls.md");
+        using var authority = new TestAuthority();
+        File.Copy(authority.File, page.Folder.File("ca.pem"));
+        foreach (string name in (string[])["server", "app"])
+        {
+            TestCertificate certificate = authority.Issue(name, hosts: ["localhost"]);
+            File.Copy(certificate.File, page.Folder.File($"{name}.pem"));
+            File.Copy(certificate.Key, page.Folder.File($"{name}.key"));
+        }
+
+        Assert.Contains("OK", await page.FollowAsync(), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_data_directory_is_converted_for_etcd()
+    {
+        await using var page = new Walkthrough("docs/migrate.md");
+        await StartWithKeyAsync(page);
+        await page.RunAsync("etcdctl snapshot save backup.db");
+        await page.RunAsync("etcdutl snapshot restore backup.db --data-dir restored");
+        await page.StopServersAsync();
+
+        Assert.Contains("up to revision 2, for etcd 3.5", await page.FollowAsync(), StringComparison.Ordinal);
+
+        File.Copy(page.Folder.File("restored/member/snap/db"), page.Folder.File("lowered.db"));
+        Assert.EndsWith("3.6.0", await page.RunAsync("etcdutl snapshot status lowered.db"), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    [Needs("curl")]
+    public async Task Each_kind_of_restore_recovers_a_key()
+    {
+        // Revisions replace the examples' times, at which this cluster did not exist.
+        await using var page = new Walkthrough("docs/backup.md");
+        page.Placeholders["14:05:30"] = await StartWithKeyAsync(page);
+        page.Placeholders["14:05"] = page.Placeholders["14:05:30"];
+        page.Placeholders["\"600\""] = "\"1\"";
+        await page.FollowAsync(until: "--archive");
+        Assert.Equal("blue", await page.RunAsync(GetColor));
+
+        Directory.Delete(page.Folder.File("restored"), recursive: true);
+        await page.FollowAsync(until: "archive list");
+        await page.RetryAsync("etcdutl archive restore /mnt/backup/etcd --snapshot first.db");
+        await AssertRecoversAsync(until: "etcdctl restore --archive");
+        await AssertRecoversAsync(until: "etcdctl rollback");
+
+        page.Placeholders["10m"] = page.Placeholders["3m"] = await PutColorAsync(page, "blue");
+        await AssertRecoversAsync(until: "curl");
+        await page.RetryAsync("etcdctl rollback config/color --to 1s --dry-run");
+        await page.FollowAsync(until: "etcdutl verify");
+        await page.StopServersAsync();
+        await page.FollowAsync();
+
+        async Task AssertRecoversAsync(string until)
+        {
+            await PutColorAsync(page, "red");
+            await page.FollowAsync(until);
+            Assert.Equal("blue", await page.RunAsync(GetColor));
+        }
+    }
+
+    private static async Task<string> StartWithKeyAsync(Walkthrough page)
+    {
+        await page.RunAsync("Etcd.Server --data-dir data");
+
+        // This succeeds once the cluster has decided its version, which snapshots and downgrades depend on.
+        await page.RetryAsync("etcdctl downgrade validate 3.6");
+        return await PutColorAsync(page, "blue");
+    }
+
+    /// <summary>Returns the put's revision.</summary>
+    private static async Task<string> PutColorAsync(Walkthrough page, string color) =>
+        JsonNode.Parse(await page.RunAsync($"etcdctl put config/color {color} -w json"))!["header"]!["revision"]!.ToString();
+}
