@@ -22,7 +22,7 @@ internal static class StoreCommand
         Values.Number("--gigabytes", "measure maintenance of a Kubernetes-shaped store of this size instead", null, 0.001);
     private static readonly Option<int> Members = ServerOptions.Members(1, 1, 3);
     private static readonly Option<string[]> Steps = Values.Names("--steps", "what to measure with --gigabytes", LargeRun.StepNames);
-    private static readonly Option<string> Markdown = CommandOptions.Markdown("by default tools/bench/RESULTS-store.md if nothing is narrowed");
+    private static readonly Option<string> Markdown = CommandOptions.Markdown("by default artifacts/bench/RESULTS-store.md if nothing is narrowed");
 
     public static Command Create()
     {
