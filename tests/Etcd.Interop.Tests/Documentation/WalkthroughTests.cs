@@ -100,6 +100,18 @@ public sealed class WalkthroughTests
     }
 
     [Fact]
+    public async Task A_write_is_audited()
+    {
+        await using var page = new Walkthrough("docs/audit.md");
+        await page.FollowAsync();
+        await PutColorAsync(page, "blue");
+        await page.StopServersAsync();
+
+        string log = await File.ReadAllTextAsync(page.Folder.File("audit.log"), TestContext.Current.CancellationToken);
+        Assert.Contains("config/color", log, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task A_client_connects_with_mutual_tls()
     {
         await using var page = new Walkthrough("docs/tls.md");
