@@ -58,6 +58,7 @@ public sealed class WalkthroughTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task A_cluster_bootstraps_with_authentication()
     {
         await using var page = new Walkthrough("docs/bootstrap.md");
