@@ -1,7 +1,6 @@
 using Etcd.Client;
 using Etcd.Configuration.Tests.Suites;
 using Microsoft.Extensions.Configuration;
-using Microsoft.Extensions.Time.Testing;
 
 namespace Etcd.Configuration.Tests;
 

@@ -12,12 +12,12 @@ namespace Etcd.Bench;
 /// </summary>
 internal static class StoreCommand
 {
-    private static readonly Option<StorePart> Part = Values.Choice("--part", "only the one or the other", StorePart.All);
-    private static readonly Option<int> Keys = Values.Whole("--keys-total", "keys at rest", 1_000_000, 1000, 99_999_999);
-    private static readonly Option<int> Revisions = Values.Whole("--revisions", "revisions that the compaction under load drops", 300_000, 1000);
-    private static readonly Option<double> Seconds = Values.Number("--seconds", "the least time of each phase under load", 8, 1);
-    private static readonly Option<int> Passes = Values.Whole("--passes", "passes of the phases under load, of which the report has the medians", 5);
-    private static readonly Option<int> Clients = Values.Whole("--clients", "clients of the loads", 256);
+    private static readonly Option<StorePart> Part = Values.Choice("--part", "run only this part", StorePart.All);
+    private static readonly Option<int> Keys = Values.Whole("--keys-total", "number of keys for the at-rest part", 1_000_000, 1000, 99_999_999);
+    private static readonly Option<int> Revisions = Values.Whole("--revisions", "number of revisions to compact under load", 300_000, 1000);
+    private static readonly Option<double> Seconds = Values.Number("--seconds", "minimum duration of each phase under load", 8, 1);
+    private static readonly Option<int> Passes = Values.Whole("--passes", "number of passes under load; the report shows medians", 5);
+    private static readonly Option<int> Clients = Values.Whole("--clients", "number of clients", 256);
     private static readonly Option<double> Gigabytes =
         Values.Number("--gigabytes", "measure maintenance of a Kubernetes-shaped store of this size instead", null, 0.001);
     private static readonly Option<int> Members = ServerOptions.Members(1, 1, 3);
@@ -28,8 +28,8 @@ internal static class StoreCommand
     {
         var command = new Command(
             "store",
-            "What a store of many keys costs: restart, memory, folder after overwriting and compacting, all keys read and counted; and what a "
-            + "compaction with its rewriting and a Defragment cost those who put meanwhile, at half of the most puts that the server can.")
+            "Measures a large store's restart time, memory, disk usage and full scans, and the effect of "
+            + "compaction and defragmentation on put latency at half of maximum throughput.")
         {
             Part, Keys, Revisions, Seconds, Passes, Clients, Gigabytes, Members, Steps, Markdown,
         };

@@ -139,7 +139,7 @@ public sealed partial class MemoryBudgetTests : IAsyncDisposable
         long lease = (await leases.LeaseGrantAsync(new LeaseGrantRequest { TTL = 100 }, Options)).ID;
         PutRequest put = Put(0, 8, valueBytes);
         await Kv.PutAsync(put, Options);
-        Task flood = Task.WhenAll(Enumerable.Range(0, clients).Select(async _ =>
+        var flood = Task.WhenAll(Enumerable.Range(0, clients).Select(async _ =>
         {
             await AllowRefusalAsync(Kv.PutAsync(put, Options).ResponseAsync);
             await AllowRefusalAsync(Kv.RangeAsync(new RangeRequest { Key = put.Key }, Options).ResponseAsync);

@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using Etcd.Protocol.Errors;
 using Etcd.Server.Peers.Http;
 using Etcd.Server.Primitives;
-using Microsoft.Extensions.Time.Testing;
 
 namespace Etcd.Server.Tests.Peers;
 
