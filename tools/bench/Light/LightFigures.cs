@@ -5,9 +5,15 @@ namespace Etcd.Bench.Light;
 /// <param name="StartMilliseconds">From the start of a member with an empty folder to its first healthy answer.</param>
 /// <param name="StartCpuMilliseconds">The processor time of that.</param>
 /// <param name="Memory">The memory of a single member.</param>
+/// <param name="ClusterBytes">The total RSS of three members after a burst of puts.</param>
 /// <param name="CpuPercents">The processor time of three members, in percent of one core, by the puts per second that clients make.</param>
 internal sealed record LightFigures(
-    string Side, double StartMilliseconds, double StartCpuMilliseconds, MemberMemory Memory, IReadOnlyDictionary<int, double> CpuPercents);
+    string Side,
+    double StartMilliseconds,
+    double StartCpuMilliseconds,
+    MemberMemory Memory,
+    double ClusterBytes,
+    IReadOnlyDictionary<int, double> CpuPercents);
 
 /// <summary>The resident set of a member, in bytes.</summary>
 /// <param name="Empty">Some seconds after its start.</param>

@@ -34,6 +34,7 @@ internal static class LightReport
         Numbers("of that, files of the program, which members share", figures => figures.Memory.EmptyFiles / 1e6);
         Numbers("memory after 100,000 keys under load, MB", figures => figures.Memory.Loaded / 1e6);
         Numbers($"the same {LightRun.Rest.TotalSeconds:0} s later", figures => figures.Memory.Rested / 1e6);
+        Numbers("three members after 100,000 puts from 1,000 clients, MB", figures => figures.ClusterBytes / 1e6);
         foreach (int rate in LightRun.PutsPerSecond)
             Numbers(rate == 0 ? "three idle members, % of a core" : $"the same with {rate} puts a second", figures => figures.CpuPercents[rate], "0.0");
         return text.ToString();

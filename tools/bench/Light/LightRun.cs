@@ -28,6 +28,7 @@ internal sealed class LightRun(LightOptions options, IReadOnlyList<Side> sides, 
         List<(double Wall, double Cpu)>[] starts = InTurns(sides, options.Starts, (side, _) => MeasureStart(side));
         Console.WriteLine("memory ...");
         MemberMemory[] memory = [.. sides.Select(MeasureMemory)];
+        List<long>[] clusterBytes = InTurns(sides, turns: 3, (side, _) => MeasureClusterMemory(side));
         Console.WriteLine("clusters ...");
         Dictionary<int, List<double>[]> percents = MeasureClusters();
         return [.. sides.Select((side, i) => new LightFigures(
@@ -35,6 +36,7 @@ internal sealed class LightRun(LightOptions options, IReadOnlyList<Side> sides, 
             Medians.Of(starts[i], start => start.Wall),
             Medians.Of(starts[i], start => start.Cpu),
             memory[i],
+            Medians.Of(clusterBytes[i], bytes => bytes),
             percents.ToDictionary(load => load.Key, load => load.Value[i].Average())))];
     }
 
@@ -66,6 +68,13 @@ internal sealed class LightRun(LightOptions options, IReadOnlyList<Side> sides, 
         long loaded = ProcessFacts.ResidentBytes(process);
         Sleep(Rest);
         return new MemberMemory(empty, files, loaded, ProcessFacts.ResidentBytes(process));
+    }
+
+    private long MeasureClusterMemory(Side side)
+    {
+        using var server = RunningServer.StartHealthy(side, Members, folder, $"{side.Name}-cluster-memory", stop);
+        Run(server, LoadOf(server).ForPreload() with { Clients = 1000, Connections = 100, CallsMax = 100_000 });
+        return server.ProcessIds.Sum(ProcessFacts.ResidentBytes);
     }
 
     private Dictionary<int, List<double>[]> MeasureClusters()
