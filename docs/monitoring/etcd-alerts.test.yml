@@ -242,3 +242,21 @@ tests:
               summary: A certificate in --cert-file of a expires soon or is unusable
               description: >-
                 Renew the certificate, or remove a retired CA from the bundle. If the metric is 0, the file is unreadable or does not match its key.
+
+  - name: dropped audit records
+    interval: 1m
+    input_series:
+      - series: etcd_server_audit_dropped_records_total{job="etcd", instance="a"}
+        values: 0x4 1x25
+      - series: etcd_server_audit_dropped_records_total{job="etcd", instance="restarted"}
+        values: 7x4 0x25
+    alert_rule_test:
+      - alertname: EtcdAuditRecordsDropped
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: etcd, instance: a}
+            exp_annotations:
+              summary: a has dropped audit records
+              description: The audit log has a gap. Check whether the output of --audit-log is full or slow.
+      - alertname: EtcdAuditRecordsDropped
+        eval_time: 25m

@@ -113,3 +113,11 @@ groups:
           summary: "A certificate in --{{ $labels.flag }} of {{ $labels.instance }} expires soon or is unusable"
           description: >-
             Renew the certificate, or remove a retired CA from the bundle. If the metric is 0, the file is unreadable or does not match its key.
+
+      - alert: EtcdAuditRecordsDropped
+        expr: increase(etcd_server_audit_dropped_records_total[15m]) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} has dropped audit records"
+          description: The audit log has a gap. Check whether the output of --audit-log is full or slow.

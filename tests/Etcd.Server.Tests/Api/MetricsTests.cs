@@ -123,7 +123,7 @@ public sealed partial class MetricsTests
         string[] only =
         [
             "etcd_server_archive_lag_seconds", "etcd_server_archive_restorable_age_seconds", "etcd_server_unavailable",
-            "etcd_server_certificate_expiry_timestamp_seconds",
+            "etcd_server_certificate_expiry_timestamp_seconds", "etcd_server_audit_dropped_records_total",
         ];
         Assert.Empty(asked.Where(name => name.StartsWith("etcd_", StringComparison.Ordinal)).Except(EtcdMetricNames.Served).Except(only));
     }
