@@ -24,6 +24,7 @@ public sealed class ManagedUsersTests
 
         Assert.Equal(changed.Revision, (await RedeployAsync(later)).Revision);
         Assert.Equal(changed.Revision, (await RedeployAsync()).Revision);
+        Assert.Equal(["root"], (await RedeployAsync("--managed-users=")).Users.Keys);
 
         async Task<AuthSnapshot> RedeployAsync(params string[] arguments)
         {
