@@ -31,7 +31,9 @@ internal sealed record Answer(string Text, int ExitCode)
 
     /// <summary>Says why the cluster cannot start, and which options may help.</summary>
     public static Answer Failure(string reason) => new(
-        $"{reason}{Environment.NewLine}Options: --port-base for other ports, --cluster for another cluster beside it, --members for as many as the data are of, --fresh to delete the data.", 1);
+        $"{reason}{Environment.NewLine}Options: --port-base for other ports, --cluster for a separate cluster, "
+        + "--members to match the existing data, --fresh to delete the data.",
+        1);
 
     /// <summary>Prints the text, to standard error if it is an error, and returns the exit code.</summary>
     public int Print()

@@ -91,7 +91,7 @@ internal static class MemberFaultsExtensions
                 MemberFaults.KillCommand,
                 "Kill the process",
                 context => Task.FromResult(Kill(context)),
-                new CommandOptions { IconName = "Skull", ConfirmationMessage = "Kill the process? It is started again.", UpdateState = IfRunning });
+                new CommandOptions { IconName = "Skull", ConfirmationMessage = "Kill the process? It restarts automatically.", UpdateState = IfRunning });
         }
 
         return resource.WithEnvironment(static context =>
@@ -117,7 +117,7 @@ internal static class MemberFaultsExtensions
     {
         ResourceNotificationService states = context.Services.GetRequiredService<ResourceNotificationService>();
         if (!states.TryGetCurrentState(context.ResourceName, out ResourceEvent? now) || ProcessIdOf(now.Snapshot) is not { } id)
-            return CommandResults.Failure("It does not run.");
+            return CommandResults.Failure("The member is not running.");
 
         try
         {
@@ -127,7 +127,7 @@ internal static class MemberFaultsExtensions
         }
         catch (Exception e) when (e is ArgumentException or InvalidOperationException)
         {
-            return CommandResults.Failure("It has ended already.");
+            return CommandResults.Failure("The process has already exited.");
         }
     }
 }

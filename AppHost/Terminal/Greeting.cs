@@ -34,13 +34,13 @@ internal sealed class Greeting(DistributedApplicationModel model, ResourceNotifi
         if (model.Resources.OfType<EtcdBrowserResource>().FirstOrDefault() is { } browser)
         {
             await states.WaitForResourceHealthyAsync(browser.Name, WaitBehavior.WaitOnResourceUnavailable, stoppingToken);
-            Console.WriteLine($"The keys, as they are and as they were: {status.UrlOf(browser)}");
+            Console.WriteLine($"Key browser: {status.UrlOf(browser)}");
         }
 
         if (model.Resources.FirstOrDefault(r => r.Name == SampleExtensions.ShopName) is { } shop)
         {
             await states.WaitForResourceHealthyAsync(shop.Name, WaitBehavior.WaitOnResourceUnavailable, stoppingToken);
-            Console.WriteLine($"The shop, which goes on when the leader dies: {status.UrlOf(shop)}");
+            Console.WriteLine($"Sample shop: {status.UrlOf(shop)}");
         }
 
         Console.WriteLine($"To put a key: curl {cluster.Members[0].Client.Url}/v3/kv/put -d '{Color}'");

@@ -11,7 +11,7 @@ namespace Etcd.Interop.Tests.AppHost;
 [Collection(Alone.Name)]
 public sealed class SampleTests
 {
-    private const string Up = "The shop, which goes on when the leader dies: ";
+    private const string Up = "Sample shop: ";
 
     public SampleTests() => Assert.SkipWhen(OperatingSystem.IsWindows(), "Signals are sent with kill.");
 
