@@ -73,5 +73,21 @@ public sealed class SettingsTests : IAsyncLifetime
         Assert.Equal(["config/", "config/common/ config/cart/", "config/common/"], catalog.Folders.Select(static f => string.Join(' ', f.Layers)));
     }
 
+    [Theory]
+    [InlineData("c/FeatureManagement/New", """{"EnabledFor": [{"Name": "Hash", "Parameters": {"Salt": "hunter"}}]}""", true)]
+    [InlineData("c/Tokens.json", """{"1": "hunter"}""", true)]
+    [InlineData("c/Sentry", """ {"Dsn": "hunter"}""", true)]
+    [InlineData("c/.env", "SALT=hunter", true)]
+    [InlineData("c/Mail.json", """{"Host": "smtp"}""", false)]
+    [InlineData("c/Template", "{Timestamp} {Message}", false)]
+    public async Task The_table_and_the_diff_mask_the_same_values(string key, string text, bool isSecret)
+    {
+        await _client.Kv.PutAsync(key, text, null, Cancel);
+
+        SettingsView view = await ReadAsync("c/");
+
+        Assert.Equal((isSecret, isSecret), (view.Settings.Any(Secrets.AreIn), Secrets.AreIn(key, text)));
+    }
+
     private Task<SettingsView> ReadAsync(params string[] layers) => new SettingsReader(_client, layers).ReadAsync(Cancel);
 }
