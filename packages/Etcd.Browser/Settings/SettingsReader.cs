@@ -4,7 +4,7 @@ using Etcd.Configuration;
 namespace Etcd.Browser.Settings;
 
 /// <summary>Reads the settings, instances and history of some layers. It reads layer by layer, since permissions are granted that way.</summary>
-internal sealed class SettingsReader(IEtcdClient client, IReadOnlyList<string> layers)
+internal sealed class SettingsReader(IEtcdClient client, IReadOnlyList<string> layers, int keysMax = SettingsReader.KeysMax)
 {
     // Layers are read whole, and anyone can type the prefix of an application's data.
     private const int KeysMax = 10_000;
@@ -24,8 +24,8 @@ internal sealed class SettingsReader(IEtcdClient client, IReadOnlyList<string> l
         foreach (string layer in layers)
         {
             bool isPrefix = layer == "" || Layers.IsPrefix(layer);
-            if (isPrefix && await client.Kv.CountAsync(EtcdRange.Prefix(layer), null, cancellationToken) > KeysMax)
-                throw new EtcdConfigurationException($"'{layer}' has more than {KeysMax} keys. Choose a narrower layer.");
+            if (isPrefix)
+                await CheckSizeAsync(layer, cancellationToken);
 
             _ = isPrefix ? source.AddPrefix(layer, EtcdValueFormat.ByExtension) : source.AddKey(layer, EtcdValueFormat.ByExtension);
         }
@@ -41,6 +41,12 @@ internal sealed class SettingsReader(IEtcdClient client, IReadOnlyList<string> l
     private static IEnumerable<long> RevisionsOf(EtcdEffectiveSetting? setting) =>
         setting is null ? [] : RevisionsOf(setting.Overrides).Append(setting.Item.ModRevision);
 
+    private async Task CheckSizeAsync(string prefix, CancellationToken cancellationToken)
+    {
+        if (await client.Kv.CountAsync(EtcdRange.Prefix(prefix), null, cancellationToken) > keysMax)
+            throw new EtcdConfigurationException($"'{prefix}' has more than {keysMax} keys. Choose a narrower layer.");
+    }
+
     private async Task<Listing<Instance>> ReadInstancesAsync(CancellationToken cancellationToken)
     {
         Listing<Instance> found = await ReadFoldersAsync<Instance>(async store =>
@@ -52,7 +58,7 @@ internal sealed class SettingsReader(IEtcdClient client, IReadOnlyList<string> l
                 .. rollout.Pending.Select(static report => new Instance(report, InstanceState.Pending)),
                 .. rollout.Applied.Select(static report => new Instance(report, InstanceState.Applied)),
             ];
-        });
+        }, cancellationToken);
         IEnumerable<Instance> worst = found.Items
             .Where(i => i.Report.Layers.Any(read => read == "" || layers.Any(l => Layers.Contains(l, read) || Layers.Contains(read, l))))
             .OrderBy(static i => i.State)
@@ -63,7 +69,7 @@ internal sealed class SettingsReader(IEtcdClient client, IReadOnlyList<string> l
     private async Task<Listing<HistoryItem>> ReadHistoryAsync(CancellationToken cancellationToken)
     {
         Listing<HistoryItem> found = await ReadFoldersAsync(async store =>
-            (await store.GetHistoryAsync(cancellationToken)).Select(entry => new HistoryItem(store.Prefix, entry)));
+            (await store.GetHistoryAsync(cancellationToken)).Select(entry => new HistoryItem(store.Prefix, entry)), cancellationToken);
 
         // A transaction that spans layers is one item. Reverting it through their common folder keeps that atomic too.
         IEnumerable<HistoryItem> merged =
@@ -76,7 +82,7 @@ internal sealed class SettingsReader(IEtcdClient client, IReadOnlyList<string> l
         return found with { Items = [.. merged] };
     }
 
-    private async Task<Listing<T>> ReadFoldersAsync<T>(Func<EtcdSettingsStore, Task<IEnumerable<T>>> read)
+    private async Task<Listing<T>> ReadFoldersAsync<T>(Func<EtcdSettingsStore, Task<IEnumerable<T>>> read, CancellationToken cancellationToken)
     {
         List<T> items = [];
         string? problem = null;
@@ -84,6 +90,10 @@ internal sealed class SettingsReader(IEtcdClient client, IReadOnlyList<string> l
         {
             try
             {
+                // The history and the instances of a single key are read from its whole folder.
+                if (!layers.Contains(folder))
+                    await CheckSizeAsync(folder, cancellationToken);
+
                 items.AddRange(await read(new EtcdSettingsStore(client, folder)));
             }
             catch (Exception e) when (e is EtcdConfigurationException or EtcdAuthException)

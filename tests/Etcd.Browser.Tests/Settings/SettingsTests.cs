@@ -89,5 +89,18 @@ public sealed class SettingsTests : IAsyncLifetime
         Assert.Equal((isSecret, isSecret), (view.Settings.Any(Secrets.AreIn), Secrets.AreIn(key, text)));
     }
 
+    [Fact]
+    public async Task A_single_key_is_shown_without_reading_its_oversized_folder()
+    {
+        await _client.Kv.PutAsync("data/a", "1", null, Cancel);
+        await _client.Kv.PutAsync("data/b", "2", null, Cancel);
+
+        SettingsView view = await new SettingsReader(_client, ["data/a"], keysMax: 1).ReadAsync(Cancel);
+
+        Assert.Equal("1", Assert.Single(view.Settings).Value);
+        Assert.StartsWith("'data/' has more than", view.History.Problem, StringComparison.Ordinal);
+        Assert.Equal(view.History.Problem, view.Instances.Problem);
+    }
+
     private Task<SettingsView> ReadAsync(params string[] layers) => new SettingsReader(_client, layers).ReadAsync(Cancel);
 }
