@@ -115,6 +115,28 @@ public sealed class SettingsPageTests(ShownStore store) : IClassFixture<ShownSto
         await Expect(Setting(page, "Limit")).ToHaveCountAsync(0);
     }
 
+    [Fact]
+    [Trait("Category", "Slow")]
+    public async Task Markup_stays_text()
+    {
+        const string markup = "<u>text";
+        await PutAsync($"markup/{markup}", markup);
+        await PutAsync(
+            "config-status/markup/a/0",
+            $$"""{"service":"{{markup}}","instance":"{{markup}}","layers":["markup/"],"revision":1,"reason":"{{markup}}"}""");
+        IPage page = await store.OpenAsync("settings?prefix=markup/");
+
+        await page.GetByLabel($"Edit {markup}").ClickAsync();
+        await ReviewAsync(page, markup + markup);
+        await page.GetByLabel("Author").FillAsync(markup);
+        await page.GetByLabel("Comment").FillAsync(markup);
+        await page.Button("Save").ClickAsync();
+
+        await Expect(page.Locator("article b").First).ToHaveTextAsync(markup);
+        await Expect(page.GetByRole(AriaRole.Region, new() { Name = "Instances" }).GetByText(markup)).ToHaveCountAsync(3);
+        await Expect(page.Locator("u")).ToHaveCountAsync(0);
+    }
+
     private static ILocator Setting(IPage page, string name) => page.GetByRole(AriaRole.Row).Filter(new() { Has = page.GetByLabel($"Edit {name}") });
 
     private static async Task ReviewAsync(IPage page, string value)
