@@ -7,8 +7,6 @@ namespace Etcd.Configuration.Diagnostics;
 /// <summary>Connects the providers to the host's logging and lifetime, which do not exist yet when they are created.</summary>
 internal sealed class HostConnector(IConfiguration configuration, ILoggerFactory logging) : IHostedLifecycleService
 {
-    private static readonly TimeSpan RevokeTimeout = TimeSpan.FromSeconds(2);
-
     public Task StartingAsync(CancellationToken cancellationToken)
     {
         foreach (EtcdConfigurationProvider provider in configuration.GetEtcdProviders())
@@ -27,5 +25,5 @@ internal sealed class HostConnector(IConfiguration configuration, ILoggerFactory
     // The host disposes of providers without waiting, so the process could exit and leave their reports behind until the leases expire.
     public async Task StoppedAsync(CancellationToken cancellationToken) =>
         await Task.WhenAll(configuration.GetEtcdProviders().Select(provider => provider.StopReportingAsync()))
-            .WaitAsync(RevokeTimeout, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            .WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 }

@@ -23,6 +23,9 @@ internal sealed class StatusReporter : IAsyncDisposable
     // Keeps the writes of the first instances from slowing the reads of those that are still applying the change.
     private static readonly TimeSpan Delay = TimeSpan.FromMilliseconds(250);
 
+    // Without a quorum a revoke cannot succeed, and must not hold up a shutdown.
+    private static readonly TimeSpan RevokeTimeout = TimeSpan.FromMilliseconds(500);
+
     private readonly IEtcdClient _client;
     private readonly EtcdConfigurationSource _source;
     private readonly ILogger _log;
@@ -57,7 +60,7 @@ internal sealed class StatusReporter : IAsyncDisposable
         _reported = status;
     }
 
-    /// <summary>Revokes the lease, which deletes the report. May be called more than once.</summary>
+    /// <summary>Revokes the lease, which deletes the report, or else leaves it to expire. May be called more than once.</summary>
     public async ValueTask DisposeAsync()
     {
         await _stopping.CancelAsync().ConfigureAwait(false);
@@ -102,7 +105,11 @@ internal sealed class StatusReporter : IAsyncDisposable
         finally
         {
             if (session is not null)
-                await session.DisposeAsync().ConfigureAwait(false);
+            {
+                session.Orphan();
+                using var limit = new CancellationTokenSource(RevokeTimeout, _source.TimeProvider);
+                await _client.Leases.RevokeAsync(session.LeaseId, null, limit.Token).ConfigureAwait(false);
+            }
         }
     }
 }

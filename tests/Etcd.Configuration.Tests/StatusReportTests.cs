@@ -2,8 +2,11 @@ using System.Collections.Concurrent;
 using System.Text.Json.Nodes;
 using Etcd.Client;
 using Etcd.Configuration.Tests.Suites;
+using Etcd.TestKit.Network;
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Time.Testing;
 
 namespace Etcd.Configuration.Tests;
 
@@ -62,6 +65,25 @@ public sealed class StatusReportTests(OurEtcd etcd) : ConfigurationSuite, IClass
         await ReportAsync("revision", await PutAsync("Count", "2"), Client.WithNamespace(Prefix));
 
         Assert.Equal(["1", "2"], parsed);
+    }
+
+    [Fact]
+    public async Task Disposal_gives_up_on_a_revoke_that_gets_no_response()
+    {
+        FaultProxy proxy = NewProxy();
+        IConfigurationRoot root = Follow(source =>
+        {
+            source.ClientOptions = EtcdClientOptions.Parse($"Endpoints={proxy.Url};Namespace={Prefix}");
+            // None of the client's own timeouts ends the call.
+            source.ClientOptions.TimeProvider = new FakeTimeProvider();
+            (source.ConnectionString, source.ReportAs) = (null, "orders");
+        });
+        await ReportAsync("revision", 1, Client.WithNamespace(Prefix));
+        proxy.Hold(ProxyDirection.ToServer);
+
+        await ProviderOf(root).DisposeAsync().AsTask().WaitAsync(Patience, Token);
+
+        Assert.Equal(1, await Client.WithNamespace(Prefix).Kv.CountAsync(Reports, null, Token));
     }
 
     private static JsonNode? Read(EtcdKeyValue report, string property) => JsonNode.Parse(report.Value.Span)![property];
