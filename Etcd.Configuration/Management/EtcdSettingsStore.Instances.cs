@@ -9,7 +9,7 @@ public sealed partial class EtcdSettingsStore
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>Returns the reports of the running instances that read settings below the prefix, by service and instance.</summary>
+    /// <summary>Returns a report for each running provider that reads settings below the prefix, by service and instance.</summary>
     /// <exception cref="EtcdConfigurationException">The user may not read <c>config-status/</c>.</exception>
     public async Task<IReadOnlyList<EtcdInstanceReport>> GetInstancesAsync(CancellationToken cancellationToken = default)
     {
@@ -41,7 +41,7 @@ public sealed partial class EtcdSettingsStore
                 (changed.Any(report.Reads) ? pending : applied).Add(report);
         }
 
-        return new(applied, [.. reports.Where(report => report.Reason is not null)], pending);
+        return ByInstance(applied, [.. reports.Where(report => report.Reason is not null)], pending);
     }
 
     /// <summary>
@@ -75,7 +75,22 @@ public sealed partial class EtcdSettingsStore
             (isApplied ? applied : report.RejectedRevision >= result.Revision ? rejected : pending).Add(report);
         }
 
-        return new(applied, rejected, pending);
+        return ByInstance(applied, rejected, pending);
+    }
+
+    // Each provider reports on its own. An instance counts once, with its worst state and all of its layers.
+    private static EtcdRollout ByInstance(List<EtcdInstanceReport> applied, List<EtcdInstanceReport> rejected, List<EtcdInstanceReport> pending)
+    {
+        ILookup<(string, string), EtcdInstanceReport> worstFirst = rejected.Concat(pending).Concat(applied).ToLookup(r => (r.Service, r.Instance));
+        return new(Merge(applied), Merge(rejected), Merge(pending));
+
+        EtcdInstanceReport[] Merge(List<EtcdInstanceReport> reports) =>
+        [
+            .. from report in reports
+               let providers = worstFirst[(report.Service, report.Instance)]
+               where ReferenceEquals(report, providers.First())
+               select report with { Layers = [.. providers.SelectMany(provider => provider.Layers).Distinct()] },
+        ];
     }
 
     private async Task<IEnumerable<string>> KeysChangedAsync(long since, FolderSnapshot now, CancellationToken cancellation)

@@ -58,11 +58,25 @@ public abstract partial class SettingsStoreSuite
         Assert.Equal("Json,Raw||", Names(await Store.WaitForRolloutAsync(await RevertAsync(typo.Revision), Patience, Token)));
     }
 
+    [Fact]
+    public async Task An_instance_with_several_providers_counts_once()
+    {
+        EtcdSettingsResult result = await ImportAsync("a:X=1 b:X=1");
+        foreach (string instance in new[] { "done", "failed", "half" })
+            await ReportAsync(instance, Prefix + "a/", result.Revision, id: 0);
+        await ReportAsync("done", Prefix + "b/", result.Revision);
+        await ReportAsync("failed", Prefix + "b/", 0, $",\"rejectedRevision\":{result.Revision},\"reason\":\"X is too low\"");
+        await ReportAsync("half", Prefix + "b/", 0);
+
+        Assert.Equal("done|failed|half", Names(await Store.WaitForRolloutAsync(result, TimeSpan.Zero, Token)));
+        Assert.Equal("done|failed|half", Names(await Store.GetRolloutAsync(Token)));
+    }
+
     private static string Names(EtcdRollout rollout) => string.Join(
         '|', new[] { rollout.Applied, rollout.Rejected, rollout.Pending }.Select(list => string.Join(',', list.Select(r => r.Instance))));
 
-    private async Task ReportAsync(string instance, string layer, long revision, string more = "") => await Client.Kv.PutAsync(
-        $"config-status/Shop/{instance}/1",
+    private async Task ReportAsync(string instance, string layer, long revision, string more = "", int id = 1) => await Client.Kv.PutAsync(
+        $"config-status/Shop/{instance}/{id}",
         $$"""{"service":"Shop","instance":"{{instance}}","layers":["{{layer}}"],"revision":{{revision}}{{more}}}""",
         null,
         Token);
