@@ -29,6 +29,9 @@ public sealed class EtcdConfigurationException : Exception
     /// <summary>Whether application code failed, so that the same revision may succeed later.</summary>
     internal bool IsRetryable { get; init; }
 
+    /// <summary>What the options threw. Not the inner exception, which logs and health reports would print.</summary>
+    internal Exception? OptionsException { get; init; }
+
     internal static EtcdConfigurationException Unreadable(EtcdKeyValue item, string why, bool isRetryable = false) =>
         new($"The key '{item.Key}' at revision {item.ModRevision} is not a valid setting: {why}.")
         {

@@ -259,19 +259,24 @@ public sealed partial class EtcdConfigurationProvider
         try
         {
             CallOut(OnReload);
-            _lastAccepted = _settings;
         }
         catch (Exception e)
         {
             // A listener failed; the next revision must still be applied. It may have been IOptionsMonitor, which binds on notification.
-            _file?.Retract(_settings);
-            if (new AggregateException(e).Flatten().InnerExceptions.FirstOrDefault(OptionsFailure.IsFromOptions) is { } thrown)
-                _optionsFailure = new OptionsFailure("the application's options", thrown, _settings, _ => true).Blame(_lastAccepted);
-            if (_optionsFailure is null)
-                ConfigurationLog.ListenerFailed(_log, e);
-            else
+            if (new AggregateException(e).Flatten().InnerExceptions.FirstOrDefault(BrokenRule.IsFromOptions) is { } thrown)
+            {
+                string rule = BrokenRule.Describe(thrown, []);
+                _optionsFailure = new OptionsFailure("the application's options", thrown, rule, _settings, _ => true).Blame(_lastAccepted)
+                    ?? new EtcdConfigurationException($"The settings are not valid for the application's options: {rule}");
                 ConfigurationLog.OptionsFailed(_log, _optionsFailure.Message);
+                _file?.Retract(_settings);
+                return;
+            }
+
+            ConfigurationLog.ListenerFailed(_log, e);
         }
+
+        _lastAccepted = _settings;
     }
 
     private void CallOut(Action call) => CallOut(() =>

@@ -49,7 +49,7 @@ public sealed partial class EtcdConfigurationProvider : ConfigurationProvider, I
     private OptionsCheck? _check;
     private volatile SettingsSnapshot _settings = SettingsSnapshot.Empty();
 
-    // The latest settings that no listener threw on.
+    // The latest settings that no listener's options threw on.
     private SettingsSnapshot _lastAccepted = SettingsSnapshot.Empty();
 
     // Why the view is not in use, and why the options failed with settings that are.

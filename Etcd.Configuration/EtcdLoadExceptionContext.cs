@@ -16,6 +16,9 @@ public sealed class EtcdLoadExceptionContext
     /// <summary>The cause: an <see cref="EtcdConfigurationException"/> if a value is invalid, otherwise the client's exception.</summary>
     public Exception Exception { get; }
 
+    /// <summary>What binding or validation threw, if that rejected the revision. Its message may contain values, including secrets.</summary>
+    public Exception? OptionsException => (Exception as EtcdConfigurationException)?.OptionsException;
+
     /// <summary>Whether there are settings already. They stay in use, and <see cref="Ignore"/> has no effect.</summary>
     public bool IsReload { get; }
 

@@ -32,7 +32,7 @@ internal sealed class OptionsExceptionObserver : IDisposable
 
     private void OnException(object? sender, FirstChanceExceptionEventArgs thrown)
     {
-        if (_lastRead == _configuration && !Trial.IsRunning && OptionsFailure.IsFromOptions(thrown.Exception))
+        if (_lastRead == _configuration && !Trial.IsRunning && BrokenRule.IsFromOptions(thrown.Exception))
             _onThrown();
     }
 }

@@ -22,11 +22,13 @@ internal abstract class OptionsProbe
         public override IEnumerable<OptionsFailure> Run(IServiceProvider services, IConfigurationProvider provider, SettingsSnapshot candidate)
         {
             IOptionsFactory<T> factory;
+            object[] validators;
             string[] names;
             try
             {
                 // Resolved outside the trial, so that no singleton is constructed from the candidate.
                 factory = services.GetRequiredService<IOptionsFactory<T>>();
+                validators = [.. services.GetServices<IValidateOptions<T>>()];
                 names = [.. NamesIn(services).Distinct()];
             }
             catch (Exception e) when (e is not ObjectDisposedException)
@@ -35,7 +37,7 @@ internal abstract class OptionsProbe
                 return [];
             }
 
-            return names.Select(name => Trial.Run(provider, candidate, typeof(T), () => factory.Create(name))).OfType<OptionsFailure>();
+            return names.Select(name => Trial.Run(provider, candidate, typeof(T), validators, () => factory.Create(name))).OfType<OptionsFailure>();
         }
 
         private static IEnumerable<string> NamesIn(IServiceProvider services) => services.GetServices<IConfigureOptions<T>>()

@@ -30,7 +30,8 @@ internal sealed class Trial : ConfigurationProvider
     public static Trial? Of(IConfigurationProvider provider) => _current is { } trial && trial._provider == provider ? trial : null;
 
     /// <summary>Creates options from the candidate. Returns null if that succeeds, or fails without consulting the provider.</summary>
-    public static OptionsFailure? Run(IConfigurationProvider provider, SettingsSnapshot candidate, Type options, Action create)
+    public static OptionsFailure? Run(
+        IConfigurationProvider provider, SettingsSnapshot candidate, Type options, IReadOnlyList<object> validators, Action create)
     {
         var trial = new Trial(provider, candidate);
         Trial? outer = _current;
@@ -42,7 +43,9 @@ internal sealed class Trial : ConfigurationProvider
         }
         catch (Exception e) when (e is not ObjectDisposedException)
         {
-            return trial._read.Count + trial._listed.Count == 0 ? null : new OptionsFailure(options.Name, e, candidate, trial.Consulted);
+            return trial._read.Count + trial._listed.Count == 0
+                ? null
+                : new OptionsFailure(options.Name, e, BrokenRule.Describe(e, validators), candidate, trial.Consulted);
         }
         finally
         {

@@ -19,6 +19,7 @@ public sealed class ValidationTests(OurEtcd etcd) : ConfigurationSuite, IClassFi
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("etcd-valid-").FullName;
     private readonly FakeLogCollector _log = new();
+    private Exception? _original;
 
     public enum Setup
     {
@@ -39,7 +40,7 @@ public sealed class ValidationTests(OurEtcd etcd) : ConfigurationSuite, IClassFi
     [InlineData(Setup.OneLine, "Shop/Limit", "-500", "between 1 and 100")]
     [InlineData(Setup.Hosting, "Shop/Limit", "hunter2", "System.Int32")]
     [InlineData(Setup.Hosting, "Shop/Limit", "qq", "System.Int32")]
-    [InlineData(Setup.Hosting, "Shop/Name", "two words", "*** has a space")]
+    [InlineData(Setup.Hosting, "Shop/Name", "two words", "ShopOptions.Validate failed")]
     [InlineData(Setup.Hosting, "Outlet/Limit", "-500", "too low")]
     [InlineData(Setup.Hosting, "Logging/LogLevel/Default", "Verbose", "LoggerFilterOptions")]
     public async Task An_invalid_revision_is_rejected_by_running_and_starting_instances(Setup setup, string key, string value, string rule)
@@ -190,7 +191,43 @@ public sealed class ValidationTests(OurEtcd etcd) : ConfigurationSuite, IClassFi
         Assert.Contains("\"Shop:Limit\":\"5\"", await File.ReadAllTextAsync(GoodFile, Token), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task A_message_that_a_validator_composes_reaches_only_the_callback()
+    {
+        WebApplication app = Start(configure: builder =>
+        {
+            builder.Configuration.AddCommandLine(["--Vault=swordfish"]);
+            builder.Services.AddSingleton<IValidateOptions<ShopOptions>, QuotingValidator>();
+        });
+
+        await ChangeAsync(app, ("Shop/Name", "hunter2"));
+
+        Assert.DoesNotMatch("hunter|swordfish", StatusOf(app).Problem + string.Concat(_log.GetSnapshot().Select(r => r.Message + r.Exception)));
+        Assert.Contains(nameof(QuotingValidator), StatusOf(app).Problem?.Message, StringComparison.Ordinal);
+        Assert.Equal("hunter does not match swordfish", _original?.Message);
+    }
+
+    [Fact]
+    public async Task An_unrelated_listener_that_throws_does_not_prevent_saving()
+    {
+        WebApplication app = Start();
+        Record<int>(app.Configuration, () => throw new IOException());
+
+        await ChangeAsync(app, ("Shop/Limit", "6"));
+
+        AssertSaved("Shop:Limit", "6");
+    }
+
     private static ShopOptions OptionsOf(WebApplication app) => app.Services.GetRequiredService<IOptionsMonitor<ShopOptions>>().CurrentValue;
+
+    private async Task ChangeAsync(IHost app, params (string Key, string Value)[] pairs)
+    {
+        await PutTogetherAsync(pairs);
+        await app.Services.GetRequiredService<IConfiguration>().GetEtcdProviders().Single().ReloadAsync(Token);
+    }
+
+    private void AssertSaved(string name, string value) =>
+        Assert.Contains($"\"{name}\":\"{value}\"", File.ReadAllText(GoodFile), StringComparison.Ordinal);
 
     private static EtcdConfigurationStatus StatusOf(WebApplication app) => app.Configuration.GetEtcdProviders().Single().Status;
 
@@ -203,6 +240,7 @@ public sealed class ValidationTests(OurEtcd etcd) : ConfigurationSuite, IClassFi
             source.ReloadOnChange = true;
             source.LoadTimeout = Patience;
             source.LoggerFactory = _log.Factory;
+            source.OnLoadException = context => _original = context.OptionsException;
             source.LastKnownGoodFile = hasFile ? GoodFile : null;
         }
 
@@ -219,6 +257,13 @@ public sealed class ValidationTests(OurEtcd etcd) : ConfigurationSuite, IClassFi
         configure?.Invoke(builder);
         Keep(builder.Configuration.GetEtcdProviders().Single());
         return Keep(builder.Build());
+    }
+
+    private sealed class QuotingValidator(IConfiguration configuration) : IValidateOptions<ShopOptions>
+    {
+        public ValidateOptionsResult Validate(string? name, ShopOptions options) => options.Name.Length == 0
+            ? ValidateOptionsResult.Success
+            : ValidateOptionsResult.Fail($"{options.Name[..6]} does not match {configuration["Vault"]}");
     }
 
     private sealed class AsyncService : IAsyncDisposable
