@@ -10,8 +10,7 @@ public static class EtcdConfigurationHostingExtensions
 {
     /// <summary>
     /// Adds settings from etcd, configured by <see cref="EtcdConfigurationSettings"/> in the application's other configuration. Loads them and blocks
-    /// until they are there, then follows changes. They override settings added before. Revisions that fail the application's options
-    /// binding or validators are rejected.
+    /// until they are there, then follows changes. They override settings added before.
     /// </summary>
     /// <param name="builder">The application.</param>
     /// <param name="connectionName">The name of the connection string and of the section below <c>Aspire:Etcd:Configuration</c>.</param>
@@ -34,7 +33,7 @@ public static class EtcdConfigurationHostingExtensions
         ArgumentException.ThrowIfNullOrEmpty(connectionName);
         EtcdConfigurationSettings settings = Read(builder.Configuration, connectionName);
         configureSettings?.Invoke(settings);
-        var source = new EtcdConfigurationSource();
+        var source = new EtcdConfigurationSource { HasHost = builder.Services.Any(service => service.ServiceType == typeof(HostBuilderContext)) };
         settings.ApplyTo(source, builder.Environment);
         configureSource?.Invoke(source);
         if (source is { ConnectionString: null or "", ClientOptions: null, ClientFactory: null })

@@ -51,9 +51,6 @@ public sealed class EtcdConfigurationSettings
     /// <summary>Whether to ignore changes while the application runs. False by default.</summary>
     public bool DisableReload { get; set; }
 
-    /// <summary>Whether to apply revisions without validating them against the application's options. False by default.</summary>
-    public bool DisableValidation { get; set; }
-
     /// <summary>Whether this instance reports its revision to etcd. False by default; see <see cref="EtcdConfigurationSource.ReportAs"/>.</summary>
     public bool ReportStatus { get; set; }
 
@@ -73,7 +70,6 @@ public sealed class EtcdConfigurationSettings
         source.ReloadOnChange = !DisableReload;
         source.LoadTimeout = LoadTimeout ?? source.LoadTimeout;
         source.LastKnownGoodFile = LastKnownGoodFile;
-        source.Validates = !DisableValidation;
         source.ReportAs = ReportStatus ? ServiceName ?? environment.ApplicationName : null;
         foreach (string prefix in Prefixes.Count != 0 ? Prefixes : [DefaultPrefix])
             _ = UseLayers ? source.AddLayers(prefix, environment, Format, ServiceName) : source.AddPrefix(prefix, Format);

@@ -126,7 +126,7 @@ public sealed partial class EtcdConfigurationProvider
         SettingsSnapshot next = await BuildAsync(view, cancellation).ConfigureAwait(false);
         RequireComplete(view, next.Values);
         bool isNew = previous.Origin != EtcdConfigurationOrigin.Etcd || next.ChangedSince(previous).Any();
-        if (isNew && _check is { } check && Blame(CallOut(() => check(this, next)), previous) is { } invalid)
+        if (isNew && _checkBeforeUse is { } check && Blame(CallOut(() => check(this, next)), previous) is { } invalid)
             throw invalid;
         if (_replacement is not null)
             ConfigurationLog.ReplacementUsed(_log, view.Revision);
@@ -149,15 +149,19 @@ public sealed partial class EtcdConfigurationProvider
 
     private void Save()
     {
-        if (!AwaitsValidation && _settings.Origin == EtcdConfigurationOrigin.Etcd)
-            _file?.Save(_settings);
+        if (_file is null || _file.Holds(_settings) || _awaitsHost || _optionsFailure is not null || _settings.Origin != EtcdConfigurationOrigin.Etcd)
+            return;
+        if (_checkBeforeSave is { } check && WhyNotSave(check, _file.Read) is { } reason)
+            ConfigurationLog.NotSaved(_log, _settings.Revision, reason);
+        else
+            _file.Save(_settings);
     }
 
     private void Report()
     {
         // Settings that make the options throw do not count as applied.
         long applied = _optionsFailure is null ? _status.Revision : _lastAccepted.Revision;
-        if (!AwaitsValidation)
+        if (!_awaitsHost)
             _reporter?.Report(applied, _view?.ContentRevision ?? 0, (_rejection ?? _optionsFailure)?.Message);
     }
 
@@ -269,7 +273,6 @@ public sealed partial class EtcdConfigurationProvider
                 _optionsFailure = new OptionsFailure("the application's options", thrown, rule, _settings, _ => true).Blame(_lastAccepted)
                     ?? new EtcdConfigurationException($"The settings are not valid for the application's options: {rule}");
                 ConfigurationLog.OptionsFailed(_log, _optionsFailure.Message);
-                _file?.Retract(_settings);
                 return;
             }
 

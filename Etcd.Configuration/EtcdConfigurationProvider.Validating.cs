@@ -12,6 +12,20 @@ public sealed partial class EtcdConfigurationProvider
     // Bounds both the time that a start may take and how outdated its settings can be.
     private const int EarlierChangesMax = 16;
 
+    /// <summary>Whether the provider must be connected to the host even without validation.</summary>
+    internal bool NeedsHost => _file is not null || _reporter is not null;
+
+    /// <summary>Without validation: keeps settings that the options fail with out of the last known good file, but leaves them in use.</summary>
+    internal void ProtectFile(OptionsCheck check, bool isBuilt) => AtStartup(() =>
+    {
+        if (_file is { HasSaved: true } && WhyNotSave(check, _file.ReadOriginal) is not null)
+            RestoreFile();
+        if (!isBuilt)
+            return;
+        _checkBeforeSave = check;
+        OnHostBuilt();
+    });
+
     /// <summary>Replaces the loaded settings with the last good ones if the options fail with them.</summary>
     internal void FallBackIfInvalid(OptionsCheck check) => AtStartup(() => FallBack(check));
 
@@ -22,7 +36,7 @@ public sealed partial class EtcdConfigurationProvider
         var none = SettingsSnapshot.Empty();
         if (Blame(FallBack(check), none) is { } invalid)
         {
-            _file?.Retract(_settings);
+            RestoreFile();
             var context = new EtcdLoadExceptionContext(this, invalid, isReload: false);
             CallOut(() => _source.OnLoadException?.Invoke(context));
             if (!context.Ignore)
@@ -30,19 +44,47 @@ public sealed partial class EtcdConfigurationProvider
             Withdraw(none, invalid);
         }
 
-        _check = check;
-        _observer?.Dispose();
-        Save();
-        Report();
+        _checkBeforeUse = check;
+        OnHostBuilt();
     });
 
-    // Until then, the loaded settings are neither saved as good nor reported as applied.
-    private bool AwaitsValidation => _source.Validates == true && _check is null;
+    private void OnHostBuilt()
+    {
+        _hostObserver?.Dispose();
+        _awaitsHost = false;
+        Save();
+        Report();
+    }
+
+    // A provider that cannot know whether a host will follow has saved its first settings unchecked.
+    private void RestoreFile()
+    {
+        _file?.RestoreOriginal();
+        _awaitsHost = true;
+    }
+
+    // Options that are no better off with the saved settings must not freeze the file: the application may never use them.
+    private string? WhyNotSave(OptionsCheck check, Func<SettingsSnapshot?> readSaved)
+    {
+        try
+        {
+            if (CallOut(() => check(this, _settings)) is not { Count: > 0 } failures)
+                return null;
+            SettingsSnapshot saved = readSaved() ?? SettingsSnapshot.Empty();
+            IReadOnlyList<OptionsFailure> before = CallOut(() => check(this, saved));
+            return Blame(failures.Where(failure => !failure.Repeats(before, saved)), saved)?.Message;
+        }
+        catch (Exception e)
+        {
+            // The application did not ask for this check, so it must fail neither a start nor a reload.
+            return $"Checking the options failed with {e.GetType()}.";
+        }
+    }
 
     // Stays on the caller's thread, which holds locks of the service provider that validators may need.
     private void AtStartup(Action step)
     {
-        if (_source.Validates == false || IsNotifying)
+        if (IsNotifying)
             return;
         _gate.Wait(CancellationToken.None);
         try
@@ -76,7 +118,7 @@ public sealed partial class EtcdConfigurationProvider
 
     private void Withdraw(SettingsSnapshot fallback, EtcdConfigurationException invalid)
     {
-        _file?.Retract(_settings);
+        RestoreFile();
         Replace(fallback);
         Notify();
         Telemetry.Failed(null, invalid);
@@ -87,7 +129,7 @@ public sealed partial class EtcdConfigurationProvider
     private async IAsyncEnumerable<SettingsSnapshot> FallbacksAsync(
         StoreView? view, bool mayBeEmpty, [EnumeratorCancellation] CancellationToken cancellation)
     {
-        SettingsSnapshot? saved = _file?.ReadOtherThan(_settings);
+        SettingsSnapshot? saved = _file?.ReadOriginal();
         // An application that does not follow changes would never see the fix, so it falls back only to a file that it asked for.
         for (int i = 0; _source.ReloadOnChange && i < EarlierChangesMax && view is not null; i++)
         {

@@ -34,7 +34,7 @@ public sealed partial class EtcdConfigurationProvider : ConfigurationProvider, I
     private readonly LastKnownGoodFile? _file;
     private readonly IConfigurationBuilder _configuration;
     private readonly SelectedKeys[] _selections;
-    private readonly OptionsExceptionObserver? _observer;
+    private readonly IDisposable? _hostObserver;
     private readonly StatusReporter? _reporter;
     private readonly OutageLog _outage;
     private readonly CancellationTokenSource _stopping = new();
@@ -46,8 +46,14 @@ public sealed partial class EtcdConfigurationProvider : ConfigurationProvider, I
     private StoreView? _view;
     private Task? _following;
     private Task? _retrying;
-    private OptionsCheck? _check;
     private volatile SettingsSnapshot _settings = SettingsSnapshot.Empty();
+
+    // With validation, a revision is checked before it is used; otherwise only before it is saved.
+    private OptionsCheck? _checkBeforeUse;
+    private OptionsCheck? _checkBeforeSave;
+
+    // While set, the loaded settings are neither saved as good nor reported as applied.
+    private bool _awaitsHost;
 
     // The latest settings that no listener's options threw on.
     private SettingsSnapshot _lastAccepted = SettingsSnapshot.Empty();
@@ -80,8 +86,8 @@ public sealed partial class EtcdConfigurationProvider : ConfigurationProvider, I
         _builder = new SettingsBuilder(_selections, source.MapName, _log);
         if (source.LastKnownGoodFile is { } path)
             _file = new LastKnownGoodFile(path, Describe(source), source.TimeProvider, _log);
-        if (_file is { } file && source.Validates != true)
-            _observer = new OptionsExceptionObserver(configuration, () => file.Retract(_settings));
+        _hostObserver = _file is null || source.HasHost ? null : HostObserver.Start();
+        _awaitsHost = source.HasHost;
         if (source.ReportAs is not null)
             _reporter = new StatusReporter(_client, source, _log);
         _ended = new Lazy<Task>(EndAsync);
@@ -140,7 +146,6 @@ public sealed partial class EtcdConfigurationProvider : ConfigurationProvider, I
     public override bool TryGet(string key, out string? value)
     {
         ArgumentNullException.ThrowIfNull(key);
-        OptionsExceptionObserver.NoteRead(_configuration);
         return Trial.Of(this) is { } trial ? trial.TryGet(key, out value) : base.TryGet(key, out value);
     }
 
@@ -148,7 +153,6 @@ public sealed partial class EtcdConfigurationProvider : ConfigurationProvider, I
     public override IEnumerable<string> GetChildKeys(IEnumerable<string> earlierKeys, string? parentPath)
     {
         ArgumentNullException.ThrowIfNull(earlierKeys);
-        OptionsExceptionObserver.NoteRead(_configuration);
         return Trial.Of(this) is { } trial
             ? FlagOverrides.Children(parentPath, [.. earlierKeys], trial.Settings, trial.GetChildKeys)
             : FlagOverrides.Children(parentPath, [.. earlierKeys], Data, base.GetChildKeys);
@@ -178,7 +182,7 @@ public sealed partial class EtcdConfigurationProvider : ConfigurationProvider, I
     private async Task EndAsync()
     {
         Telemetry.Remove(this);
-        _observer?.Dispose();
+        _hostObserver?.Dispose();
         await _stopping.CancelAsync().ConfigureAwait(false);
         await (_following ?? Task.CompletedTask).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await (_retrying ?? Task.CompletedTask).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

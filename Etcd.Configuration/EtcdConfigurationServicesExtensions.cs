@@ -14,15 +14,22 @@ public static class EtcdConfigurationServicesExtensions
     /// <summary>The default name of the health check.</summary>
     public const string HealthCheckName = "Etcd.Configuration";
 
-    /// <summary>
-    /// Validates every revision against the host's options before it becomes visible, and keeps the last good settings if binding or a validator
-    /// fails. Also connects the providers to the application's logging; earlier messages are logged when the application starts.
-    /// </summary>
+    /// <summary>Connects the providers to the application's logging. Earlier messages are logged when the application starts.</summary>
     public static IServiceCollection AddEtcdConfiguration(this IServiceCollection services)
     {
         ArgumentNullException.ThrowIfNull(services);
         services.TryAddEnumerable(ServiceDescriptor.Singleton<IHostedService, HostConnector>());
-        OptionsValidation.AddTo(services);
+        OptionsValidation.AddIfNeeded(services);
+        return services;
+    }
+
+    /// <summary>
+    /// Validates every revision against the host's options before it becomes visible, and keeps the last good settings if binding, a validator
+    /// or a feature flag fails. Includes <see cref="AddEtcdConfiguration(IServiceCollection)"/>.
+    /// </summary>
+    public static IServiceCollection ValidateEtcdConfiguration(this IServiceCollection services)
+    {
+        OptionsValidation.AddRejecting(services.AddEtcdConfiguration());
         return services;
     }
 

@@ -112,8 +112,8 @@ public sealed class EtcdConfigurationSource : IConfigurationSource
     /// <summary>The name of this instance in its reports; null (the default) for the machine name and process id.</summary>
     public string? InstanceName { get; set; }
 
-    /// <summary>Whether revisions will be validated; null if that depends on services that the application may register later.</summary>
-    internal bool? Validates { get; set; }
+    /// <summary>Whether a host is certain to connect its options to the provider.</summary>
+    internal bool HasHost { get; set; }
 
     /// <summary>The user, for error messages.</summary>
     internal string User => (ConnectionString is null ? ClientOptions : EtcdClientOptions.Parse(ConnectionString)) switch

@@ -12,7 +12,7 @@ public sealed record EtcdEffectiveSetting(string Name, string? Value, string Lay
     /// <summary>The same setting in the nearest lower layer that has it; null if there is none.</summary>
     public EtcdEffectiveSetting? Overrides { get; init; }
 
-    /// <summary>Why the key cannot be parsed; null if it can. Providers reject every revision that has such a key.</summary>
+    /// <summary>Why the key cannot be parsed; null if it can. Providers reject such a revision; for a feature flag, only with validation.</summary>
     public string? Problem { get; init; }
 
     /// <summary>Returns the name and the layer. The value is omitted because it may be a secret.</summary>

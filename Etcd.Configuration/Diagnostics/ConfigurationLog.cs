@@ -52,8 +52,11 @@ internal static partial class ConfigurationLog
 
     [LoggerMessage(14, LogLevel.Error,
         "The application's options fail with the settings now in use: {Reason} "
-        + "Services.AddEtcdConfiguration() validates revisions before they are applied.")]
+        + "Services.ValidateEtcdConfiguration() validates revisions before they are applied.")]
     public static partial void OptionsFailed(ILogger log, string reason);
+
+    [LoggerMessage(15, LogLevel.Warning, "The key '{Key}' is not a valid feature flag: {Rule}.")]
+    public static partial void InvalidFlag(ILogger log, string key, string rule);
 
     [LoggerMessage(20, LogLevel.Warning, "The last known good settings could not be written to {Path}.")]
     public static partial void FileNotWritten(ILogger log, Exception error, string path);
@@ -64,8 +67,8 @@ internal static partial class ConfigurationLog
     [LoggerMessage(22, LogLevel.Warning, "The last known good settings in {Path} are for other keys; ignoring them.")]
     public static partial void FileOfOtherKeys(ILogger log, string path);
 
-    [LoggerMessage(23, LogLevel.Warning, "The application's options failed with revision {Revision}; removing it from {Path}.")]
-    public static partial void FileRetracted(ILogger log, long revision, string path);
+    [LoggerMessage(23, LogLevel.Warning, "Revision {Revision} is not saved as last known good: {Reason}")]
+    public static partial void NotSaved(ILogger log, long revision, string reason);
 
     [LoggerMessage(40, LogLevel.Warning, "The status of this instance could not be written to '{Key}'; retrying: {Reason}")]
     public static partial void ReportFailed(ILogger log, string key, string reason);

@@ -9,7 +9,6 @@ namespace Etcd.Configuration.Files;
 /// <summary>
 /// The file with the last known good settings. It is replaced atomically, so a crash leaves either the old or the new one. Only its owner can read
 /// it, since settings may be secrets. Reads and writes never throw; a file that is damaged or belongs to other keys is ignored.
-/// Safe for concurrent use.
 /// <para>Format: <c>{"format":1,"selection":"...","revision":42,"savedAt":"2026-...","settings":{"Color":"blue","None":null}}</c>.</para>
 /// </summary>
 internal sealed class LastKnownGoodFile(string path, string selection, TimeProvider clock, ILogger log)
@@ -17,46 +16,34 @@ internal sealed class LastKnownGoodFile(string path, string selection, TimeProvi
     private const int Format = 1;
 
     private readonly string _path = Path.GetFullPath(path);
-    private readonly Lock _gate = new();
 
-    // What this process saved last, what the file held before that, and what must not be saved.
+    // What this provider saved last, and what the file held before its first save.
     private SettingsSnapshot? _saved;
-    private SettingsSnapshot? _previous;
-    private SettingsSnapshot? _retracted;
+    private SettingsSnapshot? _original;
+
+    public bool HasSaved => _saved is not null;
+
+    public bool Holds(SettingsSnapshot settings) => settings == _saved;
 
     public void Save(SettingsSnapshot settings)
     {
-        lock (_gate)
-        {
-            if (settings == _saved || settings == _retracted)
-                return;
-            (_previous, _saved) = (_saved ?? Read(), settings);
-            Write(settings.Revision, settings.Values);
-        }
+        (_original, _saved) = (ReadOriginal(), settings);
+        Write(settings.Revision, settings.Values);
     }
 
-    /// <summary>Keeps settings that turned out to be invalid out of the file. If they were saved already, restores its previous content.</summary>
-    public void Retract(SettingsSnapshot settings)
-    {
-        lock (_gate)
-        {
-            _retracted = settings;
-            if (settings != _saved)
-                return;
-            _saved = null;
-            ConfigurationLog.FileRetracted(log, settings.Revision, _path);
-            if (_previous is null)
-                TryDelete(_path);
-            else
-                Write(_previous.Revision, _previous.Values);
-        }
-    }
+    /// <summary>Reads what the file held before this provider saved anything.</summary>
+    public SettingsSnapshot? ReadOriginal() => HasSaved ? _original : Read();
 
-    /// <summary>Reads what the file would hold if the given settings had never been saved.</summary>
-    public SettingsSnapshot? ReadOtherThan(SettingsSnapshot settings)
+    /// <summary>Undoes all of this provider's saves.</summary>
+    public void RestoreOriginal()
     {
-        lock (_gate)
-            return settings == _saved ? _previous : Read();
+        if (!HasSaved)
+            return;
+        _saved = null;
+        if (_original is null)
+            TryDelete(_path);
+        else
+            Write(_original.Revision, _original.Values);
     }
 
     private void Write(long revision, IDictionary<string, string?> settings)

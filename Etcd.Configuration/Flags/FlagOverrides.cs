@@ -117,7 +117,7 @@ internal sealed class FlagOverrides(IReadOnlySet<string>? earlierIds)
         Remove(layer, Named + id);
         EtcdEffectiveSetting origin = flag.Values.First();
         if ((flag.GetValueOrDefault("") ?? flag.GetValueOrDefault("EnabledFor")) is { Value.Length: > 0 } plain)
-            flag = new Layer(Names) { ["enabled"] = plain with { Value = (ParseSwitch(plain.Value) == true).ToString() } };
+            flag = new Layer(Names) { ["enabled"] = plain with { Value = ParseSwitch(plain.Value)?.ToString() } };
         flag.TryAdd("enabled", origin with { Value = flag.ContainsKey("EnabledFor:0:Name").ToString() });
         flag["id"] = flag.GetValueOrDefault("id", origin) with { Value = id };
         Add(layer, kind + id, flag);

@@ -30,6 +30,7 @@ internal sealed class SettingsBuilder(IReadOnlyList<SelectedKeys> selections, Fu
         return new(EtcdConfigurationOrigin.Etcd, view.Revision, settings.ToDictionary(s => s.Key, s => s.Value.Value, settings.Comparer))
         {
             Keys = settings.ToDictionary(s => s.Key, s => s.Value.Item.Key.ToString(), settings.Comparer),
+            InvalidFlags = [.. settings.Where(s => s.Value.Problem is not null).Select(s => (s.Key, s.Value.Problem!))],
         };
     }
 
@@ -106,7 +107,7 @@ internal sealed class SettingsBuilder(IReadOnlyList<SelectedKeys> selections, Fu
                 if (mapName is not null)
                     name = mapName(name);
                 if (!string.IsNullOrEmpty(name))
-                    settings.AddRange(FlagValues.Read(name, value).Select(s => new EtcdEffectiveSetting(s.Key, s.Value, selection.Layer, item)));
+                    settings.AddRange(ReadFlag(new(name, value, selection.Layer, item)));
             }
 
             return settings;
@@ -114,6 +115,22 @@ internal sealed class SettingsBuilder(IReadOnlyList<SelectedKeys> selections, Fu
         catch (FormatException e)
         {
             throw EtcdConfigurationException.Unreadable(item, e.Message);
+        }
+    }
+
+    // An application may keep other settings in a flag section, so only validation rejects them.
+    private EtcdEffectiveSetting[] ReadFlag(EtcdEffectiveSetting setting)
+    {
+        try
+        {
+            return [.. FlagValues.Read(setting.Name, setting.Value).Select(s => setting with { Name = s.Key, Value = s.Value })];
+        }
+        catch (FormatException e)
+        {
+            string key = setting.Item.Key.ToString();
+            if (_warnedAbout.Add(key))
+                ConfigurationLog.InvalidFlag(log, key, e.Message);
+            return [setting with { Problem = $"{e.Message}." }];
         }
     }
 

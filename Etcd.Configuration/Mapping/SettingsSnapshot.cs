@@ -9,6 +9,9 @@ internal sealed record SettingsSnapshot(EtcdConfigurationOrigin Origin, long Rev
     /// <summary>The key that each setting comes from. Empty for settings from the last known good file.</summary>
     public IReadOnlyDictionary<string, string> Keys { get; init; } = new Dictionary<string, string>();
 
+    /// <summary>The settings that are named like feature flags, but are not valid ones.</summary>
+    public IReadOnlyList<(string Name, string Rule)> InvalidFlags { get; init; } = [];
+
     public static SettingsSnapshot Empty() =>
         new(EtcdConfigurationOrigin.None, 0, new Dictionary<string, string?>(StringComparer.OrdinalIgnoreCase));
 

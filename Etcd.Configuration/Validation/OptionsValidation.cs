@@ -1,6 +1,7 @@
 using Etcd.Configuration.Mapping;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
 
 namespace Etcd.Configuration.Validation;
@@ -16,8 +17,12 @@ internal delegate IReadOnlyList<OptionsFailure> OptionsCheck(IConfigurationProvi
 /// </summary>
 internal sealed class OptionsValidation
 {
+    // Marks a collection whose application has opted in.
+    private static readonly ServiceDescriptor Rejection = ServiceDescriptor.Singleton(new OptIn());
+
     private readonly IServiceProvider _services;
     private readonly Dictionary<Type, OptionsProbe> _probes;
+    private readonly bool _rejects;
 
     // Set during a check, which creates options itself, and permanently once the host is built.
     private bool _suspended;
@@ -25,6 +30,7 @@ internal sealed class OptionsValidation
     private OptionsValidation(IServiceProvider services, IServiceCollection registrations)
     {
         _services = services;
+        _rejects = registrations.Contains(Rejection);
         _probes = registrations.Select(registration => registration.ServiceType)
             .Where(type => type.IsConstructedGenericType && type.GetGenericTypeDefinition() is var kind
                 && (kind == typeof(IOptionsChangeTokenSource<>) || kind == typeof(IValidateOptions<>)))
@@ -33,7 +39,22 @@ internal sealed class OptionsValidation
             .ToDictionary(type => type, OptionsProbe.For);
     }
 
-    public static void AddTo(IServiceCollection registrations)
+    /// <summary>Makes the providers reject invalid revisions.</summary>
+    public static void AddRejecting(IServiceCollection registrations)
+    {
+        registrations.Add(Rejection);
+        AddTo(registrations);
+    }
+
+    /// <summary>Connects providers that save or report their settings. The services of other applications stay untouched.</summary>
+    public static void AddIfNeeded(IServiceCollection registrations)
+    {
+        object? host = registrations.FirstOrDefault(registration => registration.ServiceType == typeof(HostBuilderContext))?.ImplementationInstance;
+        if (host is HostBuilderContext context && context.Configuration.GetEtcdProviders().Any(provider => provider.NeedsHost))
+            AddTo(registrations);
+    }
+
+    private static void AddTo(IServiceCollection registrations)
     {
         if (registrations.Any(registration => registration.ServiceType == typeof(OptionsValidation)))
             return;
@@ -51,17 +72,32 @@ internal sealed class OptionsValidation
         {
             OptionsCheck check = Check(isBuilt ? [.. _probes.Values] : [_probes[options]]);
             EtcdConfigurationProvider[] providers = [.. _services.GetService<IConfiguration>()?.GetEtcdProviders() ?? []];
-            // Options may span providers, so each gets to fall back before any of them fails the start.
-            foreach (EtcdConfigurationProvider provider in providers)
-                provider.FallBackIfInvalid(check);
-            foreach (EtcdConfigurationProvider provider in isBuilt ? providers : [])
-                provider.StartValidating(check);
+            if (_rejects)
+                Validate(providers, WithFlags(check), isBuilt);
+            else
+                Array.ForEach(providers, provider => provider.ProtectFile(check, isBuilt));
         }
         finally
         {
             Volatile.Write(ref _suspended, isBuilt);
         }
     }
+
+    private static void Validate(EtcdConfigurationProvider[] providers, OptionsCheck check, bool isBuilt)
+    {
+        // Options may span providers, so each gets to fall back before any of them fails the start.
+        foreach (EtcdConfigurationProvider provider in providers)
+            provider.FallBackIfInvalid(check);
+        foreach (EtcdConfigurationProvider provider in isBuilt ? providers : [])
+            provider.StartValidating(check);
+    }
+
+    private static OptionsCheck WithFlags(OptionsCheck check) => (provider, candidate) =>
+    [
+        .. check(provider, candidate),
+        .. candidate.InvalidFlags.Select(flag =>
+            new OptionsFailure("feature flags", new FormatException(flag.Rule), flag.Rule, candidate, name => name == flag.Name)),
+    ];
 
     private OptionsCheck Check(OptionsProbe[] probes) => (provider, candidate) =>
     {
@@ -77,6 +113,8 @@ internal sealed class OptionsValidation
             Task.Run(() => scope.DisposeAsync().AsTask()).GetAwaiter().GetResult();
         }
     };
+
+    private sealed class OptIn;
 
     private sealed class BeforeBinding<T>(OptionsValidation validation) : IConfigureNamedOptions<T>
         where T : class

@@ -63,7 +63,7 @@ internal static class Examples
 
     public static void Validate(WebApplicationBuilder builder)
     {
-        builder.Services.AddEtcdConfiguration();
+        builder.Services.ValidateEtcdConfiguration();
         builder.Services.AddOptions<PaintOptions>().BindConfiguration("Paint").ValidateDataAnnotations();
     }
 

@@ -2,6 +2,7 @@ using System.Text;
 using Etcd.Configuration.Tests.Suites;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 using Microsoft.FeatureManagement;
 
 namespace Etcd.Configuration.Tests;
@@ -105,13 +106,22 @@ public sealed class FeatureFlagTests(OurEtcd etcd) : ConfigurationSuite, IClassF
     [InlineData("flase")]
     [InlineData("""{ "enabled": "maybe" }""")]
     [InlineData("""{ "RequirementType": "Some" }""")]
-    public async Task An_instance_that_starts_during_a_typo_uses_the_previous_flags(string typo)
+    public async Task Only_validation_rejects_a_value_that_is_not_a_flag(string typo)
     {
         await PutAsync("FeatureManagement/New", "on");
         await PutAsync("FeatureManagement/New", typo);
 
         IConfigurationRoot root = Follow();
+        Assert.Equal(typo, root["FeatureManagement:New"]);
+        Assert.Null(ProviderOf(root).Status.Problem);
 
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+        builder.Configuration.AddEtcd(Url, Prefix, reloadOnChange: true);
+        builder.Services.ValidateEtcdConfiguration();
+        using IHost host = builder.Build();
+        root = builder.Configuration;
+
+        Assert.False(await ProviderOf(root).ReloadAsync(Token));
         Assert.True(await IsEnabledAsync(root, "New"));
         Assert.Contains("must be", ProviderOf(root).Status.Problem?.Message, StringComparison.Ordinal);
     }

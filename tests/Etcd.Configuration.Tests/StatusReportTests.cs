@@ -25,6 +25,7 @@ public sealed class StatusReportTests(OurEtcd etcd) : ConfigurationSuite, IClass
             "etcd",
             settings => (settings.ConnectionString, settings.Prefixes, settings.UseLayers, settings.ReportStatus) = (Url, [Prefix], true, true),
             source => source.InstanceName = "one");
+        builder.Services.ValidateEtcdConfiguration();
         builder.Services.AddOptions<ValidationTests.ShopOptions>().BindConfiguration("Shop").ValidateDataAnnotations().ValidateOnStart();
         using IHost host = builder.Build();
         await host.StartAsync(Token);

@@ -26,7 +26,7 @@ public sealed class ValidationTests(OurEtcd etcd) : ConfigurationSuite, IClassFi
         Hosting,
         OneLine,
         None,
-        Disabled,
+        HostingOnly,
     }
 
     protected override string Url => etcd.Url;
@@ -174,7 +174,7 @@ public sealed class ValidationTests(OurEtcd etcd) : ConfigurationSuite, IClassFi
 
     [Theory]
     [InlineData(Setup.None, "500")]
-    [InlineData(Setup.Disabled, "hunter2")]
+    [InlineData(Setup.HostingOnly, "hunter2")]
     public async Task Without_validation_a_revision_that_made_the_options_throw_is_not_saved(Setup setup, string value)
     {
         await PutAsync("Shop/Limit", "5");
@@ -218,6 +218,53 @@ public sealed class ValidationTests(OurEtcd etcd) : ConfigurationSuite, IClassFi
         AssertSaved("Shop:Limit", "6");
     }
 
+    [Theory]
+    [InlineData(Setup.None)]
+    [InlineData(Setup.HostingOnly)]
+    public async Task Without_validation_options_that_are_not_yet_resolved_protect_only_the_file(Setup setup)
+    {
+        await PutAsync("Shop/Limit", "5");
+        WebApplication running = Start(setup);
+
+        await ChangeAsync(running, ("Shop/Limit", "500"));
+        await ChangeAsync(running, ("Color", "red"));
+
+        AssertSaved("Shop:Limit", "5");
+        Assert.All([running, Start(setup)], app => Assert.Equal(("500", null), (app.Configuration["Shop:Limit"], StatusOf(app).Problem)));
+        AssertSaved("Shop:Limit", "5");
+        await ChangeAsync(running, ("Shop/Limit", "6"));
+        AssertSaved("Shop:Limit", "6");
+    }
+
+    [Theory]
+    [InlineData(Setup.None)]
+    [InlineData(Setup.HostingOnly)]
+    public async Task Without_validation_options_that_always_fail_affect_nothing(Setup setup)
+    {
+        await PutAsync("Shop/Limit", "5");
+        WebApplication app = Start(setup, builder => builder.Services.AddOptions<ShopOptions>().Validate(_ => false));
+
+        await ChangeAsync(app, ("Shop/Limit", "6"));
+
+        Assert.Equal("6", app.Configuration["Shop:Limit"]);
+        AssertSaved("Shop:Limit", "6");
+    }
+
+    [Fact]
+    public async Task A_callback_based_host_protects_its_file()
+    {
+        await PutAsync("Shop/Limit", "5");
+        using IHost host = new HostBuilder()
+            .ConfigureAppConfiguration(configuration => configuration.AddEtcd(source =>
+                (source.AddPrefix(Prefix).ConnectionString, source.LastKnownGoodFile) = (Url, GoodFile)))
+            .ConfigureServices(s => s.AddEtcdConfiguration().AddOptions<ShopOptions>().BindConfiguration("Shop").ValidateDataAnnotations())
+            .Build();
+
+        await ChangeAsync(host, ("Shop/Limit", "500"));
+
+        AssertSaved("Shop:Limit", "5");
+    }
+
     private static ShopOptions OptionsOf(WebApplication app) => app.Services.GetRequiredService<IOptionsMonitor<ShopOptions>>().CurrentValue;
 
     private async Task ChangeAsync(IHost app, params (string Key, string Value)[] pairs)
@@ -247,12 +294,14 @@ public sealed class ValidationTests(OurEtcd etcd) : ConfigurationSuite, IClassFi
         WebApplicationBuilder builder = WebApplication.CreateSlimBuilder(["--hostBuilder:reloadConfigOnChange=false"]);
         builder.Logging.ClearProviders();
         builder.Services.AddOptions<ShopOptions>().BindConfiguration("Shop").ValidateDataAnnotations();
-        if (setup is Setup.Hosting or Setup.Disabled)
-            builder.AddEtcdConfiguration("etcd", settings => settings.DisableValidation = setup == Setup.Disabled, Connect);
+        if (setup is Setup.Hosting or Setup.HostingOnly)
+            builder.AddEtcdConfiguration("etcd", null, Connect);
         else
             builder.Configuration.AddEtcd(Connect);
         if (setup == Setup.OneLine)
-            builder.Services.AddEtcdConfiguration().AddHealthChecks().AddEtcdConfiguration();
+            builder.Services.AddHealthChecks().AddEtcdConfiguration();
+        if (setup is Setup.Hosting or Setup.OneLine)
+            builder.Services.ValidateEtcdConfiguration();
         builder.Services.AddOptions<ShopOptions>("outlet").BindConfiguration("Outlet").Validate(options => options.Limit > 0, "too low");
         configure?.Invoke(builder);
         Keep(builder.Configuration.GetEtcdProviders().Single());

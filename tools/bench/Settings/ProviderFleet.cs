@@ -78,7 +78,7 @@ internal sealed class ProviderFleet(string endpoints, bool hasLayers, bool repor
             source.ReportAs = reports ? "shop" : null;
             source.LoggerFactory = NullLoggerFactory.Instance;
         });
-        builder.Services.AddEtcdConfiguration().AddOptions<ShopOptions>().BindConfiguration("Shop").Validate(options => options.Limit >= 0);
+        builder.Services.ValidateEtcdConfiguration().AddOptions<ShopOptions>().BindConfiguration("Shop").Validate(options => options.Limit >= 0);
         IHost host = builder.Build();
         host.Services.GetRequiredService<IOptionsMonitor<ShopOptions>>()
             .OnChange(options => _applied.Writer.TryWrite((options.Limit, Stopwatch.GetTimestamp())));
