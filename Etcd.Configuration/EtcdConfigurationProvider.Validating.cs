@@ -27,11 +27,13 @@ public sealed partial class EtcdConfigurationProvider
     });
 
     /// <summary>Replaces the loaded settings with the last good ones if the options fail with them.</summary>
-    internal void FallBackIfInvalid(OptionsCheck check) => AtStartup(() => FallBack(check));
+    /// <returns>Whether the settings were replaced.</returns>
+    internal bool FallBackIfInvalid(OptionsCheck check) => AtStartup(() => FallBack(check));
 
     /// <summary>Confirms the loaded settings, and checks every later revision before it becomes visible.</summary>
+    /// <returns>Whether the settings were replaced.</returns>
     /// <exception cref="EtcdConfigurationException">The loaded settings are invalid, and there is no fallback.</exception>
-    internal void StartValidating(OptionsCheck check) => AtStartup(() =>
+    internal bool StartValidating(OptionsCheck check) => AtStartup(() =>
     {
         var none = SettingsSnapshot.Empty();
         if (Blame(FallBack(check), none) is { } invalid)
@@ -82,14 +84,16 @@ public sealed partial class EtcdConfigurationProvider
     }
 
     // Stays on the caller's thread, which holds locks of the service provider that validators may need.
-    private void AtStartup(Action step)
+    private bool AtStartup(Action step)
     {
         if (IsNotifying)
-            return;
+            return false;
         _gate.Wait(CancellationToken.None);
         try
         {
+            long version = Version;
             step();
+            return Version != version;
         }
         finally
         {

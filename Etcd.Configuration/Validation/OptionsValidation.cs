@@ -39,6 +39,9 @@ internal sealed class OptionsValidation
             .ToDictionary(type => type, OptionsProbe.For);
     }
 
+    /// <summary>How often settings were withdrawn while the host was built. Options from before that are outdated.</summary>
+    public int Fallbacks { get; private set; }
+
     /// <summary>Makes the providers reject invalid revisions.</summary>
     public static void AddRejecting(IServiceCollection registrations)
     {
@@ -60,6 +63,7 @@ internal sealed class OptionsValidation
             return;
         registrations.AddSingleton(services => new OptionsValidation(services, registrations));
         registrations.Insert(0, ServiceDescriptor.Singleton(typeof(IConfigureOptions<>), typeof(BeforeBinding<>)));
+        OptionsCaches.AddTo(registrations);
     }
 
     private void OnCreating(Type options)
@@ -83,13 +87,13 @@ internal sealed class OptionsValidation
         }
     }
 
-    private static void Validate(EtcdConfigurationProvider[] providers, OptionsCheck check, bool isBuilt)
+    private void Validate(EtcdConfigurationProvider[] providers, OptionsCheck check, bool isBuilt)
     {
         // Options may span providers, so each gets to fall back before any of them fails the start.
         foreach (EtcdConfigurationProvider provider in providers)
-            provider.FallBackIfInvalid(check);
+            Fallbacks += provider.FallBackIfInvalid(check) ? 1 : 0;
         foreach (EtcdConfigurationProvider provider in isBuilt ? providers : [])
-            provider.StartValidating(check);
+            Fallbacks += provider.StartValidating(check) ? 1 : 0;
     }
 
     private static OptionsCheck WithFlags(OptionsCheck check) => (provider, candidate) =>

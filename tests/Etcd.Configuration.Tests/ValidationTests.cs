@@ -265,6 +265,29 @@ public sealed class ValidationTests(OurEtcd etcd) : ConfigurationSuite, IClassFi
         AssertSaved("Shop:Limit", "5");
     }
 
+    [Fact]
+    public async Task Options_that_a_validator_reads_do_not_keep_rejected_values()
+    {
+        static void Compare(WebApplicationBuilder builder) => builder.Services.Configure<List<string>>(builder.Configuration.GetSection("Banned"))
+            .AddOptions<ShopOptions>().Validate<IOptions<List<string>>, IOptionsMonitor<List<string>>>(
+                (shop, once, live) => shop.Name.Length == 0 || !once.Value.Intersect(live.CurrentValue).Contains(shop.Name), "is banned");
+        static void ReadInConstructor(WebApplicationBuilder builder) => builder.Services
+            .AddSingleton(services => Tuple.Create(services.GetRequiredService<IOptions<List<string>>>().Value))
+            .Configure<List<string>>(builder.Configuration.GetSection("Banned"))
+            .AddOptions<ShopOptions>().Validate<Tuple<List<string>>>((shop, _) => shop.Name.Length == 0, "is banned");
+        await PutAsync("Banned/0", "old");
+        WebApplication running = Start(configure: Compare);
+
+        await ChangeAsync(running, ("Banned/0", "new"), ("Shop/Name", "new"));
+
+        foreach (WebApplication app in new[] { running, Start(configure: Compare), Start(configure: ReadInConstructor) })
+        {
+            Assert.Equal(["old"], app.Services.GetRequiredService<IOptions<List<string>>>().Value);
+            Assert.Equal(["old"], app.Services.GetRequiredService<IOptionsMonitor<List<string>>>().CurrentValue);
+            Assert.EndsWith("is banned", StatusOf(app).Problem?.Message, StringComparison.Ordinal);
+        }
+    }
+
     private static ShopOptions OptionsOf(WebApplication app) => app.Services.GetRequiredService<IOptionsMonitor<ShopOptions>>().CurrentValue;
 
     private async Task ChangeAsync(IHost app, params (string Key, string Value)[] pairs)

@@ -1,0 +1,55 @@
+using System.Diagnostics.CodeAnalysis;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
+
+namespace Etcd.Configuration.Validation;
+
+/// <summary>
+/// Replaces .NET's two singleton options caches. A validator may read other options, and those must not keep the values of a rejected revision.
+/// </summary>
+internal static class OptionsCaches
+{
+    private const DynamicallyAccessedMemberTypes Constructor = DynamicallyAccessedMemberTypes.PublicParameterlessConstructor;
+
+    public static void AddTo(IServiceCollection registrations)
+    {
+        registrations.AddOptions();
+        ReplaceDefault(registrations, ServiceDescriptor.Singleton(typeof(IOptions<>), typeof(Unnamed<>)));
+        ReplaceDefault(registrations, ServiceDescriptor.Singleton(typeof(IOptionsMonitorCache<>), typeof(Monitored<>)));
+    }
+
+    private static void ReplaceDefault(IServiceCollection registrations, ServiceDescriptor replacement)
+    {
+        for (int i = 0; i < registrations.Count; i++)
+        {
+            if (registrations[i].ServiceType == replacement.ServiceType && registrations[i].ImplementationType?.Assembly == typeof(Options).Assembly)
+                registrations[i] = replacement;
+        }
+    }
+
+    private sealed class Unnamed<[DynamicallyAccessedMembers(Constructor)] T>(IOptionsFactory<T> factory, OptionsValidation validation) : IOptions<T>
+        where T : class
+    {
+        private readonly Lock _gate = new();
+        private volatile Entry? _entry;
+
+        // A trial uses a cached instance too, because the application's validators will.
+        public T Value => Cached ?? (Trial.IsRunning ? factory.Create(Options.DefaultName) : CreateOnce());
+
+        private T? Cached => _entry is { } entry && entry.Fallbacks == validation.Fallbacks ? entry.Instance : null;
+
+        private T CreateOnce()
+        {
+            lock (_gate)
+                return Cached ?? (_entry = new Entry(factory.Create(Options.DefaultName), validation.Fallbacks)).Instance;
+        }
+
+        private sealed record Entry(T Instance, int Fallbacks);
+    }
+
+    private sealed class Monitored<[DynamicallyAccessedMembers(Constructor)] T> : OptionsCache<T>
+        where T : class
+    {
+        public override T GetOrAdd(string? name, Func<T> createOptions) => Trial.IsRunning ? createOptions() : base.GetOrAdd(name, createOptions);
+    }
+}
