@@ -49,28 +49,34 @@ public sealed partial class EtcdConfigurationProvider
     /// <summary>Returns the view after which the watch starts. If there is none, reads everything first.</summary>
     private async Task<StoreView> ReadForWatchAsync(CancellationToken cancellation)
     {
+        if (Volatile.Read(ref _view) is { } known)
+            return known;
+        using Activity? activity = Telemetry.Start("etcd.configuration.reload");
+        StoreView view;
+        try
+        {
+            // Outside the gate: during an outage this takes the whole load timeout, and building the host needs the gate.
+            view = await _reader.ReadAsync(cancellation).ConfigureAwait(false);
+        }
+        catch (Exception e) when (IsFailure(e))
+        {
+            Telemetry.Failed(activity, e);
+            throw;
+        }
+
         await _gate.WaitAsync(cancellation).ConfigureAwait(false);
         try
         {
-            if (_view is not null)
-                return _view;
-            using Activity? activity = Telemetry.Start("etcd.configuration.reload");
-            try
-            {
-                await ReadAsync(activity, cancellation).ConfigureAwait(false);
-            }
-            catch (EtcdConfigurationException e)
-            {
-                // A value cannot be read; a later revision may fix it.
-                await LetPassAsync(e, activity, cancellation).ConfigureAwait(false);
-            }
-            catch (Exception e) when (IsFailure(e))
-            {
-                Telemetry.Failed(activity, e);
-                throw;
-            }
-
+            // A manual reload may have been faster.
+            if (_view is null)
+                await AdoptAsync(view, activity, cancellation).ConfigureAwait(false);
             return _view!;
+        }
+        catch (EtcdConfigurationException e)
+        {
+            // A value cannot be read; a later revision may fix it.
+            await LetPassAsync(e, activity, cancellation).ConfigureAwait(false);
+            return view;
         }
         finally
         {

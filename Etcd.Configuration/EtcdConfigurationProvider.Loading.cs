@@ -71,9 +71,11 @@ public sealed partial class EtcdConfigurationProvider
 
     private static string? KeyOf(Exception e) => (e as EtcdConfigurationException)?.Key;
 
-    private async Task ReadAsync(Activity? activity, CancellationToken cancellation)
+    private async Task ReadAsync(Activity? activity, CancellationToken cancellation) =>
+        await AdoptAsync(await _reader.ReadAsync(cancellation).ConfigureAwait(false), activity, cancellation).ConfigureAwait(false);
+
+    private async Task AdoptAsync(StoreView view, Activity? activity, CancellationToken cancellation)
     {
-        StoreView view = await _reader.ReadAsync(cancellation).ConfigureAwait(false);
         _feed.Heard();
         _view = view;
         if (view.IsEmpty && (!_loaded || _status.Origin == EtcdConfigurationOrigin.LastKnownGoodFile))

@@ -1,5 +1,8 @@
 using Etcd.Configuration.Tests.Suites;
+using Etcd.TestKit.Network;
 using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 
 namespace Etcd.Configuration.Tests;
 
@@ -13,6 +16,32 @@ public sealed class LoadingTests(OurEtcd etcd) : ConfigurationSuite, IClassFixtu
     private static readonly int Loads = (2 * Environment.ProcessorCount) + 16;
 
     protected override string Url => etcd.Url;
+
+    [Fact]
+    public async Task Building_a_host_does_not_wait_for_a_background_read()
+    {
+        FaultProxy proxy = NewProxy();
+        await proxy.RefuseAsync();
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+        builder.Configuration.AddEtcd(source =>
+        {
+            source.AddPrefix(Prefix).ConnectionString = proxy.Url;
+            GiveUpSoon(source);
+            source.ClientOptions!.ConnectTimeout = source.ClientOptions.HangTimeout = source.LoadTimeout = TimeSpan.FromHours(1);
+            source.ClientOptions.KeepAliveInterval = TimeSpan.FromHours(1);
+            source.Optional = source.ReloadOnChange = true;
+            source.OnWatchException = _ => TimeSpan.Zero;
+        });
+        builder.Services.ValidateEtcdConfiguration();
+        EtcdConfigurationProvider provider = Keep(ProviderOf(builder.Configuration));
+        proxy.Hold(ProxyDirection.ToServer);
+        proxy.Accept();
+        await UntilAsync(() => proxy.Accepted > 0);
+
+        using IHost host = await Task.Run(builder.Build, Token).WaitAsync(Patience, Token);
+
+        Assert.Equal(EtcdConfigurationOrigin.None, provider.Status.Origin);
+    }
 
     [Fact]
     public async Task A_load_needs_nothing_of_its_callers_synchronization_context()
