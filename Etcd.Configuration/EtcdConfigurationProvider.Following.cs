@@ -15,12 +15,16 @@ public sealed partial class EtcdConfigurationProvider
     // Timers are limited to about 49 days.
     private static readonly TimeSpan LongestPauseAskedFor = TimeSpan.FromDays(1);
 
+    // The revision at which a new watch last confirmed the store, and the watches that have relied on that.
+    private (long Revision, HashSet<int> Roots)? _confirmed;
+
     private async Task FollowAsync(CancellationToken cancellation)
     {
         while (!cancellation.IsCancellationRequested)
         {
             try
             {
+                _confirmed = null;
                 StoreView view = await ReadForWatchAsync(cancellation).ConfigureAwait(false);
                 await _feed.RunAsync(view.ClusterId, view.Revision + 1, TakeAsync, () => Volatile.Read(ref _view)?.Revision ?? 0, IsKnown, cancellation).ConfigureAwait(false);
             }
@@ -91,7 +95,7 @@ public sealed partial class EtcdConfigurationProvider
         {
             // After a reconnect, accept changes only once it is certain that they continue from the known view.
             if (batch.Kind == EtcdWatchBatchKind.Created && _view is { } known)
-                await _reader.ConfirmAsync(known, batch.Revision, cancellation).ConfigureAwait(false);
+                await ConfirmStoreAsync(known, root, batch.Revision, cancellation).ConfigureAwait(false);
             Resumed();
             if (batch.Kind == EtcdWatchBatchKind.Created || _view is not { } view || batch.Revision <= view.ContentRevision)
                 return;
@@ -104,6 +108,16 @@ public sealed partial class EtcdConfigurationProvider
         {
             _gate.Release();
         }
+    }
+
+    // The watches share a connection, so one check serves all that start at the same revision. A watch that starts again has reconnected.
+    private async Task ConfirmStoreAsync(StoreView view, int root, long revision, CancellationToken cancellation)
+    {
+        if (_confirmed is { } last && last.Revision == revision && last.Roots.Add(root))
+            return;
+        _confirmed = null;
+        await _reader.ConfirmAsync(view, revision, cancellation).ConfigureAwait(false);
+        _confirmed = (revision, [root]);
     }
 
     private async Task AdvanceAsync(StoreView view, int root, EtcdWatchBatch batch, CancellationToken cancellation)

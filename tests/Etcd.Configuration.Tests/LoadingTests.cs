@@ -1,8 +1,10 @@
+using System.Diagnostics;
 using Etcd.Configuration.Tests.Suites;
 using Etcd.TestKit.Network;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Time.Testing;
 
 namespace Etcd.Configuration.Tests;
 
@@ -16,6 +18,37 @@ public sealed class LoadingTests(OurEtcd etcd) : ConfigurationSuite, IClassFixtu
     private static readonly int Loads = (2 * Environment.ProcessorCount) + 16;
 
     protected override string Url => etcd.Url;
+
+    [Fact]
+    public async Task Watches_that_start_together_reread_each_prefix_once()
+    {
+        await PutAsync("Color", "blue");
+        using Activity test = new Activity("test").Start();
+        int reads = 0;
+        using var listener = new ActivityListener
+        {
+            ShouldListenTo = source => source.Name == "Etcd.Client",
+            Sample = (ref span) => span.Parent.TraceId == test.TraceId ? ActivitySamplingResult.AllData : ActivitySamplingResult.None,
+            ActivityStopped = span =>
+                Interlocked.Add(ref reads, span.TraceId == test.TraceId && span.OperationName == "range" ? 1 : 0),
+        };
+        ActivitySource.AddActivityListener(listener);
+        var clock = new FakeTimeProvider();
+
+        IConfigurationRoot root = Follow(source =>
+        {
+            source.AddPrefix("second").AddPrefix("third").TimeProvider = clock;
+            // Ages the load, so that the age returns to zero only when every watch has started.
+            source.MapName = name =>
+            {
+                clock.Advance(TimeSpan.FromMilliseconds(1));
+                return name;
+            };
+        });
+        await UntilAsync(() => ProviderOf(root).Status.Age == TimeSpan.Zero);
+
+        Assert.Equal(3 + 3, reads);
+    }
 
     [Fact]
     public async Task Building_a_host_does_not_wait_for_a_background_read()
