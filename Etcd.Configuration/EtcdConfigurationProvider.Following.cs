@@ -15,12 +15,16 @@ public sealed partial class EtcdConfigurationProvider
     // Timers are limited to about 49 days.
     private static readonly TimeSpan LongestPauseAskedFor = TimeSpan.FromDays(1);
 
+    // The revision at which a new watch last confirmed the store, and the watches that have relied on that.
+    private (long Revision, HashSet<int> Roots)? _confirmed;
+
     private async Task FollowAsync(CancellationToken cancellation)
     {
         while (!cancellation.IsCancellationRequested)
         {
             try
             {
+                _confirmed = null;
                 StoreView view = await ReadForWatchAsync(cancellation).ConfigureAwait(false);
                 await _feed.RunAsync(view.ClusterId, view.Revision + 1, TakeAsync, () => Volatile.Read(ref _view)?.Revision ?? 0, IsKnown, cancellation).ConfigureAwait(false);
             }
@@ -49,28 +53,34 @@ public sealed partial class EtcdConfigurationProvider
     /// <summary>Returns the view after which the watch starts. If there is none, reads everything first.</summary>
     private async Task<StoreView> ReadForWatchAsync(CancellationToken cancellation)
     {
+        if (Volatile.Read(ref _view) is { } known)
+            return known;
+        using Activity? activity = Telemetry.Start("etcd.configuration.reload");
+        StoreView view;
+        try
+        {
+            // Outside the gate: during an outage this takes the whole load timeout, and building the host needs the gate.
+            view = await _reader.ReadAsync(cancellation).ConfigureAwait(false);
+        }
+        catch (Exception e) when (IsFailure(e))
+        {
+            Telemetry.Failed(activity, e);
+            throw;
+        }
+
         await _gate.WaitAsync(cancellation).ConfigureAwait(false);
         try
         {
-            if (_view is not null)
-                return _view;
-            using Activity? activity = Telemetry.Start("etcd.configuration.reload");
-            try
-            {
-                await ReadAsync(activity, cancellation).ConfigureAwait(false);
-            }
-            catch (EtcdConfigurationException e)
-            {
-                // A value cannot be read; a later revision may fix it.
-                await LetPassAsync(e, activity, cancellation).ConfigureAwait(false);
-            }
-            catch (Exception e) when (IsFailure(e))
-            {
-                Telemetry.Failed(activity, e);
-                throw;
-            }
-
+            // A manual reload may have been faster.
+            if (_view is null)
+                await AdoptAsync(view, activity, cancellation).ConfigureAwait(false);
             return _view!;
+        }
+        catch (EtcdConfigurationException e)
+        {
+            // A value cannot be read; a later revision may fix it.
+            await LetPassAsync(e, activity, cancellation).ConfigureAwait(false);
+            return view;
         }
         finally
         {
@@ -85,7 +95,7 @@ public sealed partial class EtcdConfigurationProvider
         {
             // After a reconnect, accept changes only once it is certain that they continue from the known view.
             if (batch.Kind == EtcdWatchBatchKind.Created && _view is { } known)
-                await _reader.ConfirmAsync(known, batch.Revision, cancellation).ConfigureAwait(false);
+                await ConfirmStoreAsync(known, root, batch.Revision, cancellation).ConfigureAwait(false);
             Resumed();
             if (batch.Kind == EtcdWatchBatchKind.Created || _view is not { } view || batch.Revision <= view.ContentRevision)
                 return;
@@ -98,6 +108,16 @@ public sealed partial class EtcdConfigurationProvider
         {
             _gate.Release();
         }
+    }
+
+    // The watches share a connection, so one check serves all that start at the same revision. A watch that starts again has reconnected.
+    private async Task ConfirmStoreAsync(StoreView view, int root, long revision, CancellationToken cancellation)
+    {
+        if (_confirmed is { } last && last.Revision == revision && last.Roots.Add(root))
+            return;
+        _confirmed = null;
+        await _reader.ConfirmAsync(view, revision, cancellation).ConfigureAwait(false);
+        _confirmed = (revision, [root]);
     }
 
     private async Task AdvanceAsync(StoreView view, int root, EtcdWatchBatch batch, CancellationToken cancellation)

@@ -71,9 +71,11 @@ public sealed partial class EtcdConfigurationProvider
 
     private static string? KeyOf(Exception e) => (e as EtcdConfigurationException)?.Key;
 
-    private async Task ReadAsync(Activity? activity, CancellationToken cancellation)
+    private async Task ReadAsync(Activity? activity, CancellationToken cancellation) =>
+        await AdoptAsync(await _reader.ReadAsync(cancellation).ConfigureAwait(false), activity, cancellation).ConfigureAwait(false);
+
+    private async Task AdoptAsync(StoreView view, Activity? activity, CancellationToken cancellation)
     {
-        StoreView view = await _reader.ReadAsync(cancellation).ConfigureAwait(false);
         _feed.Heard();
         _view = view;
         if (view.IsEmpty && (!_loaded || _status.Origin == EtcdConfigurationOrigin.LastKnownGoodFile))
@@ -126,7 +128,7 @@ public sealed partial class EtcdConfigurationProvider
         SettingsSnapshot next = await BuildAsync(view, cancellation).ConfigureAwait(false);
         RequireComplete(view, next.Values);
         bool isNew = previous.Origin != EtcdConfigurationOrigin.Etcd || next.ChangedSince(previous).Any();
-        if (isNew && _check is { } check && Blame(CallOut(() => check(this, next)), previous) is { } invalid)
+        if (isNew && _checkBeforeUse is { } check && Blame(CallOut(() => check(this, next)), previous) is { } invalid)
             throw invalid;
         if (_replacement is not null)
             ConfigurationLog.ReplacementUsed(_log, view.Revision);
@@ -149,15 +151,19 @@ public sealed partial class EtcdConfigurationProvider
 
     private void Save()
     {
-        if (!AwaitsValidation && _settings.Origin == EtcdConfigurationOrigin.Etcd)
-            _file?.Save(_settings);
+        if (_file is null || _file.Holds(_settings) || _awaitsHost || _optionsFailure is not null || _settings.Origin != EtcdConfigurationOrigin.Etcd)
+            return;
+        if (_checkBeforeSave is { } check && WhyNotSave(check, _file.Read) is { } reason)
+            ConfigurationLog.NotSaved(_log, _settings.Revision, reason);
+        else
+            _file.Save(_settings);
     }
 
     private void Report()
     {
         // Settings that make the options throw do not count as applied.
         long applied = _optionsFailure is null ? _status.Revision : _lastAccepted.Revision;
-        if (!AwaitsValidation)
+        if (!_awaitsHost)
             _reporter?.Report(applied, _view?.ContentRevision ?? 0, (_rejection ?? _optionsFailure)?.Message);
     }
 
@@ -259,19 +265,23 @@ public sealed partial class EtcdConfigurationProvider
         try
         {
             CallOut(OnReload);
-            _lastAccepted = _settings;
         }
         catch (Exception e)
         {
             // A listener failed; the next revision must still be applied. It may have been IOptionsMonitor, which binds on notification.
-            _file?.Retract(_settings);
-            if (new AggregateException(e).Flatten().InnerExceptions.FirstOrDefault(OptionsFailure.IsFromOptions) is { } thrown)
-                _optionsFailure = new OptionsFailure("the application's options", thrown, _settings, _ => true).Blame(_lastAccepted);
-            if (_optionsFailure is null)
-                ConfigurationLog.ListenerFailed(_log, e);
-            else
+            if (new AggregateException(e).Flatten().InnerExceptions.FirstOrDefault(BrokenRule.IsFromOptions) is { } thrown)
+            {
+                string rule = BrokenRule.Describe(thrown, []);
+                _optionsFailure = new OptionsFailure("the application's options", thrown, rule, _settings, _ => true).Blame(_lastAccepted)
+                    ?? new EtcdConfigurationException($"The settings are not valid for the application's options: {rule}");
                 ConfigurationLog.OptionsFailed(_log, _optionsFailure.Message);
+                return;
+            }
+
+            ConfigurationLog.ListenerFailed(_log, e);
         }
+
+        _lastAccepted = _settings;
     }
 
     private void CallOut(Action call) => CallOut(() =>

@@ -19,13 +19,14 @@ public sealed class ValidationTests(OurEtcd etcd) : ConfigurationSuite, IClassFi
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("etcd-valid-").FullName;
     private readonly FakeLogCollector _log = new();
+    private Exception? _original;
 
     public enum Setup
     {
         Hosting,
         OneLine,
         None,
-        Disabled,
+        HostingOnly,
     }
 
     protected override string Url => etcd.Url;
@@ -39,7 +40,7 @@ public sealed class ValidationTests(OurEtcd etcd) : ConfigurationSuite, IClassFi
     [InlineData(Setup.OneLine, "Shop/Limit", "-500", "between 1 and 100")]
     [InlineData(Setup.Hosting, "Shop/Limit", "hunter2", "System.Int32")]
     [InlineData(Setup.Hosting, "Shop/Limit", "qq", "System.Int32")]
-    [InlineData(Setup.Hosting, "Shop/Name", "two words", "*** has a space")]
+    [InlineData(Setup.Hosting, "Shop/Name", "two words", "ShopOptions.Validate failed")]
     [InlineData(Setup.Hosting, "Outlet/Limit", "-500", "too low")]
     [InlineData(Setup.Hosting, "Logging/LogLevel/Default", "Verbose", "LoggerFilterOptions")]
     public async Task An_invalid_revision_is_rejected_by_running_and_starting_instances(Setup setup, string key, string value, string rule)
@@ -173,7 +174,7 @@ public sealed class ValidationTests(OurEtcd etcd) : ConfigurationSuite, IClassFi
 
     [Theory]
     [InlineData(Setup.None, "500")]
-    [InlineData(Setup.Disabled, "hunter2")]
+    [InlineData(Setup.HostingOnly, "hunter2")]
     public async Task Without_validation_a_revision_that_made_the_options_throw_is_not_saved(Setup setup, string value)
     {
         await PutAsync("Shop/Limit", "5");
@@ -190,7 +191,113 @@ public sealed class ValidationTests(OurEtcd etcd) : ConfigurationSuite, IClassFi
         Assert.Contains("\"Shop:Limit\":\"5\"", await File.ReadAllTextAsync(GoodFile, Token), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task A_message_that_a_validator_composes_reaches_only_the_callback()
+    {
+        WebApplication app = Start(configure: builder =>
+        {
+            builder.Configuration.AddCommandLine(["--Vault=swordfish"]);
+            builder.Services.AddSingleton<IValidateOptions<ShopOptions>, QuotingValidator>();
+        });
+
+        await ChangeAsync(app, ("Shop/Name", "hunter2"));
+
+        Assert.DoesNotMatch("hunter|swordfish", StatusOf(app).Problem + string.Concat(_log.GetSnapshot().Select(r => r.Message + r.Exception)));
+        Assert.Contains(nameof(QuotingValidator), StatusOf(app).Problem?.Message, StringComparison.Ordinal);
+        Assert.Equal("hunter does not match swordfish", _original?.Message);
+    }
+
+    [Fact]
+    public async Task An_unrelated_listener_that_throws_does_not_prevent_saving()
+    {
+        WebApplication app = Start();
+        Record<int>(app.Configuration, () => throw new IOException());
+
+        await ChangeAsync(app, ("Shop/Limit", "6"));
+
+        AssertSaved("Shop:Limit", "6");
+    }
+
+    [Theory]
+    [InlineData(Setup.None)]
+    [InlineData(Setup.HostingOnly)]
+    public async Task Without_validation_options_that_are_not_yet_resolved_protect_only_the_file(Setup setup)
+    {
+        await PutAsync("Shop/Limit", "5");
+        WebApplication running = Start(setup);
+
+        await ChangeAsync(running, ("Shop/Limit", "500"));
+        await ChangeAsync(running, ("Color", "red"));
+
+        AssertSaved("Shop:Limit", "5");
+        Assert.All([running, Start(setup)], app => Assert.Equal(("500", null), (app.Configuration["Shop:Limit"], StatusOf(app).Problem)));
+        AssertSaved("Shop:Limit", "5");
+        await ChangeAsync(running, ("Shop/Limit", "6"));
+        AssertSaved("Shop:Limit", "6");
+    }
+
+    [Theory]
+    [InlineData(Setup.None)]
+    [InlineData(Setup.HostingOnly)]
+    public async Task Without_validation_options_that_always_fail_affect_nothing(Setup setup)
+    {
+        await PutAsync("Shop/Limit", "5");
+        WebApplication app = Start(setup, builder => builder.Services.AddOptions<ShopOptions>().Validate(_ => false));
+
+        await ChangeAsync(app, ("Shop/Limit", "6"));
+
+        Assert.Equal("6", app.Configuration["Shop:Limit"]);
+        AssertSaved("Shop:Limit", "6");
+    }
+
+    [Fact]
+    public async Task A_callback_based_host_protects_its_file()
+    {
+        await PutAsync("Shop/Limit", "5");
+        using IHost host = new HostBuilder()
+            .ConfigureAppConfiguration(configuration => configuration.AddEtcd(source =>
+                (source.AddPrefix(Prefix).ConnectionString, source.LastKnownGoodFile) = (Url, GoodFile)))
+            .ConfigureServices(s => s.AddEtcdConfiguration().AddOptions<ShopOptions>().BindConfiguration("Shop").ValidateDataAnnotations())
+            .Build();
+
+        await ChangeAsync(host, ("Shop/Limit", "500"));
+
+        AssertSaved("Shop:Limit", "5");
+    }
+
+    [Fact]
+    public async Task Options_that_a_validator_reads_do_not_keep_rejected_values()
+    {
+        static void Compare(WebApplicationBuilder builder) => builder.Services.Configure<List<string>>(builder.Configuration.GetSection("Banned"))
+            .AddOptions<ShopOptions>().Validate<IOptions<List<string>>, IOptionsMonitor<List<string>>>(
+                (shop, once, live) => shop.Name.Length == 0 || !once.Value.Intersect(live.CurrentValue).Contains(shop.Name), "is banned");
+        static void ReadInConstructor(WebApplicationBuilder builder) => builder.Services
+            .AddSingleton(services => Tuple.Create(services.GetRequiredService<IOptions<List<string>>>().Value))
+            .Configure<List<string>>(builder.Configuration.GetSection("Banned"))
+            .AddOptions<ShopOptions>().Validate<Tuple<List<string>>>((shop, _) => shop.Name.Length == 0, "is banned");
+        await PutAsync("Banned/0", "old");
+        WebApplication running = Start(configure: Compare);
+
+        await ChangeAsync(running, ("Banned/0", "new"), ("Shop/Name", "new"));
+
+        foreach (WebApplication app in new[] { running, Start(configure: Compare), Start(configure: ReadInConstructor) })
+        {
+            Assert.Equal(["old"], app.Services.GetRequiredService<IOptions<List<string>>>().Value);
+            Assert.Equal(["old"], app.Services.GetRequiredService<IOptionsMonitor<List<string>>>().CurrentValue);
+            Assert.EndsWith("is banned", StatusOf(app).Problem?.Message, StringComparison.Ordinal);
+        }
+    }
+
     private static ShopOptions OptionsOf(WebApplication app) => app.Services.GetRequiredService<IOptionsMonitor<ShopOptions>>().CurrentValue;
+
+    private async Task ChangeAsync(IHost app, params (string Key, string Value)[] pairs)
+    {
+        await PutTogetherAsync(pairs);
+        await app.Services.GetRequiredService<IConfiguration>().GetEtcdProviders().Single().ReloadAsync(Token);
+    }
+
+    private void AssertSaved(string name, string value) =>
+        Assert.Contains($"\"{name}\":\"{value}\"", File.ReadAllText(GoodFile), StringComparison.Ordinal);
 
     private static EtcdConfigurationStatus StatusOf(WebApplication app) => app.Configuration.GetEtcdProviders().Single().Status;
 
@@ -203,22 +310,32 @@ public sealed class ValidationTests(OurEtcd etcd) : ConfigurationSuite, IClassFi
             source.ReloadOnChange = true;
             source.LoadTimeout = Patience;
             source.LoggerFactory = _log.Factory;
+            source.OnLoadException = context => _original = context.OptionsException;
             source.LastKnownGoodFile = hasFile ? GoodFile : null;
         }
 
         WebApplicationBuilder builder = WebApplication.CreateSlimBuilder(["--hostBuilder:reloadConfigOnChange=false"]);
         builder.Logging.ClearProviders();
         builder.Services.AddOptions<ShopOptions>().BindConfiguration("Shop").ValidateDataAnnotations();
-        if (setup is Setup.Hosting or Setup.Disabled)
-            builder.AddEtcdConfiguration("etcd", settings => settings.DisableValidation = setup == Setup.Disabled, Connect);
+        if (setup is Setup.Hosting or Setup.HostingOnly)
+            builder.AddEtcdConfiguration("etcd", null, Connect);
         else
             builder.Configuration.AddEtcd(Connect);
         if (setup == Setup.OneLine)
-            builder.Services.AddEtcdConfiguration().AddHealthChecks().AddEtcdConfiguration();
+            builder.Services.AddHealthChecks().AddEtcdConfiguration();
+        if (setup is Setup.Hosting or Setup.OneLine)
+            builder.Services.ValidateEtcdConfiguration();
         builder.Services.AddOptions<ShopOptions>("outlet").BindConfiguration("Outlet").Validate(options => options.Limit > 0, "too low");
         configure?.Invoke(builder);
         Keep(builder.Configuration.GetEtcdProviders().Single());
         return Keep(builder.Build());
+    }
+
+    private sealed class QuotingValidator(IConfiguration configuration) : IValidateOptions<ShopOptions>
+    {
+        public ValidateOptionsResult Validate(string? name, ShopOptions options) => options.Name.Length == 0
+            ? ValidateOptionsResult.Success
+            : ValidateOptionsResult.Fail($"{options.Name[..6]} does not match {configuration["Vault"]}");
     }
 
     private sealed class AsyncService : IAsyncDisposable
