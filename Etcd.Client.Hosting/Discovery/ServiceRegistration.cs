@@ -14,6 +14,9 @@ internal sealed class ServiceRegistration(string name, IServiceProvider services
 {
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
 
+    // Long enough for an election. Without a quorum, a longer wait would use up the application's time to shut down.
+    private static readonly TimeSpan RevokeTimeout = TimeSpan.FromSeconds(2);
+
     private readonly IEtcdClient _client = services.GetRequiredService<IEtcdClient>();
     private readonly ILogger _logger = services.GetRequiredService<ILoggerFactory>().CreateLogger("Etcd.Client.Hosting");
     private readonly TaskCompletionSource<string[]> _addresses = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -62,7 +65,7 @@ internal sealed class ServiceRegistration(string name, IServiceProvider services
             try
             {
                 EtcdSession session = await _client.Leases.CreateSessionAsync(_options.TimeToLive, stopping).ConfigureAwait(false);
-                await using (session.ConfigureAwait(false))
+                try
                 {
                     await service.UpdateAsync(endpoints, session.LeaseId, stopping).ConfigureAwait(false);
                     HostingLog.Registered(_logger, service.Target, addresses);
@@ -71,6 +74,11 @@ internal sealed class ServiceRegistration(string name, IServiceProvider services
                     await Task.Delay(Timeout.Infinite, ended.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                     stopping.ThrowIfCancellationRequested();
                     HostingLog.NotRegistered(_logger, level, service.Target, "The lease was lost.");
+                }
+                finally
+                {
+                    await session.DisposeAsync().AsTask().WaitAsync(RevokeTimeout, CancellationToken.None)
+                        .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 }
             }
             catch (EtcdException e)

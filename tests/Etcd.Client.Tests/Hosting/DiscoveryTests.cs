@@ -143,6 +143,21 @@ public sealed class DiscoveryTests(OurMember member) : ClientSuite, IClassFixtur
         Assert.Equal("a:1", await RegisteredAsync());
     }
 
+    [Fact]
+    public async Task Shutdown_gives_up_on_a_revoke_that_gets_no_response()
+    {
+        FaultProxy proxy = NewProxy();
+        WebApplication server = await StartRegisteredAsync(proxy.Url, services => services
+            .Configure<HostOptions>(static host => host.ShutdownTimeout = Timeout.InfiniteTimeSpan)
+            .AddEtcdClient(static client => client.TimeProvider = new FakeTimeProvider()));
+        string address = await RegisteredAsync();
+        proxy.Hold(ProxyDirection.ToServer);
+
+        await server.StopAsync(Token).WaitAsync(Patience, Token);
+
+        Assert.Equal(address, await RegisteredAsync());
+    }
+
     [Theory]
     [InlineData("http://[::]:81", null, @"^http://([1-9][\d.]+|\[\w.+\]):81$")]
     [InlineData("http://0.0.0.0:81", null, @"^http://[1-9][\d.]+:81$")]
