@@ -41,8 +41,14 @@ public sealed partial class EtcdSettingsStore
     public async Task<EtcdSettingsPlan> PlanRevertAsync(long revision, bool force = false, CancellationToken cancellationToken = default)
     {
         IReadOnlyList<EtcdSettingsHistoryEntry> history = await GetHistoryAsync(cancellationToken).ConfigureAwait(false);
-        EtcdSettingsHistoryEntry entry = history.FirstOrDefault(candidate => candidate.Revision == revision)
-            ?? throw new EtcdConfigurationException($"The history of '{Prefix}' has no change at revision {revision}.");
+        EtcdSettingsHistoryEntry? entry = history.FirstOrDefault(candidate => candidate.Revision <= revision);
+        if (entry?.Revision != revision)
+        {
+            // An instance reports the store revision that it read, which can be later than the change it rejected.
+            string hint = entry is null ? "" : $" The last one before it is at revision {entry.Revision}.";
+            throw new EtcdConfigurationException($"The history of '{Prefix}' has no change at revision {revision}.{hint}");
+        }
+
         if (entry.Changes.FirstOrDefault(change => SettingText.IsPlaceholder(change.OldValue)) is { Key: var lost })
             throw new EtcdConfigurationException($"Cannot revert: the old value of '{lost}' was not recorded.") { Key = lost };
 

@@ -17,6 +17,9 @@ public sealed class CommandFamily : ConsoleCommand
             Add((Command)command);
     }
 
+    /// <summary>Whether a mistyped subcommand is an error. etcd's tools show the help and exit with 0, which a pipeline takes for success.</summary>
+    public bool RejectsUnknownCommands { get; init; }
+
     /// <inheritdoc/>
     public override bool IsRunnable => false;
 

@@ -29,8 +29,8 @@ internal static class CommandSearch
                 continue;
             }
 
-            if (command == program)
-                throw new UnknownCommandException($"unknown command {GoText.Quote(rest[at])} for {GoText.Quote(program.Name)}{Propose(program, rest[at])}");
+            if (command == program || command is CommandFamily { RejectsUnknownCommands: true })
+                throw new UnknownCommandException($"unknown command {GoText.Quote(rest[at])} for {GoText.Quote(command.Name)}{Propose(command, rest[at])}");
 
             break;
         }
@@ -69,9 +69,9 @@ internal static class CommandSearch
         return all.Where(c => c.Name.StartsWith(word, StringComparison.Ordinal)).Take(2).ToArray() is [var single] ? single : null;
     }
 
-    private static string Propose(ProgramCommand program, string word)
+    private static string Propose(ConsoleCommand parent, string word)
     {
-        string[] similar = [.. program.Subcommands.Select(c => c.Name).Order(StringComparer.Ordinal)
+        string[] similar = [.. parent.Subcommands.Select(c => c.Name).Order(StringComparer.Ordinal)
             .Where(n => Distance(word, n) <= SimilarDistanceMax || n.StartsWith(word, StringComparison.OrdinalIgnoreCase))];
         return similar.Length == 0 ? "" : $"\n\nDid you mean this?\n{string.Concat(similar.Select(n => $"\t{n}\n"))}";
     }

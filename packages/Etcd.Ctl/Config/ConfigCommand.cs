@@ -17,7 +17,10 @@ internal abstract class ConfigCommand(string usage, string summary, int argument
         new ConfigDiffCommand(),
         new ConfigHistoryCommand(),
         new ConfigRevertCommand(),
-        new ConfigStatusCommand());
+        new ConfigStatusCommand())
+    {
+        RejectsUnknownCommands = true,
+    };
 
     public sealed override async Task RunAsync(Invocation call, CancellationToken cancellation)
     {

@@ -21,6 +21,8 @@ internal sealed class ConfigHistoryCommand : ConfigCommand
     protected override async Task RunAsync(Invocation call, ServerConnection server, EtcdSettingsStore store, CancellationToken cancellation)
     {
         IReadOnlyList<EtcdSettingsHistoryEntry> history = await store.GetHistoryAsync(cancellation);
+        if (history.Count == 0)
+            call.Terminal.Error.WriteLine($"Warning: there is no history of {store.Prefix}");
         long limit = call.Get(_limit);
         server.Answer(new ChangeOutput(call.Get(_showSecrets)).Of([.. history.TakeWhile((_, index) => limit <= 0 || index < limit)]));
     }

@@ -78,6 +78,9 @@ public sealed class ConfigCommandTests : IAsyncLifetime
             await RunAsync(ExitCodes.BadArguments, line, "Limit=2");
         await RunAsync(ExitCodes.BadFeature, $"{Import} -w table", "Limit=2");
         await RunAsync(ExitCodes.Io, "config import app missing.json");
+        Assert.Contains("unknown command \"imprt\"", await RunAsync(1, "config imprt app a.json"));
+        Assert.Contains("before it is at revision 2", await RunAsync(1, "config revert app 9"));
+        Assert.Contains("no history of ap/", await RunAsync(0, "config history ap"));
         Assert.Contains("it is empty", await RunAsync(1, $"{Import} --prune"));
         Assert.Contains("as one document", await RunAsync(1, Import, "Limit=" + new string('x', 3_000_000)));
 
