@@ -6,7 +6,6 @@ using Etcd.TestKit.Network;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
-using Microsoft.Extensions.Time.Testing;
 
 namespace Etcd.Configuration.Tests;
 
