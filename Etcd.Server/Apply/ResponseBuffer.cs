@@ -27,6 +27,9 @@ internal sealed class ResponseBuffer(IResponseBudget? memory = null, int bytesMa
     /// <summary>Whether the response exceeded the limit. It is then unusable, and further writes are ignored.</summary>
     public bool IsTooLong { get; private set; }
 
+    /// <inheritdoc cref="RangeResult.WorkingBytesMax"/>
+    public long WorkingBytesMax { get; init; } = long.MaxValue;
+
     /// <summary>Starts a new response.</summary>
     /// <param name="limit">A lower size limit for this one.</param>
     public void Clear(int limit = int.MaxValue)
@@ -53,6 +56,7 @@ internal sealed class ResponseBuffer(IResponseBudget? memory = null, int bytesMa
         where TReads : IStoreReads, allows ref struct
     {
         bool isLimited = _limit != int.MaxValue;
+        found.WorkingBytesMax = WorkingBytesMax;
         found.BytesMax = isLimited ? _limit : long.MaxValue;
         if (isLimited && !IsTooLong && query.SortTarget == RangeSortTarget.Value)
         {

@@ -89,6 +89,9 @@ internal static class MemoryBudget
 
     private static long Divisible => Math.Max(HeapBytes - BaseBytes, HeapBytes / 2);
 
+    /// <summary>What one request may take if it cannot be served in pieces. Beyond: "request is too large".</summary>
+    public static long WorkingBytes(long indexBytes) => Math.Max(Divisible - indexBytes, Divisible / 4);
+
     /// <summary>Limits the heap as .NET does in a container of this size, unless its limit is lower. Call before a member is built.</summary>
     public static void LimitProcess(long bytes)
     {

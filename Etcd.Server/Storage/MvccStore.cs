@@ -71,6 +71,12 @@ internal sealed class MvccStore : IEventHistory, IStoreSize
     /// <summary>Memory that cannot be evicted: the index, and records for which the disk has no room. Any thread; equally approximate.</summary>
     public long MemoryBytes => IndexMemory.Of(_state.Index, _state.Log) + (_disk is { Jobs.IsDiskFull: true } ? UnwrittenBytes : 0);
 
+    /// <inheritdoc cref="MemoryBudget.WorkingBytes"/>
+    public long WorkingBytesMax => MemoryBudget.WorkingBytes(MemoryBytes);
+
+    /// <summary>The longest response that may be built in memory. It exists several times, in buffers that grow by doubling.</summary>
+    public long WholeResponseBytesMax => WorkingBytesMax / 8;
+
     /// <summary>
     /// Number of reads in progress: reads of the index, which take microseconds, and responses and exports, which hold the log until they are
     /// done. Any thread.

@@ -43,6 +43,12 @@ internal sealed class RangeResult
     /// <summary>The encoded mvccpb.KeyValue records, in the requested order.</summary>
     public ReadOnlySpan<ReadOnlyMemory<byte>> Kvs => _kvs.AsSpan(0, _kvCount);
 
+    /// <summary>
+    /// Memory for a read that holds all its keys at once: a sorted or keys-only one. Beyond it, the read throws "request is too large".
+    /// Never set it for a committed entry.
+    /// </summary>
+    public long WorkingBytesMax { get; set; } = long.MaxValue;
+
     /// <summary>Total size of the records.</summary>
     public long KvBytes { get; private set; }
 

@@ -14,7 +14,7 @@ internal static class GatewayJson
     // The response is JSON, not HTML: '+' and the like need no escapes.
     private static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, SkipValidation = true };
 
-    public static ReadOnlyMemory<byte> Of(IMessage message) => Write(json => ProtoJsonWriter.Write(json, message));
+    public static ReadOnlyMemory<byte> Of(IMessage message) => Write(json => ProtoJsonWriter.Write(json, message), message.CalculateSize());
 
     /// <summary>One message of a stream: <c>{"result":...}</c>.</summary>
     public static ReadOnlyMemory<byte> OfResult(IMessage message) => Write(json =>
@@ -74,9 +74,10 @@ internal static class GatewayJson
         json.WriteString("message", status.Detail);
     }
 
-    private static ReadOnlyMemory<byte> Write(Action<Utf8JsonWriter> write)
+    private static ReadOnlyMemory<byte> Write(Action<Utf8JsonWriter> write, int messageBytes = 0)
     {
-        var text = new ArrayBufferWriter<byte>(512);
+        // Room for base64, so that a long text is not doubled.
+        var text = new ArrayBufferWriter<byte>((int)Math.Min(512 + (messageBytes * 3L / 2), Array.MaxLength));
         using var json = new Utf8JsonWriter(text, Options);
         write(json);
         json.Flush();

@@ -22,6 +22,9 @@ internal sealed class InnerCall : IAsyncDisposable
 
     // A long response exists both as a message and as text, which is a third longer and doubles while its buffer grows.
     private const int Copies = 2;
+    // A small key-value or event grows far more than its bytes do, as objects and as JSON.
+    private const int FieldOverheadBytes = 64;
+
     private const string GrpcContent = "application/grpc";
 
     private readonly Pipe _requests = new();
@@ -70,6 +73,9 @@ internal sealed class InnerCall : IAsyncDisposable
         _http.SetEndpoint(route.Endpoint);
     }
 
+    /// <summary>Longer responses are refused, unless they report a write.</summary>
+    public long ResponseBytesMax { get; init; } = long.MaxValue;
+
     /// <summary>Cancelled when the call is aborted.</summary>
     public CancellationToken Aborted => _response.RequestAborted;
 
@@ -116,6 +122,9 @@ internal sealed class InnerCall : IAsyncDisposable
             Reserve(buffer, mayRefuse);
             if (TryTake(ref buffer, out ReadOnlySequence<byte> message))
             {
+                if (mayRefuse && HasTooManyFields(message))
+                    throw EtcdErrors.RequestTooLarge.ToException();
+
                 IMessage response = parser.ParseFrom(message);
                 _responses.Reader.AdvanceTo(buffer.Start);
                 return response;
@@ -169,10 +178,26 @@ internal sealed class InnerCall : IAsyncDisposable
         return BinaryPrimitives.ReadUInt32BigEndian(head[1..]);
     }
 
+    private bool HasTooManyFields(in ReadOnlySequence<byte> message)
+    {
+        long fieldsLeft = (ResponseBytesMax - message.Length) / FieldOverheadBytes;
+        if (fieldsLeft >= message.Length)
+            return false;
+
+        using var fields = new CodedInputStream(PipeReader.Create(message).AsStream());
+        for (; fields.ReadTag() != 0; fieldsLeft--)
+            fields.SkipLastField();
+
+        return fieldsLeft < 0;
+    }
+
     private void Reserve(in ReadOnlySequence<byte> buffer, bool mayRefuse)
     {
         if (_held > 0 || buffer.Length < FrameHeadBytes || LengthOf(buffer) is var length && length <= ResponseBudget.SmallBytes)
             return;
+
+        if (mayRefuse && length > ResponseBytesMax)
+            throw EtcdErrors.RequestTooLarge.ToException();
 
         long bytes = (long)Copies * length;
         if (mayRefuse)

@@ -88,7 +88,7 @@ internal sealed class JsonGateway
 
         RequestBody counted = new RequestBody(_api.Requests, isCall: false).Of(http, body);
         var requests = new JsonValues(counted, (long)JsonOverhead * _requestBytesMax, counted.TryReserve);
-        await using var call = new InnerCall(http, path, served, _api.Answers);
+        await using var call = new InnerCall(http, path, served, _api.Answers) { ResponseBytesMax = _api.Reads.Store.WholeResponseBytesMax };
         try
         {
             await (method.IsClientStreaming ? DuplexAsync(call, method, requests, reply) : SingleAsync(call, method, requests, reply));

@@ -255,6 +255,7 @@ internal sealed class KvService(ApiContext api)
         try
         {
             result.BytesMax = api.Answers.NextBytesMax;
+            result.WorkingBytesMax = api.Reads.Store.WorkingBytesMax;
             error = api.Reads.Store.Range(query, result).ToError();
         }
         catch (StoreException)

@@ -1,3 +1,4 @@
+using Etcd.Protocol.Errors;
 using Etcd.Server.Api.Calls;
 using Etcd.Server.Commands.Requests;
 using Etcd.Server.Primitives;
@@ -39,8 +40,13 @@ internal sealed class WriteResponseBudget(ApiContext api)
 
     private void Take(long bytes, ServerCallContext call)
     {
-        if (bytes > MemoryBudget.UncountedMessageBytes)
-            api.Answers.TakeAhead(bytes, call.GetHttpContext());
+        if (bytes <= MemoryBudget.UncountedMessageBytes)
+            return;
+
+        if (bytes > api.Reads.Store.WholeResponseBytesMax)
+            throw EtcdErrors.RequestTooLarge.ToException();
+
+        api.Answers.TakeAhead(bytes, call.GetHttpContext());
     }
 
     private long BytesOf(in PutRequestView put) => put.PrevKv ? BytesOf(new RangeQuery { Key = put.Key }) : 0;
@@ -77,7 +83,7 @@ internal sealed class WriteResponseBudget(ApiContext api)
         if (query.SortTarget == RangeSortTarget.Value)
         {
             // Sorting by value reads all keys, even with a limit.
-            (query.SortTarget, query.SortOrder, query.Limit) = (RangeSortTarget.Key, RangeSortOrder.None, 0);
+            (query.SortTarget, query.SortOrder, query.Limit, query.KeysOnly) = (RangeSortTarget.Key, RangeSortOrder.None, 0, false);
         }
 
         try
@@ -97,7 +103,7 @@ internal sealed class WriteResponseBudget(ApiContext api)
     private long BytesOfRange(in RangeQuery query)
     {
         // Longer results are only measured, not read.
-        var found = new RangeResult { BytesMax = ResponseBudget.SmallBytes };
+        var found = new RangeResult { BytesMax = ResponseBudget.SmallBytes, WorkingBytesMax = api.Reads.Store.WorkingBytesMax };
         try
         {
             api.Reads.Store.Range(query, found);

@@ -21,17 +21,18 @@ internal static class ReadOnlyTxn
     public static ApplyOutcome Run(MvccStore store, TxnRequestTree txn, StoreMetrics metrics, IResponseBudget? memory = null)
     {
         Invariant.Check(txn.IsReadOnly, "a transaction that writes goes through the log");
-        return store.Read((txn, metrics, memory), static (snapshot, what) => Run(snapshot, what.txn, what.metrics, what.memory));
+        var buffer = new ResponseBuffer(memory) { WorkingBytesMax = store.WorkingBytesMax };
+        buffer.Clear((int)Math.Min(store.WholeResponseBytesMax, ResponseBuffer.LongestBytes));
+        return store.Read((txn, metrics, buffer), static (snapshot, what) => Run(snapshot, what.txn, what.metrics, what.buffer));
     }
 
-    private static ApplyOutcome Run(StoreSnapshot snapshot, TxnRequestTree txn, StoreMetrics metrics, IResponseBudget? memory)
+    private static ApplyOutcome Run(StoreSnapshot snapshot, TxnRequestTree txn, StoreMetrics metrics, ResponseBuffer buffer)
     {
         var plan = new TxnPlan();
         EtcdError? error = plan.Make(snapshot, leases: null, txn);
         if (error is not null)
             return new ApplyOutcome(error, snapshot.BaseRevision);
 
-        var buffer = new ResponseBuffer(memory);
         try
         {
             new TxnExecution(plan, buffer, writer: null, metrics).Run(snapshot, write: null, txn);

@@ -1,3 +1,4 @@
+using Etcd.Protocol.Errors;
 using Etcd.Server.Primitives;
 using Etcd.Server.Storage.Index;
 
@@ -10,6 +11,12 @@ namespace Etcd.Server.Storage.Reads;
 /// </summary>
 internal static class RangeExecutor
 {
+    // A found key in the lists of items and of records, which grow by doubling.
+    private const int ItemBytes = 256;
+
+    // Of the bytes that such a read returns, until they are sent.
+    private const int Copies = 4;
+
     /// <summary>Answers a query.</summary>
     /// <param name="index">The index.</param>
     /// <param name="state">The state to read. A reader must have pinned the epoch before it took this.</param>
@@ -129,6 +136,7 @@ internal static class RangeExecutor
             walker = reader.From(range.Start);
 
         long count = 0;
+        long keyBytes = 0;
         uint firstKey = 0;
         uint lastKey = 0;
         for (; walker.IsValid; walker.Next())
@@ -149,6 +157,10 @@ internal static class RangeExecutor
             if (!Passes(query, version))
                 continue;
 
+            keyBytes += query.KeysOnly ? KeyRecord.Span(index.Slabs, walker.Key).Length : 0;
+            if (((long)result.Items.Count * ItemBytes) + (Copies * keyBytes) > result.WorkingBytesMax)
+                throw TooLarge(result);
+
             result.Items.Add(new RangeItem { Key = walker.Key, Ordinal = found++, Version = version });
             if (result.Items.Count == itemsMax)
                 (result.Pinned ??= new PinnedRecords(state.Segments)).Take(result.Items);
@@ -161,6 +173,12 @@ internal static class RangeExecutor
         // The last key is the one beyond the query's limit, so the next page begins with it.
         result.Count = index.RemainingCounts.Find(atMain, firstKey, range.End) ?? (count + CountOlder(index, walker, range, atMain));
         index.RemainingCounts.Add(atMain, lastKey, range.End, result.Count - count + 1);
+    }
+
+    private static EtcdErrorException TooLarge(RangeResult result)
+    {
+        result.Clear();
+        return EtcdErrors.RequestTooLarge.ToException();
     }
 
     // If records are pinned during the search, the found keys need not be visited again.
@@ -269,8 +287,8 @@ internal static class RangeExecutor
     private static void Sort(in StoreState state, in RangeQuery query, RangeResult result)
     {
         RangeSortTarget target = query.SortTarget;
-        if (target == RangeSortTarget.Value)
-            RecordFetch.Fill(state.Segments, result.ItemSpan());
+        if (target == RangeSortTarget.Value && !RecordFetch.TryFill(state.Segments, result.ItemSpan(), result.WorkingBytesMax / Copies))
+            throw TooLarge(result);
 
         bool descending = query.SortOrder == RangeSortOrder.Descend;
         if (target == RangeSortTarget.Key)

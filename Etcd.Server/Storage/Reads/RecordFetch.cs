@@ -28,11 +28,6 @@ internal static class RecordFetch
 
     private const int CopyBytes = 64 * 1024;
 
-    /// <summary>Sets the records of items.</summary>
-    /// <param name="segments">The log.</param>
-    /// <param name="items">The items, in any order.</param>
-    public static void Fill(LogSegment[] segments, Span<RangeItem> items) => TryFill(segments, items, long.MaxValue);
-
     /// <summary>Sets the records of items, unless they are too large.</summary>
     /// <param name="segments">The log.</param>
     /// <param name="items">The items, in any order.</param>

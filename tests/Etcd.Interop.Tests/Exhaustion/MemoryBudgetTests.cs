@@ -13,6 +13,7 @@ public sealed partial class MemoryBudgetTests : IAsyncDisposable
 {
     private const string Limit = "--memory-limit-bytes=134217728";
     private const string NoSpace = "etcdserver: mvcc: database space exceeded";
+    private const string TooLarge = "etcdserver: request is too large";
     private const string TooMany = "etcdserver: too many requests";
 
     private static readonly ByteString First = ByteString.CopyFromUtf8("0");
@@ -52,6 +53,7 @@ public sealed partial class MemoryBudgetTests : IAsyncDisposable
         await Small.KillAsync(Token);
         await Small.StartAsync(Token);
         Assert.Equal(10_000, await CountAsync());
+        await RequireWholeReadsRefusedAsync(new() { Key = First, RangeEnd = End, SortTarget = RangeRequest.Types.SortTarget.Value });
     }
 
     [Theory]
@@ -65,6 +67,7 @@ public sealed partial class MemoryBudgetTests : IAsyncDisposable
         await Small.Process.WaitForLineAsync("the key index has reached its memory limit", Token);
         await Small.Process.WaitForLineAsync("the key index has used most of its memory", Token);
 
+        await RequireWholeReadsRefusedAsync(new() { Key = First, RangeEnd = End, KeysOnly = true });
         long revision = await DeleteAllAndLoseAWatchAsync(withPrevious: false);
         await Kv.CompactAsync(new CompactionRequest { Revision = revision, Physical = true }, Options);
         var maintenance = new Maintenance.MaintenanceClient(Small.Channel);
@@ -159,6 +162,9 @@ public sealed partial class MemoryBudgetTests : IAsyncDisposable
     private static PutRequest Put(int number, int keyBytes, int valueBytes) =>
         new() { Key = ByteString.CopyFromUtf8($"{number}".PadLeft(keyBytes, '0')), Value = ByteString.CopyFrom(new byte[valueBytes]) };
 
+    private static async Task RequireTooLargeAsync<T>(AsyncUnaryCall<T> call) =>
+        Assert.Equal(TooLarge, (await Assert.ThrowsAsync<RpcException>(() => call.ResponseAsync)).Status.Detail);
+
     private static async Task AllowRefusalAsync(Task call)
     {
         if (await Record.ExceptionAsync(() => call) is { } error)
@@ -188,6 +194,20 @@ public sealed partial class MemoryBudgetTests : IAsyncDisposable
     {
         foreach (int[] numbers in Enumerable.Range(0, keys).Chunk(100))
             await Kv.TxnAsync(new() { Success = { numbers.Select(n => new RequestOp { RequestPut = Put(n, keyBytes, valueBytes) }) } }, Options);
+    }
+
+    private async Task RequireWholeReadsRefusedAsync(RangeRequest unstreamed)
+    {
+        var kv = new KV.KVClient(Small.Channel);
+        var all = new RangeRequest { Key = First, RangeEnd = End };
+        await RequireTooLargeAsync(kv.RangeAsync(unstreamed, Options));
+        foreach (RangeRequest range in new[] { all, unstreamed })
+            await RequireTooLargeAsync(kv.TxnAsync(new() { Success = { new RequestOp { RequestRange = range } } }, Options));
+
+        using var http = new HttpClient();
+        using var json = new StringContent(all.ToString());
+        using HttpResponseMessage response = await http.PostAsync(new Uri(Small.Place.ClientUrl + "/v3/kv/range"), json, Token);
+        Assert.Contains(TooLarge, await response.Content.ReadAsStringAsync(Token), StringComparison.Ordinal);
     }
 
     /// <returns>A revision after that of the delete: compaction keeps the tombstones of its own revision.</returns>
