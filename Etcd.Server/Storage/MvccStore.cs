@@ -175,6 +175,9 @@ internal sealed class MvccStore : IEventHistory, IStoreSize
         _events.ReadEvents(fromRevision, eventsMax, into, out nextRevision, bytesMax);
 
     /// <inheritdoc/>
+    public bool VisitEvents(long revision, Action<StoreEvent> visit) => _events.VisitEvents(revision, visit);
+
+    /// <inheritdoc/>
     public ReadOnlyMemory<byte> PreviousKeyValue(ReadOnlySpan<byte> key, long revision) => _events.PreviousKeyValue(key, revision);
 
     /// <summary>

@@ -26,7 +26,11 @@ internal readonly record struct StoreEvent(
     Revision Revision,
     ReadOnlyMemory<byte> Key,
     ReadOnlyMemory<byte> KeyValue,
-    bool IsCreate);
+    bool IsCreate)
+{
+    /// <summary>The memory of an event on its way to watchers, besides its record.</summary>
+    public const int OverheadBytes = 256;
+}
 
 /// <summary>The result of a read of history.</summary>
 internal enum EventReadStatus
@@ -62,6 +66,9 @@ internal interface IEventHistory
     /// <returns>Ok, or why nothing was delivered.</returns>
     EventReadStatus ReadEvents(
         long fromRevision, int eventsMax, List<StoreEvent> into, out long nextRevision, long bytesMax = long.MaxValue);
+
+    /// <summary>Passes on the events of one revision without holding them. False if it is compacted.</summary>
+    bool VisitEvents(long revision, Action<StoreEvent> visit);
 
     /// <summary>
     /// The encoded mvccpb.KeyValue of <paramref name="key"/> just before <paramref name="revision"/>; empty if the key did not exist or that

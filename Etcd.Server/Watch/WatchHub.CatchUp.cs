@@ -97,7 +97,7 @@ internal sealed partial class WatchHub
     }
 
     /// <summary>Matches a slice of history with the lagging watchers. Reads the ring if it holds the slice, else the store.</summary>
-    /// <returns>False if the slice is compacted or too large.</returns>
+    /// <returns>False if the slice is compacted.</returns>
     private bool MatchHistory(long from, out long next)
     {
         EventReadStatus status = EventReadStatus.Ok;
@@ -119,7 +119,43 @@ internal sealed partial class WatchHub
         }
 
         _read.Clear();
-        return status == EventReadStatus.Ok;
+        return status == EventReadStatus.TooLarge ? MatchOversize(from, next) : status == EventReadStatus.Ok;
+    }
+
+    /// <summary>Matches a slice whose only revision does not fit into memory, and cancels the watchers that need the most of it.</summary>
+    private bool MatchOversize(long from, long next)
+    {
+        Dictionary<Interest, long> held = [];
+        HashSet<Interest> dropped = [];
+        Predicate<Interest> isDropped = dropped.Contains;
+        long total = 0;
+        bool exists = _history.VisitEvents(next - 1, e =>
+        {
+            _behind.Match(e.Key.Span, _hits);
+            _hits.RemoveAll(isDropped);
+            long bytes = e.KeyValue.Length + StoreEvent.OverheadBytes;
+            foreach (Interest interest in _hits)
+                held[interest] = held.GetValueOrDefault(interest) + bytes;
+
+            total += _hits.Count * bytes;
+            AddToHits(e);
+            while (total > MemoryBudget.WatchRevisionBytes)
+            {
+                Interest largest = held.MaxBy(static pair => pair.Value).Key;
+                held.Remove(largest, out long freed);
+                total -= freed;
+                largest.Matched.Clear();
+                dropped.Add(largest);
+            }
+        });
+
+        foreach (Watcher watcher in _turns.Where(w => w.MinRevision >= from && w.MinRevision < next && isDropped(w.Interest!)).ToList())
+        {
+            StopWaiting(watcher);
+            EndAsCompacted(watcher, next);
+        }
+
+        return exists;
     }
 
     private void ServeCohort(long from, long next)

@@ -107,6 +107,11 @@ internal sealed partial class WatchHub
     private void Match(in StoreEvent source, WatcherIndex index)
     {
         index.Match(source.Key.Span, _hits);
+        AddToHits(source);
+    }
+
+    private void AddToHits(in StoreEvent source)
+    {
         if (_hits.Count == 0)
             return;
 

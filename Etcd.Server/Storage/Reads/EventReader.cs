@@ -7,9 +7,6 @@ namespace Etcd.Server.Storage.Reads;
 /// <summary>Reads the history for watchers, as <see cref="IEventHistory"/> describes. Any thread.</summary>
 internal sealed class EventReader(PublishedState published)
 {
-    // An event on its way to watchers, besides its record.
-    private const int EventOverheadBytes = 256;
-
     public EventReadStatus ReadEvents(long fromRevision, int eventsMax, List<StoreEvent> into, out long nextRevision, long bytesMax)
     {
         using EpochGate.Pin pin = published.Enter(out StoreState state);
@@ -44,7 +41,7 @@ internal sealed class EventReader(PublishedState published)
                 return EventReadStatus.Ok;
             }
 
-            if (isFirst && bytes + ((long)(into.Count - before) * EventOverheadBytes) > MemoryBudget.WatchRevisionBytes)
+            if (isFirst && bytes + ((long)(into.Count - before) * StoreEvent.OverheadBytes) > MemoryBudget.WatchRevisionBytes)
             {
                 into.RemoveRange(before, into.Count - before);
                 nextRevision = reading + 1;
@@ -56,6 +53,22 @@ internal sealed class EventReader(PublishedState published)
 
         nextRevision = Math.Max(fromRevision, state.Revision + 1);
         return EventReadStatus.Ok;
+    }
+
+    public bool VisitEvents(long revision, Action<StoreEvent> visit)
+    {
+        using EpochGate.Pin pin = published.Enter(out StoreState state);
+        if (revision < state.CompactRevision)
+            return false;
+
+        var walker = new LogWalker(state.Segments, new Revision(revision, 0));
+        while (walker.TryNext(revision, out LogRecord record))
+        {
+            if (!record.IsDead && record.Length > 0)
+                visit(ToEvent(record));
+        }
+
+        return true;
     }
 
     public ReadOnlyMemory<byte> PreviousKeyValue(ReadOnlySpan<byte> key, long revision)

@@ -217,10 +217,18 @@ public sealed partial class MemoryBudgetTests : IAsyncDisposable
         using AsyncDuplexStreamingCall<WatchRequest, WatchResponse> watch = new Watch.WatchClient(Small.Channel).Watch(Options);
         await AskAsync(watch, new WatchRequest { CreateRequest = new() { Key = First, RangeEnd = End, PrevKv = withPrevious } });
         ByteString second = (await Kv.RangeAsync(new RangeRequest { Key = First, RangeEnd = End, Limit = 2 }, Options)).Kvs[1].Key;
+        using AsyncDuplexStreamingCall<WatchRequest, WatchResponse> narrow = new Watch.WatchClient(Small.Channel).Watch(Options);
+        await AskAsync(narrow, new WatchRequest { CreateRequest = new() { Key = First, RangeEnd = second } });
+        await AskAsync(narrow, new WatchRequest { CreateRequest = new() { Key = second } });
         long revision = (await Kv.DeleteRangeAsync(new DeleteRangeRequest { Key = second, RangeEnd = End }, Options)).Header.Revision;
         Assert.True(await watch.ResponseStream.MoveNext(Token));
         Assert.Equal((true, revision + 1), (watch.ResponseStream.Current.Canceled, watch.ResponseStream.Current.CompactRevision));
-        return (await Kv.DeleteRangeAsync(new DeleteRangeRequest { Key = First, RangeEnd = End }, Options)).Header.Revision;
+        Assert.True(await narrow.ResponseStream.MoveNext(Token));
+        Assert.Equal(second, Assert.Single(narrow.ResponseStream.Current.Events).Kv.Key);
+
+        await Kv.DeleteRangeAsync(new DeleteRangeRequest { Key = First, RangeEnd = End }, Options);
+        Assert.True(await narrow.ResponseStream.MoveNext(Token));
+        return Assert.Single(narrow.ResponseStream.Current.Events).Kv.ModRevision;
     }
 
     private async Task<long> CountAsync()

@@ -100,6 +100,8 @@ internal sealed class FakeHistory : IEventHistory
         }
     }
 
+    public bool VisitEvents(long revision, Action<StoreEvent> visit) => throw new NotSupportedException("no revision is too large here");
+
     public ReadOnlyMemory<byte> PreviousKeyValue(ReadOnlySpan<byte> key, long revision)
     {
         lock (_gate)
