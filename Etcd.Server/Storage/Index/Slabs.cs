@@ -26,10 +26,17 @@ internal sealed class Slabs
     private readonly Stack<int> _freeSlabNumbers = new();
     private long[][] _slabs = new long[16][];
     private int _slabCount;
+    private long _freedSinceMerge;
     private int _bumpSlab = -1;
     private int _bumpNext = SlabWords;
     private List<Block> _retired = [];
     private List<Block> _retiredBefore = [];
+
+    /// <summary>
+    /// From this size on, free blocks are merged and split before a slab is added. Keys that gain versions at the same pace leave blocks of
+    /// sizes that nobody needs again, several times the memory in use. Merging pauses the writer, so it waits until memory matters.
+    /// </summary>
+    public long MergesFromBytes { get; init; } = MemoryBudget.IndexBytes / 2;
 
     /// <summary>Bytes allocated from the runtime.</summary>
     public long ReservedBytes { get; private set; }
@@ -95,6 +102,9 @@ internal sealed class Slabs
     {
         if (_bumpNext + size > SlabWords)
         {
+            if (ReservedBytes >= MergesFromBytes && size <= ExactWordsMax && Recycle(size) is not 0 and var recycled)
+                return recycled;
+
             KeepRest();
             _bumpSlab = AddSlab(SlabWords);
 
@@ -105,6 +115,58 @@ internal sealed class Slabs
         uint handle = ((uint)_bumpSlab << SlabShift) | (uint)_bumpNext;
         _bumpNext += size;
         return handle;
+    }
+
+    private uint Recycle(int size)
+    {
+        int extra = _freeExact.AsSpan(size).IndexOfAnyExcept(0U);
+        if (extra < 0)
+        {
+            if (Math.Min(_freedSinceMerge, ReservedBytes - UsedBytes) < ReservedBytes / 16)
+                return 0;
+
+            MergeFreeBlocks();
+            return Recycle(size);
+        }
+
+        uint handle = _freeExact[size + extra];
+        _freeExact[size + extra] = (uint)At(handle);
+        if (extra > 0)
+            AddFree(handle + (uint)size, extra);
+
+        return handle;
+    }
+
+    private void MergeFreeBlocks()
+    {
+        _freedSinceMerge = 0;
+        // Relink the blocks by slab, with their size in the upper half of the link.
+        uint[] firsts = new uint[_slabCount];
+        for (int size = 1; size <= ExactWordsMax; size++)
+        {
+            while (_freeExact[size] is not 0 and var handle)
+            {
+                _freeExact[size] = (uint)At(handle);
+                At(handle) = ((long)size << 32) | firsts[handle >> SlabShift];
+                firsts[handle >> SlabShift] = handle;
+            }
+        }
+
+        Span<bool> isFree = new bool[SlabWords + 1];
+        foreach (uint first in firsts)
+        {
+            isFree.Clear();
+            for (uint handle = first; handle != 0; handle = (uint)At(handle))
+                isFree.Slice((int)(handle & OffsetMask), (int)(At(handle) >> 32)).Fill(true);
+
+            for (int at = 0; isFree[at..].IndexOf(true) is >= 0 and var used;)
+            {
+                at += used;
+                int size = Math.Min(isFree[at..].IndexOf(false), ExactWordsMax);
+                AddFree((first & ~OffsetMask) | (uint)at, size);
+                at += size;
+            }
+        }
     }
 
     // Cuts the rest of a slab into the smallest blocks that keys and versions use.
@@ -150,6 +212,12 @@ internal sealed class Slabs
             return;
         }
 
+        _freedSinceMerge += size * 8L;
+        AddFree(handle, size);
+    }
+
+    private void AddFree(uint handle, int size)
+    {
         ref uint free = ref FreeList(size);
         At(handle) = free;
         free = handle;
