@@ -15,14 +15,17 @@ internal static class MemoryBudget
     // An idle member, fixed buffers, and room for the garbage collector.
     private const long BaseBytes = 32 * MiB;
 
-    // Less than half: a member holds two indexes while it installs a snapshot, and deletes grow the index until they are compacted.
-    private const int IndexPercent = 40;
+    // Deleting all keys grows the index by more than half, until they are compacted.
+    private const int IndexPercent = 60;
+
+    // A few requests of the maximum size, which does not shrink with the heap.
+    private const long IndexMarginBytes = 22 * MiB;
 
     /// <summary>The heap's limit; without one, the machine's memory.</summary>
     public static long HeapBytes { get; private set; } = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
 
     /// <summary>The key index and the leases. Beyond: the NOSPACE alarm.</summary>
-    public static long IndexBytes => Divisible / 100 * IndexPercent;
+    public static long IndexBytes => Math.Max(Divisible - IndexMarginBytes, Divisible / 2) / 100 * IndexPercent;
 
     /// <summary>The current index and one that is being imported. Beyond: the import fails.</summary>
     public static long AllIndexesBytes => Divisible;
@@ -105,7 +108,7 @@ internal static class MemoryBudget
     }
 
     /// <summary>The memory limit of a process in which an index takes three quarters of its share, below the warning.</summary>
-    public static long LimitFor(long indexBytes) => ((indexBytes / 3 * 4 / IndexPercent * 100) + BaseBytes) / 3 * 4;
+    public static long LimitFor(long indexBytes) => ((indexBytes / 3 * 4 / IndexPercent * 100) + IndexMarginBytes + BaseBytes) / 3 * 4;
 
     /// <summary>The error for an index that cannot be built.</summary>
     public static InsufficientMemoryException IndexTooLarge(long indexBytes) => new(

@@ -1,6 +1,7 @@
 using Etcd.Server.Storage.Disk;
 using Etcd.Server.Storage.Index;
 using Etcd.Server.Storage.Log;
+using Etcd.Server.Storage.Reads;
 
 namespace Etcd.Server.Storage;
 
@@ -14,11 +15,30 @@ internal static class IndexMemory
     private const int KeyBytes = 48;
     private const int VersionBytes = 18;
 
+    // Until the next checkpoint, besides the key: the record, its table entry and a larger chunk of versions.
+    private const int TombstoneBytes = 112;
+
     // The checksum and the cache slot of a page, and its share of its segment's objects.
     private const int BytesPerPage = 16;
 
     /// <summary>Any thread; approximate while the store is written.</summary>
     public static long Of(KeyIndex index, RevisionLog log) => Of(index.Slabs.UsedBytes, log.Records, log.UsedBytes);
+
+    /// <summary>What deleting a range adds. The caller must have pinned the epoch.</summary>
+    public static long OfDelete(in StoreState state, KeyRange range)
+    {
+        long bytes = 0;
+        for (IndexWalker walker = new IndexReader(state.Index, state.Root).From(range.Start); walker.IsValid; walker.Next())
+        {
+            ReadOnlySpan<byte> key = KeyRecord.Span(state.Index.Slabs, walker.Key);
+            if (!range.EndsAfter(key))
+                break;
+
+            bytes += walker.IsLive ? TombstoneBytes + key.Length : 0;
+        }
+
+        return bytes;
+    }
 
     /// <summary>Estimates it for a checkpoint, reading one run at a time. Errs high: a key counts once per run.</summary>
     public static long Estimate(StoreFolder folder, PageCache cache)

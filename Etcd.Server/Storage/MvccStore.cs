@@ -151,6 +151,9 @@ internal sealed class MvccStore : IEventHistory, IStoreSize
     /// <summary>As <see cref="Range"/>, but <see cref="RangeResult.Count"/> is the number of keys that the read has examined.</summary>
     internal ReadStatus RangeWithoutCount(in RangeQuery query, RangeResult result) => _keys.RangeWithoutCount(query, result);
 
+    /// <summary>The memory that deleting a range takes. Any thread; visits each key.</summary>
+    public long MemoryOfDelete(ReadOnlySpan<byte> key, ReadOnlySpan<byte> rangeEnd) => _keys.MemoryOfDelete(new(key, rangeEnd));
+
     /// <summary>Reads one key at the current revision. Any thread; allocates nothing.</summary>
     /// <param name="key">The key.</param>
     /// <param name="record">The encoded mvccpb.KeyValue; valid for as long as the caller holds it.</param>

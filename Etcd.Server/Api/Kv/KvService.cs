@@ -70,8 +70,12 @@ internal sealed class KvService(ApiContext api)
         if (RequestChecks.DeleteRange(delete) is { } error)
             return Task.FromException<ApplyOutcome>(error.ToException());
 
-        if (Trampoline.IsRunning && delete.PrevKv)
+        bool isTight = DeleteBudget.IsTight(api.Reads.Store);
+        if (Trampoline.IsRunning && (isTight || delete.PrevKv))
             return OnPoolAsync(DeleteRange, command, context);
+
+        if (isTight && !DeleteBudget.Fits(api.Reads.Store, delete))
+            return Task.FromException<ApplyOutcome>(EtcdErrors.RequestTooLarge.ToException());
 
         _written.Reserve(delete, context);
         return api.ProposeAsync(command, context);
@@ -87,11 +91,15 @@ internal sealed class KvService(ApiContext api)
         if (RequestChecks.Txn(txn, api.Options.MaxTxnOps) is { } error)
             return Task.FromException<ApplyOutcome>(error.ToException());
 
-        if (Trampoline.IsRunning && (txn.IsReadOnly || WriteResponseBudget.Reads(txn)))
+        bool isTight = DeleteBudget.IsTight(api.Reads.Store);
+        if (Trampoline.IsRunning && (isTight || txn.IsReadOnly || WriteResponseBudget.Reads(txn)))
             return OnPoolAsync(Txn, command, context);
 
         if (txn.IsReadOnly)
             return ReadOnlyAsync(txn, command.Payload, context);
+
+        if (isTight && !DeleteBudget.Fits(api.Reads.Store, txn))
+            return Task.FromException<ApplyOutcome>(EtcdErrors.RequestTooLarge.ToException());
 
         _written.Reserve(txn, context);
         return api.ProposeAsync(command, context);

@@ -28,6 +28,12 @@ internal sealed class KeyReader(PublishedState published, LongReads longReads)
         return RangeExecutor.Execute(state.Index, state, query, result, withCount: false);
     }
 
+    public long MemoryOfDelete(KeyRange range)
+    {
+        using EpochGate.Pin pin = published.Enter(out StoreState state);
+        return IndexMemory.OfDelete(state, range);
+    }
+
     public bool TryGet(ReadOnlySpan<byte> key, out ReadOnlyMemory<byte> record, out long revision)
     {
         using EpochGate.Pin pin = published.Enter(out StoreState state);

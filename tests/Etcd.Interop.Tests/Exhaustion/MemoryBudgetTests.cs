@@ -80,6 +80,24 @@ public sealed partial class MemoryBudgetTests : IAsyncDisposable
         Assert.Equal(1000, await CountAsync());
     }
 
+    [Fact]
+    [Trait("Category", "Slow")]
+    public async Task An_index_of_half_the_heap_is_writable_and_must_be_deleted_in_parts()
+    {
+        await StartAsync(1, isLimited: false);
+        await Small.KillAsync(Token);
+        Small.Flags = [.. Small.Flags, $"--memory-limit-bytes={512 << 20}"];
+        await Small.StartAsync(Token);
+        await CountAsync();
+        await FillAsync(600_000, keyBytes: 200);
+
+        var all = new DeleteRangeRequest { Key = First, RangeEnd = End };
+        await RequireTooLargeAsync(Kv.DeleteRangeAsync(all, Options));
+        await RequireTooLargeAsync(Kv.TxnAsync(new() { Success = { new RequestOp { RequestDeleteRange = all } } }, Options));
+        await Kv.DeleteRangeAsync(new() { Key = First, RangeEnd = Put(300_000, 200, 0).Key }, Options);
+        Assert.Equal(300_000, (await Kv.DeleteRangeAsync(all, Options)).Deleted);
+    }
+
     [Theory]
     [InlineData(1)]
     [InlineData(3, Traits = ["Category", "Slow"])]
