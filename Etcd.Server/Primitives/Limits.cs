@@ -135,8 +135,11 @@ internal static partial class Limits
     /// <summary>Size of the store, bytes (--quota-backend-bytes). Beyond: "database space exceeded", and the NOSPACE alarm.</summary>
     public const long QuotaBytesDefault = 2L * 1024 * 1024 * 1024;
 
-    /// <summary>The largest quota that etcd recommends, bytes. Beyond: a warning.</summary>
+    /// <summary>The largest quota that etcd recommends, bytes.</summary>
     public const long QuotaBytesAdvisedMax = 8L * 1024 * 1024 * 1024;
+
+    /// <summary>A quota with room to rewrite the largest measured store (30 GB), bytes. Beyond: a warning.</summary>
+    public const long QuotaBytesSupportedMax = 64L * 1024 * 1024 * 1024;
 
     /// <summary>Payload bytes applied between two checks of the store's size against the quota.</summary>
     public const int QuotaMeasureBytes = 64 * 1024;

@@ -111,10 +111,10 @@ internal sealed class MemberUpkeep
             return;
         }
 
-        if (_quota.Bytes > Limits.QuotaBytesAdvisedMax)
+        if (_quota.Bytes > Limits.QuotaBytesSupportedMax)
         {
             QuotaLog.QuotaLarge(
-                _log, QuotaName, _quota.Bytes, size, Limits.QuotaBytesAdvisedMax, HumanBytes.Of(Limits.QuotaBytesAdvisedMax));
+                _log, QuotaName, _quota.Bytes, size, Limits.QuotaBytesSupportedMax, HumanBytes.Of(Limits.QuotaBytesSupportedMax));
         }
 
         QuotaLog.QuotaEnabled(_log, QuotaName, _quota.Bytes, size);
