@@ -72,8 +72,11 @@ internal static class MemoryBudget
     /// <summary>The largest request or response that is not counted. Counting costs an allocation.</summary>
     public static int UncountedMessageBytes => HeapBytes < 4096 * MiB ? 8 * 1024 : 64 * 1024;
 
-    /// <summary>Received bytes that one connection or call has not looked at. Beyond: flow control slows the client.</summary>
+    /// <summary>Received bytes that one call has not looked at. Beyond: flow control slows the client.</summary>
     public static int ReceiveBytes => (int)Math.Max(64 * 1024, Share(1024, MiB));
+
+    /// <summary>Read-ahead of one client connection. No budget has counted these bytes yet, and all connections may hold them at once.</summary>
+    public static int ReadAheadBytes => (int)Math.Max(8 * 1024, Share(8 * 1024, MiB));
 
     /// <summary>One buffer of an import or of the archive.</summary>
     public static int BufferBytes => (int)Share(64, 8 * MiB);

@@ -65,7 +65,7 @@ internal static class KestrelDefaults
         // Clients reconnect all at once. The system caps the value at net.core.somaxconn.
         sockets.Backlog = 4096;
         sockets.NoDelay = true;
-        sockets.MaxReadBufferSize = MemoryBudget.ReceiveBytes;
+        sockets.MaxReadBufferSize = MemoryBudget.ReadAheadBytes;
 
         // With fewer queues, a wake-up handles more ready sockets. On two cores and with 100 clients, an empty call costs 4.3 µs of CPU with one
         // queue, and 5.1 with Kestrel's two; with a single client, 20 and 69.
