@@ -14,8 +14,11 @@ namespace Etcd.Server.Apply.Txn;
 /// </summary>
 internal sealed class TxnPlan
 {
+    // A compared range may be larger than the memory, and a committed transaction cannot be refused.
+    private const int PieceBytes = 1 << 20;
+
     private readonly List<bool> _decisions = [];
-    private readonly RangeResult _found = new();
+    private readonly RangeResult _found = new() { BytesMax = PieceBytes };
     private int _next;
 
     /// <summary>Evaluates the conditions and checks the operations.</summary>
@@ -60,7 +63,18 @@ internal sealed class TxnPlan
         {
             ReadStatus status = reads.Range(new RangeQuery { Key = compare.Key.Span, RangeEnd = compare.RangeEnd.Span }, _found);
             Invariant.Check(status == ReadStatus.Ok, "the current revision can always be read");
-            if (!compare.Holds(_found))
+            if (!(_found.Pinned is { } records ? HoldsInPieces(compare, records) : compare.Holds(_found)))
+                return false;
+        }
+
+        return true;
+    }
+
+    private static bool HoldsInPieces(CompareCondition compare, PinnedRecords records)
+    {
+        for (var piece = new RangeResult(); records.ReadNext(piece, PieceBytes); piece.Clear())
+        {
+            if (!compare.Holds(piece))
                 return false;
         }
 
@@ -109,6 +123,6 @@ internal sealed class TxnPlan
             return null;
 
         reads.Range(new RangeQuery { Key = put.Key }, _found);
-        return _found.Kvs.IsEmpty ? EtcdErrors.KeyNotFound : null;
+        return _found.Count == 0 ? EtcdErrors.KeyNotFound : null;
     }
 }

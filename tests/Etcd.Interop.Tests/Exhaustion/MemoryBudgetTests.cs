@@ -48,6 +48,15 @@ public sealed partial class MemoryBudgetTests : IAsyncDisposable
                 await Kv.PutAsync(Put(writer, 8, 10_000), Options);
         }));
 
+        // Only the last hundred keys were created at revision 101.
+        foreach (long revision in new long[] { 101, 102 })
+        {
+            var older = new Compare { Key = First, RangeEnd = End, CreateRevision = revision };
+            (older.Target, older.Result) = (Compare.Types.CompareTarget.Create, Compare.Types.CompareResult.Less);
+            var txn = new TxnRequest { Compare = { older }, Success = { new RequestOp { RequestPut = Put(0, 8, 0) } } };
+            Assert.Equal(revision == 102, (await Kv.TxnAsync(txn, Options)).Succeeded);
+        }
+
         await _cluster.WaitUntilLevelAsync(Token);
         Assert.True(Small.IsActive, _cluster.Logs());
         await Small.KillAsync(Token);
