@@ -159,9 +159,12 @@ internal static class ExtentIndex
     /// <summary>Iterates over the third part of an index.</summary>
     public sealed class KeyCursor(byte[] index, int start, LogSegment segment)
     {
+        // The numbers of an entry, and its flags.
+        private const int NumbersBytesMax = 64;
+
+        private readonly IndexWindow _unread = new(index, start);
         private byte[] _key = new byte[64];
         private int _keyLength;
-        private int _next = start;
 
         public LogSegment Segment => segment;
 
@@ -183,7 +186,7 @@ internal static class ExtentIndex
         /// <summary>Moves to the next record that is not dead. False at the end.</summary>
         public bool MoveNext()
         {
-            while (_next < index.Length)
+            while (!_unread.IsEmpty)
             {
                 Take();
                 if (!Record.IsDead)
@@ -193,9 +196,15 @@ internal static class ExtentIndex
             return false;
         }
 
+        /// <inheritdoc cref="IndexWindow.Release"/>
+        public void Release() => _unread.Release(segment.Extent!);
+
         private void Take()
         {
-            var reader = new ByteReader(index.AsSpan(_next));
+            var head = new ByteReader(_unread.Peek(NumbersBytesMax));
+            _ = head.ReadInt();
+            ReadOnlySpan<byte> bytes = _unread.Peek((long)head.ReadInt() + NumbersBytesMax);
+            var reader = new ByteReader(bytes);
             int shared = reader.ReadInt();
             ReadOnlySpan<byte> rest = reader.ReadBytes();
             if (shared > _keyLength)
@@ -216,7 +225,7 @@ internal static class ExtentIndex
             if (!Record.IsTombstone)
                 TakeVersion(ref reader);
 
-            _next = index.Length - reader.Left;
+            _unread.Advance(bytes.Length - reader.Left);
         }
 
         private void TakeVersion(ref ByteReader reader)

@@ -48,6 +48,7 @@ internal sealed class StoreLoader
         Manifest manifest = folder.Current!;
         var segments = new LogSegment[manifest.Extents.Count];
         var cursors = new List<ExtentIndex.KeyCursor>(segments.Length);
+        long indexBytes = 0;
         var last = default(Revision);
         for (int i = 0; i < segments.Length; i++)
         {
@@ -58,6 +59,11 @@ internal sealed class StoreLoader
             try
             {
                 segments[i] = Open(file, extent, cache, cursors);
+                // Each run repeats its keys, so together their indexes can be far larger than the one that is built from them.
+                indexBytes += extent.Place.IndexBytes;
+                if (indexBytes > MemoryBudget.SpareStateBytes && cursors is [.., var cursor] && cursor.Segment == segments[i])
+                    cursor.Release();
+
                 if (segments[i].First <= last)
                     throw new InvalidDataException($"the run of {segments[i].First} does not follow {last}");
 

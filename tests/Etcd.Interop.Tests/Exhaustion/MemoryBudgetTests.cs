@@ -107,6 +107,20 @@ public sealed partial class MemoryBudgetTests : IAsyncDisposable
         Assert.Equal(300_000, (await Kv.DeleteRangeAsync(all, Options)).Deleted);
     }
 
+    [Fact]
+    public async Task A_restart_needs_no_memory_for_the_key_of_each_version()
+    {
+        await StartAsync(1);
+        ByteString[] keys = [.. Enumerable.Range(0, 1000).Select(static n => ByteString.CopyFromUtf8($"{n}".PadRight(10 * (n + 1), '-')))];
+        foreach (ByteString[] some in Enumerable.Repeat(keys, 22).SelectMany(static all => all.Chunk(100)))
+            await Kv.TxnAsync(new() { Success = { some.Select(static key => new RequestOp { RequestPut = new() { Key = key } }) } }, Options);
+
+        await Small.KillAsync(Token);
+        await Small.StartAsync(Token);
+        Assert.Equal(keys.Length, await CountAsync());
+        Assert.Equal(22, (await Kv.RangeAsync(new() { Key = keys[^1] }, Options)).Kvs[0].Version);
+    }
+
     [Theory]
     [InlineData(1)]
     [InlineData(3, Traits = ["Category", "Slow"])]
