@@ -71,7 +71,7 @@ internal sealed record MemberSettings(ServerOptions Options)
         PreVote = Options.PreVote,
         Extensions = true,
         CatchUpEntries = Options.SnapshotCatchUpEntries,
-        CatchUpBytesMax = Math.Min(Limits.CatchUpBytesMax, MemoryBudget.RaftStageBytes),
+        CatchUpBytesMax = Math.Min(Limits.CatchUpBytesMax, MemoryBudget.RetainedLogBytes),
         UncommittedBytesMax = Math.Min(Limits.UncommittedBytesMax, MemoryBudget.RaftStageBytes),
         UnappliedBytesMax = Math.Min(Limits.UnappliedBytesMax, MemoryBudget.RaftStageBytes),
         InflightBytesMax = MemoryBudget.PeerQueueBytes / (Limits.PeerStreamBytesMax / Limits.PeerInflightBytesMax),

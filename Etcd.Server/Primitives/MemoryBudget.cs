@@ -37,19 +37,22 @@ internal static class MemoryBudget
     public static long ResidentBytes => Share(64, 4 * MiB);
 
     /// <summary>Records, or entries, that trigger a checkpoint. A restart holds the entries after the last one.</summary>
-    public static long CheckpointBytes => Share(24, Limits.CheckpointBytes);
+    public static long CheckpointBytes => QueueShare(24, Limits.CheckpointBytes);
 
     /// <summary>Records that wait for a checkpoint. Beyond: apply waits for the disk.</summary>
-    public static long UnwrittenBytes => Share(10, 8 * Limits.CheckpointBytes);
+    public static long UnwrittenBytes => QueueShare(10, 8 * Limits.CheckpointBytes);
 
     /// <summary>Writes of this member's clients that are not applied yet. Beyond: "too many requests".</summary>
-    public static long PendingWriteBytes => Share(24, Limits.ProposalQueueBytesMax);
+    public static long PendingWriteBytes => QueueShare(24, Limits.ProposalQueueBytesMax);
 
-    /// <summary>Entries in each of three stages: uncommitted, unapplied, and retained for followers.</summary>
-    public static long RaftStageBytes => Share(8);
+    /// <summary>Applied entries that are retained for followers. Beyond: they get a snapshot.</summary>
+    public static long RetainedLogBytes => Share(8);
+
+    /// <summary>Entries in each of two stages: uncommitted and unapplied.</summary>
+    public static long RaftStageBytes => QueueShare(8);
 
     /// <summary>Entries in a queue to or from peers. Beyond: dropped, as if lost.</summary>
-    public static long PeerQueueBytes => Share(12, Limits.PeerStreamBytesMax);
+    public static long PeerQueueBytes => QueueShare(12, Limits.PeerStreamBytesMax);
 
     /// <summary>The ids of retryable writes, and again their responses. Beyond: the oldest are forgotten.</summary>
     public static long RememberedBytes => Share(32);
@@ -64,7 +67,7 @@ internal static class MemoryBudget
     public static long WatchRevisionBytes => Share(4);
 
     /// <summary>Long requests while memory is scarce; otherwise four times as much.</summary>
-    public static long RequestBytes => Share(32);
+    public static long RequestBytes => QueueShare(32);
 
     /// <summary>Responses that clients have not read yet.</summary>
     public static long ResponseBytes => Share(16);
@@ -95,6 +98,12 @@ internal static class MemoryBudget
 
     private static long Divisible => Math.Max(HeapBytes - BaseBytes, HeapBytes / 2);
 
+    // Compared with the smallest supported limit.
+    private static long Surplus => Math.Max(0, HeapBytes - (LimitBytesMin / 4 * 3));
+
+    /// <summary>What one range delete may add to an index that holds so many bytes. Beyond: "request is too large".</summary>
+    public static long DeleteBytes(long heldBytes) => Math.Max(Divisible - (Surplus / 5) - heldBytes, MiB);
+
     /// <summary>What one request may take if it cannot be served in pieces. Beyond: "request is too large".</summary>
     public static long WorkingBytes(long indexBytes) => Math.Max(Divisible - indexBytes, Divisible / 4);
 
@@ -117,6 +126,9 @@ internal static class MemoryBudget
     public static InsufficientMemoryException IndexTooLarge(long indexBytes) => new(
         $"the key index needs about {indexBytes / MiB} MiB, which does not fit into the heap of {HeapBytes / MiB} MiB: "
         + $"raise the memory limit to {Math.Max(LimitFor(indexBytes), 2 * HeapBytes) / MiB} MiB");
+
+    // Heavy writes fill all their queues at once, beside a full index. Longer queues add little throughput, so they grow slowly.
+    private static long QueueShare(int divisor, long max = long.MaxValue) => Math.Min((Divisible - (Surplus / 4 * 3)) / divisor, max);
 
     private static long Share(int divisor, long max = long.MaxValue) => Math.Min(Divisible / divisor, max);
 }

@@ -74,6 +74,9 @@ internal sealed class MvccStore : IEventHistory, IStoreSize
     /// <inheritdoc cref="MemoryBudget.WorkingBytes"/>
     public long WorkingBytesMax => MemoryBudget.WorkingBytes(MemoryBytes);
 
+    /// <summary>The limit of <see cref="MemoryOfDelete"/>. Free blocks count as held: those that deletes leave are too small to reuse.</summary>
+    public long DeleteBytesMax => MemoryBudget.DeleteBytes(MemoryBytes + _state.Index.Slabs.ReservedBytes - _state.Index.Slabs.UsedBytes);
+
     /// <summary>The longest response that may be built in memory. It exists several times, in buffers that grow by doubling.</summary>
     public long WholeResponseBytesMax => WorkingBytesMax / 8;
 

@@ -7,11 +7,11 @@ namespace Etcd.Server.Api.Kv;
 internal static class DeleteBudget
 {
     /// <summary>Whether any delete could be too large. Checking one then visits its keys.</summary>
-    public static bool IsTight(MvccStore store) => 2 * store.MemoryBytes > store.WorkingBytesMax;
+    public static bool IsTight(MvccStore store) => 2 * store.MemoryBytes > store.DeleteBytesMax;
 
-    public static bool Fits(MvccStore store, in DeleteRangeRequestView delete) => BytesOf(store, delete) <= store.WorkingBytesMax;
+    public static bool Fits(MvccStore store, in DeleteRangeRequestView delete) => BytesOf(store, delete) <= store.DeleteBytesMax;
 
-    public static bool Fits(MvccStore store, TxnRequestTree txn) => BytesOf(store, txn) <= store.WorkingBytesMax;
+    public static bool Fits(MvccStore store, TxnRequestTree txn) => BytesOf(store, txn) <= store.DeleteBytesMax;
 
     private static long BytesOf(MvccStore store, in DeleteRangeRequestView delete) =>
         delete.RangeEnd.IsEmpty ? 0 : store.MemoryOfDelete(delete.Key, delete.RangeEnd);

@@ -103,8 +103,10 @@ public sealed partial class MemoryBudgetTests : IAsyncDisposable
         var all = new DeleteRangeRequest { Key = First, RangeEnd = End };
         await RequireTooLargeAsync(Kv.DeleteRangeAsync(all, Options));
         await RequireTooLargeAsync(Kv.TxnAsync(new() { Success = { new RequestOp { RequestDeleteRange = all } } }, Options));
-        await Kv.DeleteRangeAsync(new() { Key = First, RangeEnd = Put(300_000, 200, 0).Key }, Options);
-        Assert.Equal(300_000, (await Kv.DeleteRangeAsync(all, Options)).Deleted);
+        for (int end = 200_000; end < 600_000; end += 200_000)
+            await Kv.DeleteRangeAsync(new() { Key = First, RangeEnd = Put(end, 200, 0).Key }, Options);
+
+        Assert.Equal(200_000, (await Kv.DeleteRangeAsync(all, Options)).Deleted);
     }
 
     [Fact]
