@@ -146,6 +146,10 @@ internal sealed class StoreLoader
 
     private void Add(ExtentIndex.KeyCursor top)
     {
+        // Stop before the heap is full: another thread might fail first, and the member could not name the memory that it needs.
+        if (_import.Index.Slabs.UsedBytes + (_import.Log.Records * IndexMemory.RecordBytes) > MemoryBudget.AllIndexesBytes)
+            throw new InsufficientMemoryException();
+
         LogRecord record = top.Record;
         var version = new KeyVersion(record.Revision, top.Created, top.Version, record.IsTombstone, !top.Lease.IsNone);
         if (!_index.TryAdd(top.Key, version, out uint handle))
