@@ -147,6 +147,9 @@ internal static class ProtoJsonReader
         if (json.ValueKind != JsonValueKind.String)
             throw Invalid(json, "bytes", name);
 
+        if (json.TryGetBytesFromBase64(out byte[]? standard))
+            return UnsafeByteOperations.UnsafeWrap(standard);
+
         // .NET's Base64Url decoder rejects non-zero trailing bits, which Go ignores.
         string text = json.GetString()!.Replace('-', '+').Replace('_', '/');
         int beyond = text.Length % 4;
