@@ -113,10 +113,17 @@ internal sealed class OptionsValidation
         }
         finally
         {
-            // Dispose throws if a service is only IAsyncDisposable. The thread pool avoids the caller's blocked synchronization context.
-            Task.Run(() => scope.DisposeAsync().AsTask()).GetAwaiter().GetResult();
+            End(scope);
         }
     };
+
+    // Dispose throws if a service is only IAsyncDisposable. Such a service must not resume on the caller's blocked context or scheduler.
+    // Without those, stay on this thread: waiting for another one starves the pool when many providers reload at once.
+    private static void End(AsyncServiceScope scope)
+    {
+        bool mayRunHere = SynchronizationContext.Current is null && TaskScheduler.Current == TaskScheduler.Default;
+        (mayRunHere ? scope.DisposeAsync().AsTask() : Task.Run(() => scope.DisposeAsync().AsTask())).GetAwaiter().GetResult();
+    }
 
     private sealed class OptIn;
 

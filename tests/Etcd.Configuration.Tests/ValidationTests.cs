@@ -107,6 +107,20 @@ public sealed class ValidationTests(OurEtcd etcd) : ConfigurationSuite, IClassFi
     }
 
     [Fact]
+    public async Task Validating_a_change_does_not_wait_for_another_thread()
+    {
+        await PutAsync("Shop/Limit", "5");
+        ThreadWitness? disposed = null;
+        WebApplication app = Start(configure: builder => builder.Services
+            .AddTransient(_ => new ThreadWitness(witness => disposed = witness)).AddOptions<ShopOptions>().Validate<ThreadWitness>((_, _) => true));
+
+        await PutAsync("Shop/Limit", "6");
+
+        await UntilAsync(() => OptionsOf(app).Limit == 6);
+        Assert.True(disposed!.StayedOnThread);
+    }
+
+    [Fact]
     public async Task Deleting_a_required_setting_is_rejected()
     {
         static void Require(WebApplicationBuilder builder) => builder.Services.AddOptions<ShopOptions>().Validate(o => o.Hosts.Count != 0);
@@ -336,6 +350,19 @@ public sealed class ValidationTests(OurEtcd etcd) : ConfigurationSuite, IClassFi
         public ValidateOptionsResult Validate(string? name, ShopOptions options) => options.Name.Length == 0
             ? ValidateOptionsResult.Success
             : ValidateOptionsResult.Fail($"{options.Name[..6]} does not match {configuration["Vault"]}");
+    }
+
+    private sealed class ThreadWitness(Action<ThreadWitness> disposed) : IDisposable
+    {
+        private readonly int _thread = Environment.CurrentManagedThreadId;
+
+        public bool StayedOnThread { get; private set; }
+
+        public void Dispose()
+        {
+            StayedOnThread = _thread == Environment.CurrentManagedThreadId;
+            disposed(this);
+        }
     }
 
     private sealed class AsyncService : IAsyncDisposable
