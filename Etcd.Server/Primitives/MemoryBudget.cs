@@ -18,14 +18,14 @@ internal static class MemoryBudget
     // Deleting all keys grows the index by more than half, until they are compacted.
     private const int IndexPercent = 60;
 
-    // A few requests of the maximum size, which does not shrink with the heap.
-    private const long IndexMarginBytes = 22 * MiB;
+    // A few requests of the maximum size, which does not shrink with the heap, with their copies and the buffers that pools keep of them.
+    private const long MarginBytes = 40 * MiB;
 
     /// <summary>The heap's limit; without one, the machine's memory.</summary>
     public static long HeapBytes { get; private set; } = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
 
     /// <summary>The key index and the leases. Beyond: the NOSPACE alarm.</summary>
-    public static long IndexBytes => Math.Max(Divisible - IndexMarginBytes, Divisible / 2) / 100 * IndexPercent;
+    public static long IndexBytes => BeyondMargin / 100 * IndexPercent;
 
     /// <summary>The current index and one that is being imported. Beyond: the import fails.</summary>
     public static long AllIndexesBytes => Divisible;
@@ -87,8 +87,8 @@ internal static class MemoryBudget
     /// <summary>A state that is kept in memory only because that is faster.</summary>
     public static long SpareStateBytes => Share(16);
 
-    /// <summary>Client connections, at about 32 KiB each. Beyond: closed at once.</summary>
-    public static int Connections => (int)Share(96 * 1024, int.MaxValue);
+    /// <summary>Client connections, at about 32 KiB each, or 80 KiB when busy. Beyond: closed at once.</summary>
+    public static int Connections => (int)Math.Min(BeyondMargin / (96 * 1024), int.MaxValue);
 
     /// <summary>Open calls of one gRPC method. Beyond: "too many requests".</summary>
     public static int CallsPerMethod => (int)Share(64 * 1024, int.MaxValue);
@@ -98,6 +98,8 @@ internal static class MemoryBudget
 
     private static long Divisible => Math.Max(HeapBytes - BaseBytes, HeapBytes / 2);
 
+    private static long BeyondMargin => Math.Max(Divisible - MarginBytes, Divisible / 4);
+
     // Compared with the smallest supported limit.
     private static long Surplus => Math.Max(0, HeapBytes - (LimitBytesMin / 4 * 3));
 
@@ -105,7 +107,7 @@ internal static class MemoryBudget
     public static long DeleteBytes(long heldBytes) => Math.Max(Divisible - (Surplus / 5) - heldBytes, MiB);
 
     /// <summary>What one request may take if it cannot be served in pieces. Beyond: "request is too large".</summary>
-    public static long WorkingBytes(long indexBytes) => Math.Max(Divisible - indexBytes, Divisible / 4);
+    public static long WorkingBytes(long indexBytes) => Math.Max(BeyondMargin - indexBytes, Divisible / 4);
 
     /// <summary>Limits the heap as .NET does in a container of this size, unless its limit is lower. Call before a member is built.</summary>
     public static void LimitProcess(long bytes)
@@ -120,7 +122,7 @@ internal static class MemoryBudget
     }
 
     /// <summary>The memory limit of a process in which an index takes three quarters of its share, below the warning.</summary>
-    public static long LimitFor(long indexBytes) => ((indexBytes / 3 * 4 / IndexPercent * 100) + IndexMarginBytes + BaseBytes) / 3 * 4;
+    public static long LimitFor(long indexBytes) => ((indexBytes / 3 * 4 / IndexPercent * 100) + MarginBytes + BaseBytes) / 3 * 4;
 
     /// <summary>The error for an index that cannot be built.</summary>
     public static InsufficientMemoryException IndexTooLarge(long indexBytes) => new(

@@ -66,7 +66,7 @@ public sealed partial class MemoryBudgetTests : IAsyncDisposable
     }
 
     [Theory]
-    [InlineData(1, 1000)]
+    [InlineData(1, 150)]
     [InlineData(1, 8, Traits = ["Category", "Slow"])]
     [InlineData(3, 200, Traits = ["Category", "Slow"])]
     public async Task A_full_index_raises_NOSPACE_until_keys_are_deleted_and_compacted(int members, int keyBytes)
@@ -91,22 +91,22 @@ public sealed partial class MemoryBudgetTests : IAsyncDisposable
 
     [Fact]
     [Trait("Category", "Slow")]
-    public async Task An_index_of_half_the_heap_is_writable_and_must_be_deleted_in_parts()
+    public async Task An_index_of_nearly_half_the_heap_is_writable_and_must_be_deleted_in_parts()
     {
         await StartAsync(1, isLimited: false);
         await Small.KillAsync(Token);
         Small.Flags = [.. Small.Flags, $"--memory-limit-bytes={512 << 20}"];
         await Small.StartAsync(Token);
         await CountAsync();
-        await FillAsync(600_000, keyBytes: 200);
+        await FillAsync(540_000, keyBytes: 200);
 
         var all = new DeleteRangeRequest { Key = First, RangeEnd = End };
         await RequireTooLargeAsync(Kv.DeleteRangeAsync(all, Options));
         await RequireTooLargeAsync(Kv.TxnAsync(new() { Success = { new RequestOp { RequestDeleteRange = all } } }, Options));
-        for (int end = 200_000; end < 600_000; end += 200_000)
+        for (int end = 180_000; end < 540_000; end += 180_000)
             await Kv.DeleteRangeAsync(new() { Key = First, RangeEnd = Put(end, 200, 0).Key }, Options);
 
-        Assert.Equal(200_000, (await Kv.DeleteRangeAsync(all, Options)).Deleted);
+        Assert.Equal(180_000, (await Kv.DeleteRangeAsync(all, Options)).Deleted);
     }
 
     [Fact]
