@@ -142,7 +142,7 @@ public sealed class OwnEtcdctlClusterTranscriptTests : TranscriptTests
 }
 
 /// <summary>This project's etcdctl, which asks the original.</summary>
-[Trait("Category", "CI")]
+[Trait("Category", "Slow")]
 public sealed class OwnEtcdctlOfOriginalTranscriptTests : TranscriptTests
 {
     public static IEnumerable<TheoryDataRow<string>> OfMembers => Rows(static t => t.Members == 1);
