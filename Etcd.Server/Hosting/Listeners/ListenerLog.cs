@@ -11,8 +11,8 @@ internal static partial class ListenerLog
     [LoggerMessage(
         9104,
         LogLevel.Warning,
-        "reached the maximum number of client connections for the limit of open files or of memory; "
-        + "new ones are refused until others are closed. Raise the limit (ulimit -n, --memory-limit-bytes)")]
+        "reached the maximum number of client connections for the limit of open files; "
+        + "new ones are refused until others are closed. Raise the limit (ulimit -n). The memory limit also caps connections")]
     public static partial void LimitReached(ILogger logger, int connections, int? fileLimit);
 
     /// <summary>The text is etcd's: operators search for it.</summary>
