@@ -38,7 +38,8 @@ internal sealed partial class EtcdMember : IMemberEvents
 
     void IStateEvents.OnCompacted(CompactionEnd end) => _stateLog.Compacted(end);
 
-    void IStateEvents.OnStateSwitched(PreparedName state, long replaced, long revision) => _stateLog.Switched(state, replaced, revision);
+    void IStateEvents.OnStateSwitched(PreparedName state, long replaced, long revision, bool keptLeases) =>
+        _stateLog.Switched(state, replaced, revision, keptLeases);
 
     void IMemberEvents.OnLogProven(LogIndex index)
     {

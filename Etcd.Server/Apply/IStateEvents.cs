@@ -22,7 +22,8 @@ internal interface IStateEvents : IStoreEvents
     /// <param name="state">The state.</param>
     /// <param name="replaced">The last revision of the replaced ones.</param>
     /// <param name="revision">The first revision of the new ones.</param>
-    void OnStateSwitched(PreparedName state, long replaced, long revision)
+    /// <param name="keptLeases">Whether the current leases and their keys were kept.</param>
+    void OnStateSwitched(PreparedName state, long replaced, long revision, bool keptLeases)
     {
     }
 

@@ -107,7 +107,7 @@ internal sealed partial class StateMachine
         _notBefore = default;
         CompactionProgress.Advance(_store.FinishedCompactRevision);
         _quota.Measure();
-        Events.OnStateSwitched(name, replaced, revision);
+        Events.OnStateSwitched(name, replaced, revision, keepsLeases);
         return Answer(replaced, report);
     }
 

@@ -39,8 +39,14 @@ internal sealed partial class StateLog(ILogger log, MvccStore store)
         FinishedCompaction(log, end.Revision, GoDuration.ToText(end.Took), end.Dropped, hash, size, HumanBytes.Of(size), used, HumanBytes.Of(used));
     }
 
-    /// <summary>Logs that a prepared state has replaced all keys and leases.</summary>
-    public void Switched(PreparedName state, long replaced, long revision) => SwitchedState(log, state.Id.Value, state.Sha256, replaced, revision);
+    /// <summary>Logs that a prepared state has replaced the keys.</summary>
+    public void Switched(PreparedName state, long replaced, long revision, bool keptLeases)
+    {
+        if (keptLeases)
+            SwitchedKeepingLeases(log, state.Id.Value, state.Sha256, replaced, revision);
+        else
+            SwitchedState(log, state.Id.Value, state.Sha256, replaced, revision);
+    }
 
     [LoggerMessage(1070, LogLevel.Information, "saved snapshot to disk")]
     private static partial void SavedSnapshot(ILogger log, ulong snapshotIndex);
@@ -58,6 +64,9 @@ internal sealed partial class StateLog(ILogger log, MvccStore store)
         ILogger log, long compactRevision, string took, long numberOfKeysCompacted, uint hash,
         long currentDbSizeBytes, string currentDbSize, long currentDbSizeInUseBytes, string currentDbSizeInUse);
 
-    [LoggerMessage(1074, LogLevel.Warning, "restored a snapshot into the running cluster")]
+    [LoggerMessage(1074, LogLevel.Warning, "restored a snapshot: all keys and leases were replaced")]
     private static partial void SwitchedState(ILogger log, ulong preparedId, string sha256, long replacedRevision, long revision);
+
+    [LoggerMessage(1075, LogLevel.Warning, "restored a snapshot: the current leases and their keys were kept")]
+    private static partial void SwitchedKeepingLeases(ILogger log, ulong preparedId, string sha256, long replacedRevision, long revision);
 }

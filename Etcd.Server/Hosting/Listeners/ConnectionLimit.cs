@@ -28,7 +28,12 @@ internal sealed class ConnectionLimit(int max, TimeProvider time, ILogger logger
 
         Leave();
         if (_line.IsDue())
-            ListenerLog.LimitReached(logger, max, _files);
+        {
+            if (max == MemoryBudget.Connections)
+                ListenerLog.MemoryLimitReached(logger, max);
+            else
+                ListenerLog.LimitReached(logger, max, _files);
+        }
 
         return false;
     }
