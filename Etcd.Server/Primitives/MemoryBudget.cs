@@ -63,6 +63,9 @@ internal static class MemoryBudget
     /// <summary>Unsent events of one watch stream. Beyond: its watchers catch up later.</summary>
     public static int WatchStreamBytes => (int)Share(512, Limits.WatchStreamPendingBytesMax);
 
+    /// <summary>Unsent events of all watch streams. Beyond: watchers wait, and stalled streams are closed.</summary>
+    public static long WatchBacklogBytes => Share(8);
+
     /// <summary>The events of one revision, or their previous values. Beyond: watchers are cancelled as if it were compacted.</summary>
     public static long WatchRevisionBytes => Share(4);
 
@@ -74,6 +77,9 @@ internal static class MemoryBudget
 
     /// <summary>The largest request or response that is not counted. Counting costs an allocation.</summary>
     public static int UncountedMessageBytes => HeapBytes < 4096 * MiB ? 8 * 1024 : 64 * 1024;
+
+    /// <summary>What each thread may use for a request without counting it. A small container on a large host has many threads.</summary>
+    public static long ThreadBytes => Share(1024);
 
     /// <summary>Received bytes that one call has not looked at. Beyond: flow control slows the client.</summary>
     public static int ReceiveBytes => (int)Math.Max(64 * 1024, Share(1024, MiB));

@@ -164,6 +164,9 @@ internal sealed class MvccStore : IEventHistory, IStoreSize
     /// <returns>Whether the key exists.</returns>
     public bool TryGet(ReadOnlySpan<byte> key, out ReadOnlyMemory<byte> record, out long revision) => _keys.TryGet(key, out record, out revision);
 
+    /// <summary>The size of a key's current record, without reading it; zero if there is none.</summary>
+    public int SizeOf(ReadOnlySpan<byte> key) => _keys.SizeOf(key);
+
     /// <inheritdoc cref="RangeExecutor.TryExecuteWithoutWaiting"/>
     public bool TryRangeWithoutWaiting(in RangeQuery query, int bytesMax, RangeResult result) => _keys.TryRangeWithoutWaiting(query, bytesMax, result);
 

@@ -37,6 +37,9 @@ internal sealed class PinnedRecords : IDisposable
     /// <summary>Total size of the records.</summary>
     public long Bytes { get; private set; }
 
+    /// <summary>No record is larger.</summary>
+    public int LargestBytes { get; private set; }
+
     /// <summary>Size of the records as elements of a protobuf message, each with a one-byte tag and a length.</summary>
     public long EncodedBytes { get; private set; }
 
@@ -117,6 +120,7 @@ internal sealed class PinnedRecords : IDisposable
     private void Weigh(long place, int sign)
     {
         int length = RecordFetch.LengthOf(_segments, place);
+        LargestBytes = Math.Max(LargestBytes, length);
         Bytes += sign * length;
         EncodedBytes += sign * (1 + ProtoWriter.VarintSize((ulong)length) + length);
     }

@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using Etcd.Server.Storage.Index;
+using Etcd.Server.Storage.Reads;
 
 namespace Etcd.Server.Storage;
 
@@ -15,6 +16,7 @@ internal sealed class RangeResult
 
     private readonly List<byte[]> _scratch = [];
     private ReadOnlyMemory<byte>[] _kvs = new ReadOnlyMemory<byte>[4];
+    private ReadMemory _memory;
     private int _kvCount;
     private int _scratchAt;
     private int _scratchUsed;
@@ -45,7 +47,7 @@ internal sealed class RangeResult
 
     /// <summary>
     /// Memory for a read that holds all its keys at once: a sorted or keys-only one. Beyond it, the read throws "request is too large".
-    /// Never set it for a committed entry.
+    /// Beside other large reads, it may throw "too many requests". Never set it for a committed entry.
     /// </summary>
     public long WorkingBytesMax { get; set; } = long.MaxValue;
 
@@ -88,6 +90,11 @@ internal sealed class RangeResult
         if (Items.Capacity > ItemsKept)
             Items.Capacity = 0;
     }
+
+    /// <summary>Counts the read's memory (<see cref="ReadMemory"/>) until <see cref="EndRead"/>.</summary>
+    internal void Reserve(long bytes) => _memory.Reserve(bytes, WorkingBytesMax);
+
+    internal void EndRead() => _memory.Release();
 
     internal void Add(ReadOnlyMemory<byte> record)
     {

@@ -18,6 +18,7 @@ internal sealed class EventRun
 
     private byte[]? _encoded;
     private bool _written;
+    private int _holders;
 
     private EventRun(WatchEvent[] events, bool withPrevious, int encodedSize)
     {
@@ -32,6 +33,9 @@ internal sealed class EventRun
 
     /// <summary>Bytes in a response, including tags and lengths.</summary>
     public int EncodedSize { get; }
+
+    /// <summary>Whether a stream holds these events, so that a further one needs no memory for them.</summary>
+    public bool IsHeld => Volatile.Read(ref _holders) > 0;
 
     public long FirstRevision => Events[0].Revision;
 
@@ -62,6 +66,20 @@ internal sealed class EventRun
 
         Volatile.Write(ref _encoded, encoded);
         return encoded;
+    }
+
+    /// <summary>Counts a stream that holds these events (+1), or no longer does (-1).</summary>
+    /// <returns>The bytes that only this holder keeps alive.</returns>
+    public long CountHolder(int change)
+    {
+        if (!WatchBacklog.IsOnlyHolder(ref _holders, change))
+            return 0;
+
+        long bytes = (long)Events.Length * IntPtr.Size;
+        foreach (WatchEvent e in Events)
+            bytes += e.CountHolder(change, WithPrevious);
+
+        return bytes;
     }
 
     public static int SizeInResponse(WatchEvent e, bool withPrevious) => FieldWriter.FieldSize(e.EncodedSize(withPrevious));

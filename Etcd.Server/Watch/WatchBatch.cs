@@ -65,6 +65,8 @@ internal sealed class WatchBatch
 
     public int EventCount { get; }
 
+    internal EventRun? Run => _events;
+
     /// <summary>One of the events, without its previous value.</summary>
     /// <param name="index">From 0 to <see cref="EventCount"/>.</param>
     public StoreEvent EventAt(int index)

@@ -14,6 +14,8 @@ internal sealed class WatchEvent
     private readonly StoreEvent _event;
     private ReadOnlyMemory<byte> _previous;
     private bool _previousKnown;
+    private int _holders;
+    private int _previousHolders;
 
     public WatchEvent(in StoreEvent source)
     {
@@ -45,6 +47,11 @@ internal sealed class WatchEvent
         // Only now: if the value is damaged, the next watcher must not take it for compacted.
         _previousKnown = true;
     }
+
+    /// <summary>As <see cref="EventRun.CountHolder"/>, for a run that holds this event.</summary>
+    public long CountHolder(int change, bool withPrevious) =>
+        (WatchBacklog.IsOnlyHolder(ref _holders, change) ? _event.KeyValue.Length + StoreEvent.OverheadBytes : 0L)
+        + (withPrevious && WatchBacklog.IsOnlyHolder(ref _previousHolders, change) ? _previous.Length : 0);
 
     /// <summary>The same event for a client that may no longer read the previous value.</summary>
     public WatchEvent WithoutPrevious() => new(_event) { _previousKnown = true };

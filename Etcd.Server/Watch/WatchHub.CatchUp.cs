@@ -34,6 +34,7 @@ internal sealed partial class WatchHub
     {
         _turns.Remove(watcher.Turn!);
         watcher.Turn = null;
+        watcher.WaitsForRoom = false;
         _behind.Remove(watcher);
     }
 
@@ -65,7 +66,7 @@ internal sealed partial class WatchHub
 
         foreach (Watcher watcher in _turns)
         {
-            if (!watcher.Stream.HasItsShare)
+            if (!watcher.Stream.HasItsShare && !watcher.WaitsForRoom)
                 return watcher;
         }
 
@@ -80,7 +81,7 @@ internal sealed partial class WatchHub
         {
             if (from >= _history.CompactRevision && MatchHistory(from, out next))
             {
-                ServeCohort(from, next);
+                ServeCohort(first, from, next);
                 return;
             }
         }
@@ -158,11 +159,13 @@ internal sealed partial class WatchHub
         return exists;
     }
 
-    private void ServeCohort(long from, long next)
+    private void ServeCohort(Watcher first, long from, long next)
     {
         Invariant.Check(next > from, "a read of history moves on");
-        foreach (Watcher watcher in _turns)
+        // Watchers that wait for room may share what is read for another one, but must not crowd it out.
+        for (LinkedListNode<Watcher>? turn = first.Turn; turn is not null; turn = turn.Next)
         {
+            Watcher watcher = turn.Value;
             if (watcher.MinRevision >= from && watcher.MinRevision < next && !watcher.Stream.HasItsShare)
             {
                 _cohort.Add(watcher);
@@ -174,6 +177,9 @@ internal sealed partial class WatchHub
         // In queue order: a watcher that found its stream full this time is first next time.
         foreach (Watcher watcher in _cohort)
         {
+            if (WouldLoadTooMuch(watcher))
+                continue;
+
             try
             {
                 Serve(watcher, next);
@@ -250,7 +256,7 @@ internal sealed partial class WatchHub
     /// <returns>False if the stream has its share or is full; it is served again once the client has taken that.</returns>
     private bool OfferPast(WatchStream stream, List<WatchBatch> parts)
     {
-        if (!stream.TryOfferPast(parts, _options.CatchUpShareBytes))
+        if (!stream.TryOfferPast(parts, Backlog.IsFull ? _options.SmallResponseBytes : _options.CatchUpShareBytes))
         {
             stream.HasItsShare = true;
             return false;

@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Etcd.Server.Primitives;
 using Etcd.Server.Storage;
 using Etcd.Server.Storage.Disk;
 
@@ -23,9 +24,16 @@ internal sealed partial class WatchHub
 
         foreach (Interest interest in _touched)
         {
+            // Once for all its groups, which share their responses.
+            bool mayDispatch = MayDispatch;
             // Backwards, because a group whose stream is full removes itself from the list.
             for (int i = interest.Groups.Count - 1; i >= 0; i--)
-                Give(interest.Groups[i], interest);
+            {
+                if (mayDispatch)
+                    Give(interest.Groups[i], interest);
+                else
+                    Postpone(interest.Groups[i], interest);
+            }
         }
 
         EndStep();
@@ -96,11 +104,23 @@ internal sealed partial class WatchHub
             catch (InsufficientMemoryException)
             {
                 // Catch-up loads the previous values in smaller steps.
-                _synced.Remove(watcher);
-                watcher.MinRevision = Math.Max(watcher.MinRevision, interest.Matched[0].Revision);
-                Wait(watcher);
+                Postpone(watcher, interest);
             }
         }
+    }
+
+    private void Postpone(WatchGroup group, Interest interest)
+    {
+        for (int i = group.Watchers.Count - 1; i >= 0; i--)
+            Postpone(group.Watchers[i], interest);
+    }
+
+    /// <summary>Leaves the matched events to catch-up.</summary>
+    private void Postpone(Watcher watcher, Interest interest)
+    {
+        _synced.Remove(watcher);
+        watcher.MinRevision = Math.Max(watcher.MinRevision, interest.Matched[0].Revision);
+        Wait(watcher);
     }
 
     /// <summary>Adds an event to each interest that it matches.</summary>
@@ -133,6 +153,7 @@ internal sealed partial class WatchHub
             interest.EndStep();
 
         _touched.Clear();
+        _stepBytes = 0;
     }
 
     /// <summary>Queues the matched events that a watcher has not received yet.</summary>
@@ -198,7 +219,13 @@ internal sealed partial class WatchHub
     private EventRuns BuildRuns(in WatcherForm form, Interest interest, long minRevision, long previousBytesMax)
     {
         var runs = new EventRuns();
+        // If Build throws, it has loaded this much.
+        _stepBytes += MemoryBudget.WatchRevisionBytes;
         runs.Left = EventRun.Build(interest.Matched, minRevision, form, _history, _options.ResponseBytesSoftMax, previousBytesMax, runs);
+        _stepBytes -= MemoryBudget.WatchRevisionBytes;
+        for (int i = 0; form.WithPrevious && i < runs.Count; i++)
+            _stepBytes += runs[i].EncodedSize;
+
         return runs;
     }
 
@@ -217,7 +244,7 @@ internal sealed partial class WatchHub
         }
 
         bool taken = watcher.State == WatcherState.Lagging
-            ? OfferPast(watcher.Stream, _parts)
+            ? HasRoomOrWaits(watcher, run) && OfferPast(watcher.Stream, _parts)
             : watcher.Stream.TryOffer(_parts);
         _parts.Clear();
         return taken;

@@ -58,6 +58,7 @@ internal sealed partial class WatchHub : IEventSink
         _time = time;
         _wake = wake;
         _options = options ?? new WatchHubOptions();
+        Backlog = new WatchBacklog(_options.BacklogBytesMax);
         _random = new Random(_options.Seed);
         _revision = history.CurrentRevision;
         _inbox = new CommitInbox(_options.RingEventsMax, _options.RingBytesMax);
@@ -71,10 +72,13 @@ internal sealed partial class WatchHub : IEventSink
 
     /// <summary>Opens a stream for one Watch call. Thread-safe.</summary>
     /// <param name="output">Notified when there is something to send.</param>
+    /// <param name="evicted">
+    /// Called under the hub's lock when it has closed the stream to free memory. Without it, the stream is not part of the <see cref="Backlog"/>.
+    /// </param>
     /// <returns>The stream; close it when the call ends.</returns>
-    public WatchStream OpenStream(IWatchOutput output)
+    public WatchStream OpenStream(IWatchOutput output, Action? evicted = null)
     {
-        var stream = new WatchStream(this, output, _options.StreamPendingBytesMax)
+        var stream = new WatchStream(this, output, _options.StreamPendingBytesMax, evicted)
         {
             Ordinal = Interlocked.Increment(ref _ordinal),
             OpenedAt = _time.GetTimestamp(),
@@ -126,8 +130,8 @@ internal sealed partial class WatchHub : IEventSink
     /// a time; it may wait for a client's thread that is executing requests.
     /// </summary>
     /// <returns>
-    /// When to call again unless woken before: zero if work is left, else the time to the next progress notification or the end
-    /// of a stream's rest; <see cref="Timeout.InfiniteTimeSpan"/> if neither is due.
+    /// When to call again unless woken before: zero if work is left, else the time to the next progress notification, end of a
+    /// stream's rest or check of the backlog; <see cref="Timeout.InfiniteTimeSpan"/> if none is due.
     /// </returns>
     public TimeSpan RunOnce()
     {
@@ -141,10 +145,11 @@ internal sealed partial class WatchHub : IEventSink
             TimeSpan untilProgress = RunProgressTimers();
             NotifyStreams();
             TimeSpan untilRested = EndRests();
+            MakeRoom();
             more |= CatchUpSlice();
             NotifyStreams();
             more |= EndTurn();
-            return more ? TimeSpan.Zero : Sooner(untilProgress, untilRested);
+            return more ? TimeSpan.Zero : Sooner(Sooner(untilProgress, untilRested), UntilRoomCheck);
         }
     }
 

@@ -23,6 +23,15 @@ internal sealed record WatchHubOptions
     /// <summary>Unsent bytes allowed on one stream. Beyond that its watchers fall back to catch-up.</summary>
     public int StreamPendingBytesMax { get; init; } = MemoryBudget.WatchStreamBytes;
 
+    /// <summary>Memory for the unsent events of all streams. Beyond that watchers wait, and stalled streams are closed.</summary>
+    public long BacklogBytesMax { get; init; } = MemoryBudget.WatchBacklogBytes;
+
+    /// <summary>What each stream may hold even while the backlog is full, so that locks and small settings do not wait.</summary>
+    public int SmallResponseBytes { get; init; } = 4096;
+
+    /// <summary>How long a client may read nothing while watchers wait for room in the backlog.</summary>
+    public TimeSpan StallMax { get; init; } = TimeSpan.FromSeconds(1);
+
     /// <summary>
     /// A response takes no further revisions beyond this size. A single larger revision still goes out whole (or in fragments);
     /// everything else fits gRPC's default client limit of 4 MiB.

@@ -37,6 +37,9 @@ internal readonly struct WatchShare
     /// <summary>The events, if they go to several watches.</summary>
     public EventRun? Run { get; }
 
+    /// <summary>The events that this entry keeps alive.</summary>
+    public EventRun? Held => Run ?? Single?.Run;
+
     public long Revision { get; }
 
     public int Count { get; }

@@ -24,6 +24,8 @@ internal sealed class WatchStream
 
     private readonly WatchHub _hub;
     private readonly IWatchOutput _output;
+    private readonly Action? _evicted;
+    private readonly WatchBacklog? _backlog;
     private readonly int _pendingBytesMax;
     private readonly Lock _gate = new();
     private readonly Queue<WatchShare> _queue = new();
@@ -43,11 +45,16 @@ internal sealed class WatchStream
     private bool _full;
     private bool _closed;
     private bool _notifyPending;
+    private EventRun? _sending;
+    private long? _stalledSince;
 
-    internal WatchStream(WatchHub hub, IWatchOutput output, int pendingBytesMax)
+    internal WatchStream(WatchHub hub, IWatchOutput output, int pendingBytesMax, Action? evicted)
     {
         _hub = hub;
         _output = output;
+        _evicted = evicted;
+        _backlog = evicted is null ? null : hub.Backlog;
+        _backlog?.CountStreams(+1);
         _pendingBytesMax = pendingBytesMax;
     }
 
@@ -156,6 +163,22 @@ internal sealed class WatchStream
         return more;
     }
 
+    /// <summary>Reports progress on a long response, which holds its events after it has left the queue.</summary>
+    /// <param name="run">Its events; null once they are sent.</param>
+    internal void Sending(EventRun? run)
+    {
+        lock (_gate)
+        {
+            _stalledSince = null;
+            if (_closed || run == _sending)
+                return;
+
+            _backlog?.Count(run, +1);
+            _backlog?.Count(_sending, -1);
+            _sending = run;
+        }
+    }
+
     /// <summary>Ends the call: cancels all its watches and drops queued responses. Idempotent.</summary>
     public void Close()
     {
@@ -164,6 +187,11 @@ internal sealed class WatchStream
             if (_closed)
                 return;
 
+            Sending(null);
+            foreach (WatchShare share in _queue.Append(_next))
+                _backlog?.Count(share.Held, -1);
+
+            _backlog?.CountStreams(-1);
             _closed = true;
             _queue.Clear();
             _queued = 0;
@@ -208,6 +236,23 @@ internal sealed class WatchStream
 
     /// <summary>The hub's revision when the share began.</summary>
     internal long ShareRevision { get; set; }
+
+    /// <summary>When this was first called since the client last read; null if evicting the stream would free nothing.</summary>
+    internal long? StalledSince(long now)
+    {
+        lock (_gate)
+        {
+            return _backlog is not null && (_sending is not null || _queue.Prepend(_next).Any(static share => share.Held is not null))
+                ? _stalledSince ??= now
+                : null;
+        }
+    }
+
+    internal void Evict()
+    {
+        Close();
+        _evicted!();
+    }
 
     /// <summary>Queues the answer to a request, even if the queue is full.</summary>
     internal void Answer(WatchBatch batch)
@@ -347,6 +392,10 @@ internal sealed class WatchStream
 
         int count = (int)Math.Min(_next.Count, ((bytesMax - 1) / _next.PendingBytesEach) + 1);
         share = _next.Take(count);
+        _stalledSince = null;
+        if (count == _next.Count)
+            _backlog?.Count(share.Held, -1);
+
         if (count < _next.Count)
         {
             _next = _next.Skip(count);
@@ -412,6 +461,7 @@ internal sealed class WatchStream
             }
 
             _pendingBytes += share.PendingBytes;
+            _backlog?.Count(share.Held, +1);
         }
     }
 }

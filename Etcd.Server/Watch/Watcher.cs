@@ -58,4 +58,7 @@ internal sealed class Watcher(WatchStream stream, long id, byte[] key, KeyRangeE
 
     /// <summary>Its place in the catch-up queue.</summary>
     public LinkedListNode<Watcher>? Turn { get; set; }
+
+    /// <summary>Whether it lags, and its next response found no room in the backlog.</summary>
+    public bool WaitsForRoom { get; set; }
 }

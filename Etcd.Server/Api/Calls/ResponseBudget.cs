@@ -25,6 +25,10 @@ internal sealed class ResponseBudget(long bytesMax) : IResponseBudget
 
     private ResponseBudget Small => field ??= new(bytesMax);
 
+    private ResponseBudget SmallPieces => field ??= new(bytesMax);
+
+    private long PiecesBytesMax => Share * bytesMax / (MemoryLoad.IsScarce ? 2 : 1);
+
     /// <summary>Bytes reserved now.</summary>
     public long Taken => Volatile.Read(ref _taken);
 
@@ -69,19 +73,21 @@ internal sealed class ResponseBudget(long bytesMax) : IResponseBudget
     }
 
     /// <summary>As <see cref="Take(long, HttpContext)"/>, for a response sent in pieces: more of these fit, as each needs little.</summary>
-    /// <param name="bytes">Memory needed besides the records of a piece.</param>
+    /// <param name="bytes">Memory for its buffers and its smallest possible piece.</param>
     /// <param name="http">The call.</param>
     /// <exception cref="EtcdErrorException">Not enough memory: too many requests.</exception>
-    public void TakeForPieces(long bytes, HttpContext http) => Take(bytes, http, Share * bytesMax);
+    public void TakeForPieces(long bytes, HttpContext http) => Take(bytes, http, PiecesBytesMax);
 
-    /// <summary>Reserves memory for a stream's message, until <see cref="GiveBack"/>.</summary>
-    /// <exception cref="EtcdErrorException">Not enough memory, and the message is not small.</exception>
-    public void TakeForPiece(long bytes)
+    /// <summary>Reserves memory for a stream's message and the connection's copy of it, until the result is disposed.</summary>
+    /// <exception cref="EtcdErrorException">Not enough memory: too many requests.</exception>
+    public Reservation TakeForPiece(long bytes)
     {
-        if (bytes > SmallBytes && Taken > Share * bytesMax)
-            throw EtcdErrors.TooManyRequests.ToException();
+        if (bytes <= MemoryBudget.UncountedMessageBytes)
+            return default;
 
-        Add(bytes);
+        ResponseBudget from = bytes > SmallBytes ? this : SmallPieces;
+        from.Take(2 * bytes, bytes > SmallBytes ? PiecesBytesMax : bytesMax);
+        return new(from, 2 * bytes);
     }
 
     /// <inheritdoc/>
@@ -113,16 +119,28 @@ internal sealed class ResponseBudget(long bytesMax) : IResponseBudget
         }
     }
 
+    private void Take(long bytes, long limit)
+    {
+        if (Interlocked.Add(ref _taken, bytes) - bytes > limit)
+        {
+            Add(-bytes);
+            throw EtcdErrors.TooManyRequests.ToException();
+        }
+    }
+
     private void Take(long bytes, HttpContext http, long limit)
     {
-        if (Taken > limit)
-            throw EtcdErrors.TooManyRequests.ToException();
-
-        Add(bytes);
+        Take(bytes, limit);
         http.Response.OnCompleted(() =>
         {
             Add(-bytes);
             return Task.CompletedTask;
         });
+    }
+
+    /// <summary>Reserved memory. Dispose it once.</summary>
+    internal readonly struct Reservation(ResponseBudget? budget, long bytes) : IDisposable
+    {
+        public void Dispose() => budget?.GiveBack(bytes);
     }
 }

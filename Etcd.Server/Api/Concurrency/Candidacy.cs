@@ -49,6 +49,7 @@ internal sealed class Candidacy(LocalKeys keys, Line line, LeaseId lease, Server
                 SortTarget = RangeRequest.Types.SortTarget.Create,
                 SortOrder = RangeRequest.Types.SortOrder.Ascend,
                 Limit = 1,
+                KeysOnly = true,
             },
         };
         var request = new TxnRequest { Compare = { Compares.CreatedAt(Key, 0) } };

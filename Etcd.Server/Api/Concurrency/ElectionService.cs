@@ -40,6 +40,7 @@ internal sealed class ElectionService(ApiContext api) : Election.ElectionBase
     public override Task<LeaderResponse> Leader(LeaderRequest request, ServerCallContext context) => ConcurrencyErrors.Run(async () =>
     {
         FoundKey first = await _keys.FirstAsync(new Line(request.Name.Span), context, context.CancellationToken);
+        api.Answers.Take(2L * (first.Kv?.Value.Length ?? 0), context.GetHttpContext());
         return first.Kv is { } kv ? new LeaderResponse { Header = first.Header, Kv = kv } : throw ConcurrencyErrors.NoLeader();
     });
 
@@ -147,7 +148,11 @@ internal sealed class ElectionService(ApiContext api) : Election.ElectionBase
 
             if (leader.Kv is not null)
             {
-                await responses.SendAsync(new LeaderResponse { Header = leader.Header, Kv = leader.Kv }, cancellation);
+                using (api.Answers.TakeForPiece(leader.Kv.Value.Length))
+                    await responses.SendAsync(new LeaderResponse { Header = leader.Header, Kv = leader.Kv }, cancellation);
+
+                // Or each observer would hold a copy for the leader's whole term.
+                leader.Kv.Value = ByteString.Empty;
                 await FollowAsync(leader.Kv.Key.ToByteArray(), leader.Header, responses, cancellation);
             }
         }
@@ -183,6 +188,7 @@ internal sealed class ElectionService(ApiContext api) : Election.ElectionBase
                 if (e.Type == StoreEventType.Delete)
                     return;
 
+                using ResponseBudget.Reservation sending = api.Answers.TakeForPiece(e.KeyValue.Length);
                 var response = new LeaderResponse
                 {
                     Header = ResponseHeader.Message(api.Status, batch.Revision),

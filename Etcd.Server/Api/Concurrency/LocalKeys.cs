@@ -2,6 +2,7 @@ using Etcd.Protocol.Errors;
 using Etcd.Protocol.Etcdserverpb;
 using Etcd.Protocol.Mvccpb;
 using Etcd.Server.Api.Authentication;
+using Etcd.Server.Api.Calls;
 using Etcd.Server.Api.Validation;
 using Etcd.Server.Apply;
 using Etcd.Server.Auth;
@@ -88,10 +89,10 @@ internal sealed class LocalKeys(ApiContext api)
             Limit = 1,
             SortTarget = RangeSortTarget.Create,
             SortOrder = RangeSortOrder.Ascend,
-        });
+        }, api.Reads.Store.WorkingBytesMax);
     }
 
-    /// <summary>Reads the last key in a queue that was created up to a revision.</summary>
+    /// <summary>Reads the last key in a queue that was created up to a revision, without its value.</summary>
     /// <param name="line">The queue.</param>
     /// <param name="createRevisionMax">The revision; must not be zero, which would mean any.</param>
     /// <param name="call">The client's call.</param>
@@ -107,6 +108,7 @@ internal sealed class LocalKeys(ApiContext api)
             SortTarget = RangeSortTarget.Create,
             SortOrder = RangeSortOrder.Descend,
             MaxCreateRevision = createRevisionMax,
+            KeysOnly = true,
         });
     }
 
@@ -134,9 +136,9 @@ internal sealed class LocalKeys(ApiContext api)
         return await api.Auth.IdentifyOrAnonymousAsync(call);
     }
 
-    private FoundKey Read(AuthInfo who, in RangeQuery query)
+    private FoundKey Read(AuthInfo who, in RangeQuery query, long workingBytesMax = long.MaxValue)
     {
-        var result = new RangeResult();
+        var result = new RangeResult { WorkingBytesMax = workingBytesMax };
         AuthSnapshot rights = api.Auth.Current;
         EtcdError? error = rights.CheckKeys(who, KeyAccess.Read, query.Key, query.RangeEnd)
             ?? api.Reads.Store.Range(query, result).ToError()
@@ -144,6 +146,7 @@ internal sealed class LocalKeys(ApiContext api)
         if (error is not null)
             throw error.ToException();
 
+        using ResponseBudget.Reservation parsing = workingBytesMax == long.MaxValue ? default : api.Answers.TakeForPiece(result.KvBytes);
         KeyValue? found = result.Kvs.Length > 0 ? KeyValue.Parser.ParseFrom(result.Kvs[0].Span) : null;
         return new FoundKey(ResponseHeader.Message(api.Status, result.Revision), found);
     }

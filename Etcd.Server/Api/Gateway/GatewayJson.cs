@@ -23,7 +23,7 @@ internal static class GatewayJson
         json.WritePropertyName("result");
         ProtoJsonWriter.Write(json, message);
         json.WriteEndObject();
-    });
+    }, message.CalculateSize());
 
     /// <summary>
     /// An error: code and message, as in etcd v3.6 and v3.7, and the message again as "error" for clients made for v3.5 and

@@ -1,4 +1,4 @@
-using System.Buffers;
+using Etcd.Server.Primitives;
 using Grpc.Core;
 using Microsoft.AspNetCore.Http;
 
@@ -58,7 +58,7 @@ internal sealed class HttpReply(HttpContext http) : IGatewayReply
     {
         Start(status);
         // In one piece: some clients (python3-etcd3gw) take each HTTP chunk for a value.
-        byte[] line = ArrayPool<byte>.Shared.Rent(json.Length + 1);
+        byte[] line = PooledBuffers.Rent(json.Length + 1);
         try
         {
             json.CopyTo(line);
@@ -68,7 +68,7 @@ internal sealed class HttpReply(HttpContext http) : IGatewayReply
         }
         finally
         {
-            ArrayPool<byte>.Shared.Return(line);
+            PooledBuffers.Return(line);
         }
     }
 

@@ -36,7 +36,7 @@ internal sealed class InnerCall : IAsyncDisposable
     private readonly CallRoute _route;
     private readonly ResponseBudget _budget;
     private Task _running = Task.CompletedTask;
-    private long _held;
+    private ResponseBudget.Reservation? _held;
 
     /// <summary>Prepares a call.</summary>
     /// <param name="outer">The HTTP request behind the call; if it is aborted, so is the call.</param>
@@ -48,7 +48,7 @@ internal sealed class InnerCall : IAsyncDisposable
         _route = route;
         _budget = budget;
         _aborted = CancellationTokenSource.CreateLinkedTokenSource(outer.RequestAborted);
-        _response = new InnerResponse(_responses.Writer, _aborted);
+        _response = new InnerResponse(_responses.Writer, _aborted, outer);
         var features = new FeatureCollection();
         features.Set<IHttpRequestFeature>(new HttpRequestFeature
         {
@@ -139,8 +139,8 @@ internal sealed class InnerCall : IAsyncDisposable
     /// <summary>Releases the memory of the last response.</summary>
     public void GiveBack()
     {
-        _budget.GiveBack(_held);
-        _held = 0;
+        _held?.Dispose();
+        _held = null;
     }
 
     /// <inheritdoc/>
@@ -193,8 +193,15 @@ internal sealed class InnerCall : IAsyncDisposable
 
     private void Reserve(in ReadOnlySequence<byte> buffer, bool mayRefuse)
     {
-        if (_held > 0 || buffer.Length < FrameHeadBytes || LengthOf(buffer) is var length && length <= ResponseBudget.SmallBytes)
+        if (_held is not null || buffer.Length < FrameHeadBytes)
             return;
+
+        uint length = LengthOf(buffer);
+        if (length <= ResponseBudget.SmallBytes)
+        {
+            _held = mayRefuse ? _budget.TakeForPiece(length) : default;
+            return;
+        }
 
         if (mayRefuse && length > ResponseBytesMax)
             throw EtcdErrors.RequestTooLarge.ToException();
@@ -209,7 +216,7 @@ internal sealed class InnerCall : IAsyncDisposable
             _budget.Add(bytes);
         }
 
-        _held = bytes;
+        _held = new(_budget, bytes);
     }
 
     private void Write(IMessage request)

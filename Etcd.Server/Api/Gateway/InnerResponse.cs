@@ -1,11 +1,12 @@
 using System.IO.Pipelines;
+using Etcd.Server.Api.Watch;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 
 namespace Etcd.Server.Api.Gateway;
 
 /// <summary>The response side of an <see cref="InnerCall"/>, in place of an HTTP/2 stream.</summary>
-internal sealed class InnerResponse(PipeWriter output, CancellationTokenSource aborted)
+internal sealed class InnerResponse(PipeWriter output, CancellationTokenSource aborted, HttpContext? outer = null)
     : IHttpResponseBodyFeature, IHttpResponseTrailersFeature, IHttpRequestLifetimeFeature, IHttpResetFeature
 {
     private readonly CancellationToken _given = aborted.Token;
@@ -47,7 +48,14 @@ internal sealed class InnerResponse(PipeWriter output, CancellationTokenSource a
     public void Abort() => aborted.Cancel();
 
     /// <inheritdoc/>
-    public void Reset(int errorCode) => aborted.Cancel();
+    public void Reset(int errorCode)
+    {
+        // The gateway is stuck writing to the same client.
+        if (errorCode == WatchService.EvictionCode)
+            outer?.Abort();
+
+        aborted.Cancel();
+    }
 }
 
 /// <summary>Status, headers and completion callbacks; ASP.NET's own feature ignores the callbacks.</summary>

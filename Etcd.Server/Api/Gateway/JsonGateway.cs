@@ -1,6 +1,5 @@
 using System.Collections.Frozen;
 using System.IO.Pipelines;
-using System.Text.Json;
 using Etcd.Protocol.Errors;
 using Etcd.Server.Api.Calls;
 using Google.Protobuf;
@@ -88,7 +87,9 @@ internal sealed class JsonGateway
 
         RequestBody counted = new RequestBody(_api.Requests, isCall: false).Of(http, body);
         var requests = new JsonValues(counted, (long)JsonOverhead * _requestBytesMax, counted.TryReserve);
-        await using var call = new InnerCall(http, path, served, _api.Answers) { ResponseBytesMax = _api.Reads.Store.WholeResponseBytesMax };
+        // A watch cannot be paged, so it must fit the largest value along with its predecessor.
+        long responseBytesMax = Math.Max(_api.Reads.Store.WholeResponseBytesMax, method.IsServerStreaming ? 2L * _requestBytesMax : 0);
+        await using var call = new InnerCall(http, path, served, _api.Answers) { ResponseBytesMax = responseBytesMax };
         try
         {
             await (method.IsClientStreaming ? DuplexAsync(call, method, requests, reply) : SingleAsync(call, method, requests, reply));
@@ -128,12 +129,8 @@ internal sealed class JsonGateway
         ? reply.WriteLineAsync(GatewayJson.HttpStatus(status.StatusCode), GatewayJson.OfStreamError(status))
         : reply.WriteErrorAsync(status);
 
-    /// <summary>Reads the only request; an empty body means an empty message.</summary>
-    private static async Task<IMessage> ReadAsync(JsonValues requests, MethodDescriptor method, CancellationToken cancellation)
-    {
-        using JsonDocument? json = await requests.NextAsync(cancellation);
-        return json is null ? method.InputType.Parser.ParseFrom(ByteString.Empty) : ProtoJsonReader.Read(json.RootElement, method.InputType);
-    }
+    private static ValueTask<IMessage?> ReadAsync(JsonValues requests, MethodDescriptor method, CancellationToken cancellation) =>
+        requests.NextAsync(json => ProtoJsonReader.Read(json, method.InputType), cancellation);
 
     /// <summary>Writes the responses of a stream; returns its final status.</summary>
     private static async Task<Status> StreamAsync(InnerCall call, MethodDescriptor method, IGatewayReply reply)
@@ -171,18 +168,16 @@ internal sealed class JsonGateway
 
     private static async Task PumpAsync(InnerCall call, MethodDescriptor method, JsonValues requests)
     {
-        while (await requests.NextAsync(call.Aborted) is { } json)
-        {
-            using (json)
-                await call.SendAsync(ProtoJsonReader.Read(json.RootElement, method.InputType));
-        }
+        while (await ReadAsync(requests, method, call.Aborted) is { } request)
+            await call.SendAsync(request);
 
         await call.EndRequestsAsync();
     }
 
     private async Task SingleAsync(InnerCall call, MethodDescriptor method, JsonValues requests, IGatewayReply reply)
     {
-        IMessage request = await ReadAsync(requests, method, call.Aborted);
+        // An empty body means an empty message.
+        IMessage request = await ReadAsync(requests, method, call.Aborted) ?? method.InputType.Parser.ParseFrom(ByteString.Empty);
         call.Start(_serve);
         await call.SendAsync(request);
         await call.EndRequestsAsync();

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.IO.Pipelines;
 using System.Text.Json;
 using Etcd.Protocol.Errors;
+using Etcd.Server.Primitives;
 
 namespace Etcd.Server.Api.Gateway;
 
@@ -14,21 +15,52 @@ namespace Etcd.Server.Api.Gateway;
 /// <param name="tryReserve">Reserves memory for the bytes of the current value so far; null for no limit.</param>
 internal sealed class JsonValues(PipeReader body, long bytesMax, Func<long, bool>? tryReserve = null)
 {
+    // A row of the parsed document, whose buffer grows by doubling.
+    private const int TokenBytes = 48;
+
+    private const TaskCreationOptions OwnThread = TaskCreationOptions.LongRunning | TaskCreationOptions.RunContinuationsAsynchronously;
+
     // Transactions can nest. Each takes three levels here, and two of the hundred that Google.Protobuf accepts in a response:
     // refuse a request whose response would be too deep before it is executed.
     private static readonly JsonDocumentOptions Options = new() { MaxDepth = 144 };
 
     private long _seen;
+    private long _tokens;
     private int _depth;
     private bool _inString;
     private bool _escaped;
     private bool _begun;
 
-    /// <summary>Reads the next value; null at the end of the body.</summary>
+    /// <summary>Reads and converts the next value; null at the end of the body.</summary>
     /// <exception cref="FormatException">The body is not valid JSON.</exception>
     /// <exception cref="ValueTooLargeException">The value exceeds the limit.</exception>
-    /// <exception cref="EtcdErrorException">Not enough memory for the value: too many requests.</exception>
-    public async ValueTask<JsonDocument?> NextAsync(CancellationToken cancellation)
+    /// <exception cref="EtcdErrorException">Not enough memory for the value, now or ever.</exception>
+    public async ValueTask<T?> NextAsync<T>(Func<JsonElement, T> convert, CancellationToken cancellation)
+        where T : class
+    {
+        if (await NextTextAsync(cancellation) is not { } text)
+            return null;
+
+        // System.Text.Json rents arrays as long as the text, and the shared pool keeps one of each size for as long as the thread lives.
+        return text.Length <= MemoryBudget.ThreadBytes
+            ? Parse(text, convert)
+            : await Task.Factory.StartNew(() => Parse(text, convert), cancellation, OwnThread, TaskScheduler.Default);
+    }
+
+    private static T Parse<T>(byte[] text, Func<JsonElement, T> convert)
+    {
+        try
+        {
+            using var json = JsonDocument.Parse(text, Options);
+            return convert(json.RootElement);
+        }
+        catch (JsonException e)
+        {
+            throw new FormatException(e.Message, e);
+        }
+    }
+
+    private async ValueTask<byte[]?> NextTextAsync(CancellationToken cancellation)
     {
         while (true)
         {
@@ -36,13 +68,13 @@ internal sealed class JsonValues(PipeReader body, long bytesMax, Func<long, bool
             SequencePosition consumed = result.Buffer.End;
             try
             {
-                if (TryTake(result, out JsonDocument? value, ref consumed))
+                if (TryTake(result, out byte[]? value, ref consumed))
                 {
                     body.AdvanceTo(consumed);
                     return value;
                 }
             }
-            catch (Exception e) when (e is FormatException or ValueTooLargeException or EtcdErrorException)
+            catch (Exception e) when (e is ValueTooLargeException or EtcdErrorException)
             {
                 // The reader must be advanced even on failure, or the connection is lost with the body.
                 body.AdvanceTo(consumed);
@@ -59,12 +91,15 @@ internal sealed class JsonValues(PipeReader body, long bytesMax, Func<long, bool
         }
     }
 
-    private bool TryTake(in ReadResult result, out JsonDocument? value, ref SequencePosition consumed)
+    private bool TryTake(in ReadResult result, out byte[]? value, ref SequencePosition consumed)
     {
         value = null;
         long end = FindEnd(result.Buffer);
         ReadOnlySequence<byte> bytes = end < 0 ? result.Buffer : result.Buffer.Slice(0, end);
-        if (tryReserve?.Invoke(bytes.Length) == false)
+        if (_tokens * TokenBytes > MemoryBudget.WorkingBytes(MemoryBudget.IndexBytes))
+            throw EtcdErrors.RequestTooLarge.ToException();
+
+        if (tryReserve?.Invoke(Math.Max(bytes.Length, _tokens * TokenBytes)) == false)
             throw EtcdErrors.TooManyRequests.ToException();
 
         if (end < 0 && !(result.IsCompleted && _begun && _depth == 0))
@@ -73,17 +108,8 @@ internal sealed class JsonValues(PipeReader body, long bytesMax, Func<long, bool
         if (bytes.Length > bytesMax)
             throw new ValueTooLargeException();
 
-        (_seen, _depth, _inString, _escaped, _begun) = (0, 0, false, false, false);
-        try
-        {
-            // A copy: the document references its text while it lives, but the body's buffers are reused earlier.
-            value = JsonDocument.Parse(bytes.ToArray(), Options);
-        }
-        catch (JsonException e)
-        {
-            throw new FormatException(e.Message, e);
-        }
-
+        (_seen, _tokens, _depth, _inString, _escaped, _begun) = (0, 0, 0, false, false, false);
+        value = bytes.ToArray();
         consumed = bytes.End;
         return true;
     }
@@ -117,6 +143,7 @@ internal sealed class JsonValues(PipeReader body, long bytesMax, Func<long, bool
             return closes && _depth == 0;
         }
 
+        _tokens += (char)b is ',' or ':' or '{' or '[' or '}' or ']' ? 1 : 0;
         switch (b)
         {
             case (byte)'"':

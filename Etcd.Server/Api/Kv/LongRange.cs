@@ -31,7 +31,8 @@ internal sealed class LongRange(ApiContext api)
         using var limit = new StallLimit(api, context.CancellationToken);
         try
         {
-            api.Answers.TakeForPieces(OwnBytes, context.GetHttpContext());
+            // A piece has at least one record, and cannot be refused once the response has begun.
+            api.Answers.TakeForPieces(OwnBytes + exchange.Result.Pinned!.LargestBytes, context.GetHttpContext());
             await WriteAsync(exchange, context.GetHttpContext().Response.BodyWriter, limit);
         }
         catch (OperationCanceledException) when (limit.IsOver)
@@ -60,7 +61,7 @@ internal sealed class LongRange(ApiContext api)
         var piece = new RangeResult();
         while (records.ReadNext(piece, api.Answers.NextBytesMax))
         {
-            await WriteAsync(piece, output, body, limit);
+            await WriteAsync(piece, records.LargestBytes, output, body, limit);
             piece.Clear();
         }
 
@@ -68,9 +69,9 @@ internal sealed class LongRange(ApiContext api)
         await SendAsync(output, body, limit);
     }
 
-    private async ValueTask WriteAsync(RangeResult piece, ArrayBufferWriter<byte> output, PipeWriter body, StallLimit limit)
+    private async ValueTask WriteAsync(RangeResult piece, long reserved, ArrayBufferWriter<byte> output, PipeWriter body, StallLimit limit)
     {
-        long bytes = piece.KvBytes;
+        long bytes = Math.Max(0, piece.KvBytes - reserved);
         api.Answers.Add(bytes);
         try
         {

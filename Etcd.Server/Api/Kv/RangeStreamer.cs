@@ -110,15 +110,8 @@ internal sealed class RangeStreamer(ApiContext api)
             count += result.Kvs.Length;
             bool last = !result.More || count == wanted;
             long bytes = result.KvBytes;
-            api.Answers.TakeForPiece(bytes);
-            try
-            {
+            using (api.Answers.TakeForPiece(bytes))
                 await chunks.SendAsync(Chunk(cursor, result, last, first.HeaderRevision, count), cancellation);
-            }
-            finally
-            {
-                api.Answers.GiveBack(bytes);
-            }
 
             if (last)
                 return;
@@ -138,7 +131,7 @@ internal sealed class RangeStreamer(ApiContext api)
             query.Revision = revision ?? query.Revision;
             var cursor = new RangeCursor(api.Reads.Store, query);
             // Each chunk needs its own result: the previous one may still be in transit.
-            var result = new RangeResult { BytesMax = limit == 1 ? long.MaxValue : api.Answers.NextBytesMax };
+            var result = new RangeResult { BytesMax = limit == 1 ? long.MaxValue : api.Answers.NextBytesMax, WorkingBytesMax = api.Reads.Store.WorkingBytesMax };
             Throw(cursor.Next((int)limit, result));
             if (result.Pinned is null)
                 return (cursor, result);

@@ -79,9 +79,11 @@ internal sealed class RetryableWriteMethods(ApiContext api, RetryableWrites serv
         if (bytes.IsSingleSegment)
             return Read(kind, bytes.FirstSpan);
 
-        using IMemoryOwner<byte> joined = MemoryPool<byte>.Shared.Rent(payload.PayloadLength);
-        bytes.CopyTo(joined.Memory.Span);
-        return Read(kind, joined.Memory.Span[..payload.PayloadLength]);
+        byte[] joined = PooledBuffers.Rent(payload.PayloadLength);
+        bytes.CopyTo(joined);
+        RaftCommand command = Read(kind, joined.AsSpan(0, payload.PayloadLength));
+        PooledBuffers.Return(joined);
+        return command;
     }
 
     /// <returns>A command without <see cref="RaftCommand.Retryable"/> if the message is malformed or incomplete.</returns>

@@ -88,7 +88,8 @@ internal sealed class WriteResponseBudget(ApiContext api)
 
         try
         {
-            return query.RangeEnd.IsEmpty && query.Revision <= 0 ? BytesOf(query.Key) : BytesOfRange(query);
+            // Most transactions only have single-key reads, and that lookup allocates nothing.
+            return query.RangeEnd.IsEmpty && query.Revision <= 0 ? api.Reads.Store.SizeOf(query.Key) : BytesOfRange(query);
         }
         catch (StoreException)
         {
@@ -96,9 +97,6 @@ internal sealed class WriteResponseBudget(ApiContext api)
             return 0;
         }
     }
-
-    // Most transactions only have single-key reads, and this lookup allocates nothing.
-    private long BytesOf(ReadOnlySpan<byte> key) => api.Reads.Store.TryGet(key, out ReadOnlyMemory<byte> record, out _) ? record.Length : 0;
 
     private long BytesOfRange(in RangeQuery query)
     {

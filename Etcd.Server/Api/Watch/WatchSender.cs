@@ -2,7 +2,6 @@ using System.Buffers;
 using System.Diagnostics;
 using System.IO.Pipelines;
 using System.Runtime.InteropServices;
-using Etcd.Server.Primitives;
 using Etcd.Server.Watch;
 
 namespace Etcd.Server.Api.Watch;
@@ -21,15 +20,13 @@ internal sealed class WatchSender(ApiContext api, WatchCallMetrics metrics, Pipe
     // After this many rounds, yield so that the thread can notify other streams, however fast this one gets new events.
     private const int RoundsMax = 8;
 
-    // Longer responses are written in pieces as the client takes them, so that a client that does not read pins one piece at most.
-    private const int WholeBytesMax = 2 * Limits.WatchUnflushedBytesMax;
-
     // The thread's reusable list of entries being sent.
     [ThreadStatic]
     private static List<WatchShare>? _idle;
 
     // Continuations must not run on the thread that completes this: it may hold the hub's lock.
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly WatchBacklog _backlog = api.Local.Watches.Backlog;
     private WatchStream _stream = null!;
     private CancellationToken _cancellation;
     private SingleWorker _turn;
@@ -81,8 +78,9 @@ internal sealed class WatchSender(ApiContext api, WatchCallMetrics metrics, Pipe
                         return;
                     }
 
-                    more = _stream.TakeMany(Limits.WatchUnflushedBytesMax, taken);
-                    if (taken.Count > 0 && !TryWrite(taken))
+                    int pieceBytes = _backlog.UnflushedBytesMax;
+                    more = _stream.TakeMany(pieceBytes, taken);
+                    if (taken.Count > 0 && !TryWrite(taken, pieceBytes))
                         return;
                 }
             }
@@ -97,13 +95,14 @@ internal sealed class WatchSender(ApiContext api, WatchCallMetrics metrics, Pipe
 
     /// <summary>Writes responses and flushes.</summary>
     /// <returns>False if the flush is pending; its continuation sends the rest.</returns>
-    private bool TryWrite(List<WatchShare> taken)
+    private bool TryWrite(List<WatchShare> taken, int pieceBytes)
     {
         long began = Stopwatch.GetTimestamp();
-        if (taken[^1].PendingBytesEach > WholeBytesMax)
+        // Long responses are written in pieces as the client takes them, so that the connection copies one piece at most.
+        if (taken[^1].PendingBytesEach > 2 * pieceBytes)
         {
             // Only the last one can be long: TakeMany stops after it.
-            _ = ContinueSendingAsync(SendLongAsync(taken), taken, began);
+            _ = ContinueSendingAsync(SendLongAsync(taken, pieceBytes), taken, began);
             return false;
         }
 
@@ -122,9 +121,10 @@ internal sealed class WatchSender(ApiContext api, WatchCallMetrics metrics, Pipe
         return true;
     }
 
-    private async Task SendLongAsync(List<WatchShare> taken)
+    private async Task SendLongAsync(List<WatchShare> taken, int pieceBytes)
     {
         WatchBatch last = taken[^1].ToBatch();
+        _stream.Sending(last.Run);
         Write(taken, taken.Count - 1);
         WatchHeader header = Header();
         int length = last.ComputeSize(header);
@@ -135,19 +135,21 @@ internal sealed class WatchSender(ApiContext api, WatchCallMetrics metrics, Pipe
         {
             for (ReadOnlyMemory<byte> rest = part; !rest.IsEmpty;)
             {
-                ReadOnlyMemory<byte> piece = rest[..Math.Min(rest.Length, Limits.WatchUnflushedBytesMax - unflushed)];
+                ReadOnlyMemory<byte> piece = rest[..Math.Min(rest.Length, pieceBytes - unflushed)];
                 body.Write(piece.Span);
                 unflushed += piece.Length;
                 rest = rest[piece.Length..];
-                if (unflushed == Limits.WatchUnflushedBytesMax)
+                if (unflushed == pieceBytes)
                 {
                     await FlushAsync();
+                    _stream.Sending(last.Run);
                     unflushed = 0;
                 }
             }
         }
 
         await FlushAsync();
+        _stream.Sending(null);
     }
 
     // See TryWrite.

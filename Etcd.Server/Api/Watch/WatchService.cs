@@ -4,6 +4,9 @@ using Etcd.Protocol.Etcdserverpb;
 using Etcd.Server.Api.Calls;
 using Etcd.Server.Watch;
 using Grpc.Core;
+using Microsoft.AspNetCore.Http.Features;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Etcd.Server.Api.Watch;
 
@@ -11,8 +14,11 @@ namespace Etcd.Server.Api.Watch;
 /// etcdserverpb.Watch. Each call has one <see cref="WatchStream"/>: the reader passes the client's requests to it, the sender
 /// writes its responses to the client. The hub decides what the responses say.
 /// </summary>
-internal sealed class WatchService(ApiContext api)
+internal sealed class WatchService(ApiContext api, ILogger<WatchService>? log = null)
 {
+    /// <summary>HTTP/2's REFUSED_STREAM. gRPC clients report it as Unavailable, so etcd clients resume their watches.</summary>
+    public const int EvictionCode = 7;
+
     private readonly WatchCallMetrics _metrics = new(api.Metrics.Grpc);
 
     /// <summary>Serves one call until the client ends it or disconnects, or the member stops.</summary>
@@ -24,14 +30,15 @@ internal sealed class WatchService(ApiContext api)
         CancellationToken leaderLost = context.LeaderLost(api.Status);
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken, api.Stopping, leaderLost);
         var output = new WatchSender(api, _metrics, body);
-        WatchStream stream = api.Local.Watches.OpenStream(output);
+        var evicted = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        WatchStream stream = api.Local.Watches.OpenStream(output, () => evicted.TrySetResult());
         Task sender = output.RunAsync(stream, ended.Token);
         Task reader = ReadAsync(stream, requests, context, ended.Token);
         try
         {
-            Task first = await Task.WhenAny(sender, reader);
+            Task first = await Task.WhenAny(sender, reader, evicted.Task);
             // A client may half-close the call and keep listening, as with etcd.
-            await (reader.IsCompletedSuccessfully ? sender : first);
+            await (reader.IsCompletedSuccessfully ? await Task.WhenAny(sender, evicted.Task) : first);
         }
         catch (OperationCanceledException)
         {
@@ -50,6 +57,11 @@ internal sealed class WatchService(ApiContext api)
             // Wait for the reader too: once the call has ended, Kestrel gives the request's buffers to other calls.
             await reader.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
+
+        // Only an eviction ends without an exception. A status would wait behind the unread bytes, which may be half a message.
+        WatchLog.Evicted(log ?? NullLogger<WatchService>.Instance, context.Peer);
+        context.GetHttpContext().Features.GetRequiredFeature<IHttpResetFeature>().Reset(EvictionCode);
+        throw new RpcException(new Status(StatusCode.Unavailable, EtcdErrors.TooManyRequests.Text));
     }
 
     /// <summary>Counts a stream that failed while its client was connected. An exception filter that never matches.</summary>

@@ -28,7 +28,7 @@ internal static class ReadOnlyTxn
 
     private static ApplyOutcome Run(StoreSnapshot snapshot, TxnRequestTree txn, StoreMetrics metrics, ResponseBuffer buffer)
     {
-        var plan = new TxnPlan();
+        var plan = new TxnPlan { WorkingBytesMax = buffer.WorkingBytesMax };
         EtcdError? error = plan.Make(snapshot, leases: null, txn);
         if (error is not null)
             return new ApplyOutcome(error, snapshot.BaseRevision);

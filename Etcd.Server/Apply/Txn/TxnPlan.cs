@@ -21,6 +21,13 @@ internal sealed class TxnPlan
     private readonly RangeResult _found = new() { BytesMax = PieceBytes };
     private int _next;
 
+    /// <inheritdoc cref="RangeResult.WorkingBytesMax"/>
+    public long WorkingBytesMax
+    {
+        get => _found.WorkingBytesMax;
+        init => _found.WorkingBytesMax = value;
+    }
+
     /// <summary>Evaluates the conditions and checks the operations.</summary>
     /// <typeparam name="TReads">The type of state to read.</typeparam>
     /// <param name="reads">The state before the transaction.</param>
@@ -70,15 +77,23 @@ internal sealed class TxnPlan
         return true;
     }
 
-    private static bool HoldsInPieces(CompareCondition compare, PinnedRecords records)
+    private bool HoldsInPieces(CompareCondition compare, PinnedRecords records)
     {
-        for (var piece = new RangeResult(); records.ReadNext(piece, PieceBytes); piece.Clear())
+        _found.Reserve(Math.Max(PieceBytes, records.LargestBytes));
+        try
         {
-            if (!compare.Holds(piece))
-                return false;
-        }
+            for (var piece = new RangeResult(); records.ReadNext(piece, PieceBytes); piece.Clear())
+            {
+                if (!compare.Holds(piece))
+                    return false;
+            }
 
-        return true;
+            return true;
+        }
+        finally
+        {
+            _found.EndRead();
+        }
     }
 
     private EtcdError? Check<TReads>(scoped in TReads reads, ILeaseAttachments? leases, TxnRequestTree txn)

@@ -1,3 +1,5 @@
+using Etcd.Server.Primitives;
+
 namespace Etcd.Server.Peers.Codec;
 
 /// <summary>
@@ -9,7 +11,7 @@ internal sealed class ReceiveBuffer : IDisposable
     private const int FirstBytes = 16 * 1024;
     private const int KeptBytesMax = 1024 * 1024;
 
-    private byte[] _bytes = PeerBuffers.Rent(FirstBytes);
+    private byte[] _bytes = PooledBuffers.Rent(FirstBytes);
     private int _start;
     private int _end;
 
@@ -44,7 +46,7 @@ internal sealed class ReceiveBuffer : IDisposable
         byte[] bytes = Interlocked.Exchange(ref _bytes, []);
         _start = _end = 0;
         if (bytes.Length > 0)
-            PeerBuffers.Return(bytes);
+            PooledBuffers.Return(bytes);
     }
 
     private void MakeRoom()
@@ -64,9 +66,9 @@ internal sealed class ReceiveBuffer : IDisposable
 
     private void Replace(int size)
     {
-        byte[] other = PeerBuffers.Rent(size);
+        byte[] other = PooledBuffers.Rent(size);
         Received.CopyTo(other);
-        PeerBuffers.Return(_bytes);
+        PooledBuffers.Return(_bytes);
         _end -= _start;
         _start = 0;
         _bytes = other;

@@ -1,3 +1,5 @@
+using Etcd.Server.Primitives;
+
 namespace Etcd.Server.Peers.Codec;
 
 /// <summary>
@@ -41,15 +43,15 @@ internal sealed class SendBuffer : IDisposable
         Length = 0;
         byte[] bytes = Interlocked.Exchange(ref _bytes, []);
         if (bytes.Length > 0)
-            PeerBuffers.Return(bytes);
+            PooledBuffers.Return(bytes);
     }
 
     private void Grow(int count)
     {
-        byte[] larger = PeerBuffers.Rent(Math.Max(checked(Length + count), Math.Max(4096, (int)Math.Min(2L * _bytes.Length, Array.MaxLength))));
+        byte[] larger = PooledBuffers.Rent(Math.Max(checked(Length + count), Math.Max(4096, (int)Math.Min(2L * _bytes.Length, Array.MaxLength))));
         _bytes.AsSpan(0, Length).CopyTo(larger);
         if (_bytes.Length > 0)
-            PeerBuffers.Return(_bytes);
+            PooledBuffers.Return(_bytes);
 
         _bytes = larger;
     }

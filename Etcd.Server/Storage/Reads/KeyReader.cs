@@ -34,6 +34,14 @@ internal sealed class KeyReader(PublishedState published, LongReads longReads)
         return IndexMemory.OfDelete(state, range);
     }
 
+    public int SizeOf(ReadOnlySpan<byte> key)
+    {
+        using EpochGate.Pin pin = published.Enter(out StoreState state);
+        return RangeExecutor.TryFind(state.Index, new IndexReader(state.Index, state.Root), key, state.Revision, out _, out KeyVersion version)
+            ? RecordFetch.LengthOf(state.Segments, RecordFetch.PlaceOf(state.Segments, version.Modified))
+            : 0;
+    }
+
     public bool TryGet(ReadOnlySpan<byte> key, out ReadOnlyMemory<byte> record, out long revision)
     {
         using EpochGate.Pin pin = published.Enter(out StoreState state);

@@ -33,17 +33,24 @@ internal static class RangeExecutor
             return status;
 
         var reader = new IndexReader(index, state.Root);
-        if (query.RangeEnd.IsEmpty)
-            FindOne(index, reader, query, atMain, result);
-        else if (query.CountOnly)
-            result.Count = CountRange(index, reader, new KeyRange(query.Key, query.RangeEnd), atMain, state.Revision);
-        else
-            FindRange(index, reader, query, atMain, state, withCount, result);
+        try
+        {
+            if (query.RangeEnd.IsEmpty)
+                FindOne(index, reader, query, atMain, result);
+            else if (query.CountOnly)
+                result.Count = CountRange(index, reader, new KeyRange(query.Key, query.RangeEnd), atMain, state.Revision);
+            else
+                FindRange(index, reader, query, atMain, state, withCount, result);
 
-        if (result.Pinned is not null)
-            AssemblePinned(query, result);
-        else if (result.Items.Count > 0)
-            Assemble(index, state, query, result);
+            if (result.Pinned is not null)
+                AssemblePinned(query, result);
+            else if (result.Items.Count > 0)
+                Assemble(index, state, query, result);
+        }
+        finally
+        {
+            result.EndRead();
+        }
 
         return ReadStatus.Ok;
     }
@@ -158,9 +165,11 @@ internal static class RangeExecutor
                 continue;
 
             keyBytes += query.KeysOnly ? KeyRecord.Span(index.Slabs, walker.Key).Length : 0;
-            if (((long)result.Items.Count * ItemBytes) + (Copies * keyBytes) > result.WorkingBytesMax)
+            long bytes = ((long)result.Items.Count * ItemBytes) + (Copies * keyBytes);
+            if (bytes > result.WorkingBytesMax)
                 throw TooLarge(result);
 
+            result.Reserve(bytes);
             result.Items.Add(new RangeItem { Key = walker.Key, Ordinal = found++, Version = version });
             if (result.Items.Count == itemsMax)
                 (result.Pinned ??= new PinnedRecords(state.Segments)).Take(result.Items);
@@ -221,7 +230,7 @@ internal static class RangeExecutor
         }
 
         Span<RangeItem> items = result.ItemSpan()[..take];
-        if (!query.KeysOnly && query.SortTarget != RangeSortTarget.Value && !RecordFetch.TryFill(state.Segments, items, result.BytesMax))
+        if (!query.KeysOnly && query.SortTarget != RangeSortTarget.Value && !RecordFetch.TryFill(state.Segments, items, result.BytesMax, result))
         {
             result.Items.RemoveRange(take, result.Items.Count - take);
             result.Pinned = new PinnedRecords(state.Segments);
@@ -287,7 +296,7 @@ internal static class RangeExecutor
     private static void Sort(in StoreState state, in RangeQuery query, RangeResult result)
     {
         RangeSortTarget target = query.SortTarget;
-        if (target == RangeSortTarget.Value && !RecordFetch.TryFill(state.Segments, result.ItemSpan(), result.WorkingBytesMax / Copies))
+        if (target == RangeSortTarget.Value && !RecordFetch.TryFill(state.Segments, result.ItemSpan(), result.WorkingBytesMax / Copies, result))
             throw TooLarge(result);
 
         bool descending = query.SortOrder == RangeSortOrder.Descend;

@@ -32,21 +32,14 @@ internal static class RecordFetch
     /// <param name="segments">The log.</param>
     /// <param name="items">The items, in any order.</param>
     /// <param name="bytesMax">The most bytes that the records may have in total.</param>
-    /// <returns>False if there are more. With at least <see cref="BatchMin"/> items, nothing was read from disk then.</returns>
-    public static bool TryFill(LogSegment[] segments, Span<RangeItem> items, long bytesMax)
+    /// <param name="result">Counts their memory.</param>
+    /// <returns>False if there are more. Nothing was read from disk then.</returns>
+    public static bool TryFill(LogSegment[] segments, Span<RangeItem> items, long bytesMax, RangeResult result)
     {
-        long bytes = 0;
         if (items.Length < BatchMin)
-        {
-            foreach (ref RangeItem item in items)
-            {
-                item.Record = RevisionLog.Read(segments, item.Version.Modified);
-                bytes += item.Record.Length;
-            }
+            return TryFillFew(segments, items, bytesMax, result);
 
-            return bytes <= bytesMax;
-        }
-
+        long bytes = 0;
         var cold = default(ColdRecords);
         for (int i = 0; i < items.Length; i++)
         {
@@ -59,6 +52,7 @@ internal static class RecordFetch
         if (bytes > bytesMax)
             return false;
 
+        result.Reserve(bytes);
         cold.Fill(segments, items, keeps: cold.Count <= CachedMax);
         return true;
     }
@@ -101,6 +95,26 @@ internal static class RecordFetch
 
         // The processor loads the record while gRPC prepares the response.
         Prefetch.Beginning(record.Span);
+        return true;
+    }
+
+    private static bool TryFillFew(LogSegment[] segments, Span<RangeItem> items, long bytesMax, RangeResult result)
+    {
+        Span<long> places = stackalloc long[BatchMin];
+        long bytes = 0;
+        for (int i = 0; i < items.Length; i++)
+        {
+            places[i] = PlaceOf(segments, items[i].Version.Modified);
+            bytes += LengthOf(segments, places[i]);
+        }
+
+        if (bytes > bytesMax)
+            return false;
+
+        result.Reserve(bytes);
+        for (int i = 0; i < items.Length; i++)
+            items[i].Record = segments[SegmentOf(places[i])].BytesOf(AtOf(places[i]));
+
         return true;
     }
 

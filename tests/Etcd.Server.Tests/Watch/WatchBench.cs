@@ -57,10 +57,12 @@ internal sealed class ClientStream : IWatchOutput
 {
     public ClientStream(WatchHub hub)
     {
-        Stream = hub.OpenStream(this);
+        Stream = hub.OpenStream(this, () => IsEvicted = true);
     }
 
     public WatchStream Stream { get; }
+
+    public bool IsEvicted { get; private set; }
 
     public int Signals { get; private set; }
 

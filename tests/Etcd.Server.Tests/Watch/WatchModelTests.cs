@@ -80,6 +80,9 @@ public sealed class WatchModelTests
                 ProgressInterval = TimeSpan.FromSeconds(10),
                 Seed = seed,
                 CatchUpBytesMax = _random.Next(1, 3000),
+                BacklogBytesMax = seed % 2 == 0 ? _random.Next(1, 10_000) : long.MaxValue,
+                SmallResponseBytes = _random.Next(1, 200),
+                StallMax = TimeSpan.FromDays(1),
             });
         }
 
@@ -98,6 +101,7 @@ public sealed class WatchModelTests
             }
 
             Finish();
+            Assert.Equal(0, _bench.Hub.Backlog.Bytes);
         }
 
         private void Step()

@@ -32,12 +32,9 @@ public sealed class JsonValuesTests
             var reader = new JsonValues(pipe.Reader, 1000);
             Task writing = WriteAsync(pipe.Writer, bytes, piece);
             foreach (string value in values)
-            {
-                using JsonDocument? json = await reader.NextAsync(Cancel);
-                Assert.Equal(value, json!.RootElement.GetRawText());
-            }
+                Assert.Equal(value, await reader.NextAsync(Text, Cancel));
 
-            Assert.Null(await reader.NextAsync(Cancel));
+            Assert.Null(await reader.NextAsync(Text, Cancel));
             await writing;
         }
     }
@@ -48,9 +45,9 @@ public sealed class JsonValuesTests
         using var pool = new OverwritingPool();
         var pipe = new Pipe(new PipeOptions(pool));
         await pipe.Writer.WriteAsync("{\"a\":\"text\"}"u8.ToArray(), Cancel);
-        using JsonDocument? json = await new JsonValues(pipe.Reader, 1000).NextAsync(Cancel);
+        string? text = await new JsonValues(pipe.Reader, 1000).NextAsync(static json => json.GetProperty("a").GetString()!, Cancel);
         Assert.True(pool.Returned);
-        Assert.Equal("text", json!.RootElement.GetProperty("a").GetString());
+        Assert.Equal("text", text);
     }
 
     [Theory]
@@ -64,7 +61,7 @@ public sealed class JsonValuesTests
     {
         var pipe = new Pipe();
         Task writing = WriteAsync(pipe.Writer, Encoding.UTF8.GetBytes(body), 1);
-        await Assert.ThrowsAsync<FormatException>(() => new JsonValues(pipe.Reader, 1000).NextAsync(Cancel).AsTask());
+        await Assert.ThrowsAsync<FormatException>(() => new JsonValues(pipe.Reader, 1000).NextAsync(Text, Cancel).AsTask());
         await writing;
     }
 
@@ -75,7 +72,7 @@ public sealed class JsonValuesTests
     {
         var pipe = new Pipe(new PipeOptions(pauseWriterThreshold: 0));
         await pipe.Writer.WriteAsync(Encoding.UTF8.GetBytes("{\"a\":\"" + new string('x', piece * 20)), Cancel);
-        await Assert.ThrowsAsync<ValueTooLargeException>(() => new JsonValues(pipe.Reader, 100).NextAsync(Cancel).AsTask());
+        await Assert.ThrowsAsync<ValueTooLargeException>(() => new JsonValues(pipe.Reader, 100).NextAsync(Text, Cancel).AsTask());
     }
 
     [Fact]
@@ -83,8 +80,10 @@ public sealed class JsonValuesTests
     {
         var pipe = new Pipe(new PipeOptions(pauseWriterThreshold: 0));
         await pipe.Writer.WriteAsync(Encoding.UTF8.GetBytes(new string('[', 100_000) + new string(']', 100_000)), Cancel);
-        await Assert.ThrowsAsync<FormatException>(() => new JsonValues(pipe.Reader, 1_000_000).NextAsync(Cancel).AsTask());
+        await Assert.ThrowsAsync<FormatException>(() => new JsonValues(pipe.Reader, 1_000_000).NextAsync(Text, Cancel).AsTask());
     }
+
+    private static string Text(JsonElement json) => json.GetRawText();
 
     private static async Task WriteAsync(PipeWriter writer, byte[] bytes, int piece)
     {

@@ -1,10 +1,9 @@
 using System.Buffers;
-using Etcd.Server.Primitives;
 
-namespace Etcd.Server.Peers.Codec;
+namespace Etcd.Server.Primitives;
 
-/// <summary>Pools the buffers of peer streams. The shared pool alone would keep a large array of each size for every thread. Thread-safe.</summary>
-internal static class PeerBuffers
+/// <summary>Pools buffers of any size. The shared pool alone would keep a large array of each size for every thread. Thread-safe.</summary>
+internal static class PooledBuffers
 {
     private const int SharedBytesMax = 64 * 1024;
 
