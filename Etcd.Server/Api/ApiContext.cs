@@ -42,6 +42,12 @@ internal sealed record ApiContext(
     /// <summary>Limits the memory for responses.</summary>
     public ResponseBudget Answers { get; } = new(Options.AnswerBytesMax);
 
+    /// <summary>The memory for messages of gRPC streams, except watches.</summary>
+    public MessageBudget Messages { get; } = new(Options.AnswerBytesMax, TimeProvider.System);
+
+    /// <summary>The memory for JSON responses. It is separate, or a call would compete with its own inner call.</summary>
+    public MessageBudget Texts { get; } = new(Options.AnswerBytesMax, TimeProvider.System);
+
     /// <summary>Limits the memory for long requests.</summary>
     public RequestBudget Requests { get; } = new(Options.RequestsBytesMax);
 

@@ -77,7 +77,7 @@ internal sealed class EventRun
 
         long bytes = (long)Events.Length * IntPtr.Size;
         foreach (WatchEvent e in Events)
-            bytes += e.CountHolder(change, WithPrevious);
+            bytes += e.CountHolder(change);
 
         return bytes;
     }
@@ -150,7 +150,7 @@ internal sealed class EventRun
     {
         long compacted = history.CompactRevision;
         long bytes = 0;
-        List<WatchEvent>? changed = null;
+        List<WatchEvent> loaded = [];
         left = long.MaxValue;
         for (int i = 0; i < events.Count; i++)
         {
@@ -158,22 +158,17 @@ internal sealed class EventRun
             if (bytes >= bytesMax && e.Revision != events[i - 1].Revision)
             {
                 left = e.Revision;
-                return (changed ?? events).GetRange(0, i);
+                break;
             }
 
-            e.LoadPrevious(history);
-            if (e.HasPrevious && e.Revision - 1 < compacted)
-            {
-                changed ??= [.. events];
-                changed[i] = e.WithoutPrevious();
-            }
-
+            e = e.Revision - 1 < compacted ? e : e.WithPrevious(history);
+            loaded.Add(e);
             bytes += e.EncodedSize(withPrevious: true);
             if (bytes > MemoryBudget.WatchRevisionBytes)
                 throw new InsufficientMemoryException();
         }
 
-        return changed ?? events;
+        return loaded;
     }
 
     private static EventRun Cut(List<WatchEvent> events, int start, int end, bool withPrevious, long bytes) =>

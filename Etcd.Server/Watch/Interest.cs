@@ -59,6 +59,9 @@ internal sealed class Interest(byte[] key, KeyRangeEnd end, int priority)
 
     public void EndStep()
     {
+        foreach (WatchEvent e in Matched)
+            e.EndStep();
+
         Matched.Clear();
         Array.Clear(_runs);
     }

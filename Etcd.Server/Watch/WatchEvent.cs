@@ -12,13 +12,13 @@ namespace Etcd.Server.Watch;
 internal sealed class WatchEvent
 {
     private readonly StoreEvent _event;
-    private ReadOnlyMemory<byte> _previous;
-    private bool _previousKnown;
+    private readonly ReadOnlyMemory<byte> _previous;
+    private WatchEvent? _withPrevious;
     private int _holders;
-    private int _previousHolders;
 
-    public WatchEvent(in StoreEvent source)
+    public WatchEvent(in StoreEvent source, ReadOnlyMemory<byte> previous = default)
     {
+        _previous = Detach(previous);
         ReadOnlyMemory<byte> record = Detach(source.KeyValue);
         bool hasKey = source.KeyValue.Span.Overlaps(source.Key.Span, out int at);
         _event = source with { KeyValue = record, Key = hasKey ? record.Slice(at, source.Key.Length) : source.Key };
@@ -30,31 +30,19 @@ internal sealed class WatchEvent
 
     public ReadOnlyMemory<byte> Key => _event.Key;
 
-    public bool HasPrevious => _previous.Length > 0;
-
     public bool IsLeftOutBy(WatchFilters filters) =>
         (filters & (_event.Type == StoreEventType.Put ? WatchFilters.NoPut : WatchFilters.NoDelete)) != 0;
 
-    /// <summary>Loads the previous value once for all watchers. There is none if it is compacted, as in etcd.</summary>
-    public void LoadPrevious(IEventHistory history)
-    {
-        if (_previousKnown)
-            return;
+    /// <summary>The same event with its previous value, loaded once for all watchers. There is none if it is compacted, as in etcd.</summary>
+    public WatchEvent WithPrevious(IEventHistory history) =>
+        _event.IsCreate ? this : _withPrevious ??= new(_event, history.PreviousKeyValue(_event.Key.Span, _event.Revision.Main));
 
-        if (!_event.IsCreate)
-            _previous = Detach(history.PreviousKeyValue(_event.Key.Span, _event.Revision.Main));
-
-        // Only now: if the value is damaged, the next watcher must not take it for compacted.
-        _previousKnown = true;
-    }
+    /// <summary>Forgets the previous value, so that a stream that did not ask for it does not keep it alive.</summary>
+    public void EndStep() => _withPrevious = null;
 
     /// <summary>As <see cref="EventRun.CountHolder"/>, for a run that holds this event.</summary>
-    public long CountHolder(int change, bool withPrevious) =>
-        (WatchBacklog.IsOnlyHolder(ref _holders, change) ? _event.KeyValue.Length + StoreEvent.OverheadBytes : 0L)
-        + (withPrevious && WatchBacklog.IsOnlyHolder(ref _previousHolders, change) ? _previous.Length : 0);
-
-    /// <summary>The same event for a client that may no longer read the previous value.</summary>
-    public WatchEvent WithoutPrevious() => new(_event) { _previousKnown = true };
+    public long CountHolder(int change) =>
+        WatchBacklog.IsOnlyHolder(ref _holders, change) ? _event.KeyValue.Length + _previous.Length + StoreEvent.OverheadBytes : 0;
 
     /// <summary>The size of the mvccpb.Event, without the tag and length that precede it in a response.</summary>
     public int EncodedSize(bool withPrevious) =>

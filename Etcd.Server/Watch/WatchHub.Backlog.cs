@@ -42,7 +42,8 @@ internal sealed partial class WatchHub
 
     /// <summary>Whether serving the watcher would load previous values for which there is no room.</summary>
     private bool WouldLoadTooMuch(Watcher watcher) => (IsStepFull || (watcher.WaitsForRoom && Backlog.IsFull))
-        && watcher.Form.WithPrevious && watcher.Interest!.Matched.Count > 0 && watcher.Interest.SharedRuns(watcher.Form) is null;
+        && watcher.Form.WithPrevious && watcher.Interest!.Matched is [var first, ..]
+        && (watcher.MinRevision > first.Revision || watcher.Interest.SharedRuns(watcher.Form) is null);
 
     private void MakeRoom()
     {

@@ -25,9 +25,7 @@ internal sealed class ResponseBudget(long bytesMax) : IResponseBudget
 
     private ResponseBudget Small => field ??= new(bytesMax);
 
-    private ResponseBudget SmallPieces => field ??= new(bytesMax);
-
-    private long PiecesBytesMax => Share * bytesMax / (MemoryLoad.IsScarce ? 2 : 1);
+    private long PiecesBytesMax => bytesMax * (MemoryLoad.IsScarce ? 1 : 2);
 
     /// <summary>Bytes reserved now.</summary>
     public long Taken => Volatile.Read(ref _taken);
@@ -78,18 +76,6 @@ internal sealed class ResponseBudget(long bytesMax) : IResponseBudget
     /// <exception cref="EtcdErrorException">Not enough memory: too many requests.</exception>
     public void TakeForPieces(long bytes, HttpContext http) => Take(bytes, http, PiecesBytesMax);
 
-    /// <summary>Reserves memory for a stream's message and the connection's copy of it, until the result is disposed.</summary>
-    /// <exception cref="EtcdErrorException">Not enough memory: too many requests.</exception>
-    public Reservation TakeForPiece(long bytes)
-    {
-        if (bytes <= MemoryBudget.UncountedMessageBytes)
-            return default;
-
-        ResponseBudget from = bytes > SmallBytes ? this : SmallPieces;
-        from.Take(2 * bytes, bytes > SmallBytes ? PiecesBytesMax : bytesMax);
-        return new(from, 2 * bytes);
-    }
-
     /// <inheritdoc/>
     public void Grow(long held, long more)
     {
@@ -119,28 +105,18 @@ internal sealed class ResponseBudget(long bytesMax) : IResponseBudget
         }
     }
 
-    private void Take(long bytes, long limit)
+    private void Take(long bytes, HttpContext http, long limit)
     {
         if (Interlocked.Add(ref _taken, bytes) - bytes > limit)
         {
             Add(-bytes);
             throw EtcdErrors.TooManyRequests.ToException();
         }
-    }
 
-    private void Take(long bytes, HttpContext http, long limit)
-    {
-        Take(bytes, limit);
         http.Response.OnCompleted(() =>
         {
             Add(-bytes);
             return Task.CompletedTask;
         });
-    }
-
-    /// <summary>Reserved memory. Dispose it once.</summary>
-    internal readonly struct Reservation(ResponseBudget? budget, long bytes) : IDisposable
-    {
-        public void Dispose() => budget?.GiveBack(bytes);
     }
 }

@@ -148,12 +148,12 @@ internal sealed class ElectionService(ApiContext api) : Election.ElectionBase
 
             if (leader.Kv is not null)
             {
-                using (api.Answers.TakeForPiece(leader.Kv.Value.Length))
+                using (api.Messages.Take(leader.Kv.Value.Length, context.GetHttpContext()))
                     await responses.SendAsync(new LeaderResponse { Header = leader.Header, Kv = leader.Kv }, cancellation);
 
                 // Or each observer would hold a copy for the leader's whole term.
                 leader.Kv.Value = ByteString.Empty;
-                await FollowAsync(leader.Kv.Key.ToByteArray(), leader.Header, responses, cancellation);
+                await FollowAsync(leader.Kv.Key.ToByteArray(), leader.Header, responses, context, cancellation);
             }
         }
     }
@@ -177,7 +177,7 @@ internal sealed class ElectionService(ApiContext api) : Election.ElectionBase
 
     /// <summary>Streams a leader's proclamations until its key is deleted.</summary>
     private async Task FollowAsync(
-        byte[] key, Protocol.Etcdserverpb.ResponseHeader seen, IServerStreamWriter<LeaderResponse> responses, CancellationToken cancellation)
+        byte[] key, Protocol.Etcdserverpb.ResponseHeader seen, IServerStreamWriter<LeaderResponse> responses, ServerCallContext context, CancellationToken cancellation)
     {
         using var watch = KeyWatch.OfKey(api.Local.Watches, key, seen.Revision + 1);
         while (await watch.NextAsync(cancellation) is { } batch)
@@ -188,7 +188,7 @@ internal sealed class ElectionService(ApiContext api) : Election.ElectionBase
                 if (e.Type == StoreEventType.Delete)
                     return;
 
-                using ResponseBudget.Reservation sending = api.Answers.TakeForPiece(e.KeyValue.Length);
+                using IDisposable? sending = await api.Messages.TakeAsync(e.KeyValue.Length, context.GetHttpContext(), cancellation);
                 var response = new LeaderResponse
                 {
                     Header = ResponseHeader.Message(api.Status, batch.Revision),

@@ -2,7 +2,6 @@ using Etcd.Protocol.Errors;
 using Etcd.Protocol.Etcdserverpb;
 using Etcd.Protocol.Mvccpb;
 using Etcd.Server.Api.Authentication;
-using Etcd.Server.Api.Calls;
 using Etcd.Server.Api.Validation;
 using Etcd.Server.Apply;
 using Etcd.Server.Auth;
@@ -89,7 +88,7 @@ internal sealed class LocalKeys(ApiContext api)
             Limit = 1,
             SortTarget = RangeSortTarget.Create,
             SortOrder = RangeSortOrder.Ascend,
-        }, api.Reads.Store.WorkingBytesMax);
+        }, refusable: call);
     }
 
     /// <summary>Reads the last key in a queue that was created up to a revision, without its value.</summary>
@@ -136,9 +135,9 @@ internal sealed class LocalKeys(ApiContext api)
         return await api.Auth.IdentifyOrAnonymousAsync(call);
     }
 
-    private FoundKey Read(AuthInfo who, in RangeQuery query, long workingBytesMax = long.MaxValue)
+    private FoundKey Read(AuthInfo who, in RangeQuery query, ServerCallContext? refusable = null)
     {
-        var result = new RangeResult { WorkingBytesMax = workingBytesMax };
+        var result = new RangeResult { WorkingBytesMax = refusable is null ? long.MaxValue : api.Reads.Store.WorkingBytesMax };
         AuthSnapshot rights = api.Auth.Current;
         EtcdError? error = rights.CheckKeys(who, KeyAccess.Read, query.Key, query.RangeEnd)
             ?? api.Reads.Store.Range(query, result).ToError()
@@ -146,7 +145,7 @@ internal sealed class LocalKeys(ApiContext api)
         if (error is not null)
             throw error.ToException();
 
-        using ResponseBudget.Reservation parsing = workingBytesMax == long.MaxValue ? default : api.Answers.TakeForPiece(result.KvBytes);
+        using IDisposable? parsing = refusable is null ? null : api.Messages.Take(result.KvBytes, refusable.GetHttpContext());
         KeyValue? found = result.Kvs.Length > 0 ? KeyValue.Parser.ParseFrom(result.Kvs[0].Span) : null;
         return new FoundKey(ResponseHeader.Message(api.Status, result.Revision), found);
     }

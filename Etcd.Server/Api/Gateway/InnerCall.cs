@@ -20,8 +20,6 @@ internal sealed class InnerCall : IAsyncDisposable
 {
     private const int FrameHeadBytes = 5;
 
-    // A long response exists both as a message and as text, which is a third longer and doubles while its buffer grows.
-    private const int Copies = 2;
     // A small key-value or event grows far more than its bytes do, as objects and as JSON.
     private const int FieldOverheadBytes = 64;
 
@@ -34,17 +32,19 @@ internal sealed class InnerCall : IAsyncDisposable
     private readonly InnerResponse _response;
     private readonly InnerResponseHead _head = new();
     private readonly CallRoute _route;
-    private readonly ResponseBudget _budget;
+    private readonly MessageBudget _budget;
+    private readonly HttpContext _outer;
     private Task _running = Task.CompletedTask;
-    private ResponseBudget.Reservation? _held;
+    private IDisposable? _held;
 
     /// <summary>Prepares a call.</summary>
     /// <param name="outer">The HTTP request behind the call; if it is aborted, so is the call.</param>
     /// <param name="path">The method's path.</param>
     /// <param name="route">The method's route.</param>
     /// <param name="budget">The memory limit for responses: even if the service streams one, it is whole here.</param>
-    public InnerCall(HttpContext outer, string path, CallRoute route, ResponseBudget budget)
+    public InnerCall(HttpContext outer, string path, CallRoute route, MessageBudget budget)
     {
+        _outer = outer;
         _route = route;
         _budget = budget;
         _aborted = CancellationTokenSource.CreateLinkedTokenSource(outer.RequestAborted);
@@ -75,6 +75,9 @@ internal sealed class InnerCall : IAsyncDisposable
 
     /// <summary>Longer responses are refused, unless they report a write.</summary>
     public long ResponseBytesMax { get; init; } = long.MaxValue;
+
+    /// <summary>Whether responses wait for memory instead of being refused.</summary>
+    public bool IsStream { get; init; }
 
     /// <summary>Cancelled when the call is aborted.</summary>
     public CancellationToken Aborted => _response.RequestAborted;
@@ -119,7 +122,9 @@ internal sealed class InnerCall : IAsyncDisposable
         {
             ReadResult result = await _responses.Reader.ReadAsync(CancellationToken.None);
             ReadOnlySequence<byte> buffer = result.Buffer;
-            Reserve(buffer, mayRefuse);
+            if (buffer.Length >= FrameHeadBytes)
+                _held ??= await ReserveAsync(LengthOf(buffer), mayRefuse);
+
             if (TryTake(ref buffer, out ReadOnlySequence<byte> message))
             {
                 if (mayRefuse && HasTooManyFields(message))
@@ -191,32 +196,12 @@ internal sealed class InnerCall : IAsyncDisposable
         return fieldsLeft < 0;
     }
 
-    private void Reserve(in ReadOnlySequence<byte> buffer, bool mayRefuse)
+    private async ValueTask<IDisposable?> ReserveAsync(uint length, bool mayRefuse)
     {
-        if (_held is not null || buffer.Length < FrameHeadBytes)
-            return;
-
-        uint length = LengthOf(buffer);
-        if (length <= ResponseBudget.SmallBytes)
-        {
-            _held = mayRefuse ? _budget.TakeForPiece(length) : default;
-            return;
-        }
-
         if (mayRefuse && length > ResponseBytesMax)
             throw EtcdErrors.RequestTooLarge.ToException();
 
-        long bytes = (long)Copies * length;
-        if (mayRefuse)
-        {
-            _budget.Grow(0, bytes);
-        }
-        else
-        {
-            _budget.Add(bytes);
-        }
-
-        _held = new(_budget, bytes);
+        return IsStream ? await _budget.TakeAsync(length, _outer, Aborted) : _budget.Take(length, _outer, mayRefuse);
     }
 
     private void Write(IMessage request)

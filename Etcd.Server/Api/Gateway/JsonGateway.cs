@@ -89,7 +89,7 @@ internal sealed class JsonGateway
         var requests = new JsonValues(counted, (long)JsonOverhead * _requestBytesMax, counted.TryReserve);
         // A watch cannot be paged, so it must fit the largest value along with its predecessor.
         long responseBytesMax = Math.Max(_api.Reads.Store.WholeResponseBytesMax, method.IsServerStreaming ? 2L * _requestBytesMax : 0);
-        await using var call = new InnerCall(http, path, served, _api.Answers) { ResponseBytesMax = responseBytesMax };
+        await using var call = new InnerCall(http, path, served, _api.Texts) { ResponseBytesMax = responseBytesMax, IsStream = method.IsServerStreaming };
         try
         {
             await (method.IsClientStreaming ? DuplexAsync(call, method, requests, reply) : SingleAsync(call, method, requests, reply));

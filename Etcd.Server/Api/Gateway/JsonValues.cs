@@ -15,6 +15,9 @@ namespace Etcd.Server.Api.Gateway;
 /// <param name="tryReserve">Reserves memory for the bytes of the current value so far; null for no limit.</param>
 internal sealed class JsonValues(PipeReader body, long bytesMax, Func<long, bool>? tryReserve = null)
 {
+    // Compared with a gRPC request of the same length.
+    private const int Copies = 3;
+
     // A row of the parsed document, whose buffer grows by doubling.
     private const int TokenBytes = 48;
 
@@ -99,7 +102,8 @@ internal sealed class JsonValues(PipeReader body, long bytesMax, Func<long, bool
         if (_tokens * TokenBytes > MemoryBudget.WorkingBytes(MemoryBudget.IndexBytes))
             throw EtcdErrors.RequestTooLarge.ToException();
 
-        if (tryReserve?.Invoke(Math.Max(bytes.Length, _tokens * TokenBytes)) == false)
+        long parsedBytes = (Copies * bytes.Length) + (_tokens * TokenBytes);
+        if (tryReserve?.Invoke(parsedBytes > MemoryBudget.ThreadBytes ? parsedBytes : bytes.Length) == false)
             throw EtcdErrors.TooManyRequests.ToException();
 
         if (end < 0 && !(result.IsCompleted && _begun && _depth == 0))

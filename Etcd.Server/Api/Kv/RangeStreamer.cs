@@ -20,6 +20,8 @@ namespace Etcd.Server.Api.Kv;
 /// </summary>
 internal sealed class RangeStreamer(ApiContext api)
 {
+    private long ChunkBytesMax => Math.Min(api.Answers.NextBytesMax, api.Messages.NextBytesMax);
+
     public async Task Stream(RangeExchange request, IServerStreamWriter<RangeChunk> chunks, ServerCallContext context)
     {
         Check(request.Request);
@@ -36,7 +38,7 @@ internal sealed class RangeStreamer(ApiContext api)
             return;
         }
 
-        await SendAll(request, chunks, rights, who, context.CancellationToken);
+        await SendAll(request, chunks, rights, who, context);
     }
 
     private AuthSnapshot Permit(AuthInfo who, RangeExchange request)
@@ -93,7 +95,7 @@ internal sealed class RangeStreamer(ApiContext api)
     }
 
     private async Task SendAll(
-        RangeExchange request, IServerStreamWriter<RangeChunk> chunks, AuthSnapshot rights, AuthInfo who, CancellationToken cancellation)
+        RangeExchange request, IServerStreamWriter<RangeChunk> chunks, AuthSnapshot rights, AuthInfo who, ServerCallContext context)
     {
         long wanted = RangeRequestReader.Read(request.Request).Limit;
         wanted = wanted <= 0 ? long.MaxValue : wanted;
@@ -110,13 +112,13 @@ internal sealed class RangeStreamer(ApiContext api)
             count += result.Kvs.Length;
             bool last = !result.More || count == wanted;
             long bytes = result.KvBytes;
-            using (api.Answers.TakeForPiece(bytes))
-                await chunks.SendAsync(Chunk(cursor, result, last, first.HeaderRevision, count), cancellation);
+            using (api.Messages.Take(bytes, context.GetHttpContext()))
+                await chunks.SendAsync(Chunk(cursor, result, last, first.HeaderRevision, count), context.CancellationToken);
 
             if (last)
                 return;
 
-            limit = Math.Min(AdjustLimit(result.Kvs.Length, bytes, Math.Min(api.Options.MaxRequestBytes, api.Answers.NextBytesMax / 2)), wanted - count);
+            limit = Math.Min(AdjustLimit(result.Kvs.Length, bytes, Math.Min(api.Options.MaxRequestBytes, ChunkBytesMax / 2)), wanted - count);
         }
     }
 
@@ -131,7 +133,7 @@ internal sealed class RangeStreamer(ApiContext api)
             query.Revision = revision ?? query.Revision;
             var cursor = new RangeCursor(api.Reads.Store, query);
             // Each chunk needs its own result: the previous one may still be in transit.
-            var result = new RangeResult { BytesMax = limit == 1 ? long.MaxValue : api.Answers.NextBytesMax, WorkingBytesMax = api.Reads.Store.WorkingBytesMax };
+            var result = new RangeResult { BytesMax = limit == 1 ? long.MaxValue : ChunkBytesMax, WorkingBytesMax = api.Reads.Store.WorkingBytesMax };
             Throw(cursor.Next((int)limit, result));
             if (result.Pinned is null)
                 return (cursor, result);

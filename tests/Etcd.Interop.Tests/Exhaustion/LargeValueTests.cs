@@ -158,6 +158,23 @@ public sealed class LargeValueTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Previous_values_of_many_deletes_are_held_only_while_they_are_sent()
+    {
+        using WatchCall stalled = await WatchAsync(new() { Key = Key(0), RangeEnd = Key(Values) });
+        long first = (await Kv.PutAsync(new() { Key = Key(0), Value = Value }, Options)).Header.Revision + 1;
+        using WatchCall live = await WatchAsync(new() { Key = Key(0), RangeEnd = Key(Values), PrevKv = true });
+        for (int n = 0; n < Values; n++)
+        {
+            await Kv.DeleteRangeAsync(new() { Key = Key(n) }, Options);
+            Assert.True(await live.ResponseStream.MoveNext(Token));
+        }
+
+        await Task.WhenAll(Enumerable.Range(0, Values).Select(
+            async n => await ReceiveAsync(await WatchAsync(new() { Key = Key(0), RangeEnd = Key(Values), PrevKv = true, StartRevision = first + n }))));
+        RequireNoExhaustion();
+    }
+
+    [Fact]
     public async Task Watchers_that_do_not_read_make_room_for_one_that_does()
     {
         WatchCall[] stalled = await Task.WhenAll(Enumerable.Range(0, Values).Select(n => WatchAsync(new() { Key = Key(n) })));

@@ -101,7 +101,7 @@ public sealed class RequestBudgetTests : IAsyncLifetime
             for (int i = 0; i < watches; i++)
                 Assert.Contains("\"created\":true", await responses.ReadLineAsync(Cancel), StringComparison.Ordinal);
 
-            Assert.Equal(isLong ? create.Length : 0, _host.Api.Requests.Taken);
+            Assert.InRange(_host.Api.Requests.Taken, isLong ? create.Length : 0, isLong ? 4 * create.Length : 0);
         }
 
         await UntilFreeAsync();

@@ -4,6 +4,7 @@ using Etcd.Protocol.Etcdserverpb;
 using Etcd.Server.Primitives;
 using Google.Protobuf;
 using Grpc.Core;
+using Microsoft.AspNetCore.Http;
 
 namespace Etcd.Server.Tests.Api;
 
@@ -22,6 +23,8 @@ public sealed class ResponseBudgetTests : IAsyncLifetime
     private ApiHost _host = null!;
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    private long Taken => _host.Api.Answers.Taken + _host.Api.Messages.Taken + _host.Api.Texts.Taken;
 
     private KV.KVClient Kv => new(_host.Channel);
 
@@ -97,7 +100,7 @@ public sealed class ResponseBudgetTests : IAsyncLifetime
             : range;
         using (await _host.CallAsync(method, request.ToByteArray()))
         {
-            await ApiHost.UntilAsync("the answer", () => _host.Api.Answers.Taken > 0);
+            await ApiHost.UntilAsync("the answer", () => Taken > 0);
         }
 
         await UntilFreeAsync();
@@ -107,7 +110,7 @@ public sealed class ResponseBudgetTests : IAsyncLifetime
     public async Task The_gateway_refuses_a_long_answer_and_not_a_small_one()
     {
         const string All = """{"key":"AA==","range_end":"AA=="}""";
-        using (TakeAll())
+        using (_host.Api.Texts.Take(_host.Api.Options.AnswerBytesMax, new DefaultHttpContext()))
         {
             using HttpResponseMessage refused = await PostAsync("/v3/kv/range", All);
             Assert.False(refused.IsSuccessStatusCode);
@@ -140,7 +143,7 @@ public sealed class ResponseBudgetTests : IAsyncLifetime
     private Task<HttpResponseMessage> PostAsync(string path, string json) =>
         _host.Http.PostAsync(path, new StringContent(json, Encoding.UTF8, "application/json"), Cancel);
 
-    private Task UntilFreeAsync() => ApiHost.UntilAsync("the memory of the answers to be free", () => _host.Api.Answers.Taken == 0);
+    private Task UntilFreeAsync() => ApiHost.UntilAsync("the memory of the answers to be free", () => Taken == 0);
 
     /// <summary>Takes all the room there is, and one byte, until it is disposed.</summary>
     private Taking TakeAll() => new(_host.Api.Answers, _host.Api.Options.AnswerBytesMax + 1);
