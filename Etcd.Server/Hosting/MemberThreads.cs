@@ -160,6 +160,7 @@ internal sealed class MemberThreads : IMemberHost
             return;
 
         member.Tick();
+        HeapHeadroom.Keep();
         MemoryLoad.Sample();
         // A member that refuses calls allocates little, so it might never learn that the memory is free again.
         if (MemoryLoad.IsExhausted && Clock.GetElapsedTime(_collectedAt) > CollectInterval)

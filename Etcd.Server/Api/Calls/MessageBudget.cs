@@ -48,6 +48,7 @@ internal sealed class MessageBudget(long bytesMax, TimeProvider time)
         if (bytes <= MemoryBudget.UncountedMessageBytes)
             return true;
 
+        HeapHeadroom.Keep();
         Holders holders = bytes > ResponseBudget.SmallBytes ? _long : _small;
         Reservation oldest;
         lock (holders.Gate)

@@ -26,6 +26,7 @@ internal sealed class RequestBudget(long bytesMax)
     /// <param name="bytes">Bytes it needs in total.</param>
     public bool TryGrow(long held, long bytes)
     {
+        HeapHeadroom.Keep();
         long others = Interlocked.Add(ref _taken, bytes - held) - bytes;
         if (others > 0 && others + bytes > (MemoryLoad.IsScarce ? bytesMax : Share * bytesMax))
         {

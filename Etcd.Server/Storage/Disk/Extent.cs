@@ -1,5 +1,6 @@
 using System.Buffers;
 using Etcd.Server.Io;
+using Etcd.Server.Primitives;
 
 namespace Etcd.Server.Storage.Disk;
 
@@ -52,6 +53,7 @@ internal sealed class Extent
         int first = offset / StoreFormat.PageBytes;
         int last = (offset + length - 1) / StoreFormat.PageBytes;
         int end = Math.Min((last + 1) * StoreFormat.PageBytes, Place.DataBytes);
+        HeapHeadroom.Keep();
         byte[] pages = GC.AllocateUninitializedArray<byte>(end - (first * StoreFormat.PageBytes));
         ReadPages(first, pages);
         return pages.AsMemory(offset - (first * StoreFormat.PageBytes), length);

@@ -28,6 +28,7 @@ internal sealed class LogSegment
     public LogSegment(Revision first, int blockBytes, int records)
     {
         First = first;
+        HeapHeadroom.Keep();
         _block = blockBytes < 0 ? null : GC.AllocateUninitializedArray<byte>(blockBytes);
         _table = new Entry[records + 1];
     }

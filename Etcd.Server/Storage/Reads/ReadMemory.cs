@@ -22,6 +22,7 @@ internal struct ReadMemory
         if (workingBytesMax == long.MaxValue || bytes <= _held + MemoryBudget.ThreadBytes)
             return;
 
+        HeapHeadroom.Keep();
         long total = Interlocked.Add(ref s_total, bytes - _held);
         _held = bytes;
         if (total > bytes && total > workingBytesMax / 2)
