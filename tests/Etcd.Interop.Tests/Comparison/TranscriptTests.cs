@@ -125,9 +125,15 @@ public sealed class OwnClusterTranscriptTests : TranscriptTests
 public sealed class OwnEtcdctlTranscriptTests : TranscriptTests
 {
     [Theory]
-    [MemberData(nameof(OwnTranscriptTests.OfMembers), MemberType = typeof(OwnTranscriptTests))]
+    [MemberData(nameof(OwnTranscriptTests.Others), MemberType = typeof(OwnTranscriptTests))]
     [Needs("sh")]
     public Task Answers_are_shown_as_written_down(string name) => CheckAsync(ServerProgram.Ours, CtlProgram.Own, name);
+
+    [Theory]
+    [Trait("Category", "Slow")]
+    [MemberData(nameof(OwnDocumentedTranscriptTests.Documented), MemberType = typeof(OwnDocumentedTranscriptTests))]
+    [Needs("sh")]
+    public Task Documented_answers_are_shown(string name) => CheckAsync(ServerProgram.Ours, CtlProgram.Own, name);
 }
 
 /// <summary>This project's etcdctl, which asks clusters of this project's server.</summary>
