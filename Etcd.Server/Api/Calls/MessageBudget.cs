@@ -42,6 +42,9 @@ internal sealed class MessageBudget(long bytesMax, TimeProvider time)
         return held;
     }
 
+    /// <summary>The client has read a part of the message, so it has not stalled.</summary>
+    public void Renew(IDisposable? held) => ((Reservation?)held)?.Renew(time.GetTimestamp());
+
     private bool TryTake(long bytes, HttpContext http, long limit, out IDisposable? held)
     {
         held = null;
@@ -85,9 +88,19 @@ internal sealed class MessageBudget(long bytesMax, TimeProvider time)
         // Kestrel reuses the context for another call, so it may be touched only until Dispose returns.
         private readonly Lock _gate = new();
 
-        public long Since => since;
+        public long Since { get; private set; } = since;
 
         public LinkedListNode<Reservation>? Node { get; set; }
+
+        public void Renew(long now)
+        {
+            lock (holders.Gate)
+            {
+                Since = now;
+                holders.ByAge.Remove(Node!);
+                holders.ByAge.AddLast(Node!);
+            }
+        }
 
         public void AbortCall()
         {

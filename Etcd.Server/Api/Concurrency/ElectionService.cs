@@ -142,20 +142,33 @@ internal sealed class ElectionService(ApiContext api) : Election.ElectionBase
     {
         while (true)
         {
-            FoundKey leader = await _keys.FirstAsync(line, context, cancellation);
-            if (leader.Kv is null)
-                leader = await WhenElectedAsync(line, leader.Header, cancellation);
-
-            if (leader.Kv is not null)
+            try
             {
-                using (api.Messages.Take(leader.Kv.Value.Length, context.GetHttpContext()))
-                    await responses.SendAsync(new LeaderResponse { Header = leader.Header, Kv = leader.Kv }, cancellation);
-
-                // Or each observer would hold a copy for the leader's whole term.
-                leader.Kv.Value = ByteString.Empty;
-                await FollowAsync(leader.Kv.Key.ToByteArray(), leader.Header, responses, context, cancellation);
+                await ObserveOneAsync(line, responses, context, cancellation);
+            }
+            catch (EtcdErrorException e) when (e.Error == EtcdErrors.TooManyRequests)
+            {
+                // A new leader wakes all observers at once. Those without memory read it again, and hold no copy meanwhile.
+                await Task.Delay(TimeSpan.FromMilliseconds(100), cancellation);
             }
         }
+    }
+
+    private async Task ObserveOneAsync(Line line, IServerStreamWriter<LeaderResponse> responses, ServerCallContext context, CancellationToken cancellation)
+    {
+        FoundKey leader = await _keys.FirstAsync(line, context, cancellation);
+        if (leader.Kv is null)
+            leader = await WhenElectedAsync(line, leader.Header, cancellation);
+
+        if (leader.Kv is null)
+            return;
+
+        using (api.Messages.Take(leader.Kv.Value.Length, context.GetHttpContext()))
+            await responses.SendAsync(new LeaderResponse { Header = leader.Header, Kv = leader.Kv }, cancellation);
+
+        // Or each observer would hold a copy for the leader's whole term.
+        leader.Kv.Value = ByteString.Empty;
+        await FollowAsync(leader.Kv.Key.ToByteArray(), leader.Header, responses, context, cancellation);
     }
 
     /// <summary>Waits for the first key in an empty queue; returns none if the caller must look again.</summary>

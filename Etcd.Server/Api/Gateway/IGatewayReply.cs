@@ -31,6 +31,9 @@ internal sealed class HttpReply(HttpContext http) : IGatewayReply
     /// <inheritdoc/>
     public bool HasStarted { get; private set; }
 
+    /// <summary>Called whenever the client has taken a piece of a whole response.</summary>
+    public Action? Progressed { get; set; }
+
     /// <inheritdoc/>
     public async Task WriteWholeAsync(int status, ReadOnlyMemory<byte> json)
     {
@@ -38,7 +41,10 @@ internal sealed class HttpReply(HttpContext http) : IGatewayReply
         http.Response.ContentLength = json.Length;
         // Write in pieces; otherwise Kestrel would hold a full copy for as long as the client reads.
         for (; !json.IsEmpty; json = json[Math.Min(json.Length, WriteBytes)..])
+        {
             await http.Response.BodyWriter.WriteAsync(json[..Math.Min(json.Length, WriteBytes)], http.RequestAborted);
+            Progressed?.Invoke();
+        }
     }
 
     /// <inheritdoc/>

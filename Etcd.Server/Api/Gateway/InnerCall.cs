@@ -141,6 +141,9 @@ internal sealed class InnerCall : IAsyncDisposable
         }
     }
 
+    /// <inheritdoc cref="MessageBudget.Renew"/>
+    public void Renew() => _budget.Renew(_held);
+
     /// <summary>Releases the memory of the last response.</summary>
     public void GiveBack()
     {

@@ -90,6 +90,7 @@ internal sealed class JsonGateway
         // A watch cannot be paged, so it must fit the largest value along with its predecessor.
         long responseBytesMax = Math.Max(_api.Reads.Store.WholeResponseBytesMax, method.IsServerStreaming ? 2L * _requestBytesMax : 0);
         await using var call = new InnerCall(http, path, served, _api.Texts) { ResponseBytesMax = responseBytesMax, IsStream = method.IsServerStreaming };
+        (reply as HttpReply)?.Progressed = call.Renew;
         try
         {
             await (method.IsClientStreaming ? DuplexAsync(call, method, requests, reply) : SingleAsync(call, method, requests, reply));
@@ -203,7 +204,7 @@ internal sealed class JsonGateway
             {
                 // An invalid request ends the call; the end of the requests does not.
                 await call.CancelAsync();
-                await answers;
+                await ((Task)answers).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 await pump;
             }
 

@@ -110,11 +110,12 @@ public sealed class LargeValueTests : IAsyncLifetime
         var elections = new Election.ElectionClient(_channel);
         await elections.CampaignAsync(new() { Name = Key(0), Value = Value }, Options);
         await FloodAsync(_ => elections.LeaderAsync(new() { Name = Key(0) }, Options).ResponseAsync);
-        await FloodAsync(async _ =>
+        await Task.WhenAll(Enumerable.Range(0, 64).Select(async _ =>
         {
             using AsyncServerStreamingCall<LeaderResponse> call = elections.Observe(new() { Name = Key(0) }, Options);
             Assert.True(await call.ResponseStream.MoveNext(Token));
-        });
+        }));
+        RequireNoExhaustion();
     }
 
     [Fact]

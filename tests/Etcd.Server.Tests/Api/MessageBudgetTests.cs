@@ -19,6 +19,8 @@ public sealed class MessageBudgetTests
         var http = new DefaultHttpContext();
         http.Features.Set<IHttpRequestLifetimeFeature>(stalled);
         IDisposable held = budget.Take(Bytes, http)!;
+        clock.Advance(TimeSpan.FromMinutes(1));
+        budget.Renew(held);
         Assert.Throws<EtcdErrorException>(() => budget.Take(Bytes, new DefaultHttpContext()));
         clock.Advance(TimeSpan.FromMinutes(1));
         Assert.False(stalled.IsAborted);
