@@ -21,8 +21,6 @@ internal sealed class JsonValues(PipeReader body, long bytesMax, Func<long, bool
     // A row of the parsed document, whose buffer grows by doubling.
     private const int TokenBytes = 48;
 
-    private const TaskCreationOptions OwnThread = TaskCreationOptions.LongRunning | TaskCreationOptions.RunContinuationsAsynchronously;
-
     // Transactions can nest. Each takes three levels here, and two of the hundred that Google.Protobuf accepts in a response:
     // refuse a request whose response would be too deep before it is executed.
     private static readonly JsonDocumentOptions Options = new() { MaxDepth = 144 };
@@ -47,7 +45,7 @@ internal sealed class JsonValues(PipeReader body, long bytesMax, Func<long, bool
         // System.Text.Json rents arrays as long as the text, and the shared pool keeps one of each size for as long as the thread lives.
         return text.Length <= MemoryBudget.ThreadBytes
             ? Parse(text, convert)
-            : await Task.Factory.StartNew(() => Parse(text, convert), cancellation, OwnThread, TaskScheduler.Default);
+            : await LongWork.RunAsync(() => Parse(text, convert), cancellation);
     }
 
     private static T Parse<T>(byte[] text, Func<JsonElement, T> convert)
