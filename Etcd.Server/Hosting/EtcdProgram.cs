@@ -271,7 +271,7 @@ internal static class EtcdProgram
     {
         options = PeerTls.NamePeers(options, OsFileSystem.Instance);
         ClusterBootstrap bootstrap = await ClusterBootstrap.FindAsync(options, OsFileSystem.Instance, peers, log, CancellationToken.None);
-        return MemberThreads.Open(options, OsFileSystem.Instance, TimeProvider.System, log, bootstrap);
+        return MemberThreads.Open(options, OsFileSystem.Instance, TimeProvider.System, log, bootstrap, ownsProcess: true);
     }
 
     /// <summary>Completes if a member without data has asked the others for some time.</summary>

@@ -17,13 +17,11 @@ namespace Etcd.Server.Hosting;
 internal sealed class MemberThreads : IMemberHost
 {
     private static readonly MemberStep[] Steps = Enum.GetValues<MemberStep>();
-    private static readonly TimeSpan CollectInterval = TimeSpan.FromSeconds(5);
 
     private readonly Func<PeerIdentity, Action, IPeerConnections> _connect;
     private readonly WorkerThread[] _threads;
     private EtcdMember? _member;
     private IAsyncDisposable? _ticker;
-    private long _collectedAt;
 
     /// <summary>Nothing runs before <see cref="Start"/>.</summary>
     public MemberThreads(IFileSystem files, TimeProvider clock, ILogger log, Func<PeerIdentity, Action, IPeerConnections> connect)
@@ -52,6 +50,8 @@ internal sealed class MemberThreads : IMemberHost
 
     private IFaultInjector? Faults { get; init; }
 
+    private HeapMonitor? Heap { get; init; }
+
     /// <summary>Opens a member's folder and builds the member. Nothing runs before <see cref="EtcdMember.Start"/>.</summary>
     /// <param name="options">The flags.</param>
     /// <param name="files">The disk.</param>
@@ -59,10 +59,17 @@ internal sealed class MemberThreads : IMemberHost
     /// <param name="log">The member's log.</param>
     /// <param name="bootstrap">How the member begins if it has no data; null to follow the flags without asking other members.</param>
     /// <param name="leaseClock">The time by which leases expire and writes are timed; null for <paramref name="clock"/>.</param>
+    /// <param name="ownsProcess">Whether the whole heap is this member's.</param>
     /// <exception cref="Wal.WalException">The log is damaged, or in use by another process.</exception>
     /// <exception cref="ClusterStartException">The flags do not go together.</exception>
     public static EtcdMember Open(
-        ServerOptions options, IFileSystem files, TimeProvider clock, ILogger log, ClusterBootstrap? bootstrap = null, TimeProvider? leaseClock = null)
+        ServerOptions options,
+        IFileSystem files,
+        TimeProvider clock,
+        ILogger log,
+        ClusterBootstrap? bootstrap = null,
+        TimeProvider? leaseClock = null,
+        bool ownsProcess = false)
     {
         var settings = new MemberSettings(options);
         AnnounceTakeOver(files, settings.Folders.Snapshots, log);
@@ -79,6 +86,7 @@ internal sealed class MemberThreads : IMemberHost
             files, clock, log, (self, removed) => new PeerTransport(TransportOptions(options, settings, self, removed), files, clock, log))
         {
             Faults = options.Faults,
+            Heap = ownsProcess ? new HeapMonitor(clock, log) : null,
         };
         AuditOutput? audit = options.AuditLog.Length == 0 ? null : new(LogOutput.Open(options.AuditLog, options.AuditLogRotation, clock), clock, log);
         try
@@ -160,14 +168,6 @@ internal sealed class MemberThreads : IMemberHost
             return;
 
         member.Tick();
-        HeapHeadroom.Keep();
-        MemoryLoad.Sample();
-        // A member that refuses calls allocates little, so it might never learn that the memory is free again.
-        if (MemoryLoad.IsExhausted && Clock.GetElapsedTime(_collectedAt) > CollectInterval)
-        {
-            _collectedAt = Clock.GetTimestamp();
-            HostingLog.MemoryExhausted(Log, MemoryBudget.HeapBytes);
-            GC.Collect(GC.MaxGeneration, GCCollectionMode.Forced, blocking: false);
-        }
+        Heap?.Tick();
     }
 }

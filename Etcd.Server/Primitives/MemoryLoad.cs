@@ -1,6 +1,6 @@
 namespace Etcd.Server.Primitives;
 
-/// <summary>How full the heap is. Updated at each tick of the member, so that requests can check it for free.</summary>
+/// <summary>How full the heap is. The server program updates it at each tick, so that requests can check it for free.</summary>
 internal static class MemoryLoad
 {
     private const int ScarcePercent = 60;

@@ -1,7 +1,6 @@
 using System.Net;
 using System.Text;
 using Etcd.Protocol.Etcdserverpb;
-using Etcd.Server.Primitives;
 using Google.Protobuf;
 using Grpc.Core;
 using Microsoft.AspNetCore.Http;
@@ -73,18 +72,7 @@ public sealed class ResponseBudgetTests : IAsyncLifetime
         }
 
         // The server may hold the last piece a moment longer than its client waits for it.
-        int collections = 0;
-        await ApiHost.UntilAsync("larger pieces", async () =>
-        {
-            // Other tests of this process leave gigabytes of garbage, which counts as memory in use.
-            if (MemoryLoad.IsScarce && collections++ < 3)
-            {
-                GC.Collect();
-                MemoryLoad.Sample();
-            }
-
-            return (await StreamAsync()).Select(p => p.Kvs.Count).SequenceEqual([10, 20, 10]);
-        });
+        await ApiHost.UntilAsync("larger pieces", async () => (await StreamAsync()).Select(p => p.Kvs.Count).SequenceEqual([10, 20, 10]));
         await UntilFreeAsync();
     }
 
