@@ -7,6 +7,10 @@ namespace Etcd.Server.Io;
 /// <param name="file">The file.</param>
 internal sealed class DataFileStream(IDataFile file) : Stream
 {
+    // The system's own read-ahead is too short while an import's writes keep the disk busy.
+    private const int PrefetchBytes = 1 << 20;
+    private const int PrefetchDistance = 8;
+
     private long _position;
 
     /// <inheritdoc/>
@@ -32,6 +36,9 @@ internal sealed class DataFileStream(IDataFile file) : Stream
     public override int Read(Span<byte> buffer)
     {
         int read = file.ReadAt(buffer, _position);
+        for (long block = _position / PrefetchBytes; block < (_position + read) / PrefetchBytes; block++)
+            file.Prefetch((block + PrefetchDistance) * PrefetchBytes, PrefetchBytes);
+
         _position += read;
         return read;
     }

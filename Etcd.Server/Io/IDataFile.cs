@@ -24,6 +24,11 @@ internal interface IDataFile : IDisposable
     /// <returns>False for any obstacle, also an error or the end of the file: <see cref="ReadAt"/> then tells which.</returns>
     bool TryReadCached(Span<byte> buffer, long offset) => false;
 
+    /// <summary>Asks the system to start reading a range into its cache. Never fails.</summary>
+    void Prefetch(long offset, int length)
+    {
+    }
+
     /// <summary>Writes all of <paramref name="data"/>, extending the file if needed.</summary>
     void WriteAt(ReadOnlySpan<byte> data, long offset);
 
@@ -38,6 +43,11 @@ internal interface IDataFile : IDisposable
     /// as zeros.
     /// </summary>
     void Preallocate(long length);
+
+    /// <summary>Asks the system to start writing to the disk, so that the next sync waits less. Makes nothing durable, and never fails.</summary>
+    void StartWriteback()
+    {
+    }
 
     /// <summary>Makes the content durable, with only the metadata needed to read it (fdatasync).</summary>
     void DataSync();

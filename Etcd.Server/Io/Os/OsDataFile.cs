@@ -126,6 +126,10 @@ internal sealed class OsDataFile : IDataFile
             SetLength(length);
     }
 
+    public void Prefetch(long offset, int length) => Unix.Prefetch(_handle, offset, length);
+
+    public void StartWriteback() => Unix.StartWriteback(_handle);
+
     public void DataSync()
     {
         _guard.Check("fdatasync", Path);

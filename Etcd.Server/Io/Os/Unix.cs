@@ -12,6 +12,7 @@ internal static partial class Unix
     private const int FlockExclusiveNonBlocking = 2 | 4, FlockUnlock = 8;
     private const int PriorityOfProcess = 0, LowPriority = 10;
     private const int ReadWithoutWaiting = 8;
+    private const uint StartWrites = 2;
     private const short WriteLock = 1, NoLock = 2;
 
     // Older C libraries lack the call. In a 32-bit process, its offset has only 32 bits.
@@ -40,6 +41,19 @@ internal static partial class Unix
     {
         if (fdatasync(file) != 0)
             throw OsErrors.OfSync("fdatasync", path, Marshal.GetPInvokeErrorMessage(Marshal.GetLastPInvokeError()));
+    }
+
+    public static void Prefetch(SafeFileHandle file, long offset, int length)
+    {
+        if (OperatingSystem.IsLinux())
+            _ = readahead(file, offset, length);
+    }
+
+    /// <summary>SYNC_FILE_RANGE_WRITE alone does not consume write errors, so the next sync still reports them.</summary>
+    public static void StartWriteback(SafeFileHandle file)
+    {
+        if (OperatingSystem.IsLinux())
+            _ = sync_file_range(file, 0, 0, StartWrites);
     }
 
     public static void SyncDirectory(string path)
@@ -125,6 +139,12 @@ internal static partial class Unix
 
     [LibraryImport("libc", SetLastError = true)]
     private static partial int fdatasync(SafeFileHandle fd);
+
+    [LibraryImport("libc")]
+    private static partial int sync_file_range(SafeFileHandle fd, long offset, long length, uint flags);
+
+    [LibraryImport("libc")]
+    private static partial nint readahead(SafeFileHandle fd, long offset, nint count);
 
     [LibraryImport("libc", SetLastError = true)]
     private static partial int fallocate(SafeFileHandle fd, int mode, long offset, long length);

@@ -71,6 +71,13 @@ internal sealed class FolderFiles(IFileSystem files, string folder, bool syncs)
             file.Sync();
     }
 
+    /// <inheritdoc cref="IDataFile.StartWriteback"/>
+    public void StartWriteback(StoreFile file)
+    {
+        if (syncs)
+            file.StartWriteback();
+    }
+
     /// <summary>Makes created and deleted file names durable.</summary>
     public void SyncNames()
     {

@@ -30,6 +30,10 @@ internal sealed class SegmentWriter(StoreFolder folder, PageCache cache, bool is
     /// <returns>The copies; none if every record is dead.</returns>
     public List<LogSegment> Copy(ReadOnlySpan<SegmentSource> sources, bool keepBlocks)
     {
+        // An import copies small runs, and reads the next one while the disk writes the last. Syncing only now overlaps the two.
+        if (_isAside && Current is { UnsyncedBytes: > StoreFormat.UnsyncedBytesMax } written)
+            folder.Sync(written);
+
         var copies = new List<LogSegment>();
         long left = 0;
         foreach (SegmentSource source in sources)
@@ -190,7 +194,9 @@ internal sealed class SegmentWriter(StoreFolder folder, PageCache cache, bool is
         if (!keepBlock)
             segment.DropBlock();
 
-        if (file.UnsyncedBytes > StoreFormat.UnsyncedBytesMax)
+        if (_isAside)
+            folder.StartWriteback(file);
+        else if (file.UnsyncedBytes > StoreFormat.UnsyncedBytesMax)
             folder.Sync(file);
 
         return segment;

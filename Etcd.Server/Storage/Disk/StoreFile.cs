@@ -110,6 +110,9 @@ internal sealed class StoreFile
         _file.SetLength(length);
     }
 
+    /// <inheritdoc cref="IDataFile.StartWriteback"/>
+    public void StartWriteback() => _file.StartWriteback();
+
     /// <summary>Makes appended data durable.</summary>
     public void Sync()
     {

@@ -196,6 +196,9 @@ internal sealed class StoreFolder : IDisposable
     /// <summary>Makes a file's appended data durable, and always its name.</summary>
     internal void Sync(StoreFile file) => _files.Sync(file);
 
+    /// <inheritdoc cref="IDataFile.StartWriteback"/>
+    internal void StartWriteback(StoreFile file) => _files.StartWriteback(file);
+
     /// <summary>Makes created and deleted file names durable.</summary>
     internal void SyncNames() => _files.SyncNames();
 
