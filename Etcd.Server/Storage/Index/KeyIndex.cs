@@ -45,6 +45,13 @@ internal sealed class KeyIndex
         return true;
     }
 
+    /// <summary>Loading has no batches. Without this, outgrown chunks would take several times the memory of a long history.</summary>
+    public void CollectWhileLoading()
+    {
+        if (Slabs.HasRetired)
+            Collect();
+    }
+
     /// <summary>Records a put.</summary>
     /// <param name="key">The key.</param>
     /// <param name="revision">Above every revision in the index.</param>
@@ -100,7 +107,7 @@ internal sealed class KeyIndex
 
     /// <summary>
     /// Records a version from a stored history, whose earlier versions a compaction may have dropped. A key that is new to the index starts
-    /// at the record's version number.
+    /// at the record's version number. Only for an index that is not published yet.
     /// </summary>
     /// <param name="key">The key.</param>
     /// <param name="version">The version; its revision is above every revision in the index.</param>
@@ -110,6 +117,7 @@ internal sealed class KeyIndex
     {
         if (Tree.Locate(key).Find(Slabs, key) >= 0)
         {
+            CollectWhileLoading();
             return version.IsTombstone
                 ? Delete(key, version.Modified, out _, out handle)
                 : PutAgain(key, version, out handle);

@@ -63,6 +63,7 @@ internal sealed class KeyIndexBuilder(KeyIndex index)
         if (version.IsTombstone && !isLive)
             return false;
 
+        index.CollectWhileLoading();
         index.Versions.Append(_last, version.Modified, newGeneration: !isLive, version.IsTombstone, version.HasLease);
         if (isLive == version.IsTombstone)
             _leaf.Live ^= 1UL << at;

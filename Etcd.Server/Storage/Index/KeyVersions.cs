@@ -10,7 +10,7 @@ namespace Etcd.Server.Storage.Index;
 /// The key's head holds chunk and count in one word, so a reader gets both at once. Entries below the count never change: an append writes
 /// the entry behind them, then the head. A reader at revision R ignores entries newer than R, so an append need not copy the tree. A full
 /// chunk is replaced by a larger one, up to <see cref="EntriesMax"/>; after that, full chunks go into a <see cref="VersionDirectory"/>, which
-/// is searched by first revision.
+/// is searched by first revision. A growing chunk with several versions keeps an entry free for a tombstone, so deletes copy no history.
 /// </para>
 /// <para>
 /// Example, as put(1.0) put(2.0) delete(3.0) put(4.0) delete(5.0): created 1, before 0, entries 1.0 2.0 3.0t | 4.0 5.0t; the last two name
@@ -73,7 +73,7 @@ internal sealed class KeyVersions(Slabs slabs)
     /// <param name="hasLease">The record names a lease.</param>
     public void Append(uint key, Revision revision, bool newGeneration, bool tombstone, bool hasLease)
     {
-        ChunkRef head = RoomForOne(key, revision, newGeneration);
+        ChunkRef head = RoomForOne(key, revision, newGeneration, tombstone);
         VersionChunk chunk = ChunkAt(head.Handle);
         int start = newGeneration ? head.Count : head.Count == 0 ? 0 : chunk.StartOf(head.Count - 1);
         chunk.Write(head.Count, revision, start, tombstone, hasLease);
@@ -113,6 +113,8 @@ internal sealed class KeyVersions(Slabs slabs)
         VersionChunk.Retire(slabs, head.Handle);
     }
 
+    private static int CapacityFor(int versions) => versions is 1 or EntriesMax ? versions : versions + 1;
+
     private void PrefetchNewest(ChunkRef head) => Prefetch.Words(ref slabs.At(head.Handle), VersionChunk.WordsBefore(head.Count) - 1);
 
     private VersionChunk ChunkAt(uint handle) => new(ref slabs.At(handle));
@@ -121,26 +123,25 @@ internal sealed class KeyVersions(Slabs slabs)
 
     private void WriteHead(uint key, ChunkRef head) => Volatile.Write(ref slabs.At(key), head.Word);
 
-    private ChunkRef RoomForOne(uint key, Revision revision, bool newGeneration)
+    private ChunkRef RoomForOne(uint key, Revision revision, bool newGeneration, bool tombstone)
     {
         ChunkRef head = ReadHead(key);
         if (head.Handle == 0)
             return new ChunkRef(VersionChunk.Create(slabs, 1, older: 0, revision.Main, before: 0), 0);
 
         VersionChunk chunk = ChunkAt(head.Handle);
-        if (head.Count < chunk.Capacity)
+        if (head.Count == EntriesMax)
+            return Sealed(head, chunk, revision, newGeneration);
+
+        if ((tombstone ? head.Count + 1 : CapacityFor(head.Count + 1)) <= chunk.Capacity)
             return head;
 
-        if (chunk.Capacity < EntriesMax)
-            return Grown(head, chunk);
-
-        return Sealed(head, chunk, revision, newGeneration);
+        // Grow by a quarter: each entry is copied about four times while its block grows, and little space is wasted.
+        return Grown(head, chunk, Math.Min(EntriesMax, chunk.Capacity + (tombstone ? 1 : Math.Max(2, chunk.Capacity / 4))));
     }
 
-    private ChunkRef Grown(ChunkRef head, VersionChunk chunk)
+    private ChunkRef Grown(ChunkRef head, VersionChunk chunk, int capacity)
     {
-        // Grow by a quarter: each entry is copied about four times while its block grows, and little space is wasted.
-        int capacity = Math.Min(EntriesMax, head.Count < 4 ? head.Count * 2 : head.Count + Math.Max(2, head.Count / 4));
         uint block = VersionChunk.Create(slabs, capacity, chunk.HasOlder ? chunk.Older : 0, chunk.Created, chunk.Before);
         VersionChunk grown = ChunkAt(block);
         chunk.CopyTo(grown, head.Count);
@@ -224,7 +225,7 @@ internal sealed class KeyVersions(Slabs slabs)
     private uint Trimmed(VersionChunk chunk, int keepFrom, int count)
     {
         KeyVersion first = chunk.Version(keepFrom);
-        uint block = VersionChunk.Create(slabs, count - keepFrom, older: 0, first.Created, first.Version - 1);
+        uint block = VersionChunk.Create(slabs, CapacityFor(count - keepFrom), older: 0, first.Created, first.Version - 1);
         chunk.TrimTo(ChunkAt(block), keepFrom, count);
         return block;
     }

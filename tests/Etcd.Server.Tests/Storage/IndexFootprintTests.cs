@@ -46,6 +46,43 @@ public class IndexFootprintTests(ITestOutputHelper output)
         GC.KeepAlive(index);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Loading_long_histories_reuses_the_chunks_that_they_outgrow(bool isCheckpoint)
+    {
+        const int Versions = 300;
+        var index = new KeyIndex();
+        var builder = new KeyIndexBuilder(index);
+        for (int write = 0; write < 1000 * Versions; write++)
+        {
+            byte[] key = StoreHelp.Bytes($"{write / Versions:d4}");
+            var version = new KeyVersion(new Revision(write + 2, 0), write + 2 - (write % Versions), (write % Versions) + 1, false, false);
+            Assert.True(isCheckpoint ? builder.TryAdd(key, version, out _) : index.Restore(key, version, out _));
+        }
+
+        Assert.InRange(index.Slabs.ReservedBytes / (1000 * Versions), 16, 24);
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(3)]
+    public void Deleting_a_key_with_several_versions_needs_no_memory(int compacted)
+    {
+        for (int versions = compacted + 2; versions < 130; versions++)
+        {
+            var index = new KeyIndex();
+            uint handle = 0;
+            for (int main = 1; main <= versions; main++)
+                index.Put("key"u8, new Revision(main, 0), false, out _, out handle);
+
+            index.Compact(handle, compacted + 1, []);
+            long before = index.Slabs.UsedBytes;
+            Assert.True(index.Delete("key"u8, new Revision(versions + 1, 0), out _, out _));
+            Assert.Equal(before, index.Slabs.UsedBytes);
+        }
+    }
+
     [Fact]
     public void Every_key_is_read_back_and_the_costs_are_printed()
     {
