@@ -56,7 +56,7 @@ internal sealed partial class EtcdMember
         Watches = new WatchHub(Store, _clock, () => host.Wake(MemberStep.Watch), settings.Watches);
         Store.ConnectSink(Watches);
         _stateLog = new StateLog(_log, Store);
-        Quota = new SpaceQuota(settings.StoreSize ?? Store, _options.QuotaBackendBytes, () => Store.MemoryBytes + Leases.MemoryBytes);
+        Quota = new SpaceQuota(settings.StoreSize ?? Store, _options.QuotaBackendBytes, () => new IndexBudget(Store, Leases).CountedBytes);
         var auth = new AuthStore(AuthSettings.Tokens(_options, _clock, recovered.Log.HardState.Commit, _log));
         var compactions = new CompactionMetrics(_clock);
         _prepared = new PreparedStates(

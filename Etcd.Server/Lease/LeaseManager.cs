@@ -23,6 +23,7 @@ internal sealed partial class LeaseManager : ILeaseAttachments
     private readonly TimeProvider _time;
     private readonly LeaseOptions _options;
     private volatile ConcurrentDictionary<LeaseId, LeaseEntry> _leases = new();
+    private long _leaseBytes;
     private readonly Lock _gate = new();
 
     /// <summary>Creates a manager without leases, not primary.</summary>
@@ -44,7 +45,10 @@ internal sealed partial class LeaseManager : ILeaseAttachments
     public int Count => _leases.Count;
 
     /// <summary>Approximate memory of the leases and their keys. Any thread.</summary>
-    public long MemoryBytes { get; private set; }
+    public long MemoryBytes => _leaseBytes + AttachedBytes;
+
+    /// <summary>The keys' part of <see cref="MemoryBytes"/>.</summary>
+    public long AttachedBytes { get; private set; }
 
     /// <summary>Grants a lease. Apply thread.</summary>
     /// <param name="id">The id; chosen by the caller if the client gave none.</param>
@@ -69,7 +73,7 @@ internal sealed partial class LeaseManager : ILeaseAttachments
                 StartTime(lease, lease.SecondsToRun);
         }
 
-        MemoryBytes += LeaseBytes;
+        _leaseBytes += LeaseBytes;
         Metrics.CountGrant(lease.TtlSeconds);
         return new LeaseGrant(LeaseStatus.Ok, lease.TtlSeconds);
     }
@@ -96,7 +100,7 @@ internal sealed partial class LeaseManager : ILeaseAttachments
             waiters = TakeWaiters(lease);
         }
 
-        MemoryBytes -= LeaseBytes;
+        _leaseBytes -= LeaseBytes;
         Metrics.CountRevoke();
         waiters?.ForEach(w => w.End(LeaseEnd.Revoked));
         return LeaseStatus.Ok;
@@ -139,14 +143,14 @@ internal sealed partial class LeaseManager : ILeaseAttachments
         bool exists = _leases.TryGetValue(lease, out LeaseEntry? entry);
         Invariant.Check(exists, "a key is attached only to a lease that was found in the same command");
         if (entry!.Attach(key))
-            MemoryBytes += KeyBytes + key.Length;
+            AttachedBytes += KeyBytes + key.Length;
     }
 
     /// <inheritdoc/>
     public void Detach(LeaseId lease, ReadOnlyMemory<byte> key)
     {
         if (_leases.TryGetValue(lease, out LeaseEntry? entry) && entry.Detach(key))
-            MemoryBytes -= KeyBytes + key.Length;
+            AttachedBytes -= KeyBytes + key.Length;
     }
 
     /// <summary>
@@ -167,7 +171,7 @@ internal sealed partial class LeaseManager : ILeaseAttachments
             };
         }
 
-        long bytes = (long)leases.Count * LeaseBytes;
+        long bytes = 0;
         foreach (LeasedKey key in keys ?? [])
         {
             if (leases.TryGetValue(key.Lease, out LeaseEntry? lease) && lease.Attach(key.Key))
@@ -176,7 +180,8 @@ internal sealed partial class LeaseManager : ILeaseAttachments
 
         Demote();
         _leases = leases;
-        MemoryBytes = bytes;
+        _leaseBytes = (long)leases.Count * LeaseBytes;
+        AttachedBytes = bytes;
     }
 
     /// <summary>

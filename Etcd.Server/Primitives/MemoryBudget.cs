@@ -15,7 +15,6 @@ internal static class MemoryBudget
     // An idle member, fixed buffers, and room for the garbage collector.
     private const long BaseBytes = 32 * MiB;
 
-    // Deleting all keys grows the index by more than half, until they are compacted.
     private const int IndexPercent = 60;
 
     // A few requests of the maximum size, which does not shrink with the heap, with their copies and the buffers that pools keep of them.
@@ -26,6 +25,9 @@ internal static class MemoryBudget
 
     /// <summary>The key index and the leases. Beyond: the NOSPACE alarm.</summary>
     public static long IndexBytes => BeyondMargin / 100 * IndexPercent;
+
+    /// <summary>The same if every key were deleted and not compacted yet. Beyond: the NOSPACE alarm.</summary>
+    public static long IndexWithTombstonesBytes => Divisible - (Surplus / 4);
 
     /// <summary>The current index and one that is being imported. Beyond: the import fails.</summary>
     public static long AllIndexesBytes => Divisible;
@@ -109,8 +111,8 @@ internal static class MemoryBudget
     // Compared with the smallest supported limit.
     private static long Surplus => Math.Max(0, HeapBytes - (LimitBytesMin / 4 * 3));
 
-    /// <summary>What one range delete may add to an index that holds so many bytes. Beyond: "request is too large".</summary>
-    public static long DeleteBytes(long heldBytes) => Math.Max(Divisible - (Surplus / 5) - heldBytes, MiB);
+    /// <summary>What one range delete may use beside an index of so many bytes. Beyond: "request is too large".</summary>
+    public static long DeleteBytes(long heldBytes) => Math.Max(Divisible - (Surplus / 5) - heldBytes, MiB + (Surplus / 20));
 
     /// <summary>What one request may take if it cannot be served in pieces. Beyond: "request is too large".</summary>
     public static long WorkingBytes(long indexBytes) => Math.Max(BeyondMargin - indexBytes, Divisible / 4);
@@ -127,8 +129,8 @@ internal static class MemoryBudget
         HeapBytes = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
     }
 
-    /// <summary>The memory limit of a process in which an index takes three quarters of its share, below the warning.</summary>
-    public static long LimitFor(long indexBytes) => ((indexBytes / 3 * 4 / IndexPercent * 100) + MarginBytes + BaseBytes) / 3 * 4;
+    /// <summary>The memory limit that docs/sizing.md recommends for an index.</summary>
+    public static long LimitFor(long indexBytes) => (4 * indexBytes) + ((MarginBytes + BaseBytes) / 3 * 4);
 
     /// <summary>The error for an index that cannot be built.</summary>
     public static InsufficientMemoryException IndexTooLarge(long indexBytes) => new(

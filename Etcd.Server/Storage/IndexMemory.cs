@@ -11,12 +11,18 @@ internal static class IndexMemory
     /// <summary>An entry in a segment's table.</summary>
     public const int RecordBytes = 16;
 
+    /// <summary>
+    /// What deleting a key adds until it is compacted: a table entry, a chunk for two versions, and a share of the nodes. A key with more
+    /// versions needs no chunk, but has left its first one unused.
+    /// </summary>
+    public const int TombstoneBytes = RecordBytes + 48 + 4;
+
     // In the slabs: a key with one version, besides its text; a further version.
     private const int KeyBytes = 48;
     private const int VersionBytes = 18;
 
-    // Until the next checkpoint, besides the key: the record, its table entry and a larger chunk of versions.
-    private const int TombstoneBytes = 112;
+    // Until the next checkpoint, besides the key: a tombstone's record, and its entries in the writer's lists.
+    private const int UnwrittenTombstoneBytes = 44;
 
     // The checksum and the cache slot of a page, and its share of its segment's objects.
     private const int BytesPerPage = 16;
@@ -24,7 +30,7 @@ internal static class IndexMemory
     /// <summary>Any thread; approximate while the store is written.</summary>
     public static long Of(KeyIndex index, RevisionLog log) => Of(index.Slabs.UsedBytes, log.Records, log.UsedBytes);
 
-    /// <summary>What deleting a range adds. The caller must have pinned the epoch.</summary>
+    /// <summary>What deleting a range needs briefly, besides <see cref="TombstoneBytes"/>. The caller must have pinned the epoch.</summary>
     public static long OfDelete(in StoreState state, KeyRange range)
     {
         long bytes = 0;
@@ -34,7 +40,7 @@ internal static class IndexMemory
             if (!range.EndsAfter(key))
                 break;
 
-            bytes += walker.IsLive ? TombstoneBytes + key.Length : 0;
+            bytes += walker.IsLive ? UnwrittenTombstoneBytes + key.Length : 0;
         }
 
         return bytes;

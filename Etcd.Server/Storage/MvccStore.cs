@@ -74,8 +74,8 @@ internal sealed class MvccStore : IEventHistory, IStoreSize
     /// <inheritdoc cref="MemoryBudget.WorkingBytes"/>
     public long WorkingBytesMax => MemoryBudget.WorkingBytes(MemoryBytes);
 
-    /// <summary>The limit of <see cref="MemoryOfDelete"/>. Free blocks count as held: those that deletes leave are too small to reuse.</summary>
-    public long DeleteBytesMax => MemoryBudget.DeleteBytes(MemoryBytes + _state.Index.Slabs.ReservedBytes - _state.Index.Slabs.UsedBytes);
+    /// <summary>Free blocks of the index, which only it can reuse. Any thread; equally approximate.</summary>
+    public long FreeIndexBytes => _state.Index.Slabs.ReservedBytes - _state.Index.Slabs.UsedBytes;
 
     /// <summary>The longest response that may be built in memory. It exists several times, in buffers that grow by doubling.</summary>
     public long WholeResponseBytesMax => WorkingBytesMax / 8;
@@ -154,8 +154,11 @@ internal sealed class MvccStore : IEventHistory, IStoreSize
     /// <summary>As <see cref="Range"/>, but <see cref="RangeResult.Count"/> is the number of keys that the read has examined.</summary>
     internal ReadStatus RangeWithoutCount(in RangeQuery query, RangeResult result) => _keys.RangeWithoutCount(query, result);
 
-    /// <summary>The memory that deleting a range takes. Any thread; visits each key.</summary>
+    /// <summary>The memory that deleting a range takes until the next checkpoint. Any thread; visits each key.</summary>
     public long MemoryOfDelete(ReadOnlySpan<byte> key, ReadOnlySpan<byte> rangeEnd) => _keys.MemoryOfDelete(new(key, rangeEnd));
+
+    /// <summary>Number of keys at the current revision. Any thread.</summary>
+    public long CountKeys() => _keys.CountKeys();
 
     /// <summary>Reads one key at the current revision. Any thread; allocates nothing.</summary>
     /// <param name="key">The key.</param>

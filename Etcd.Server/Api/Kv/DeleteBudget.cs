@@ -1,28 +1,30 @@
 using Etcd.Server.Commands.Requests;
-using Etcd.Server.Storage;
+using Etcd.Server.Quota;
 
 namespace Etcd.Server.Api.Kv;
 
 /// <summary>Finds deletes whose tombstones do not fit beside the index. Once committed, such a delete would stop every member.</summary>
-internal static class DeleteBudget
+internal sealed class DeleteBudget(ApiContext api)
 {
     /// <summary>Whether any delete could be too large. Checking one then visits its keys.</summary>
-    public static bool IsTight(MvccStore store) => 2 * store.MemoryBytes > store.DeleteBytesMax;
+    public bool IsTight => Index.IsTight;
 
-    public static bool Fits(MvccStore store, in DeleteRangeRequestView delete) => BytesOf(store, delete) <= store.DeleteBytesMax;
+    private IndexBudget Index => new(api.Reads.Store, api.Local.Leases);
 
-    public static bool Fits(MvccStore store, TxnRequestTree txn) => BytesOf(store, txn) <= store.DeleteBytesMax;
+    public bool Fits(in DeleteRangeRequestView delete) => BytesOf(delete) <= Index.DeleteBytesMax;
 
-    private static long BytesOf(MvccStore store, in DeleteRangeRequestView delete) =>
-        delete.RangeEnd.IsEmpty ? 0 : store.MemoryOfDelete(delete.Key, delete.RangeEnd);
+    public bool Fits(TxnRequestTree txn) => BytesOf(txn) <= Index.DeleteBytesMax;
 
-    private static long BytesOf(MvccStore store, TxnRequestTree txn) =>
-        Math.Max(txn.Success.Sum(op => BytesOf(store, op)), txn.Failure.Sum(op => BytesOf(store, op)));
+    private long BytesOf(in DeleteRangeRequestView delete) =>
+        delete.RangeEnd.IsEmpty ? 0 : api.Reads.Store.MemoryOfDelete(delete.Key, delete.RangeEnd);
 
-    private static long BytesOf(MvccStore store, TxnOp op) => op.Kind switch
+    private long BytesOf(TxnRequestTree txn) =>
+        Math.Max(txn.Success.Sum(BytesOf), txn.Failure.Sum(BytesOf));
+
+    private long BytesOf(TxnOp op) => op.Kind switch
     {
-        TxnOpKind.DeleteRange => BytesOf(store, new DeleteRangeRequestView(op.Payload.Span)),
-        TxnOpKind.Txn => BytesOf(store, op.Nested!),
+        TxnOpKind.DeleteRange => BytesOf(new DeleteRangeRequestView(op.Payload.Span)),
+        TxnOpKind.Txn => BytesOf(op.Nested!),
         _ => 0,
     };
 }

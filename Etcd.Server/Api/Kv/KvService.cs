@@ -27,6 +27,7 @@ internal sealed class KvService(ApiContext api)
 {
     private readonly LongRange _longRange = new(api);
     private readonly WriteResponseBudget _written = new(api);
+    private readonly DeleteBudget _deletes = new(api);
 
     public Task<RangeExchange> Range(RangeExchange exchange, ServerCallContext context)
     {
@@ -70,11 +71,11 @@ internal sealed class KvService(ApiContext api)
         if (RequestChecks.DeleteRange(delete) is { } error)
             return Task.FromException<ApplyOutcome>(error.ToException());
 
-        bool isTight = DeleteBudget.IsTight(api.Reads.Store);
+        bool isTight = _deletes.IsTight;
         if (Trampoline.IsRunning && (isTight || delete.PrevKv))
             return OnPoolAsync(DeleteRange, command, context);
 
-        if (isTight && !DeleteBudget.Fits(api.Reads.Store, delete))
+        if (isTight && !_deletes.Fits(delete))
             return Task.FromException<ApplyOutcome>(EtcdErrors.RequestTooLarge.ToException());
 
         _written.Reserve(delete, context);
@@ -91,14 +92,14 @@ internal sealed class KvService(ApiContext api)
         if (RequestChecks.Txn(txn, api.Options.MaxTxnOps) is { } error)
             return Task.FromException<ApplyOutcome>(error.ToException());
 
-        bool isTight = DeleteBudget.IsTight(api.Reads.Store);
+        bool isTight = _deletes.IsTight;
         if (Trampoline.IsRunning && (isTight || txn.IsReadOnly || WriteResponseBudget.Reads(txn)))
             return OnPoolAsync(Txn, command, context);
 
         if (txn.IsReadOnly)
             return ReadOnlyAsync(txn, command.Payload, context);
 
-        if (isTight && !DeleteBudget.Fits(api.Reads.Store, txn))
+        if (isTight && !_deletes.Fits(txn))
             return Task.FromException<ApplyOutcome>(EtcdErrors.RequestTooLarge.ToException());
 
         _written.Reserve(txn, context);

@@ -120,7 +120,7 @@ internal sealed partial class MemberFigures
                 .As("etcd.server.quota.nearly_full", "1"),
             Gauge("etcd_server_memory_heap_limit_bytes", "Limit of the managed heap.", static () => MemoryBudget.HeapBytes)
                 .As("etcd.server.memory.heap.limit", "By"),
-            Gauge("etcd_server_memory_index_bytes", "Memory of the key index and the leases.", () => quota.IndexBytes)
+            Gauge("etcd_server_memory_index_bytes", "Memory used or reserved for the key index and the leases.", () => quota.IndexBytes)
                 .As("etcd.server.memory.index.used", "By"),
             Gauge("etcd_server_memory_index_limit_bytes", "Index memory at which NOSPACE is raised.", () => quota.IndexBytesMax)
                 .As("etcd.server.memory.index.limit", "By"),

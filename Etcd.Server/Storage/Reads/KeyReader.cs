@@ -34,6 +34,12 @@ internal sealed class KeyReader(PublishedState published, LongReads longReads)
         return IndexMemory.OfDelete(state, range);
     }
 
+    public long CountKeys()
+    {
+        using EpochGate.Pin pin = published.Enter(out StoreState state);
+        return new IndexReader(state.Index, state.Root).LiveCount();
+    }
+
     public int SizeOf(ReadOnlySpan<byte> key)
     {
         using EpochGate.Pin pin = published.Enter(out StoreState state);

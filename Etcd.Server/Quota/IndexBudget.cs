@@ -1,0 +1,38 @@
+using Etcd.Server.Lease;
+using Etcd.Server.Primitives;
+using Etcd.Server.Storage;
+
+namespace Etcd.Server.Quota;
+
+/// <summary>
+/// Keeps room for deleting every key. Deletes grow the index until they are compacted, they arrive through all members at once, and a
+/// lease's expiry cannot be refused. Growth therefore stops while all tombstones still fit. Any thread; approximate while the store is written.
+/// </summary>
+internal readonly struct IndexBudget(MvccStore store, LeaseManager leases)
+{
+    /// <summary>Whether deletes could run out of memory. They never add more than twice what is held.</summary>
+    public bool IsTight => 3 * HeldBytes > MemoryBudget.IndexWithTombstonesBytes;
+
+    /// <summary>What counts against <see cref="MemoryBudget.IndexBytes"/>: the index, and future tombstones that have no room beside that share.</summary>
+    public long CountedBytes => UsedBytes
+        + (IsTight ? Math.Max(0, ReserveBytes() - (MemoryBudget.IndexWithTombstonesBytes - MemoryBudget.IndexBytes)) : 0);
+
+    /// <summary>
+    /// The limit of <see cref="MvccStore.MemoryOfDelete"/>. It holds even if all other keys are deleted first, and apply waits for a checkpoint
+    /// between large deletes, so concurrent ones need no reservation.
+    /// </summary>
+    public long DeleteBytesMax => MemoryBudget.DeleteBytes(HeldBytes + (store.CountKeys() * IndexMemory.TombstoneBytes));
+
+    private long UsedBytes => store.MemoryBytes + leases.MemoryBytes;
+
+    // The free blocks that deletes leave are too small to reuse.
+    private long HeldBytes => UsedBytes + store.FreeIndexBytes;
+
+    // The index never returns free blocks. They are not added to the tombstones, which can reuse those that a compaction leaves.
+    // One revocation may have the records of all leased keys in memory.
+    private long ReserveBytes()
+    {
+        long keys = store.CountKeys();
+        return Math.Max(keys * IndexMemory.TombstoneBytes, store.FreeIndexBytes + (keys * IndexMemory.RecordBytes)) + leases.AttachedBytes;
+    }
+}
