@@ -56,7 +56,8 @@ internal sealed partial class EtcdMember
         Watches = new WatchHub(Store, _clock, () => host.Wake(MemberStep.Watch), settings.Watches);
         Store.ConnectSink(Watches);
         _stateLog = new StateLog(_log, Store);
-        Quota = new SpaceQuota(settings.StoreSize ?? Store, _options.QuotaBackendBytes, () => new IndexBudget(Store, Leases).CountedBytes);
+        Quota = new SpaceQuota(
+            settings.StoreSize ?? Store, _options.QuotaBackendBytes, () => new IndexBudget(Store, Leases.MemoryBytes, Leases.AttachedBytes).CountedBytes);
         var auth = new AuthStore(AuthSettings.Tokens(_options, _clock, recovered.Log.HardState.Commit, _log));
         var compactions = new CompactionMetrics(_clock);
         _prepared = new PreparedStates(

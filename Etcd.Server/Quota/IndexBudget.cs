@@ -1,4 +1,3 @@
-using Etcd.Server.Lease;
 using Etcd.Server.Primitives;
 using Etcd.Server.Storage;
 
@@ -8,7 +7,10 @@ namespace Etcd.Server.Quota;
 /// Keeps room for deleting every key. Deletes grow the index until they are compacted, they arrive through all members at once, and a
 /// lease's expiry cannot be refused. Growth therefore stops while all tombstones still fit. Any thread; approximate while the store is written.
 /// </summary>
-internal readonly struct IndexBudget(MvccStore store, LeaseManager leases)
+/// <param name="store">The store.</param>
+/// <param name="leaseBytes">The memory of the leases and their keys.</param>
+/// <param name="attachedBytes">The keys' part of that.</param>
+internal readonly struct IndexBudget(MvccStore store, long leaseBytes, long attachedBytes)
 {
     /// <summary>Whether deletes could run out of memory. They never add more than twice what is held.</summary>
     public bool IsTight => 3 * HeldBytes > MemoryBudget.IndexWithTombstonesBytes;
@@ -23,7 +25,7 @@ internal readonly struct IndexBudget(MvccStore store, LeaseManager leases)
     /// </summary>
     public long DeleteBytesMax => MemoryBudget.DeleteBytes(HeldBytes + (store.CountKeys() * IndexMemory.TombstoneBytes));
 
-    private long UsedBytes => store.MemoryBytes + leases.MemoryBytes;
+    private long UsedBytes => store.MemoryBytes + leaseBytes;
 
     // The free blocks that deletes leave are too small to reuse.
     private long HeldBytes => UsedBytes + store.FreeIndexBytes;
@@ -33,6 +35,6 @@ internal readonly struct IndexBudget(MvccStore store, LeaseManager leases)
     private long ReserveBytes()
     {
         long keys = store.CountKeys();
-        return Math.Max(keys * IndexMemory.TombstoneBytes, store.FreeIndexBytes + (keys * IndexMemory.RecordBytes)) + leases.AttachedBytes;
+        return Math.Max(keys * IndexMemory.TombstoneBytes, store.FreeIndexBytes + (keys * IndexMemory.RecordBytes)) + attachedBytes;
     }
 }

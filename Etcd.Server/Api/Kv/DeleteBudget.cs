@@ -9,7 +9,7 @@ internal sealed class DeleteBudget(ApiContext api)
     /// <summary>Whether any delete could be too large. Checking one then visits its keys.</summary>
     public bool IsTight => Index.IsTight;
 
-    private IndexBudget Index => new(api.Reads.Store, api.Local.Leases);
+    private IndexBudget Index => new(api.Reads.Store, api.Local.Leases.MemoryBytes, api.Local.Leases.AttachedBytes);
 
     public bool Fits(in DeleteRangeRequestView delete) => BytesOf(delete) <= Index.DeleteBytesMax;
 
