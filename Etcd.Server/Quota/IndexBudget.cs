@@ -21,7 +21,7 @@ internal readonly struct IndexBudget(MvccStore store, long leaseBytes, long atta
 
     /// <summary>
     /// The limit of <see cref="MvccStore.MemoryOfDelete"/>. It holds even if all other keys are deleted first, and apply waits for a checkpoint
-    /// between large deletes, so concurrent ones need no reservation.
+    /// between large deletes, so concurrent ones need no reservation. It does not wait while the disk is full.
     /// </summary>
     public long DeleteBytesMax => MemoryBudget.DeleteBytes(HeldBytes + (store.CountKeys() * IndexMemory.TombstoneBytes));
 
