@@ -34,6 +34,7 @@ internal sealed class ImportMerge(MvccStore store, StoreImport import)
 
         _erased.Remove(tombstone);
         _erased.ForEach(import.Log.MarkDead);
+        import.Index.CollectWhileLoading();
     }
 
     /// <summary>Replaces whatever the imported state has of these keys with their current versions. Call once, last.</summary>

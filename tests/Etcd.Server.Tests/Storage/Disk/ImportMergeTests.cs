@@ -27,6 +27,23 @@ public sealed class ImportMergeTests
             Assert.True(Enum.GetValues<Place>().Select(place => Merge(seed, valueBytes, place)).Distinct().Count() == 1, $"seed {seed}");
     }
 
+    [Fact]
+    public void Erasing_keys_does_not_grow_the_index()
+    {
+        string[] keys = [.. Enumerable.Range(0, 50_000).Select(static i => $"k{i}")];
+        var snapshot = new MvccStore();
+        foreach (string key in keys)
+            snapshot.Put(key);
+
+        StoreImport import = Import(snapshot, new StoreImport());
+        long before = import.Index.Slabs.ReservedBytes;
+        var merge = new ImportMerge(new MvccStore(), import);
+        foreach (string key in keys)
+            merge.Erase(StoreHelp.Bytes(key));
+
+        Assert.Equal(before, import.Index.Slabs.ReservedBytes);
+    }
+
     private static HistoryHash Merge(int seed, int valueBytes, Place place)
     {
         var disk = new SimDisk();
