@@ -30,11 +30,14 @@ internal readonly struct IndexBudget(MvccStore store, long leaseBytes, long atta
     // The free blocks that deletes leave are too small to reuse.
     private long HeldBytes => UsedBytes + store.FreeIndexBytes;
 
-    // The index never returns free blocks. They are not added to the tombstones, which can reuse those that a compaction leaves.
-    // One revocation may have the records of all leased keys in memory.
-    private long ReserveBytes()
+    /// <summary>
+    /// What deleting every key takes beyond the memory in use. The index never returns free blocks, and tombstones can reuse only the larger
+    /// ones. One revocation may have the records of all leased keys in memory.
+    /// </summary>
+    public long ReserveBytes()
     {
         long keys = store.CountKeys();
-        return Math.Max(keys * IndexMemory.TombstoneBytes, store.FreeIndexBytes + (keys * IndexMemory.RecordBytes)) + attachedBytes;
+        return attachedBytes
+            + Math.Max(store.SmallFreeIndexBytes + (keys * IndexMemory.TombstoneBytes), store.FreeIndexBytes + (keys * IndexMemory.RecordBytes));
     }
 }

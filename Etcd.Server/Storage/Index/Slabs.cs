@@ -16,6 +16,7 @@ internal sealed class Slabs
     /// <summary>Blocks of up to this many words have a free list for their exact size; larger ones are rounded up to powers of two.</summary>
     public const int ExactWordsMax = 2304;
 
+    private const int TombstoneChunkWords = 6;
     private const int SlabShift = 17;
     private const int SlabWords = 1 << SlabShift;
     private const uint OffsetMask = SlabWords - 1;
@@ -44,6 +45,9 @@ internal sealed class Slabs
     /// <summary>Bytes in blocks that are in use, or retired but not reclaimed yet.</summary>
     public long UsedBytes { get; private set; }
 
+    /// <summary>Bytes in free blocks that are too small for the chunk of a deleted key.</summary>
+    public long SmallFreeBytes { get; private set; }
+
     /// <summary>Whether blocks are waiting for <see cref="Reclaim"/>.</summary>
     public bool HasRetired => _retired.Count + _retiredBefore.Count > 0;
 
@@ -67,13 +71,7 @@ internal sealed class Slabs
         if (size > SlabWords)
             return (uint)AddSlab(size) << SlabShift;
 
-        ref uint free = ref FreeList(size);
-        if (free == 0)
-            return Bump(size);
-
-        uint handle = free;
-        free = (uint)At(handle);
-        return handle;
+        return FreeList(size) == 0 ? Bump(size) : TakeFree(size);
     }
 
     /// <summary>Frees a block once readers that may have seen it are gone.</summary>
@@ -129,8 +127,7 @@ internal sealed class Slabs
             return Recycle(size);
         }
 
-        uint handle = _freeExact[size + extra];
-        _freeExact[size + extra] = (uint)At(handle);
+        uint handle = TakeFree(size + extra);
         if (extra > 0)
             AddFree(handle + (uint)size, extra);
 
@@ -144,9 +141,9 @@ internal sealed class Slabs
         uint[] firsts = new uint[_slabCount];
         for (int size = 1; size <= ExactWordsMax; size++)
         {
-            while (_freeExact[size] is not 0 and var handle)
+            while (_freeExact[size] != 0)
             {
-                _freeExact[size] = (uint)At(handle);
+                uint handle = TakeFree(size);
                 At(handle) = ((long)size << 32) | firsts[handle >> SlabShift];
                 firsts[handle >> SlabShift] = handle;
             }
@@ -174,11 +171,7 @@ internal sealed class Slabs
     {
         const int Smallest = 4;
         for (; _bumpSlab >= 0 && _bumpNext + Smallest <= SlabWords; _bumpNext += Smallest)
-        {
-            uint handle = ((uint)_bumpSlab << SlabShift) | (uint)_bumpNext;
-            At(handle) = _freeExact[Smallest];
-            _freeExact[Smallest] = handle;
-        }
+            AddFree(((uint)_bumpSlab << SlabShift) | (uint)_bumpNext, Smallest);
     }
 
     private int AddSlab(int words)
@@ -221,6 +214,16 @@ internal sealed class Slabs
         ref uint free = ref FreeList(size);
         At(handle) = free;
         free = handle;
+        SmallFreeBytes += size < TombstoneChunkWords ? size * 8 : 0;
+    }
+
+    private uint TakeFree(int size)
+    {
+        ref uint free = ref FreeList(size);
+        uint handle = free;
+        free = (uint)At(handle);
+        SmallFreeBytes -= size < TombstoneChunkWords ? size * 8 : 0;
+        return handle;
     }
 
     private readonly record struct Block(uint Handle, int Words);
