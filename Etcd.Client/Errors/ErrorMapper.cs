@@ -135,6 +135,8 @@ internal static class ErrorMapper
         bool hasEndedEarly = notSent && seen is HttpRequestException { HttpRequestError: HttpRequestError.Unknown };
         string reason = hasEndedEarly ? NoHandshakeException.Closed : seen.Message;
         string hint = hasEndedEarly && endpoint?.StartsWith("https", StringComparison.Ordinal) == true ? NoHandshakeException.CertificateHint : "";
+        if (TransportFailure.IsRefusedStream(seen))
+            hint = " The server may be overloaded, or this client may be reading a watch too slowly.";
         return Make(new Failure
         {
             Message = $"{(notSent ? "No connection to" : "The connection was lost to")} {endpoint}: {reason}{hint}",

@@ -28,9 +28,12 @@ internal static class TransportFailure
         if (exception is HttpRequestException { HttpRequestError: HttpRequestError.Unknown, InnerException: null })
             return true;
         return Any(exception, static e => e is NoHandshakeException
-            || e is HttpProtocolException { ErrorCode: RefusedStream }
+            || IsRefusedStream(e)
             || (e is HttpRequestException failure && IsOfConnecting(failure.HttpRequestError)));
     }
+
+    /// <summary>Whether the server refused the stream. It also evicts watch streams that way.</summary>
+    public static bool IsRefusedStream(Exception exception) => exception is HttpProtocolException { ErrorCode: RefusedStream };
 
     /// <summary>Whether the client rejected the server's certificate.</summary>
     public static bool IsDistrust(Exception exception) => Any(exception, static e => e is NoHandshakeException { IsDistrust: true });

@@ -51,6 +51,7 @@ public sealed class SentOrNotTests(OurMember member) : ClientSuite, IClassFixtur
             async () => await alone.Kv.PutAsync(Prefix + "k", "v", cancellationToken: Token));
         Assert.Equal((!trouble.StartsWith("a stranger", StringComparison.Ordinal), false), (failure.IsTransient, failure.OutcomeUnknown));
         Assert.StartsWith($"No connection to {bad}: ", failure.Message, StringComparison.Ordinal);
+        Assert.Equal(trouble == "each stream refused", failure.Message.Contains("may be overloaded", StringComparison.Ordinal));
 
         // Each client begins with any of the two.
         for (int i = 1; i <= 4; i++)
