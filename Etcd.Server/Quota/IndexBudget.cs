@@ -27,12 +27,11 @@ internal readonly struct IndexBudget(MvccStore store, long leaseBytes, long atta
 
     private long UsedBytes => store.MemoryBytes + leaseBytes;
 
-    // The free blocks that deletes leave are too small to reuse.
     private long HeldBytes => UsedBytes + store.FreeIndexBytes;
 
     /// <summary>
-    /// What deleting every key takes beyond the memory in use. The index never returns free blocks, and tombstones can reuse only the larger
-    /// ones. One revocation may have the records of all leased keys in memory.
+    /// An upper bound on what deleting every key takes beyond the memory in use. The index never returns free blocks, and tombstones can
+    /// reuse only the larger ones. One revocation may have the records of all leased keys in memory.
     /// </summary>
     public long ReserveBytes()
     {

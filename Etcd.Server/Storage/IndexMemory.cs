@@ -13,9 +13,9 @@ internal static class IndexMemory
 
     /// <summary>
     /// What deleting a key adds until it is compacted: a table entry, a chunk for two versions, and a share of the nodes. A key with more
-    /// versions needs no chunk, but has left its first one unused.
+    /// versions needs no chunk, so this errs high.
     /// </summary>
-    public const int TombstoneBytes = RecordBytes + 48 + 4;
+    public const int TombstoneBytes = RecordBytes + (8 * Slabs.TombstoneChunkWords) + 4;
 
     // In the slabs: a key with one version, besides its text; a further version.
     private const int KeyBytes = 48;

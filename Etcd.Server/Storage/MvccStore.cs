@@ -77,7 +77,7 @@ internal sealed class MvccStore : IEventHistory, IStoreSize
     /// <summary>Free blocks of the index, which only it can reuse. Any thread; equally approximate.</summary>
     public long FreeIndexBytes => _state.Index.Slabs.ReservedBytes - _state.Index.Slabs.UsedBytes;
 
-    /// <inheritdoc cref="Slabs.SmallFreeBytes"/>
+    /// <summary>The part of them that tombstones cannot reuse. Any thread; equally approximate.</summary>
     public long SmallFreeIndexBytes => _state.Index.Slabs.SmallFreeBytes;
 
     /// <summary>The longest response that may be built in memory. It exists several times, in buffers that grow by doubling.</summary>

@@ -16,7 +16,9 @@ internal sealed class Slabs
     /// <summary>Blocks of up to this many words have a free list for their exact size; larger ones are rounded up to powers of two.</summary>
     public const int ExactWordsMax = 2304;
 
-    private const int TombstoneChunkWords = 6;
+    /// <summary>The size of a <see cref="VersionChunk"/> for one version and its tombstone.</summary>
+    public const int TombstoneChunkWords = 6;
+
     private const int SlabShift = 17;
     private const int SlabWords = 1 << SlabShift;
     private const uint OffsetMask = SlabWords - 1;
