@@ -4,48 +4,53 @@ using Etcd.Server.Raft;
 namespace Etcd.Server.Node.Owner;
 
 /// <summary>
-/// Passes the proposals of other members to raft. Raft drops them during a leadership transfer, and their clients would wait for a
-/// timeout. So they are parked until there is a leader again. A dropped proposal has had no effect, so this is only a delay in the
-/// network. Only for the thread inside <see cref="RaftOwner"/>.
+/// Passes the proposals of other members to raft. Raft drops them during a leadership transfer and while its queues are full, and their
+/// clients would wait for a timeout. So they are parked until a leader accepts them. A dropped proposal has had no effect, so this is only
+/// a delay in the network. Only for the thread inside <see cref="RaftOwner"/>.
+/// <para>They keep their order, also with this member's own: a cancelled lock call's delete must not follow the client's next attempt.</para>
 /// </summary>
-internal sealed class ForwardedProposals(MemberParts parts, GuardedProposals guard, BoundProposals bound)
+internal sealed class ForwardedProposals(MemberParts parts, GuardedProposals guard, BoundProposals bound, ProposalBatches own)
 {
+    private const int SmallBytes = 2048;
+
     private readonly IRaft _raft = parts.Raft;
     private readonly Queue<(Arrival Arrival, long At)> _parked = new();
     private long _bytes;
 
+    /// <summary>The timestamp of the first parked proposal, if any.</summary>
+    public long? OldestAt => _parked.TryPeek(out (Arrival Arrival, long At) first) ? first.At : null;
+
+    // Longer than any transfer. A busy leader waits almost as long as the proposer does.
+    private TimeSpan ParkedMax =>
+        _raft.Role == RaftRole.Leader ? parts.Options.RequestTimeout - parts.Options.ElectionTimeout : 2 * parts.Options.ElectionTimeout;
+
     public void Step(in Arrival arrival)
     {
-        Message message = arrival.Message;
-        StepResult result = message.Type == MessageType.BoundProp ? bound.Receive(message) : guard.Step(_raft, message);
+        if (_parked.Count == 0 && !own.IsBlocked && Propose(arrival.Message) != StepResult.Dropped)
+            return;
 
-        // A leader that is not transferring drops proposals to shed load.
-        if (result == StepResult.Dropped && (_raft.Role != RaftRole.Leader || !_raft.TransferTarget.IsNone)
-            && _bytes + arrival.Bytes <= MemoryBudget.PeerQueueBytes)
+        // Large values must not crowd out deletes, leases and locks.
+        long bytesMax = MemoryBudget.PeerQueueBytes + (arrival.Bytes <= SmallBytes ? MemoryBudget.PeerQueueBytes / 8 : 0);
+        if (_parked.Count == 0 || _bytes + arrival.Bytes <= bytesMax)
         {
             _bytes += arrival.Bytes;
             _parked.Enqueue((arrival, parts.Clock.GetTimestamp()));
         }
     }
 
-    /// <summary>Passes on what is parked if there is a leader, and drops what is older than any transfer.</summary>
+    /// <summary>Passes on parked proposals until raft refuses one or this member has an older one. Drops expired ones.</summary>
     public void Release()
     {
-        while (_parked.TryPeek(out (Arrival Arrival, long At) first))
+        while (_parked.TryPeek(out (Arrival Arrival, long At) first)
+            && (parts.Clock.GetElapsedTime(first.At) > ParkedMax || (first.At <= own.OldestAt && TryRelease(first.Arrival.Message))))
         {
-            bool isStale = parts.Clock.GetElapsedTime(first.At) > 2 * parts.Options.ElectionTimeout;
-            if (!isStale && (_raft.Leader.IsNone || !_raft.TransferTarget.IsNone))
-                return;
-
             _bytes -= _parked.Dequeue().Arrival.Bytes;
-            if (isStale)
-                continue;
-
-            // A plain proposal goes on as this member's own: raft does not forward one to its sender, who may be the new leader.
-            if (first.Arrival.Message.Type == MessageType.BoundProp)
-                bound.Receive(first.Arrival.Message);
-            else
-                guard.Step(_raft, first.Arrival.Message with { From = _raft.Id });
         }
     }
+
+    // A follower passes a proposal on as its own: raft does not forward one to its sender, who may be the new leader.
+    private bool TryRelease(in Message message) => !_raft.Leader.IsNone && _raft.TransferTarget.IsNone
+        && Propose(_raft.Role == RaftRole.Leader ? message : message with { From = _raft.Id }) != StepResult.Dropped;
+
+    private StepResult Propose(in Message message) => message.Type == MessageType.BoundProp ? bound.Receive(message) : guard.Step(_raft, message);
 }

@@ -48,7 +48,7 @@ internal sealed class OwnerStep
         _ready = new ReadyHandler(shared, _reads, _leadership);
         _peers = new PeerList(shared);
         _timeouts = new RequestTimeouts(shared, _reads, _transfers, _leadership);
-        _forwarded = new ForwardedProposals(shared.Parts, _guard, _bound);
+        _forwarded = new ForwardedProposals(shared.Parts, _guard, _bound, _proposals);
         _pace = new DiskPace(shared.Parts);
         _outages = new OutageDetector(shared, _pace, _reads);
         _handover = new LeaderHandover(shared, _pace);
@@ -66,7 +66,6 @@ internal sealed class OwnerStep
 
         bool any = written | TakeArrivals() | TakeTicks() | TakeApplied() | TakeQuestions();
         _outages.Observe();
-        _forwarded.Release();
         bool more;
         do
         {
@@ -247,7 +246,12 @@ internal sealed class OwnerStep
 
     private bool Propose(bool takesRequests)
     {
-        bool any = takesRequests && _proposals.Propose(_raft, _refused);
+        // Merge both queues by age without waiting for the log: at one turn per write, they might never drain.
+        _forwarded.Release();
+        while (_forwarded.OldestAt is { } parkedAt && _proposals.Propose(_raft, _refused, before: parkedAt))
+            _forwarded.Release();
+
+        bool any = takesRequests && _forwarded.OldestAt is null && _proposals.Propose(_raft, _refused);
         if (_ready.HasAppliedEarlierTerms)
             any |= _proposals.ProposeChange(_raft);
 

@@ -19,16 +19,23 @@ internal sealed class ProposalBatches(ProposalInbox inbox, GuardedProposals guar
     private Proposal? _changeUnderWay;
     private Term _changeTerm;
 
+    /// <summary>Whether raft has refused a batch, which still waits.</summary>
+    public bool IsBlocked => _batch.Count > 0;
+
+    /// <inheritdoc cref="ProposalInbox.PeekBegan"/>
+    public long OldestAt => IsBlocked ? _batch[0].Began : inbox.PeekBegan();
+
     /// <summary>Proposes up to one batch of waiting requests.</summary>
     /// <param name="raft">Raft.</param>
     /// <param name="refused">Receives the requests that only the leader of another term, or before a restore, could have proposed.</param>
+    /// <param name="before">Takes only requests that began before this timestamp.</param>
     /// <returns>Whether the batch is done.</returns>
-    public bool Propose(IRaft raft, List<Proposal> refused)
+    public bool Propose(IRaft raft, List<Proposal> refused, long before = long.MaxValue)
     {
         if (raft.Leader.IsNone || !raft.TransferTarget.IsNone)
             return false;
 
-        TakeBatch(raft, refused);
+        TakeBatch(raft, refused, before);
         if (_batch.Count == 0)
             return false;
 
@@ -88,7 +95,7 @@ internal sealed class ProposalBatches(ProposalInbox inbox, GuardedProposals guar
             into.Add(change);
     }
 
-    private void TakeBatch(IRaft raft, List<Proposal> refused)
+    private void TakeBatch(IRaft raft, List<Proposal> refused, long before)
     {
         _batch.RemoveAll(static proposal => proposal.IsSettled);
         long bytes = 0;
@@ -99,7 +106,8 @@ internal sealed class ProposalBatches(ProposalInbox inbox, GuardedProposals guar
             restores |= CommandFields.IsOwn(proposal.Field);
         }
 
-        while (_batch.Count < Limits.ProposalBatchMax && bytes < Limits.ProposalBatchBytesMax && inbox.TryTakeRequest(out Proposal? next))
+        while (_batch.Count < Limits.ProposalBatchMax && bytes < Limits.ProposalBatchBytesMax
+            && inbox.PeekBegan() < before && inbox.TryTakeRequest(out Proposal? next))
         {
             if (!next.IsSettled)
             {

@@ -11,7 +11,7 @@ internal sealed class ProposalInbox
     private readonly CountedQueue<Proposal> _changes = new();
     private long _waitingBytes;
 
-    // Dequeued by DropSettled. A queue that was peeked would keep the requests of a whole segment alive, with their data.
+    // Dequeued, but not taken. A queue that was peeked would keep the requests of a whole segment alive, with their data.
     private volatile Proposal? _first;
 
     /// <summary>Whether there are requests other than membership changes.</summary>
@@ -34,6 +34,15 @@ internal sealed class ProposalInbox
 
         Interlocked.Add(ref _waitingBytes, proposal.Data.Length);
         _requests.Enqueue(proposal);
+    }
+
+    /// <summary>When the first waiting request began; <see cref="long.MaxValue"/> if there is none.</summary>
+    public long PeekBegan()
+    {
+        if (_first is null && _requests.TryDequeue(out Proposal? first))
+            _first = first;
+
+        return _first?.Began ?? long.MaxValue;
     }
 
     public bool TryTakeRequest([NotNullWhen(true)] out Proposal? request)
