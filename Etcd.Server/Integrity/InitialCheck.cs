@@ -29,7 +29,12 @@ internal static class InitialCheck
             else if (theirs.Hash != own.Hash)
             {
                 if (theirs.CompactRevision == own.CompactRevision)
-                    theirs = await WithLaterCompactionAsync(hashes, own, peer, theirs, cancellation);
+                {
+                    if (await CompactRevisionAsync(hashes, peer, cancellation) is not { } compacted)
+                        continue;
+                    if (compacted >= own.Revision)
+                        theirs = theirs with { CompactRevision = compacted };
+                }
 
                 passes &= theirs.CompactRevision != own.CompactRevision;
                 LogDifference(hashes, own, peer, theirs, log);
@@ -43,17 +48,10 @@ internal static class InitialCheck
     /// A member that has compacted to the requested revision returns that compaction's hash, with the compaction revision before it. If the
     /// revision deleted the last key, that hash differs although the data are equal. Revision -1 returns the real compaction revision.
     /// </summary>
-    private static async Task<PeerHash> WithLaterCompactionAsync(
-        IHashSource hashes, HistoryHash own, PeerHashAnswer peer, PeerHash theirs, CancellationToken cancellation)
-    {
-        foreach (PeerHashAnswer state in await hashes.AskPeersAsync(-1, cancellation))
-        {
-            if (state.Member == peer.Member && state.Hash is { } now && now.CompactRevision >= own.Revision)
-                return theirs with { CompactRevision = now.CompactRevision };
-        }
-
-        return theirs;
-    }
+    /// <returns>Null if the member no longer answers.</returns>
+    private static async Task<long?> CompactRevisionAsync(IHashSource hashes, PeerHashAnswer peer, CancellationToken cancellation) =>
+        (await hashes.AskPeersAsync(-1, cancellation)).Where(state => state.Member == peer.Member).Select(static state => state.Hash?.CompactRevision)
+            .FirstOrDefault();
 
     private static void LogDifference(IHashSource hashes, HistoryHash own, PeerHashAnswer peer, PeerHash theirs, ILogger log)
     {

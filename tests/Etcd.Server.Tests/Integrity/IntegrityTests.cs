@@ -57,6 +57,14 @@ public sealed class IntegrityTests
         Assert.Equal(passes, await InitialCheck.PassesAsync(_hashes, _log, Cancel));
     }
 
+    [Fact]
+    public async Task At_the_start_a_member_that_does_not_tell_its_compaction_proves_nothing()
+    {
+        _hashes.Own.Enqueue((Own(7), 10));
+        Others(static revision => revision < 0 ? EtcdErrors.Timeout : Hash(8));
+        Assert.True(await InitialCheck.PassesAsync(_hashes, _log, Cancel));
+    }
+
     public static TheoryData<ulong[], object[]> Periodic => new()
     {
         { [], [Hash(7), Hash(7)] },
