@@ -21,7 +21,7 @@ internal sealed partial class EtcdMember
         {
             Place = _options.Archive,
             Target = target,
-            Options = _options.ArchivePace with { PieceBytes = Math.Min(_options.ArchivePace.PieceBytes, MemoryBudget.BufferBytes) },
+            Options = _options.ArchivePace with { PieceBytes = Math.Min(_options.ArchivePace.PieceBytes, _settings.Memory.PieceBytes) },
             Node = _node,
             Store = Store,
             Owner = new MemberMetadata(MemberId, ClusterId),

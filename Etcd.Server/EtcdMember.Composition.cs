@@ -1,3 +1,5 @@
+using Etcd.Server.Admission;
+using Etcd.Server.Admission.Estimates;
 using Etcd.Server.Api.Authentication;
 using Etcd.Server.Api.Metrics;
 using Etcd.Server.Apply;
@@ -42,9 +44,10 @@ internal sealed partial class EtcdMember
         _log = host.Log;
         _clock = host.Clock;
         _slow = new SlowRequestLog(_log, _clock, _options.WarningApplyDuration);
+        Admission = new AdmissionControl(settings.Memory, _clock, _log);
         var wal = new WalMetrics(_clock, _slow.Synced);
         RecoveredMember recovered = MemberRecovery.Open(
-            host.Files, settings.Folders, bootstrap.Self, settings.Wal with { Metrics = wal }, _options.ForceNewCluster);
+            host.Files, settings.Folders, bootstrap.Self, settings.Wal with { Metrics = wal }, _options.ForceNewCluster, settings.Memory);
         _recovered = recovered;
         _starts = bootstrap.Starts ?? new FirstStarts(host.Files, settings.Folders.Member, !_options.UnsafeNoFsync);
         _starts.TakePart();
@@ -52,16 +55,15 @@ internal sealed partial class EtcdMember
         _cluster = new ClusterState(recovered.ClusterId);
         Ids = new RequestIds(recovered.Id, _clock.GetUtcNow());
         Leases = new LeaseManager(_clock, settings.Leases);
-        Store = new MvccStore(recovered.Store, this);
-        Watches = new WatchHub(Store, _clock, () => host.Wake(MemberStep.Watch), settings.Watches);
+        Store = new MvccStore(recovered.Store, this, settings.Memory);
+        Watches = new WatchHub(Store, _clock, () => host.Wake(MemberStep.Watch), settings.Watches, Admission);
         Store.ConnectSink(Watches);
         _stateLog = new StateLog(_log, Store);
-        Quota = new SpaceQuota(
-            settings.StoreSize ?? Store, _options.QuotaBackendBytes, () => new IndexBudget(Store, Leases.MemoryBytes, Leases.AttachedBytes).CountedBytes);
-        var auth = new AuthStore(AuthSettings.Tokens(_options, _clock, recovered.Log.HardState.Commit, _log));
+        _prepared = new PreparedStates(new PreparedFiles(host.Files, settings.Folders.Snapshots), Store, host.RunLong);
+        Quota = new SpaceQuota(settings.StoreSize ?? Store, _options.QuotaBackendBytes, settings.Memory, () =>
+            StateSize.Of(Store, Leases, _prepared.Loaded is { } prepared ? StateSize.Of(prepared).UsedBytes : 0));
+        var auth = new AuthStore(AuthSettings.Tokens(_options, _clock, recovered.Log.HardState.Commit, settings.Memory, _log));
         var compactions = new CompactionMetrics(_clock);
-        _prepared = new PreparedStates(
-            new PreparedFiles(host.Files, settings.Folders.Snapshots), Store.NewImport, host.RunLong);
         _machine = new StateMachine(Store, Leases, _cluster, _options.MaxLearners, Quota, auth)
         {
             Checkpoints = settings.Checkpoints,
@@ -80,6 +82,10 @@ internal sealed partial class EtcdMember
         StoreException? damage = recovered.InstallInto(_machine);
         LogTakeOver(recovered);
         _prepared.Recover(recovered.Log.Applied, _machine.PreparedState);
+        if (recovered.HasLongLog)
+            recovered = recovered with { Log = LongLog.Replay(host.Files, settings.Folders.Wal, recovered.Log, _machine, Store, ref damage) };
+
+        _metadata = new MetadataSize(auth, _cluster, _machine.Alarms, Admission);
         _release = new LogRelease(host.Files, recovered.Wal, _options.MaxWals);
         var parts = new MemberParts
         {
@@ -98,6 +104,7 @@ internal sealed partial class EtcdMember
             KnownPeers = bootstrap.KnownPeers,
             Completions = host.Completions,
             Ids = Ids,
+            Admission = Admission,
             Clock = _clock,
             WriteClock = settings.Leases.Clock,
             Options = settings.Node,
@@ -142,8 +149,8 @@ internal sealed partial class EtcdMember
             _node, _cluster, recovered.Id, _options.ClaimedVersion, _downgrades, _options.DowngradeCheckTime, _peers.Calls, _clock, _log);
         _attributes = new OwnAttributes(
             _node, _cluster, recovered.Id, _options.Name, [.. _options.AdvertiseClientUrls.Select(u => u.Text)], _clock, _log, _stopping.Token);
-        _alarms = new MemberAlarms(_node, recovered.Id, _machine.Alarms, Quota);
-        _upkeep = new MemberUpkeep(_options, Quota, new RepairParts
+        _alarms = new MemberAlarms(_node, recovered.Id, _machine.Alarms, Quota, Admission.Refusals);
+        _upkeep = new MemberUpkeep(_options, Quota, Admission, new RepairParts
         {
             Self = recovered.Id,
             Node = _node,
@@ -176,6 +183,8 @@ internal sealed partial class EtcdMember
             Node = _node,
             Machine = _machine,
             Store = Store,
+            Leases = Leases,
+            Refusals = Admission.Refusals,
             States = _prepared,
             Cluster = _cluster,
             Peers = _peers,
@@ -185,7 +194,11 @@ internal sealed partial class EtcdMember
             Log = _log,
             Stopping = _stopping.Token,
         });
-        PeerServices = new PeerServices(_node, _cluster, Store, _leaseRouter, _changes, _replacement, _auth, _restores);
+        PeerServices = new PeerServices(_node, _cluster, Store, _leaseRouter, _changes, _replacement, _auth, _restores)
+        {
+            Admission = Admission,
+            Leases = Leases,
+        };
         _meter = new MemberMeter(MemberId, new MemberFigures(Api).All, _metrics.Grpc);
         // Only recovery needs the entries. Keeping them would hold the whole log in memory.
         _recovered = recovered with { Log = recovered.Log with { Entries = [] } };

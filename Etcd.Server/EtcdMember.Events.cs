@@ -1,4 +1,5 @@
 using Etcd.Protocol.Errors;
+using Etcd.Server.Admission;
 using Etcd.Server.Apply;
 using Etcd.Server.Leadership;
 using Etcd.Server.Node;

@@ -1,4 +1,6 @@
 using Etcd.Protocol.Errors;
+using Etcd.Server.Admission;
+using Etcd.Server.Admission.Estimates;
 using Etcd.Server.Api;
 using Etcd.Server.Api.Audit;
 using Etcd.Server.Api.Authentication;
@@ -77,6 +79,7 @@ internal sealed partial class EtcdMember : IMemberStatus, IReads, IWatchesAndLea
     private readonly MemberReplacement _replacement;
     private readonly PreparedStates _prepared;
     private readonly Restores _restores;
+    private readonly MetadataSize _metadata;
     private readonly LogRelease _release;
     private readonly StateLog _stateLog;
     private readonly SlowRequestLog _slow;
@@ -174,6 +177,8 @@ internal sealed partial class EtcdMember : IMemberStatus, IReads, IWatchesAndLea
 
     public SpaceQuota Quota { get; }
 
+    public AdmissionControl Admission { get; }
+
     /// <summary>The writer of the archive; null without --archive, when <see cref="MemberStep.Archive"/> has nothing to do.</summary>
     public ArchiveWriter? ArchiveWriter => _archive;
 
@@ -196,6 +201,8 @@ internal sealed partial class EtcdMember : IMemberStatus, IReads, IWatchesAndLea
         RequestTimeout = _settings.RequestTimeout,
     }, _stopping.Token)
     {
+        Admission = Admission,
+        Metadata = _metadata,
         Metrics = _metrics,
         Clock = _settings.Leases.Clock ?? _clock,
         Auth = _auth,

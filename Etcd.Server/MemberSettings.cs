@@ -1,5 +1,7 @@
+using Etcd.Server.Admission;
 using Etcd.Server.Apply;
 using Etcd.Server.Archive;
+using Etcd.Server.Hosting;
 using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Io;
 using Etcd.Server.Lease;
@@ -14,10 +16,17 @@ using Etcd.Server.Watch;
 namespace Etcd.Server;
 
 /// <summary>Settings for each part of a member. Most follow from the flags; the simulator makes some of them small.</summary>
-internal sealed record MemberSettings(ServerOptions Options)
+/// <param name="Options">The flags.</param>
+/// <param name="Memory">Sizes the queues.</param>
+internal sealed record MemberSettings(ServerOptions Options, MemoryBudget Memory)
 {
     // etcd's readIndexRetryTime.
     private const int ReadRetryMilliseconds = 500;
+
+    public MemberSettings(ServerOptions options)
+        : this(options, ProcessHeap.BudgetFor(options))
+    {
+    }
 
     /// <summary>The folders of the member's durable state.</summary>
     public MemberFolders Folders { get; init; } =
@@ -42,9 +51,16 @@ internal sealed record MemberSettings(ServerOptions Options)
     {
         ProgressInterval = Options.WatchProgressNotifyInterval,
         FragmentBytesMax = Options.MaxRequestBytes + Limits.GrpcOverheadBytes,
+        RingBytesMax = Math.Min(Memory.QueueBytes / 2, Limits.WatchRingBytes),
+        StreamPendingBytesMax = (int)Math.Min(Memory.QueueBytes / 16, Limits.WatchStreamPendingBytesMax),
     };
 
-    public CheckpointOptions Checkpoints { get; init; } = new() { Entries = Options.SnapshotCount };
+    public CheckpointOptions Checkpoints { get; init; } = new()
+    {
+        Entries = Options.SnapshotCount,
+        Bytes = Math.Min(Memory.QueueBytes / 2, Limits.CheckpointBytes),
+        UnwrittenBytesMax = Math.Min(Memory.QueueBytes, 8 * Limits.CheckpointBytes),
+    };
 
     /// <summary>The size that the quota is compared with; null for the size of the store.</summary>
     public IStoreSize? StoreSize { get; init; }
@@ -57,6 +73,8 @@ internal sealed record MemberSettings(ServerOptions Options)
         StallTicks = Math.Max(1000, Options.ElectionMilliseconds) / Options.HeartbeatMilliseconds,
         SlowApply = Options.WarningApplyDuration,
         ReadRetryTicks = Math.Max(1, ReadRetryMilliseconds / Options.HeartbeatMilliseconds),
+        RememberedWrites = (int)Math.Min(Memory.RememberedBytes / NodeOptions.RememberedWriteBytes, Limits.RememberedWritesMax),
+        RememberedResponseBytes = Math.Min(Memory.QueueBytes / 2, Limits.RememberedResponsesBytesMax),
     };
 
     /// <summary>Opens the archive that this member writes to when it leads; null for none.</summary>
@@ -71,10 +89,10 @@ internal sealed record MemberSettings(ServerOptions Options)
         PreVote = Options.PreVote,
         Extensions = true,
         CatchUpEntries = Options.SnapshotCatchUpEntries,
-        CatchUpBytesMax = Math.Min(Limits.CatchUpBytesMax, MemoryBudget.RetainedLogBytes),
-        UncommittedBytesMax = Math.Min(Limits.UncommittedBytesMax, MemoryBudget.RaftStageBytes),
-        UnappliedBytesMax = Math.Min(Limits.UnappliedBytesMax, MemoryBudget.RaftStageBytes),
-        InflightBytesMax = MemoryBudget.PeerQueueBytes / (Limits.PeerStreamBytesMax / Limits.PeerInflightBytesMax),
+        CatchUpBytesMax = Math.Min(Limits.CatchUpBytesMax, Memory.RetainedLogBytes),
+        UncommittedBytesMax = Math.Min(Limits.UncommittedBytesMax, Memory.QueueBytes),
+        UnappliedBytesMax = Math.Min(Limits.UnappliedBytesMax, Memory.QueueBytes),
+        InflightBytesMax = Math.Min(Limits.PeerInflightBytesMax, Memory.QueueBytes / 4),
 #pragma warning disable RS0030 // With a fixed seed, two members whose votes split after one start would do so after each. The simulator brings its own.
         Random = Random.Shared.Next,
 #pragma warning restore RS0030

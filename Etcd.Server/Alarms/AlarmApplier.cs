@@ -16,7 +16,7 @@ internal sealed class AlarmApplier(AlarmBoard board, Func<long> currentRevision)
     /// <summary>Applies an AlarmRequest; the outcome lists the alarms concerned.</summary>
     public ApplyOutcome Apply(ReadOnlyMemory<byte> payload)
     {
-        AlarmRequest request = AlarmRequest.Parser.ParseFrom(payload.Span);
+        AlarmRequest request = AlarmRequest.Parser.ParseKnown(payload.Span);
         var answer = new AlarmResponse();
         answer.Alarms.AddRange(Apply(request).Select(AlarmMessages.Of));
         return new ApplyOutcome(currentRevision(), answer.ToByteArray());

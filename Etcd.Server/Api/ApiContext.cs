@@ -1,6 +1,7 @@
+using Etcd.Server.Admission;
+using Etcd.Server.Admission.Estimates;
 using Etcd.Server.Api.Audit;
 using Etcd.Server.Api.Authentication;
-using Etcd.Server.Api.Calls;
 using Etcd.Server.Api.Metrics;
 using Etcd.Server.Node;
 using Etcd.Server.Primitives;
@@ -39,17 +40,9 @@ internal sealed record ApiContext(
 
     public required MemberMetrics Metrics { get; init; }
 
-    /// <summary>Limits the memory for responses.</summary>
-    public ResponseBudget Answers { get; } = new(Options.AnswerBytesMax);
+    public required AdmissionControl Admission { get; init; }
 
-    /// <summary>The memory for messages of gRPC streams, except watches.</summary>
-    public MessageBudget Messages { get; } = new(Options.AnswerBytesMax, TimeProvider.System);
-
-    /// <summary>The memory for JSON responses. It is separate, or a call would compete with its own inner call.</summary>
-    public MessageBudget Texts { get; } = new(Options.AnswerBytesMax, TimeProvider.System);
-
-    /// <summary>Limits the memory for long requests.</summary>
-    public RequestBudget Requests { get; } = new(Options.RequestsBytesMax);
+    public required MetadataSize Metadata { get; init; }
 
     /// <summary>The member's clock, by which writes are timed.</summary>
     public TimeProvider Clock { get; init; } = TimeProvider.System;
@@ -75,13 +68,4 @@ internal sealed record ApiOptions
 
     /// <summary>Time limit for the read of a health check.</summary>
     public required TimeSpan RequestTimeout { get; init; }
-
-    /// <summary>Approximate memory limit for responses in transit; see <see cref="ResponseBudget"/>.</summary>
-    public long AnswerBytesMax { get; init; } = MemoryBudget.ResponseBytes;
-
-    /// <summary>Memory limit for long requests while memory is scarce; see <see cref="RequestBudget"/>.</summary>
-    public long RequestsBytesMax { get; init; } = MemoryBudget.RequestBytes;
-
-    /// <summary>How long a client may stall while a response is sent in pieces; see <see cref="StallLimit"/>.</summary>
-    public TimeSpan ClientStall { get; init; } = TimeSpan.FromMilliseconds(Limits.ClientStallMilliseconds);
 }

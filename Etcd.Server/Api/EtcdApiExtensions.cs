@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using Etcd.Server.Admission.Calls;
 using Etcd.Server.Api.Authentication;
 using Etcd.Server.Api.Calls;
 using Etcd.Server.Api.Cluster;
@@ -33,6 +34,7 @@ internal static class EtcdApiExtensions
         services.AddSingleton(api);
         services.AddSingleton(api.Metrics.Grpc);
         services.AddSingleton<CallPipeline>();
+        services.AddSingleton<CallRoutes>();
         services.AddSingleton<KvService>();
         services.AddSingleton<RetryableWrites>();
         services.AddSingleton<WatchService>();
@@ -51,7 +53,7 @@ internal static class EtcdApiExtensions
             // CallRoutes answers calls of unknown services.
             grpc.IgnoreUnknownServices = true;
         });
-        services.AddSingleton(_ => new PasswordHasher(api.Auth.Options.PasswordCost));
+        services.AddSingleton(_ => new PasswordHasher(api.Auth.Options.PasswordCost) { Refusals = api.Admission.Refusals });
         services.AddGenerated<AuthService>(Protocol.Etcdserverpb.Auth.BindService);
         services.AddGenerated<LeaseService>(Protocol.Etcdserverpb.Lease.BindService);
         services.AddGenerated<ClusterService>(Protocol.Etcdserverpb.Cluster.BindService);
@@ -71,19 +73,18 @@ internal static class EtcdApiExtensions
     public static void MapEtcdApi(this IEndpointRouteBuilder app, ApiContext api, bool withGateway = true)
     {
         ArgumentNullException.ThrowIfNull(api);
-        GrpcMetrics metrics = api.Metrics.Grpc;
-        app.MapGrpcService<KvService>().Counted(metrics);
+        app.MapGrpcService<KvService>();
         app.MapGrpcService<RetryableWrites>();
-        app.MapGrpcService<WatchService>().Counted(metrics);
-        app.MapGrpcService<Metered<AuthService>>().Counted(metrics);
-        app.MapGrpcService<Metered<LeaseService>>().Counted(metrics);
-        app.MapGrpcService<Metered<ClusterService>>().Counted(metrics);
-        app.MapGrpcService<Metered<MaintenanceService>>().Counted(metrics);
-        app.MapGrpcService<Metered<LockService>>().Counted(metrics);
-        app.MapGrpcService<Metered<ElectionService>>().Counted(metrics);
-        app.MapGrpcService<Metered<HistoryService>>().Counted(metrics);
-        app.MapGrpcService<Metered<RestoreService>>().Counted(metrics);
-        app.MapGrpcService<Metered<HealthService>>().Counted(metrics);
+        app.MapGrpcService<WatchService>();
+        app.MapGrpcService<Metered<AuthService>>();
+        app.MapGrpcService<Metered<LeaseService>>();
+        app.MapGrpcService<Metered<ClusterService>>();
+        app.MapGrpcService<Metered<MaintenanceService>>();
+        app.MapGrpcService<Metered<LockService>>();
+        app.MapGrpcService<Metered<ElectionService>>();
+        app.MapGrpcService<Metered<HistoryService>>();
+        app.MapGrpcService<Metered<RestoreService>>();
+        app.MapGrpcService<Metered<HealthService>>();
         app.MapExact("/version", http => VersionEndpoint.Handle(http, api.Status));
         app.MapExact("/debug/vars", http => VariablesEndpoint.Handle(http, api.Status));
         if (withGateway)

@@ -9,8 +9,8 @@ internal sealed record CheckpointOptions
     public long Entries { get; init; } = Limits.CheckpointEntries;
 
     /// <summary>Checkpoint after this many bytes of records or of entries, if that comes first.</summary>
-    public long Bytes { get; init; } = MemoryBudget.CheckpointBytes;
+    public long Bytes { get; init; } = Limits.CheckpointBytes;
 
     /// <summary>With this many bytes of records in memory only, further entries wait for a checkpoint.</summary>
-    public long UnwrittenBytesMax { get; init; } = MemoryBudget.UnwrittenBytes;
+    public long UnwrittenBytesMax { get; init; } = 8 * Limits.CheckpointBytes;
 }

@@ -1,3 +1,4 @@
+using Etcd.Server.Admission;
 using Etcd.Server.Commands;
 using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
@@ -11,10 +12,11 @@ namespace Etcd.Server.Apply;
 internal interface IStateMachine
 {
     /// <summary>
-    /// Tells whether a client of this member waits for a request id. Only then are long responses built: other members, and this one when it
+    /// Gives the reservation of the client that waits at this member for a request id; null if none does.
+    /// Only then are long responses built: other members, and this one when it
     /// replays its log, may have less memory than the member that received the request.
     /// </summary>
-    Func<ulong, bool> IsAwaited
+    Func<ulong, Reservation?> Awaiting
     {
         set { }
     }

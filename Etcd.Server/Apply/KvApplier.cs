@@ -1,5 +1,6 @@
 using Etcd.Protocol.Errors;
 using Etcd.Protocol.Wire;
+using Etcd.Server.Admission;
 using Etcd.Server.Apply.Txn;
 using Etcd.Server.Commands;
 using Etcd.Server.Commands.Requests;
@@ -15,11 +16,11 @@ namespace Etcd.Server.Apply;
 /// Payloads are well-formed, because the proposing member has parsed them; an unreadable one ends this member.
 /// Apply thread only.
 /// </summary>
-internal sealed class KvApplier(MvccStore store, ILeaseAttachments leases, int answerBytesMax = ResponseBuffer.LongestBytes) : ILeasedKeyDeleter
+internal sealed class KvApplier(MvccStore store, ILeaseAttachments leases, int answerBytesMax = Limits.WholeResponseBytesMax) : ILeasedKeyDeleter
 {
     private readonly KvWriter _writer = new(leases);
     private readonly RangeResult _found = new();
-    private readonly ResponseBuffer _buffer = new(bytesMax: answerBytesMax);
+    private readonly ResponseBuffer _buffer = new(answerBytesMax);
     private readonly TxnPlan _plan = new();
 
     public StoreMetrics Metrics => _writer.Metrics;
@@ -48,19 +49,19 @@ internal sealed class KvApplier(MvccStore store, ILeaseAttachments leases, int a
 
         _buffer.Clear();
         ResponseFields.Put(_buffer, previous);
-        return new ApplyOutcome(revision, _buffer.ToArray());
+        return Answer(revision);
     }
 
     /// <summary>Applies a delete.</summary>
     /// <param name="payload">An encoded etcdserverpb.DeleteRangeRequest.</param>
-    /// <param name="responseBytesMax">The longest response that is needed; with zero, no previous key-values are read.</param>
+    /// <param name="memory">Reserves the response; null if nobody needs its previous key-values.</param>
     /// <returns>The outcome.</returns>
-    public ApplyOutcome DeleteRange(ReadOnlyMemory<byte> payload, int responseBytesMax = int.MaxValue)
+    public ApplyOutcome DeleteRange(ReadOnlyMemory<byte> payload, Reservation? memory)
     {
         var request = new DeleteRangeRequestView(payload.Span);
         WriteTxn txn = store.Begin();
-        _buffer.Clear(responseBytesMax);
-        if (request.PrevKv && responseBytesMax > 0)
+        _buffer.Clear(memory);
+        if (request.PrevKv && memory is not null)
             _buffer.Read(txn, new RangeQuery { Key = request.Key, RangeEnd = request.RangeEnd }, _found);
 
         long deleted = _writer.DeleteRange(txn, request.Key, request.RangeEnd);
@@ -72,9 +73,9 @@ internal sealed class KvApplier(MvccStore store, ILeaseAttachments leases, int a
 
     /// <summary>Applies a transaction.</summary>
     /// <param name="payload">An encoded etcdserverpb.TxnRequest.</param>
-    /// <param name="responseBytesMax">The longest response that is needed; with zero, no keys are read for it.</param>
+    /// <param name="memory">Reserves the response; null if nobody needs its keys.</param>
     /// <returns>The outcome; a refused transaction changes nothing.</returns>
-    public ApplyOutcome Txn(ReadOnlyMemory<byte> payload, int responseBytesMax = int.MaxValue)
+    public ApplyOutcome Txn(ReadOnlyMemory<byte> payload, Reservation? memory)
     {
         var request = TxnRequestTree.Read(payload);
         WriteTxn txn = store.Begin();
@@ -85,8 +86,8 @@ internal sealed class KvApplier(MvccStore store, ILeaseAttachments leases, int a
             return Refused(error);
         }
 
-        _buffer.Clear(responseBytesMax == 0 ? int.MaxValue : responseBytesMax);
-        new TxnExecution(_plan, _buffer, _writer, Metrics, isAwaited: responseBytesMax > 0).Run(txn, txn, request);
+        _buffer.Clear(memory);
+        new TxnExecution(_plan, _buffer, _writer, Metrics, isAwaited: memory is not null).Run(txn, txn, request);
         long revision = txn.End();
         return Answer(revision);
     }
@@ -124,7 +125,11 @@ internal sealed class KvApplier(MvccStore store, ILeaseAttachments leases, int a
         return revision;
     }
 
-    private ApplyOutcome Answer(long revision) => _buffer.IsTooLong ? ApplyOutcome.WithoutResponse(revision) : new(revision, _buffer.ToArray());
+    private ApplyOutcome Answer(long revision)
+    {
+        ReadOnlyMemory<byte> body = _buffer.Take();
+        return _buffer.Refusal is null ? new(revision, body) : ApplyOutcome.WithoutResponse(revision);
+    }
 
     private ApplyOutcome Refused(EtcdError error) => new(error, store.WorkingRevision);
 }

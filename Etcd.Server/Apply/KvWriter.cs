@@ -11,6 +11,8 @@ namespace Etcd.Server.Apply;
 /// </summary>
 internal sealed class KvWriter(ILeaseAttachments leases)
 {
+    private readonly Action<LeaseId, ReadOnlyMemory<byte>> _detach = leases.Detach;
+
     public StoreMetrics Metrics { get; } = new();
 
     /// <summary>Puts a key.</summary>
@@ -48,11 +50,7 @@ internal sealed class KvWriter(ILeaseAttachments leases)
     public long DeleteRange(WriteTxn txn, ReadOnlySpan<byte> key, ReadOnlySpan<byte> rangeEnd)
     {
         Metrics.CountDelete();
-        long deleted = txn.DeleteRange(key, rangeEnd);
-        foreach (LeasedKey detached in txn.Detached)
-            leases.Detach(detached.Lease, detached.Key);
-
-        return deleted;
+        return txn.DeleteRange(key, rangeEnd, _detach);
     }
 
     // The lease keeps the key for its whole life: store a copy, not a slice that pins the whole request.

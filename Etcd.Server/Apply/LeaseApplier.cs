@@ -22,7 +22,7 @@ internal sealed class LeaseApplier(LeaseManager leases, ILeasedKeyDeleter delete
     /// <param name="second">When it was made, by the log: Unix time; zero if the log does not say.</param>
     public ApplyOutcome Grant(ReadOnlyMemory<byte> payload, long second = 0)
     {
-        LeaseGrantRequest request = LeaseGrantRequest.Parser.ParseFrom(payload.Span);
+        LeaseGrantRequest request = LeaseGrantRequest.Parser.ParseKnown(payload.Span);
         LeaseGrant grant = leases.Grant(new LeaseId(request.ID), request.TTL, second);
         return grant.Status == LeaseStatus.Ok
             ? new ApplyOutcome(currentRevision(), new LeaseGrantResponse { ID = request.ID, TTL = grant.TtlSeconds }.ToByteArray())
@@ -32,7 +32,7 @@ internal sealed class LeaseApplier(LeaseManager leases, ILeasedKeyDeleter delete
     /// <summary>Applies a LeaseRevokeRequest: ends the lease and deletes its keys, at one revision.</summary>
     public ApplyOutcome Revoke(ReadOnlyMemory<byte> payload)
     {
-        LeaseRevokeRequest request = LeaseRevokeRequest.Parser.ParseFrom(payload.Span);
+        LeaseRevokeRequest request = LeaseRevokeRequest.Parser.ParseKnown(payload.Span);
         LeaseStatus status = leases.Revoke(new LeaseId(request.ID), deleter);
         return status == LeaseStatus.Ok ? new ApplyOutcome(currentRevision()) : Refused(status);
     }
@@ -42,7 +42,7 @@ internal sealed class LeaseApplier(LeaseManager leases, ILeasedKeyDeleter delete
     /// <param name="second">As for a grant.</param>
     public ApplyOutcome Checkpoint(ReadOnlyMemory<byte> payload, long second = 0)
     {
-        foreach (LeaseCheckpoint checkpoint in LeaseCheckpointRequest.Parser.ParseFrom(payload.Span).Checkpoints)
+        foreach (LeaseCheckpoint checkpoint in LeaseCheckpointRequest.Parser.ParseKnown(payload.Span).Checkpoints)
             leases.Checkpoint(new LeaseId(checkpoint.ID), checkpoint.RemainingTTL, second);
 
         return new ApplyOutcome(currentRevision());

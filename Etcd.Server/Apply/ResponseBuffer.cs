@@ -1,4 +1,7 @@
+using Etcd.Protocol.Errors;
 using Etcd.Protocol.Wire;
+using Etcd.Server.Admission;
+using Etcd.Server.Primitives;
 using Etcd.Server.Storage;
 
 namespace Etcd.Server.Apply;
@@ -7,73 +10,56 @@ namespace Etcd.Server.Apply;
 /// Encodes a response front to back, including nested messages: a message's length is inserted when it ends. Reusable, for
 /// one thread.
 /// </summary>
-/// <param name="memory">Approves the memory for long responses; null for no limit.</param>
 /// <param name="bytesMax">The size limit of a response.</param>
-internal sealed class ResponseBuffer(IResponseBudget? memory = null, int bytesMax = ResponseBuffer.LongestBytes)
+internal sealed class ResponseBuffer(int bytesMax = Limits.WholeResponseBytesMax)
 {
-    /// <summary>The limit for an array that grows by doubling.</summary>
-    public const int LongestBytes = 1 << 30;
+    private const int FirstBytes = 1024;
+    private const int KeptBytesMax = 64 * 1024;
 
-    private const int KeptBytesMax = 1 << 20;
-
-    private byte[] _bytes = new byte[1024];
+    private byte[] _bytes = new byte[FirstBytes];
     private int _length;
-    private long _held;
-    private int _limit = int.MaxValue;
+    private Reservation? _memory;
 
-    /// <summary>The written bytes without a copy: valid until the buffer is reused.</summary>
-    public ReadOnlyMemory<byte> Written => _bytes.AsMemory(0, _length);
-
-    /// <summary>Whether the response exceeded the limit. It is then unusable, and further writes are ignored.</summary>
-    public bool IsTooLong { get; private set; }
-
-    /// <inheritdoc cref="RangeResult.WorkingBytesMax"/>
-    public long WorkingBytesMax { get; init; } = long.MaxValue;
+    /// <summary>Why the response has no room; null if it has. It is then unusable, and further keys are neither read nor written.</summary>
+    public EtcdError? Refusal { get; private set; }
 
     /// <summary>Starts a new response.</summary>
-    /// <param name="limit">A lower size limit for this one.</param>
-    public void Clear(int limit = int.MaxValue)
-    {
-        _limit = limit;
-        IsTooLong = false;
-        _length = 0;
-        if (_bytes.Length > KeptBytesMax)
-            _bytes = new byte[1024];
-    }
+    /// <param name="memory">Reserves it, and the reads for it; null for no limit.</param>
+    public void Clear(Reservation? memory = null) => (_memory, Refusal, _length) = (memory, null, 0);
 
-    /// <summary>Releases the memory reserved from <see cref="IResponseBudget"/>.</summary>
-    public void Release()
-    {
-        if (_held > 0)
-        {
-            memory!.GiveBack(_held);
-            _held = 0;
-        }
-    }
-
-    /// <summary>Reads keys for this response. Under a lower limit, keys that would exceed it are not loaded.</summary>
+    /// <summary>Reads keys for this response. A committed entry cannot be refused, so lack of memory only sets <see cref="Refusal"/>.</summary>
     public ReadStatus Read<TReads>(scoped in TReads reads, in RangeQuery query, RangeResult found)
         where TReads : IStoreReads, allows ref struct
     {
-        bool isLimited = _limit != int.MaxValue;
-        found.WorkingBytesMax = WorkingBytesMax;
-        found.BytesMax = isLimited ? _limit : long.MaxValue;
-        if (isLimited && !IsTooLong && query.SortTarget == RangeSortTarget.Value)
+        try
         {
-            // Sorting by value loads the whole range, so measure that first.
-            reads.Range(query with { SortTarget = RangeSortTarget.Key, SortOrder = RangeSortOrder.None, Limit = 0, KeysOnly = false }, found);
-            IsTooLong = found.Pinned is not null;
+            found.Memory = _memory;
+            ReadStatus status = Refusal is null ? reads.Range(query, found) : ReadStatus.Ok;
+
+            // At once, so that the array does not grow by doubling.
+            if (TryGrow(found.KvBytes + ((long)found.Kvs.Length * Reservation.BytesPerKey)))
+                return status;
+        }
+        catch (EtcdErrorException e)
+        {
+            Refusal = e.Error;
         }
 
-        ReadStatus status = IsTooLong ? ReadStatus.Ok : reads.Range(query, found);
-        IsTooLong |= found.Pinned is not null;
-        if (IsTooLong)
-            found.Clear();
-
-        return status;
+        found.Clear();
+        return ReadStatus.Ok;
     }
 
-    public byte[] ToArray() => _length == 0 ? [] : _bytes.AsSpan(0, _length).ToArray();
+    /// <summary>Ends the response and returns it. A long one is not copied.</summary>
+    public ReadOnlyMemory<byte> Take()
+    {
+        _memory = null;
+        ReadOnlyMemory<byte> written = _bytes.AsMemory(0, Refusal is null ? _length : 0);
+        if (_bytes.Length <= KeptBytesMax)
+            return written.ToArray();
+
+        _bytes = new byte[FirstBytes];
+        return written;
+    }
 
     /// <summary>Writes a number; zero is omitted.</summary>
     public void Number(int field, long value)
@@ -89,8 +75,7 @@ internal sealed class ResponseBuffer(IResponseBudget? memory = null, int bytesMa
     public void Bytes(int field, ReadOnlySpan<byte> value)
     {
         int size = ProtoWriter.BytesFieldSize(field, value.Length);
-        IsTooLong |= size > Math.Min(bytesMax, _limit) - _length;
-        if (!IsTooLong)
+        if (TryGrow(size))
             _length += ProtoWriter.WriteBytesField(Room(size), field, value);
     }
 
@@ -117,25 +102,40 @@ internal sealed class ResponseBuffer(IResponseBudget? memory = null, int bytesMa
         ProtoWriter.WriteVarint(_bytes.AsSpan(mark), (uint)length);
     }
 
+    // Numbers and nested messages are written even after a refusal. They take a few bytes for each operation of the request.
     private Span<byte> Room(int bytes)
     {
-        // One spare byte for the length that Begin reserves.
-        if (_length + bytes + 1 > _bytes.Length)
-            Grow(Math.Max((int)Math.Min(_bytes.Length * 2L, LongestBytes), _length + bytes + 1));
+        if (!TryGrow(bytes) && _length + bytes + 1 > _bytes.Length)
+            Array.Resize(ref _bytes, _length + bytes + KeptBytesMax);
 
         return _bytes.AsSpan(_length);
     }
 
-    private void Grow(int size)
+    private bool TryGrow(long bytes)
     {
-        if (memory is not null && size > KeptBytesMax)
+        // One spare byte for the length that Begin reserves.
+        long needed = _length + bytes + 1;
+        if (Refusal is null && needed > bytesMax)
+            Refusal = EtcdErrors.RequestTooLarge;
+        if (Refusal is not null || needed <= _bytes.Length)
+            return Refusal is null;
+
+        // Within what was reserved ahead, nothing can be refused.
+        long size = Math.Max(needed, Math.Min(2L * _bytes.Length, bytesMax));
+        if (_memory is { } memory && size > KeptBytesMax)
         {
-            // While the array grows, both copies exist.
-            long more = (2L * size) - _held;
-            memory.Grow(_held, more);
-            _held += more;
+            long reserved = memory[Use.Response] / memory.ResponseCopies;
+            size = needed <= reserved ? Math.Min(size, reserved) : memory.TryHold(Use.Response, size * memory.ResponseCopies) ? size : needed;
+            long missing = (size * memory.ResponseCopies) - memory[Use.Response];
+            Refusal = missing > 0 ? memory.Add(Use.Response, missing) : null;
         }
 
-        Array.Resize(ref _bytes, size);
+        if (Refusal is not null)
+            return false;
+
+        byte[] grown = Heap.Bytes((int)size);
+        _bytes.AsSpan(0, _length).CopyTo(grown);
+        _bytes = grown;
+        return true;
     }
 }

@@ -134,7 +134,7 @@ internal sealed partial class StateMachine : IStateSnapshots
     /// <exception cref="InvalidDataException">The state other than keys is damaged.</exception>
     public IReadOnlyList<StoreFile> LoadInPlace(StoreFolder folder)
     {
-        StoreImport store = StoreLoader.Load(folder, new PageCache(PagesInPlaceBytes));
+        StoreImport store = StoreLoader.Load(folder, new PageCache(PagesInPlaceBytes), _store.Budget);
         var import = StateImport.Of(store, folder.Meta);
         _last = folder.Mark!.Value;
         Adopt(import, store.LeasedKeys());

@@ -1,5 +1,6 @@
 using Etcd.Protocol.Errors;
 using Etcd.Protocol.Membershippb;
+using Etcd.Server.Admission;
 using Etcd.Server.Alarms;
 using Etcd.Server.Auth;
 using Etcd.Server.Auth.Permissions;
@@ -64,7 +65,7 @@ internal sealed partial class StateMachine : IStateMachine
     }
 
     /// <inheritdoc/>
-    public Func<ulong, bool> IsAwaited { private get; set; } = static _ => true;
+    public Func<ulong, Reservation?> Awaiting { private get; set; } = static _ => Reservation.Within(long.MaxValue);
 
     /// <inheritdoc/>
     public bool NeedsMaintenance
@@ -129,11 +130,6 @@ internal sealed partial class StateMachine : IStateMachine
     {
         _store.Publish();
         CheckpointIfDue();
-        if (_unmeasuredBytes >= Limits.QuotaMeasureBytes)
-        {
-            _unmeasuredBytes = 0;
-            _quota.Measure();
-        }
     }
 
     /// <inheritdoc/>
@@ -161,20 +157,39 @@ internal sealed partial class StateMachine : IStateMachine
         };
     }
 
+    /// <summary>Does what a member's other threads do between two batches: it writes to the disk, and drops compacted versions.</summary>
+    public void MaintainAlone()
+    {
+        while (_store.RunDiskOnce() || ((NeedsMaintenance || IsBacklogged) && Maintain() == TimeSpan.Zero) || IsBacklogged)
+        {
+        }
+    }
+
     private ApplyOutcome? Admit(in CommandReader command)
     {
         if ((_gate.Refuse(command) ?? _permissions.Refuse(command)) is { } refusal)
             return new ApplyOutcome(refusal, _store.WorkingRevision);
 
         bool fits = _quota.HasRoomFor(command);
-        _unmeasuredBytes += command.Payload.Length;
         ApplyOutcome? outcome = Apply(command);
+        if ((_unmeasuredBytes += command.Payload.Length) >= Limits.QuotaMeasureBytes)
+        {
+            _unmeasuredBytes = 0;
+            _quota.Measure();
+        }
+
+        // Only writes that add to the state stop a member: deleting must stay possible.
+        if (!fits)
+            _quota.RequireFit();
+
         return fits || outcome is not { Error: null } ? outcome : ApplyOutcome.BeyondQuota(outcome, command.Retryable is not null);
     }
 
+    private long RetryBytes => Math.Clamp(_store.Budget.QueueBytes, 2 * Limits.RememberedResponseBytesMax, Limits.RememberedResponsesBytesMax);
+
     // The retry of a write may come to any member.
-    private int ResponseBytesMax(in CommandReader command) =>
-        IsAwaited(command.RequestId) ? int.MaxValue : command.Retryable is null ? 0 : Limits.RememberedResponseBytesMax;
+    private Reservation? ResponseMemory(in CommandReader command) =>
+        Awaiting(command.RequestId) ?? (command.Retryable is null ? null : Reservation.Within(RetryBytes));
 
     private ApplyOutcome? Apply(in CommandReader command)
     {
@@ -183,9 +198,9 @@ internal sealed partial class StateMachine : IStateMachine
             case CommandFields.Put:
                 return _kv.Put(command.Payload);
             case CommandFields.DeleteRange:
-                return _kv.DeleteRange(command.Payload, ResponseBytesMax(command));
+                return _kv.DeleteRange(command.Payload, ResponseMemory(command));
             case CommandFields.Txn:
-                return _kv.Txn(command.Payload, ResponseBytesMax(command));
+                return _kv.Txn(command.Payload, ResponseMemory(command));
             case CommandFields.Compaction:
                 NeedsMaintenance = true;
                 return _kv.Compact(command.Payload);
@@ -198,7 +213,7 @@ internal sealed partial class StateMachine : IStateMachine
             case CommandFields.LeaseCheckpoint:
                 return _leases.Checkpoint(command.Payload, command.Second);
             case CommandFields.ClusterVersionSet:
-                _cluster.SetVersion(ClusterVersionSetRequest.Parser.ParseFrom(command.Payload.Span).Ver);
+                _cluster.SetVersion(ClusterVersionSetRequest.Parser.ParseKnown(command.Payload.Span).Ver);
                 return new ApplyOutcome(_store.WorkingRevision);
             case CommandFields.ClusterMemberAttrSet:
                 if (!AttributesCommand.Apply(command.Payload.Span, _cluster))
@@ -206,7 +221,7 @@ internal sealed partial class StateMachine : IStateMachine
 
                 return new ApplyOutcome(_store.WorkingRevision);
             case CommandFields.DowngradeInfoSet:
-                DowngradeInfoSetRequest downgrade = DowngradeInfoSetRequest.Parser.ParseFrom(command.Payload.Span);
+                DowngradeInfoSetRequest downgrade = DowngradeInfoSetRequest.Parser.ParseKnown(command.Payload.Span);
                 _cluster.SetDowngrade(downgrade.Enabled ? new Downgrade(downgrade.Ver) : Downgrade.None);
                 return new ApplyOutcome(_store.WorkingRevision);
             case CommandFields.SwitchState or CommandFields.SwitchKeepingLeases or CommandFields.WithdrawState or CommandFields.PrepareState:

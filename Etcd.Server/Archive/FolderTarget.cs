@@ -1,4 +1,5 @@
 using Etcd.Server.Io;
+using Etcd.Server.Primitives;
 
 namespace Etcd.Server.Archive;
 
@@ -44,7 +45,7 @@ internal sealed class FolderTarget(IFileSystem files, string folder, string writ
         try
         {
             using IDataFile file = files.Open(PathOf(name), FileOpenMode.Read);
-            byte[] content = GC.AllocateUninitializedArray<byte>(checked((int)file.Length));
+            byte[] content = Heap.Bytes(checked((int)file.Length));
             return file.ReadAt(content, 0) == content.Length ? content : throw new IOException($"{file.Path} became shorter while it was read");
         }
         catch (FileSystemException e) when (e.Error == FileSystemError.NotFound)

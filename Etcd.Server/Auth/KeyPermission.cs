@@ -16,6 +16,14 @@ internal enum PermissionKind
 /// <param name="RangeEnd">The exclusive end of the range; empty for a single key, a zero byte for no end.</param>
 internal sealed record KeyPermission(PermissionKind Kind, byte[] Key, byte[] RangeEnd)
 {
+    /// <summary>The exclusive end of its keys; null if there is none. All users of its role share the array.</summary>
+    public byte[]? End { get; } = RangeEnd switch
+    {
+        [] => [.. Key, 0],
+        [0] => null,
+        _ => RangeEnd,
+    };
+
     public bool Allows(KeyAccess access) =>
         Kind == PermissionKind.ReadWrite || Kind == (access == KeyAccess.Read ? PermissionKind.Read : PermissionKind.Write);
 

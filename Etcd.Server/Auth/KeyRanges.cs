@@ -30,7 +30,7 @@ internal sealed class KeyRanges
         List<byte[]?> ends = [];
         foreach (KeyPermission granted in permissions.Order(Comparer<KeyPermission>.Create(static (a, b) => a.Key.AsSpan().SequenceCompareTo(b.Key))))
         {
-            byte[]? end = EndOf(granted);
+            byte[]? end = granted.End;
             if (begins.Count > 0 && Reaches(ends[^1], granted.Key))
             {
                 ends[^1] = Later(ends[^1], end);
@@ -62,13 +62,6 @@ internal sealed class KeyRanges
 
         return rangeEnd.IsEmpty || rangeEnd.SequenceCompareTo(end) <= 0;
     }
-
-    private static byte[]? EndOf(KeyPermission granted) => granted.RangeEnd switch
-    {
-        [] => [.. granted.Key, 0],
-        [0] => null,
-        var end => end,
-    };
 
     private static bool Reaches(byte[]? end, ReadOnlySpan<byte> begin) => end is null || end.AsSpan().SequenceCompareTo(begin) >= 0;
 

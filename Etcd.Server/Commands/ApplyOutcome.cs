@@ -50,6 +50,9 @@ internal sealed class ApplyOutcome
     /// <summary>An attempt of a <see cref="RetryableWrite"/> has no effect, because the leader would not recognize duplicates.</summary>
     public static ApplyOutcome Unsupported { get; } = new(EtcdErrors.Timeout, 0);
 
+    /// <summary>An attempt of a <see cref="RetryableWrite"/> has no effect, because another request was applied under its id.</summary>
+    public static ApplyOutcome Reused { get; } = new(EtcdErrors.Timeout, 0);
+
     /// <summary>Whether this is the result of a log entry, rather than a refusal or a timeout on the way there.</summary>
     public bool IsFromLog => Revision > 0;
 

@@ -19,7 +19,7 @@ internal static class LeaseCommands
     {
         try
         {
-            return new LeaseId(LeaseRevokeRequest.Parser.ParseFrom(CommandReader.Read(entry).Payload.Span).ID);
+            return new LeaseId(LeaseRevokeRequest.Parser.ParseKnown(CommandReader.Read(entry).Payload.Span).ID);
         }
         catch (Exception e) when (e is ProtoFormatException or InvalidProtocolBufferException)
         {

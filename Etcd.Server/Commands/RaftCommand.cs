@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Text;
 using Etcd.Protocol.Wire;
+using Etcd.Server.Admission;
 using Etcd.Server.Auth;
 using Etcd.Server.Primitives;
 
@@ -137,7 +138,7 @@ internal sealed class RaftCommand
         Span<byte> prefix = stackalloc byte[16];
         int tagLength = ProtoWriter.WriteVarint(prefix, ((ulong)kind << 3) | 2);
         int prefixLength = tagLength + ProtoWriter.WriteVarint(prefix[tagLength..], (ulong)payloadLength);
-        _buffer = GC.AllocateUninitializedArray<byte>(prefixLength + payloadLength + HeaderBytesMax + userRoom);
+        _buffer = Heap.Bytes(prefixLength + payloadLength + HeaderBytesMax + userRoom);
         prefix[..prefixLength].CopyTo(_buffer);
         _payloadStart = prefixLength;
         _payloadLength = payloadLength;
@@ -157,6 +158,12 @@ internal sealed class RaftCommand
 
     /// <summary>Cancelled when the client gives up. The command is then not proposed a second time.</summary>
     public CancellationToken Cancellation { get; set; }
+
+    /// <summary>Reserves the keys in its response; null if there are none to speak of.</summary>
+    public Reservation? Memory { get; set; }
+
+    /// <summary>What it may add to the index, which can be twenty times its length.</summary>
+    public long StateBytes { get; set; }
 
     /// <summary>The name of the command's user; empty if there is none.</summary>
     public string User => _who.Username;

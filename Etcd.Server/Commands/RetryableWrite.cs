@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.IO.Hashing;
 using Etcd.Server.Primitives;
 
 namespace Etcd.Server.Commands;
@@ -20,6 +21,13 @@ internal readonly record struct RetryableWrite(UInt128 Id, LogIndex Since)
 
     /// <summary>A revision from before the first attempt. Not stored in the log.</summary>
     public long SinceRevision { get; init; }
+
+    /// <summary>
+    /// Tells an attempt from another request under the same id. It is compared only within one process, so the seed can be random, and a client
+    /// cannot construct a collision.
+    /// </summary>
+    public static ulong Fingerprint(int field, ReadOnlySpan<byte> payload) =>
+        XxHash3.HashToUInt64(payload, ((long)HashCode.Combine(field) << 32) | (uint)HashCode.Combine(~field));
 
     public static RetryableWrite? Read(ReadOnlySpan<byte> bytes) => bytes.Length == EncodedBytes
         ? new(BinaryPrimitives.ReadUInt128LittleEndian(bytes), new LogIndex(BinaryPrimitives.ReadUInt64LittleEndian(bytes[IdBytes..])))

@@ -1,10 +1,12 @@
 using System.Globalization;
 using Etcd.Protocol.Etcdserverpb;
+using Etcd.Server.Admission.Estimates;
 using Etcd.Server.Hosting;
 using Etcd.Server.Node;
 using Etcd.Server.Primitives;
 using Etcd.Server.Wal;
 using Google.Protobuf;
+using Google.Protobuf.Reflection;
 using Microsoft.Extensions.Logging;
 
 namespace Etcd.Server.Diagnostics;
@@ -19,6 +21,9 @@ namespace Etcd.Server.Diagnostics;
 /// <param name="expected">How long a request may take before it counts as slow.</param>
 internal sealed class SlowRequestLog(ILogger log, TimeProvider clock, TimeSpan expected)
 {
+    // A request that takes more as objects is described by its size.
+    private const int ObjectBytesMax = 512 * 1024;
+
     /// <summary>The limit per text: when everything is slow, thousands of requests are.</summary>
     public const int LinesPerSecond = 5;
 
@@ -70,14 +75,16 @@ internal sealed class SlowRequestLog(ILogger log, TimeProvider clock, TimeSpan e
 
     private static string TextOf(in SlowRequest slow)
     {
+        MessageDescriptor type = slow.Kind switch
+        {
+            SlowRequestKind.Range => RangeRequest.Descriptor,
+            SlowRequestKind.ReadOnlyTxn => TxnRequest.Descriptor,
+            _ => InternalRaftRequest.Descriptor,
+        };
         try
         {
-            return RequestText.Of(slow.Kind switch
-            {
-                SlowRequestKind.Range => RangeRequest.Parser.ParseFrom(slow.Message.Span),
-                SlowRequestKind.ReadOnlyTxn => TxnRequest.Parser.ParseFrom(slow.Message.Span),
-                _ => InternalRaftRequest.Parser.ParseFrom(slow.Message.Span),
-            });
+            bool isPlain = MessageSize.Of(slow.Message.Span, type) <= slow.Message.Length + ObjectBytesMax;
+            return isPlain ? RequestText.Of(type.Parser.ParseFrom(slow.Message.Span)) : $"{slow.Message.Length} bytes";
         }
         catch (InvalidProtocolBufferException)
         {

@@ -1,4 +1,6 @@
 using Etcd.Protocol.Errors;
+using Etcd.Server.Admission;
+using Etcd.Server.Admission.Calls;
 using Etcd.Server.Api;
 using Etcd.Server.Api.Calls;
 using Etcd.Server.Api.Http;
@@ -48,7 +50,8 @@ internal static class ClientServer
 
         builder.Services.Configure<EtcdListenerOptions>(listeners =>
         {
-            listeners.ConnectionsMax = Math.Min(FileLimit.ConnectionsMax(options) ?? int.MaxValue, MemoryBudget.Connections);
+            listeners.ConnectionsMax = FileLimit.ConnectionsMax(options) ?? int.MaxValue;
+            listeners.Admit = ConnectionScope.Admitting(member.Admission);
             listeners.FilesSpared = FilesSpared;
             listeners.PrepareConnections = socketThread.Prepare;
         });
@@ -63,6 +66,7 @@ internal static class ClientServer
 
         app.UseWhenStarted(member.Serving);
         app.UseCallRouting();
+        app.UseHttpAdmission(api);
         app.UseAccessRules(new AccessRules(options.HostWhitelist, options.Cors, options.EnableGrpcGateway ? api.Auth : null));
         if (options.EnableGrpcGateway)
             app.UseWebSockets();
@@ -83,6 +87,7 @@ internal static class ClientServer
         builder.Services.AddRoutingCore();
         WebApplication app = builder.Build();
         app.UseStreamReuseWorkaround();
+        app.UseHttpAdmission(member.Api);
         app.MapEtcdMetrics(member.Api);
         return app;
     }
@@ -104,7 +109,8 @@ internal static class ClientServer
         builder.Services.AddSingleton<ILoggerFactory>(new HandshakeLoggers(new CallLoggers(logging)));
         builder.Services.AddSingleton<IHostLifetime, ProgramLifetime>();
         builder.Services.AddEtcdListeners();
-        builder.Services.Configure<SocketTransportOptions>(KestrelDefaults.Apply);
+        MemoryBudget memory = ProcessHeap.BudgetFor(options);
+        builder.Services.Configure<SocketTransportOptions>(sockets => KestrelDefaults.Apply(sockets, memory));
         if (options.SocketReusePort)
             builder.Services.Configure<SocketTransportOptions>(static sockets => sockets.CreateBoundListenSocket = SharedPorts.Bind);
 
@@ -113,6 +119,7 @@ internal static class ClientServer
         {
             KestrelDefaults.Apply(kestrel, new ConnectionSettings
             {
+                Memory = memory,
                 StreamsPerConnectionMax = options.MaxConcurrentStreams,
                 KeepAliveInterval = options.GrpcKeepAliveInterval,
                 KeepAliveTimeout = options.GrpcKeepAliveTimeout,

@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using Etcd.Server.Primitives;
+using Etcd.Server.Admission;
 using Microsoft.Extensions.Logging;
 
 namespace Etcd.Server.Hosting;
@@ -19,11 +19,12 @@ internal static class CrashHandler
     public static void Install(ILoggerProvider provider)
     {
         ILogger log = provider.CreateLogger(typeof(CrashHandler).FullName!);
+        MemoryBudget budget = ProcessHeap.Budget;
         _reserve = GC.AllocateUninitializedArray<byte>(2 << 20);
         AppDomain.CurrentDomain.FirstChanceException += (_, thrown) =>
         {
-            if (thrown.Exception is OutOfMemoryException and not InsufficientMemoryException && ReleaseReserve())
-                HostingLog.OutOfMemory(log, MemoryBudget.HeapBytes);
+            if (thrown.Exception is OutOfMemoryException and not InsufficientMemoryException && !HeapGuard.WillRetry && ReleaseReserve())
+                HostingLog.OutOfMemory(log, budget.HeapBytes, budget.LimitToRestart(budget.UsableBytes));
         };
         AppDomain.CurrentDomain.UnhandledException += (_, crash) =>
         {

@@ -65,8 +65,9 @@ internal static class EtcdProgram
         }
 
         if (parsed.Options.MemoryLimitBytes > 0)
-            MemoryBudget.LimitProcess(parsed.Options.MemoryLimitBytes);
+            ProcessHeap.Limit(parsed.Options.MemoryLimitBytes);
 
+        Heap.Current = new HeapGuard(ProcessHeap.Budget.HeapBytes);
         if (SystemRootUse.CanSkip(parsed.Options, EnvironmentVariables()))
             SystemRoots.Skip();
 
@@ -271,7 +272,7 @@ internal static class EtcdProgram
     {
         options = PeerTls.NamePeers(options, OsFileSystem.Instance);
         ClusterBootstrap bootstrap = await ClusterBootstrap.FindAsync(options, OsFileSystem.Instance, peers, log, CancellationToken.None);
-        return MemberThreads.Open(options, OsFileSystem.Instance, TimeProvider.System, log, bootstrap, ownsProcess: true);
+        return MemberThreads.Open(options, OsFileSystem.Instance, TimeProvider.System, log, bootstrap);
     }
 
     /// <summary>Completes if a member without data has asked the others for some time.</summary>

@@ -76,9 +76,6 @@ internal static partial class HostingLog
     [LoggerMessage(1099, LogLevel.Error, "failed to notify systemd")]
     public static partial void NotifyFailed(ILogger log, string error);
 
-    [LoggerMessage(1390, LogLevel.Warning, "memory is nearly exhausted; refusing most concurrent calls")]
-    public static partial void MemoryExhausted(ILogger log, long heapLimitBytes);
-
     [LoggerMessage(1391, LogLevel.Critical, "out of memory; raise the container's memory limit or --memory-limit-bytes")]
-    public static partial void OutOfMemory(ILogger log, long heapLimitBytes);
+    public static partial void OutOfMemory(ILogger log, long heapLimitBytes, long neededMemoryLimitBytes);
 }

@@ -50,8 +50,6 @@ internal sealed class MemberThreads : IMemberHost
 
     private IFaultInjector? Faults { get; init; }
 
-    private HeapMonitor? Heap { get; init; }
-
     /// <summary>Opens a member's folder and builds the member. Nothing runs before <see cref="EtcdMember.Start"/>.</summary>
     /// <param name="options">The flags.</param>
     /// <param name="files">The disk.</param>
@@ -59,7 +57,6 @@ internal sealed class MemberThreads : IMemberHost
     /// <param name="log">The member's log.</param>
     /// <param name="bootstrap">How the member begins if it has no data; null to follow the flags without asking other members.</param>
     /// <param name="leaseClock">The time by which leases expire and writes are timed; null for <paramref name="clock"/>.</param>
-    /// <param name="ownsProcess">Whether the whole heap is this member's.</param>
     /// <exception cref="Wal.WalException">The log is damaged, or in use by another process.</exception>
     /// <exception cref="ClusterStartException">The flags do not go together.</exception>
     public static EtcdMember Open(
@@ -68,8 +65,7 @@ internal sealed class MemberThreads : IMemberHost
         TimeProvider clock,
         ILogger log,
         ClusterBootstrap? bootstrap = null,
-        TimeProvider? leaseClock = null,
-        bool ownsProcess = false)
+        TimeProvider? leaseClock = null)
     {
         var settings = new MemberSettings(options);
         AnnounceTakeOver(files, settings.Folders.Snapshots, log);
@@ -86,7 +82,6 @@ internal sealed class MemberThreads : IMemberHost
             files, clock, log, (self, removed) => new PeerTransport(TransportOptions(options, settings, self, removed), files, clock, log))
         {
             Faults = options.Faults,
-            Heap = ownsProcess ? new HeapMonitor(clock, log) : null,
         };
         AuditOutput? audit = options.AuditLog.Length == 0 ? null : new(LogOutput.Open(options.AuditLog, options.AuditLogRotation, clock), clock, log);
         try
@@ -139,6 +134,7 @@ internal sealed class MemberThreads : IMemberHost
     private static PeerTransportOptions TransportOptions(ServerOptions options, MemberSettings settings, PeerIdentity self, Action removed) => new()
     {
         Identity = self,
+        QueueBytes = Math.Min(settings.Memory.QueueBytes, Limits.PeerStreamBytesMax),
         SnapshotFolder = settings.Folders.Snapshots,
         DialTimeout = TimeSpan.FromMilliseconds(1000 + options.ElectionMilliseconds),
         ReadTimeout = options.RaftReadTimeout,
@@ -168,6 +164,5 @@ internal sealed class MemberThreads : IMemberHost
             return;
 
         member.Tick();
-        Heap?.Tick();
     }
 }

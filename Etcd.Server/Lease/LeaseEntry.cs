@@ -1,4 +1,5 @@
 using Etcd.Server.Primitives;
+using Etcd.Server.Storage;
 
 namespace Etcd.Server.Lease;
 
@@ -55,16 +56,19 @@ internal sealed class LeaseEntry(LeaseId id, long ttlSeconds)
     /// <summary>Callbacks for its end; null if there are none.</summary>
     public List<LeaseEndWaiter>? Waiters { get; set; }
 
+    /// <summary>The memory of its keys. Any thread.</summary>
+    public long AttachedBytes { get; private set; }
+
     public bool Attach(ReadOnlyMemory<byte> key)
     {
         lock (_keys)
-            return _keys.Add(key);
+            return Count(_keys.Add(key), IndexMemory.OfLeasedKey(key.Length));
     }
 
     public bool Detach(ReadOnlyMemory<byte> key)
     {
         lock (_keys)
-            return _keys.Remove(key);
+            return Count(_keys.Remove(key), -IndexMemory.OfLeasedKey(key.Length));
     }
 
     public T? FirstOfKeys<T>(Func<ReadOnlyMemory<byte>, T?> look)
@@ -90,5 +94,16 @@ internal sealed class LeaseEntry(LeaseId id, long ttlSeconds)
 
         Array.Sort(keys, static (a, b) => a.Span.SequenceCompareTo(b.Span));
         return keys;
+    }
+
+    private bool Count(bool hasChanged, long bytes)
+    {
+        AttachedBytes += hasChanged ? bytes : 0;
+
+        // A set keeps the room of keys that have moved on to another lease.
+        if (_keys.Capacity > 16 + (4 * _keys.Count))
+            _keys.TrimExcess();
+
+        return hasChanged;
     }
 }

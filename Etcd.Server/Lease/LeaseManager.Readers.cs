@@ -36,6 +36,9 @@ internal sealed partial class LeaseManager
         return Array.ConvertAll(leases, static l => l.Id);
     }
 
+    /// <summary>The memory of a response that lists the keys of a lease: a list, message objects and their encoding.</summary>
+    public long BytesToListKeys(LeaseId id) => _leases.TryGetValue(id, out LeaseEntry? lease) ? 2 * lease.AttachedBytes : 0;
+
     /// <summary>
     /// Passes the keys of a lease to a callback, unordered and without copying, until it returns a result; null if there is none or no such
     /// lease. The callback must be quick: it blocks changes of these keys.

@@ -16,9 +16,8 @@ namespace Etcd.Server.Lease;
 /// </remarks>
 internal sealed partial class LeaseManager : ILeaseAttachments
 {
-    // A lease with its set of keys and its copy in a checkpoint; a key in that set, besides its text.
-    private const int LeaseBytes = 512;
-    private const int KeyBytes = 96;
+    /// <summary>A lease with its set of keys and its copy in a checkpoint.</summary>
+    public const int LeaseBytes = 512;
 
     private readonly TimeProvider _time;
     private readonly LeaseOptions _options;
@@ -143,14 +142,14 @@ internal sealed partial class LeaseManager : ILeaseAttachments
         bool exists = _leases.TryGetValue(lease, out LeaseEntry? entry);
         Invariant.Check(exists, "a key is attached only to a lease that was found in the same command");
         if (entry!.Attach(key))
-            AttachedBytes += KeyBytes + key.Length;
+            AttachedBytes += IndexMemory.OfLeasedKey(key.Length);
     }
 
     /// <inheritdoc/>
     public void Detach(LeaseId lease, ReadOnlyMemory<byte> key)
     {
         if (_leases.TryGetValue(lease, out LeaseEntry? entry) && entry.Detach(key))
-            AttachedBytes -= KeyBytes + key.Length;
+            AttachedBytes -= IndexMemory.OfLeasedKey(key.Length);
     }
 
     /// <summary>
@@ -175,7 +174,7 @@ internal sealed partial class LeaseManager : ILeaseAttachments
         foreach (LeasedKey key in keys ?? [])
         {
             if (leases.TryGetValue(key.Lease, out LeaseEntry? lease) && lease.Attach(key.Key))
-                bytes += KeyBytes + key.Key.Length;
+                bytes += IndexMemory.OfLeasedKey(key.Key.Length);
         }
 
         Demote();

@@ -1,4 +1,6 @@
+using Etcd.Server.Admission;
 using Etcd.Server.Apply;
+using Etcd.Server.Lease;
 using Etcd.Server.Membership;
 using Etcd.Server.Node;
 using Etcd.Server.Peers;
@@ -20,6 +22,10 @@ internal sealed record RestoreParts
     public required StateMachine Machine { get; init; }
 
     public required MvccStore Store { get; init; }
+
+    public required LeaseManager Leases { get; init; }
+
+    public required Refusals Refusals { get; init; }
 
     /// <summary>The states that this member has.</summary>
     public required PreparedStates States { get; init; }

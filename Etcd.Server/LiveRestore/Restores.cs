@@ -1,5 +1,7 @@
 using System.Buffers.Binary;
 using Etcd.Protocol.Errors;
+using Etcd.Server.Admission;
+using Etcd.Server.Admission.Estimates;
 using Etcd.Server.Commands;
 using Etcd.Server.Io;
 using Etcd.Server.Membership;
@@ -30,7 +32,11 @@ internal sealed class Restores(RestoreParts parts) : IRestores
 
     private const ConfigureAwaitOptions Quietly = ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext;
 
+    private const string Method = "/restorepb.Restore/Prepare";
+
     private int _isPreparing;
+
+    private StateSize Present => StateSize.Of(parts.Store, parts.Leases);
 
     /// <summary>Loads the state that was prepared when the member ended.</summary>
     public void Start()
@@ -124,7 +130,10 @@ internal sealed class Restores(RestoreParts parts) : IRestores
 
         RequireKnown();
         if (kind == RaftCommandKind.SwitchKeepingLeases)
+        {
             await RequireSoonAsync(RequireKeepingLeases, cancellation);
+            RequireMemoryForKeptLeases();
+        }
 
         ApplyOutcome outcome = await ProposeAsync(kind, RestoreCommands.Switch(name)).WaitAsync(cancellation);
         return outcome.Body.IsEmpty ? throw NotFound(id) : new SwitchedState(outcome.Revision, NumberIn(outcome), outcome.Body[sizeof(long)..]);
@@ -289,8 +298,16 @@ internal sealed class Restores(RestoreParts parts) : IRestores
         try
         {
             PreparedState state = await parts.States.LoadAsync(id).WaitAsync(cancellation);
-            return !parts.Quota.IsLimited || state.Bytes < parts.Quota.Bytes ? state : throw new RestoreException(
-                RestoreRefusal.NoSpace, $"the snapshot's keys take {state.Bytes} bytes, and the quota is {parts.Quota.Bytes} (--quota-backend-bytes)");
+            if (parts.Quota.IsLimited && state.Bytes >= parts.Quota.Bytes)
+            {
+                parts.Refusals.Refuse(Admission.Refusal.Quota, Method);
+                throw new RestoreException(
+                    RestoreRefusal.NoSpace, $"the snapshot's keys take {state.Bytes} bytes, and the quota is {parts.Quota.Bytes} (--quota-backend-bytes)");
+            }
+
+            var size = StateSize.Of(state);
+            RequireMemory(size, peakBytes: size.UsedBytes + Present.HeldBytes);
+            return state;
         }
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
         {
@@ -299,6 +316,35 @@ internal sealed class Restores(RestoreParts parts) : IRestores
         catch (Exception e)
         {
             throw Refusal(e) ?? e;
+        }
+    }
+
+    /// <summary>A switch cannot be refused, and all members would stop at it. The state must also leave room for writes and for deleting it.</summary>
+    /// <param name="result">The state after the switch.</param>
+    /// <param name="peakBytes">The memory of both states during the switch.</param>
+    private void RequireMemory(StateSize result, long peakBytes)
+    {
+        MemoryBudget budget = parts.Store.Budget;
+        if (result.CountedBytes(budget) >= budget.StateBytes || peakBytes > budget.StatePeakBytes)
+            throw budget.StateTooLarge(result.UsedBytes);
+    }
+
+    /// <summary>The present leased keys are copied into the snapshot's index. Each takes about as much there as in its lease.</summary>
+    private void RequireMemoryForKeptLeases()
+    {
+        if (parts.States.Loaded is not { } state)
+            return;
+
+        var size = StateSize.Of(state);
+        long attached = parts.Leases.AttachedBytes;
+        try
+        {
+            RequireMemory(
+                size with { UsedBytes = size.UsedBytes + Math.Max(0, 2 * (attached - state.AttachedBytes)) }, size.UsedBytes + Present.HeldBytes + attached);
+        }
+        catch (InsufficientMemoryException e)
+        {
+            throw Refusal(e)!;
         }
     }
 
@@ -366,6 +412,9 @@ internal sealed class Restores(RestoreParts parts) : IRestores
         {
             case RestoreException or EtcdErrorException or OperationCanceledException:
                 return null;
+            case InsufficientMemoryException e:
+                parts.Refusals.Refuse(Admission.Refusal.State, Method);
+                return new RestoreException(RestoreRefusal.NoSpace, $"no memory for the snapshot beside the present keys: {e.Message}", e);
             case FileSystemException { Error: FileSystemError.NoSpace } e:
                 return new RestoreException(RestoreRefusal.NoSpace, e.Message, e);
             case FileSystemException { Error: FileSystemError.Device } e:

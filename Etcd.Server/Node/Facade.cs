@@ -168,6 +168,9 @@ internal interface IAlarms
     /// <summary>Whether a transaction fits the quota; one without puts always does.</summary>
     bool HasRoomFor(TxnRequestTree txn, int requestBytes);
 
+    /// <summary>Whether so many further bytes fit.</summary>
+    bool HasRoomFor(long bytes);
+
     /// <summary>Raises the alarm, then refuses a request that does not fit.</summary>
     /// <returns>Always fails with NoSpace.</returns>
     Task<ApplyOutcome> RefuseAsync();
@@ -192,7 +195,7 @@ internal interface IProposals
     bool TakesRetryableWrites { get; }
 
     /// <summary>The outcome of a retryable write as a user may see it; null if this member does not know one.</summary>
-    ApplyOutcome? Recall(in RetryableWrite write, string user);
+    ApplyOutcome? Recall(RaftCommand attempt, string user);
 }
 
 /// <summary>Reads of the store. Thread-safe.</summary>

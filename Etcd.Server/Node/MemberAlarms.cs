@@ -1,4 +1,4 @@
-using Etcd.Protocol.Errors;
+using Etcd.Server.Admission;
 using Etcd.Server.Alarms;
 using Etcd.Server.Commands;
 using Etcd.Server.Commands.Requests;
@@ -12,7 +12,8 @@ namespace Etcd.Server.Node;
 /// <param name="self">This member.</param>
 /// <param name="board">The alarms, as the state machine knows them.</param>
 /// <param name="quota">This member's quota.</param>
-internal sealed class MemberAlarms(MemberNode node, MemberId self, AlarmBoard board, SpaceQuota quota) : IAlarms
+/// <param name="refusals">Counts the refused writes.</param>
+internal sealed class MemberAlarms(MemberNode node, MemberId self, AlarmBoard board, SpaceQuota quota, Refusals refusals) : IAlarms
 {
     /// <inheritdoc/>
     public IReadOnlyList<RaisedAlarm> Raised => board.Raised;
@@ -27,6 +28,9 @@ internal sealed class MemberAlarms(MemberNode node, MemberId self, AlarmBoard bo
     public bool HasRoomFor(TxnRequestTree txn, int requestBytes) => quota.HasRoomFor(txn, requestBytes);
 
     /// <inheritdoc/>
+    public bool HasRoomFor(long bytes) => quota.HasRoomFor(bytes);
+
+    /// <inheritdoc/>
     public bool HasRoomForLease => quota.HasRoomFor(WriteCost.LeaseGrant);
 
     /// <inheritdoc/>
@@ -36,6 +40,6 @@ internal sealed class MemberAlarms(MemberNode node, MemberId self, AlarmBoard bo
         if (!board.Contains(new RaisedAlarm(self, AlarmKind.NoSpace)))
             await node.RaiseNoSpaceAsync();
 
-        throw EtcdErrors.NoSpace.ToException();
+        throw refusals.Refuse(quota.IsIndexFull ? Refusal.State : Refusal.Quota, "write").ToException();
     }
 }

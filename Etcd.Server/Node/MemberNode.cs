@@ -1,4 +1,5 @@
 using Etcd.Protocol.Errors;
+using Etcd.Server.Admission;
 using Etcd.Server.Alarms;
 using Etcd.Server.Apply;
 using Etcd.Server.Commands;
@@ -49,7 +50,8 @@ internal sealed class MemberNode : IProposals, IPeerInbox
     public MemberNode(MemberParts parts)
     {
         _shared = new SharedParts(parts);
-        parts.Machine.IsAwaited = _shared.Pending.Contains;
+        parts.Machine.Awaiting = id =>
+            _shared.Pending.Find(id) is { } proposal ? proposal.Command?.Memory ?? Reservation.Within(parts.Admission.Budget.QueueBytes) : null;
         _noSpace = new NoSpaceAlarm(this, new RaisedAlarm(parts.Raft.Id, AlarmKind.NoSpace), parts.Completions, parts.Events);
         _apply = new ApplyLoop(_shared, _noSpace);
         _repair = new StateRepair(_shared);
@@ -173,7 +175,7 @@ internal sealed class MemberNode : IProposals, IPeerInbox
     public bool TakesRetryableWrites => !_shared.Status.LeaderLacksExtensions;
 
     /// <inheritdoc/>
-    public ApplyOutcome? Recall(in RetryableWrite write, string user) => _shared.Writes.Find(write, user);
+    public ApplyOutcome? Recall(RaftCommand attempt, string user) => _shared.Writes.Find(attempt, user);
 
     /// <summary>
     /// Proposes a membership change and completes when this member has applied it and raft knows of it. The caller must check first

@@ -1,3 +1,4 @@
+using Etcd.Server.Admission;
 using Etcd.Server.Apply;
 using Etcd.Server.Auth;
 using Etcd.Server.Lease;
@@ -58,6 +59,9 @@ internal sealed record MemberParts
     public required ICompletions Completions { get; init; }
 
     public required RequestIds Ids { get; init; }
+
+    /// <summary>Sizes the queues, and counts what they refuse.</summary>
+    public required AdmissionControl Admission { get; init; }
 
     /// <summary>For request timeouts.</summary>
     public required TimeProvider Clock { get; init; }

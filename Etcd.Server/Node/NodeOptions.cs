@@ -5,6 +5,8 @@ namespace Etcd.Server.Node;
 /// <summary>Settings of the node, mostly from flags.</summary>
 internal sealed record NodeOptions
 {
+    public const int RememberedWriteBytes = 86;
+
     /// <summary>Largest log entry in bytes (--max-request-bytes). Beyond that: "request is too large".</summary>
     public int RequestBytesMax { get; init; } = Limits.RequestBytesMax;
 
@@ -32,8 +34,11 @@ internal sealed record NodeOptions
     /// <summary>Pending requests that fit into the lock-free ring; a power of two.</summary>
     public int PendingRequestSlots { get; init; } = 1 << 16;
 
-    /// <summary>How many retryable writes a member remembers, at about 70 bytes each.</summary>
-    public int RememberedWrites { get; init; } = (int)Math.Min(1 << 18, MemoryBudget.RememberedBytes / 70);
+    /// <summary>How many retryable writes a member remembers, at about <see cref="RememberedWriteBytes"/> each.</summary>
+    public int RememberedWrites { get; init; } = Limits.RememberedWritesMax;
+
+    /// <summary>The memory for their responses.</summary>
+    public long RememberedResponseBytes { get; init; } = Limits.RememberedResponsesBytesMax;
 
     /// <summary>How long it remembers them.</summary>
     public TimeSpan RememberWritesFor { get; init; } = TimeSpan.FromMinutes(1);

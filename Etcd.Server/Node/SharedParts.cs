@@ -20,6 +20,8 @@ internal sealed class SharedParts
         RecoveredThrough = parts.Raft.Committed;
         Metrics = new NodeMetrics(parts.Events);
         Pending = new PendingRequests(parts.Options.PendingRequestSlots);
+        Proposals = new ProposalInbox(Math.Min(parts.Admission.Budget.QueueBytes, 2 * Limits.ProposalQueueBytesMax));
+        Inbox = new OwnerInbox(parts.Admission.Budget.QueueBytes);
         Writes = new WriteResults(parts, Pending);
         Traces = new WriteTraces(Pending, parts.Clock);
         Waiters = new AppliedWaiters(parts.Completions);
@@ -59,13 +61,13 @@ internal sealed class SharedParts
     public AppliedWaiters Waiters { get; }
 
     /// <summary>From callers to the owner.</summary>
-    public ProposalInbox Proposals { get; } = new();
+    public ProposalInbox Proposals { get; }
 
     /// <summary>From callers to the owner.</summary>
     public ReadInbox Reads { get; }
 
     /// <summary>From peers, the timer and callers to the owner.</summary>
-    public OwnerInbox Inbox { get; } = new();
+    public OwnerInbox Inbox { get; }
 
     /// <summary>From the owner to the log thread, and back.</summary>
     public LogQueue Log { get; }

@@ -43,6 +43,9 @@ internal interface IPeerServices
     /// <returns>The lease. Refuses with LeaseNotFound, LessorNotPrimary or Timeout.</returns>
     ValueTask<PeerLease> LeaseTimeToLiveAsync(LeaseId lease, bool withKeys, CancellationToken cancellation);
 
+    /// <summary>Reserves the memory for sending the keys of a lease, until the result is disposed. Fails if there is none.</summary>
+    IDisposable? ReserveKeysOf(LeaseId lease) => null;
+
     /// <summary>Whether a downgrade is in progress, linearizable.</summary>
     ValueTask<bool> IsDowngradeEnabledAsync(CancellationToken cancellation);
 

@@ -25,13 +25,14 @@ internal enum PeerChannel
 /// is closed) to the message stream, and single requests are used while no stream is open. Bounded: what does not fit is dropped. Messages are
 /// encoded when added, so no caller data is kept. Any thread.
 /// </summary>
-internal sealed class PeerOutbox : IDisposable
+/// <param name="entryBytesMax">The limit of each channel for messages with entries.</param>
+internal sealed class PeerOutbox(long entryBytesMax = Limits.PeerStreamBytesMax) : IDisposable
 {
-    public StreamOutbox MsgApp { get; } = new(StreamKind.MsgApp);
+    public StreamOutbox MsgApp { get; } = new(StreamKind.MsgApp, entryBytesMax);
 
-    public StreamOutbox Message { get; } = new(StreamKind.Message);
+    public StreamOutbox Message { get; } = new(StreamKind.Message, entryBytesMax);
 
-    public PipelineOutbox Pipeline { get; } = new();
+    public PipelineOutbox Pipeline { get; } = new(entryBytesMax);
 
     public StreamOutbox this[StreamKind kind] => kind == StreamKind.MsgApp ? MsgApp : Message;
 
@@ -74,7 +75,7 @@ internal enum AddResult
 /// The queue of one stream: bytes in the stream's encoding, which the writer takes all at once. It lives as long as the peer; each new connection
 /// attaches to it and replaces the previous one. Any thread.
 /// </summary>
-internal sealed class StreamOutbox(StreamKind kind) : IDisposable
+internal sealed class StreamOutbox(StreamKind kind, long entryBytesMax = Limits.PeerStreamBytesMax) : IDisposable
 {
     private readonly Lock _gate = new();
     private SendBuffer _filling = new();
@@ -130,7 +131,7 @@ internal sealed class StreamOutbox(StreamKind kind) : IDisposable
                 return AddResult.NotAttached;
 
             // Entries must not crowd out heartbeats and votes.
-            long bytesMax = message.Entries.IsEmpty ? Limits.PeerStreamBytesMax : MemoryBudget.PeerQueueBytes;
+            long bytesMax = message.Entries.IsEmpty ? Limits.PeerStreamBytesMax : entryBytesMax;
             if (_messages >= Limits.PeerStreamMessagesMax
                 || (_messages > 0 && _filling.Length + (long)MessageCodec.Size(message) > bytesMax))
             {
@@ -197,7 +198,7 @@ internal sealed class StreamOutbox(StreamKind kind) : IDisposable
 internal readonly record struct PipelineItem(MemberId From, byte[] Bytes);
 
 /// <summary>The queue of messages that are sent as separate requests. Any thread.</summary>
-internal sealed class PipelineOutbox
+internal sealed class PipelineOutbox(long entryBytesMax = Limits.PeerPipelineBytesMax)
 {
     private readonly Lock _gate = new();
     private readonly Queue<PipelineItem> _items = new();
@@ -216,13 +217,13 @@ internal sealed class PipelineOutbox
     public bool Add(in Message message)
     {
         int size = MessageCodec.Size(message);
-        long bytesMax = Math.Min(Limits.PeerPipelineBytesMax, MemoryBudget.PeerQueueBytes);
+        long bytesMax = Math.Min(Limits.PeerPipelineBytesMax, entryBytesMax);
         lock (_gate)
         {
             if (_items.Count >= Limits.PeerPipelineMessagesMax || (_items.Count > 0 && _bytes + size > bytesMax))
                 return false;
 
-            byte[] bytes = new byte[size];
+            byte[] bytes = Heap.Bytes(size);
             MessageCodec.Write(bytes, message);
             _items.Enqueue(new PipelineItem(message.From, bytes));
             _bytes += size;

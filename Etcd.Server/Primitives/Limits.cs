@@ -2,7 +2,7 @@ namespace Etcd.Server.Primitives;
 
 /// <summary>
 /// All limits of the server: the value, its source, and what happens beyond it. If a flag overrides a limit, the value is the flag's default.
-/// <see cref="MemoryBudget"/> lowers the sizes of queues and caches where memory is limited.
+/// <c>Admission/MemoryBudget</c> lowers the sizes of queues and caches where memory is limited.
 /// </summary>
 internal static partial class Limits
 {
@@ -75,6 +75,9 @@ internal static partial class Limits
     /// <summary>Events kept in memory for watchers. Beyond: a watcher that is further behind reads the store.</summary>
     public const int WatchRingEvents = 65_536;
 
+    /// <summary>The same in bytes.</summary>
+    public const int WatchRingBytes = 32 * 1024 * 1024;
+
     /// <summary>Unsent bytes on one watch stream. Beyond: its watchers fall back to catch-up.</summary>
     public const int WatchStreamPendingBytesMax = 4 * 1024 * 1024;
 
@@ -104,6 +107,12 @@ internal static partial class Limits
 
     /// <summary>The longest response that members keep for a retry. It holds the previous value of any put of the default size limit.</summary>
     public const int RememberedResponseBytesMax = 2 << 20;
+
+    /// <summary>The longest response that is built in one array, which grows by doubling. Beyond: "request is too large".</summary>
+    public const int WholeResponseBytesMax = 1 << 30;
+
+    /// <summary>Retryable writes that a member remembers. Beyond: the oldest are forgotten.</summary>
+    public const int RememberedWritesMax = 1 << 18;
 
     /// <summary>Memory for all responses that a member keeps for retries.</summary>
     public const int RememberedResponsesBytesMax = 16 << 20;

@@ -7,9 +7,13 @@ internal static class PooledBuffers
 {
     private const int SharedBytesMax = 64 * 1024;
 
-    private static readonly ArrayPool<byte> Large = ArrayPool<byte>.Create(Math.Min(2 * MemoryBudget.BufferBytes, 4 << 20), maxArraysPerBucket: 2);
+    private static readonly ArrayPool<byte> Large = ArrayPool<byte>.Create(2 << 20, maxArraysPerBucket: 2);
 
-    public static byte[] Rent(int bytes) => PoolFor(bytes).Rent(bytes);
+    public static byte[] Rent(int bytes)
+    {
+        Heap.Expect(bytes);
+        return PoolFor(bytes).Rent(bytes);
+    }
 
     public static void Return(byte[] buffer) => PoolFor(buffer.Length).Return(buffer);
 

@@ -1,3 +1,5 @@
+using Etcd.Server.Admission;
+using Etcd.Server.Admission.Estimates;
 using Etcd.Server.Commands;
 using Etcd.Server.Commands.Requests;
 using Etcd.Server.Primitives;
@@ -16,17 +18,21 @@ internal sealed class SpaceQuota
     public const double NearlyFullShare = 0.8;
 
     private readonly IStoreSize _store;
-    private readonly Func<long>? _measureIndex;
+    private readonly MemoryBudget _budget;
+    private readonly Func<StateSize>? _measureState;
     private long _used;
     private long _index;
+    private long _held;
 
     /// <summary>Creates a quota.</summary>
     /// <param name="store">The store to measure.</param>
     /// <param name="bytes">The limit; zero for etcd's default, negative for none.</param>
-    /// <param name="measureIndex">Returns the memory of the index and the leases; null for no limit.</param>
-    public SpaceQuota(IStoreSize store, long bytes, Func<long>? measureIndex = null)
+    /// <param name="budget">Limits the index and the leases; null for no limit.</param>
+    /// <param name="measureState">Measures them.</param>
+    public SpaceQuota(IStoreSize store, long bytes, MemoryBudget? budget = null, Func<StateSize>? measureState = null)
     {
-        _measureIndex = measureIndex;
+        _budget = budget ?? MemoryBudget.Unlimited;
+        _measureState = measureState;
         _store = store;
         Bytes = bytes == 0 ? Limits.QuotaBytesDefault : bytes;
         Measure();
@@ -48,7 +54,10 @@ internal sealed class SpaceQuota
     /// <summary>The memory of the index and the leases when it was last measured.</summary>
     public long IndexBytes => Volatile.Read(ref _index);
 
-    public long IndexBytesMax { get; } = MemoryBudget.IndexBytes;
+    /// <summary>What the state took from the heap when it was last measured.</summary>
+    public long HeldBytes => Volatile.Read(ref _held);
+
+    public long IndexBytesMax => _budget.StateBytes;
 
     public double IndexShare => IndexBytes / (double)IndexBytesMax;
 
@@ -57,7 +66,17 @@ internal sealed class SpaceQuota
     public void Measure()
     {
         Volatile.Write(ref _used, _store.SizeBytes);
-        Volatile.Write(ref _index, _measureIndex?.Invoke() ?? 0);
+        StateSize state = _measureState?.Invoke() ?? default;
+        Volatile.Write(ref _index, state.CountedBytes(_budget));
+        Volatile.Write(ref _held, state.HeldBytes);
+    }
+
+    /// <summary>Stops a member whose state has outgrown the heap, while it can still say so. Others with more memory have admitted the writes.</summary>
+    /// <exception cref="InsufficientMemoryException">It has.</exception>
+    public void RequireFit()
+    {
+        if (HeldBytes > _budget.UsableBytes / 8 * 7)
+            throw _budget.StateTooLarge(HeldBytes);
     }
 
     /// <summary>Whether a request fits. One that needs no space always does.</summary>

@@ -17,7 +17,7 @@ internal static class WriteCost
     /// <summary>An upper bound for any request of this size: far below the quota, the exact cost is not needed.</summary>
     public static long AtMost(int requestBytes) => (KeyOverhead + 1) * (requestBytes + 1L);
 
-    private static long Ops(IReadOnlyList<TxnOp> ops)
+    private static long Ops(TxnOps ops)
     {
         long cost = 0;
         foreach (TxnOp op in ops)
@@ -25,7 +25,7 @@ internal static class WriteCost
             cost += op.Kind switch
             {
                 TxnOpKind.Put => Put(new PutRequestView(op.Payload.Span)),
-                TxnOpKind.Txn => Txn(op.Nested!),
+                TxnOpKind.Txn => Txn(op.Nested!.Value),
                 _ => 0,
             };
         }

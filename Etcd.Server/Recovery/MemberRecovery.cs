@@ -1,3 +1,4 @@
+using Etcd.Server.Admission;
 using Etcd.Server.Commands;
 using Etcd.Server.Io;
 using Etcd.Server.Membership;
@@ -46,6 +47,9 @@ internal sealed record RecoveredMember(
 {
     /// <summary>The changes that made the log that of a new cluster; usually null.</summary>
     public ForcedCluster? Forced { get; init; }
+
+    /// <summary>Whether entries lack their data, so that <see cref="LongLog"/> must replay them.</summary>
+    public bool HasLongLog { get; init; }
 
     /// <summary>Records, outside the log, how far it has come.</summary>
     public required LogEnd End { get; init; }
@@ -127,11 +131,12 @@ internal static class MemberRecovery
     /// <param name="bootstrap">The member's identity if it has no log yet.</param>
     /// <param name="options">Options for writing the log.</param>
     /// <param name="forceNewCluster">Whether to turn a member with data into a cluster of its own; see <see cref="ForcedCluster"/>.</param>
+    /// <param name="budget">Limits the entries in memory; see <see cref="RecoveredMember.HasLongLog"/>. Null for no limit.</param>
     /// <exception cref="WalException">The log is damaged or in use by another process, or the snapshot that it needs is missing.</exception>
     /// <exception cref="TakeOverException">etcd left a state that cannot be taken over.</exception>
     /// <exception cref="NotSupportedException">A new cluster was requested, but the member does not belong to one.</exception>
     public static RecoveredMember Open(
-        IFileSystem files, MemberFolders folders, MemberBootstrap bootstrap, WalOptions options, bool forceNewCluster = false)
+        IFileSystem files, MemberFolders folders, MemberBootstrap bootstrap, WalOptions options, bool forceNewCluster = false, MemoryBudget? budget = null)
     {
         // Only read the store until the log shows whose folder this is and that no other process is using it.
         var store = StoreFolder.Open(files, folders.Store, syncs: options.SyncMode == SyncMode.Full);
@@ -155,8 +160,14 @@ internal static class MemberRecovery
         Snapshot? start = etcd is null
             ? Newer(CheckpointOf(store), snapshot)
             : new Snapshot(etcd.Mark.Index, etcd.Mark.Term, etcd.Configuration, default);
+        bool isLong = false;
         WalOpenResult found = WriteAheadLog.OpenForAppend(
-            files, folders.Wal, MarkOf(start), options, log => LogLossCheck.RefuseShort(folders, log, start is not null, end));
+            files,
+            folders.Wal,
+            MarkOf(start),
+            options,
+            log => LogLossCheck.RefuseShort(folders, log, start is not null, end),
+            budget is null ? null : LongLog.Selector(budget, () => isLong = true));
         LogEnd? note = null;
         try
         {
@@ -175,7 +186,7 @@ internal static class MemberRecovery
             }
 
             note = LogEnd.Open(files, folders.Store);
-            RecoveredMember member = Read(found, start, snapshots, store, bootstrap, database, note) with { Etcd = etcd };
+            RecoveredMember member = Read(found, start, snapshots, store, bootstrap, database, note) with { Etcd = etcd, HasLongLog = isLong };
             return forceNewCluster && !member.IsNew ? Force(member) : member;
         }
         catch

@@ -103,7 +103,7 @@ internal sealed class ImportMerge(MvccStore store, StoreImport import)
         {
             CopyUpTo(segment?.Seek(move.To) ?? 0);
             built.Append(move.To, RevisionLog.Read(store.Log.Segments, move.From).Span, tombstone: false, move.Key);
-            if (built.UnwrittenBytes >= StoreImport.UnwrittenBytesMax)
+            if (built.UnwrittenBytes >= import.UnwrittenBytesMax)
                 WriteOut(built);
         }
 

@@ -1,7 +1,6 @@
 using Etcd.Server.Storage.Disk;
 using Etcd.Server.Storage.Index;
 using Etcd.Server.Storage.Log;
-using Etcd.Server.Storage.Reads;
 
 namespace Etcd.Server.Storage;
 
@@ -17,12 +16,12 @@ internal static class IndexMemory
     /// </summary>
     public const int TombstoneBytes = RecordBytes + (8 * Slabs.TombstoneChunkWords) + 4;
 
+    /// <summary>A tombstone's record besides its key, which is in memory until it is written to a file.</summary>
+    public const int UnwrittenTombstoneBytes = 16;
+
     // In the slabs: a key with one version, besides its text; a further version.
     private const int KeyBytes = 48;
     private const int VersionBytes = 18;
-
-    // Until the next checkpoint, besides the key: a tombstone's record, and its entries in the writer's lists.
-    private const int UnwrittenTombstoneBytes = 44;
 
     // The checksum and the cache slot of a page, and its share of its segment's objects.
     private const int BytesPerPage = 16;
@@ -30,21 +29,11 @@ internal static class IndexMemory
     /// <summary>Any thread; approximate while the store is written.</summary>
     public static long Of(KeyIndex index, RevisionLog log) => Of(index.Slabs.UsedBytes, log.Records, log.UsedBytes);
 
-    /// <summary>What deleting a range needs briefly, besides <see cref="TombstoneBytes"/>. The caller must have pinned the epoch.</summary>
-    public static long OfDelete(in StoreState state, KeyRange range)
-    {
-        long bytes = 0;
-        for (IndexWalker walker = new IndexReader(state.Index, state.Root).From(range.Start); walker.IsValid; walker.Next())
-        {
-            ReadOnlySpan<byte> key = KeyRecord.Span(state.Index.Slabs, walker.Key);
-            if (!range.EndsAfter(key))
-                break;
+    /// <summary>A key in its lease's set.</summary>
+    public static long OfLeasedKey(int length) => 96 + length;
 
-            bytes += walker.IsLive ? UnwrittenTombstoneBytes + key.Length : 0;
-        }
-
-        return bytes;
-    }
+    /// <summary>What a put adds if its key is new. Long keys are rounded up to a power of two.</summary>
+    public static long OfKey(int length) => Of(KeyBytes + (length > 8 * Slabs.ExactWordsMax ? 2L * length : length), records: 1, dataBytes: 0);
 
     /// <summary>Estimates it for a checkpoint, reading one run at a time. Errs high: a key counts once per run.</summary>
     public static long Estimate(StoreFolder folder, PageCache cache)

@@ -1,3 +1,4 @@
+using Etcd.Server.Admission;
 using Etcd.Server.Primitives;
 using Etcd.Server.Storage.Compaction;
 using Etcd.Server.Storage.Damage;
@@ -24,7 +25,7 @@ namespace Etcd.Server.Storage;
 /// </summary>
 internal sealed class MvccStore : IEventHistory, IStoreSize
 {
-    private readonly WorkingState _state = new();
+    private readonly WorkingState _state;
     private readonly PublishedState _published;
     private readonly KeyReader _keys;
     private readonly EventReader _events;
@@ -39,18 +40,23 @@ internal sealed class MvccStore : IEventHistory, IStoreSize
     /// The locked folder to keep it in; <see cref="LoadCheckpoint"/> loads its checkpoint, if any. Null for a store in memory only.
     /// </param>
     /// <param name="events">Receives the store's events; may be null.</param>
-    public MvccStore(StoreFolder? folder = null, IStoreEvents? events = null)
+    /// <param name="budget">Sizes its buffers and limits its index; null for no limit.</param>
+    public MvccStore(StoreFolder? folder = null, IStoreEvents? events = null, MemoryBudget? budget = null)
     {
         events ??= IStoreEvents.None;
+        Budget = budget ?? MemoryBudget.Unlimited;
+        _state = new WorkingState(Budget);
         _published = _state.Published;
         _longReads = new LongReads(events);
         _keys = new KeyReader(_published, _longReads);
         _events = new EventReader(_published);
-        _writer = new BatchWriter(_state);
         _compactor = new Compactor(_state);
         _hashes = new HistoryHashes(_published, _compactor.Hashes);
         _disk = folder is null ? null : new StoreDisk(folder, events, _state);
+        _writer = new BatchWriter(_state, _disk?.Jobs);
     }
+
+    public MemoryBudget Budget { get; }
 
     /// <summary>The newest revision visible to readers. Any thread.</summary>
     public long CurrentRevision => _published.Current.Revision;
@@ -69,19 +75,19 @@ internal sealed class MvccStore : IEventHistory, IStoreSize
     public long SizeInUseBytes => StoreFormat.FileHeadBytes + _state.Log.LiveBytes;
 
     /// <summary>Memory that cannot be evicted: the index, and records for which the disk has no room. Any thread; equally approximate.</summary>
-    public long MemoryBytes => IndexMemory.Of(_state.Index, _state.Log) + (_disk is { Jobs.IsDiskFull: true } ? UnwrittenBytes : 0);
+    public long MemoryBytes => IndexMemory.Of(_state.Index, _state.Log) + (IsDiskFull ? UnwrittenBytes : 0);
 
-    /// <inheritdoc cref="MemoryBudget.WorkingBytes"/>
-    public long WorkingBytesMax => MemoryBudget.WorkingBytes(MemoryBytes);
+    /// <summary>Whether the last checkpoint found no room. Any thread.</summary>
+    public bool IsDiskFull => _disk is { Jobs.IsDiskFull: true };
+
+    /// <summary>Number of versions and tombstones. Any thread; equally approximate.</summary>
+    public long Records => _state.Log.Records;
 
     /// <summary>Free blocks of the index, which only it can reuse. Any thread; equally approximate.</summary>
     public long FreeIndexBytes => _state.Index.Slabs.ReservedBytes - _state.Index.Slabs.UsedBytes;
 
     /// <summary>The part of them that tombstones cannot reuse. Any thread; equally approximate.</summary>
     public long SmallFreeIndexBytes => _state.Index.Slabs.SmallFreeBytes;
-
-    /// <summary>The longest response that may be built in memory. It exists several times, in buffers that grow by doubling.</summary>
-    public long WholeResponseBytesMax => WorkingBytesMax / 8;
 
     /// <summary>
     /// Number of reads in progress: reads of the index, which take microseconds, and responses and exports, which hold the log until they are
@@ -157,8 +163,11 @@ internal sealed class MvccStore : IEventHistory, IStoreSize
     /// <summary>As <see cref="Range"/>, but <see cref="RangeResult.Count"/> is the number of keys that the read has examined.</summary>
     internal ReadStatus RangeWithoutCount(in RangeQuery query, RangeResult result) => _keys.RangeWithoutCount(query, result);
 
-    /// <summary>The memory that deleting a range takes until the next checkpoint. Any thread; visits each key.</summary>
-    public long MemoryOfDelete(ReadOnlySpan<byte> key, ReadOnlySpan<byte> rangeEnd) => _keys.MemoryOfDelete(new(key, rangeEnd));
+    /// <summary>What a query would find, without reading a record. Any thread; visits the keys that the query would.</summary>
+    public RangeSize Measure(in RangeQuery query) => _keys.Measure(query);
+
+    /// <inheritdoc cref="RangeMeasure.VisitsAtLeast"/>
+    public long VisitsAtLeast(in RangeQuery query) => _keys.VisitsAtLeast(query);
 
     /// <summary>Number of keys at the current revision. Any thread.</summary>
     public long CountKeys() => _keys.CountKeys();
@@ -186,8 +195,8 @@ internal sealed class MvccStore : IEventHistory, IStoreSize
 
     /// <inheritdoc/>
     public EventReadStatus ReadEvents(
-        long fromRevision, int eventsMax, List<StoreEvent> into, out long nextRevision, long bytesMax = long.MaxValue) =>
-        _events.ReadEvents(fromRevision, eventsMax, into, out nextRevision, bytesMax);
+        long fromRevision, int eventsMax, List<StoreEvent> into, out long nextRevision, long bytesMax = long.MaxValue, long revisionBytesMax = long.MaxValue) =>
+        _events.ReadEvents(fromRevision, eventsMax, into, out nextRevision, bytesMax, revisionBytesMax);
 
     /// <inheritdoc/>
     public bool VisitEvents(long revision, Action<StoreEvent> visit) => _events.VisitEvents(revision, visit);
@@ -316,13 +325,13 @@ internal sealed class MvccStore : IEventHistory, IStoreSize
     /// <param name="staysInMemory">Whether it must not need space on the disk.</param>
     public StoreImport NewImport(bool staysInMemory)
     {
-        StoreImport import = _disk?.NewImport(staysInMemory) ?? new StoreImport();
-        import.IndexBytesMax = MemoryBudget.AllIndexesBytes - MemoryBytes;
+        StoreImport import = _disk?.NewImport(staysInMemory) ?? new StoreImport(Budget);
+        import.IndexBytesMax = Budget.UsableBytes - MemoryBytes;
         return import;
     }
 
-    /// <summary>Shrinks the page cache while memory is scarce. Any thread.</summary>
-    public void TrimCache() => _disk?.TrimCache();
+    /// <summary>Sets the size of the page cache. Any thread.</summary>
+    public void ResizeCache(long bytes) => _disk?.ResizeCache(bytes);
 
     /// <inheritdoc cref="NewImport(bool)"/>
     public StoreImport NewImport() => NewImport(staysInMemory: false);

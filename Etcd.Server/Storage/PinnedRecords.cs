@@ -19,8 +19,8 @@ internal sealed class PinnedRecords : IDisposable
     /// <summary>The most bytes in one piece, unless one record is larger. Records that are not in key order on disk need large pieces.</summary>
     public const int PieceBytes = 8 * 1024 * 1024;
 
-    // Also limits a piece by records, because small records take less memory than their places.
-    private const int PieceRecords = 64 * 1024;
+    // In a piece, besides its bytes: an item, and entries in the lists of records and of reads.
+    private const int RecordOverheadBytes = 128;
 
     private readonly List<long> _places = [];
     private LogSegment[] _segments;
@@ -34,6 +34,12 @@ internal sealed class PinnedRecords : IDisposable
     /// <summary>How many records there are.</summary>
     public int Count => _places.Count;
 
+    /// <summary>Its own memory, between two pieces.</summary>
+    public long MemoryBytes => (long)_places.Capacity * sizeof(long) * 3 / 2;
+
+    /// <summary>The memory of all records, if they were read in one piece.</summary>
+    public long WholeBytes => Bytes + ((long)Count * RecordOverheadBytes);
+
     /// <summary>Total size of the records.</summary>
     public long Bytes { get; private set; }
 
@@ -45,7 +51,7 @@ internal sealed class PinnedRecords : IDisposable
 
     /// <summary>Reads the next piece.</summary>
     /// <param name="into">The records are added to it.</param>
-    /// <param name="bytesMax">The most bytes to read, unless one record is larger.</param>
+    /// <param name="bytesMax">The most memory to use, unless one record is larger.</param>
     /// <returns>False if there were none left.</returns>
     /// <exception cref="StoreException">A record is lost on disk.</exception>
     public bool ReadNext(RangeResult into, long bytesMax = PieceBytes)
@@ -57,7 +63,7 @@ internal sealed class PinnedRecords : IDisposable
         ReadOnlySpan<long> places = CollectionsMarshal.AsSpan(_places)[_next..];
         int count = 0;
         long bytes = 0;
-        while (count < Math.Min(places.Length, PieceRecords) && ((bytes += RecordFetch.LengthOf(_segments, places[count])) <= bytesMax || count == 0))
+        while (count < places.Length && ((bytes += RecordFetch.LengthOf(_segments, places[count]) + RecordOverheadBytes) <= bytesMax || count == 0))
             count++;
 
         if (_piece.Length < count)

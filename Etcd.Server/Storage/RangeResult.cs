@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
+using Etcd.Server.Admission;
 using Etcd.Server.Storage.Index;
-using Etcd.Server.Storage.Reads;
 
 namespace Etcd.Server.Storage;
 
@@ -16,7 +16,6 @@ internal sealed class RangeResult
 
     private readonly List<byte[]> _scratch = [];
     private ReadOnlyMemory<byte>[] _kvs = new ReadOnlyMemory<byte>[4];
-    private ReadMemory _memory;
     private int _kvCount;
     private int _scratchAt;
     private int _scratchUsed;
@@ -45,16 +44,16 @@ internal sealed class RangeResult
     /// <summary>The encoded mvccpb.KeyValue records, in the requested order.</summary>
     public ReadOnlySpan<ReadOnlyMemory<byte>> Kvs => _kvs.AsSpan(0, _kvCount);
 
-    /// <summary>
-    /// Memory for a read that holds all its keys at once: a sorted or keys-only one. Beyond it, the read throws "request is too large".
-    /// Beside other large reads, it may throw "too many requests". Never set it for a committed entry.
-    /// </summary>
-    public long WorkingBytesMax { get; set; } = long.MaxValue;
+    /// <summary>Reserves the memory of a read as <see cref="Use.Work"/>, which throws if there is no room; null for no limit.</summary>
+    public Reservation? Memory { get; set; }
 
     /// <summary>Total size of the records.</summary>
     public long KvBytes { get; private set; }
 
     internal List<RangeItem> Items { get; } = [];
+
+    /// <summary>Whether the instance would keep next to nothing if cleared now.</summary>
+    public bool IsSmall => _scratch.Count == 0 && Items.Capacity <= 16 && _kvs.Length <= 16;
 
     /// <summary>Approximate memory that the instance would keep if cleared now.</summary>
     internal long RetainedBytes => (_kvs.Length * 16L) + _scratch.Sum(chunk => (long)chunk.Length) + (Items.Capacity * 80L);
@@ -91,10 +90,9 @@ internal sealed class RangeResult
             Items.Capacity = 0;
     }
 
-    /// <summary>Counts the read's memory (<see cref="ReadMemory"/>) until <see cref="EndRead"/>.</summary>
-    internal void Reserve(long bytes) => _memory.Reserve(bytes, WorkingBytesMax);
-
-    internal void EndRead() => _memory.Release();
+    /// <summary>Reserves the found keys, and so many bytes of records.</summary>
+    internal void Reserve(long recordBytes = 0) =>
+        Memory?.Hold(Use.Work, ((long)Items.Count * RangeSize.ItemBytes) + (Pinned?.MemoryBytes ?? 0) + recordBytes);
 
     internal void Add(ReadOnlyMemory<byte> record)
     {

@@ -63,9 +63,10 @@ internal interface IEventHistory
     /// <param name="into">Receives the events.</param>
     /// <param name="nextRevision">Where to continue: all events below it were delivered.</param>
     /// <param name="bytesMax">As <paramref name="eventsMax"/>, for the size of the events, which are all in memory on return.</param>
+    /// <param name="revisionBytesMax">The memory for the first revision, beyond which it is too large.</param>
     /// <returns>Ok, or why nothing was delivered.</returns>
     EventReadStatus ReadEvents(
-        long fromRevision, int eventsMax, List<StoreEvent> into, out long nextRevision, long bytesMax = long.MaxValue);
+        long fromRevision, int eventsMax, List<StoreEvent> into, out long nextRevision, long bytesMax = long.MaxValue, long revisionBytesMax = long.MaxValue);
 
     /// <summary>Passes on the events of one revision without holding them. False if it is compacted.</summary>
     bool VisitEvents(long revision, Action<StoreEvent> visit);

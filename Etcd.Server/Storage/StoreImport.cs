@@ -1,3 +1,4 @@
+using Etcd.Server.Admission;
 using Etcd.Server.Primitives;
 using Etcd.Server.Storage.Disk;
 using Etcd.Server.Storage.Index;
@@ -11,12 +12,11 @@ namespace Etcd.Server.Storage;
 /// </summary>
 internal sealed class StoreImport
 {
-    /// <summary>The most unwritten bytes to keep in memory while building a state.</summary>
-    internal static long UnwrittenBytesMax => MemoryBudget.BufferBytes;
-
+    private readonly MemoryBudget _budget;
     private readonly bool _isCheck;
     private Revision _last;
     private long _recordsLeftOut;
+    private long _otherBytes;
 
     /// <summary>Beyond this, records are only counted, so that <see cref="RequireComplete"/> can name the memory that they need.</summary>
     public long IndexBytesMax { get; set; } = long.MaxValue;
@@ -25,18 +25,21 @@ internal sealed class StoreImport
     public bool StaysInMemory { get; set; }
 
     /// <summary>Creates an empty state in memory.</summary>
-    public StoreImport()
-        : this(null)
+    public StoreImport(MemoryBudget? budget = null)
+        : this(budget ?? MemoryBudget.Unlimited, writer: null)
     {
     }
 
-    internal StoreImport(SegmentWriter? writer)
+    internal StoreImport(MemoryBudget budget, SegmentWriter? writer)
     {
+        _budget = budget;
         Writer = writer;
+        Index = new KeyIndex(budget);
         Log = new RevisionLog();
     }
 
-    internal StoreImport(RevisionLog log, IReadOnlyList<StoreFile> files, long revision)
+    internal StoreImport(MemoryBudget budget, RevisionLog log, IReadOnlyList<StoreFile> files, long revision)
+        : this(budget)
     {
         Log = log;
         Files = files;
@@ -44,16 +47,24 @@ internal sealed class StoreImport
     }
 
     private StoreImport(bool isCheck)
-        : this(null) => _isCheck = isCheck;
+        : this() => _isCheck = isCheck;
 
     /// <summary>
     /// Creates a state that checks its records as usual but keeps only the index of the keys; for a history larger than the memory.
     /// </summary>
     public static StoreImport ForCheck() => new(isCheck: true);
 
-    internal KeyIndex Index { get; } = new();
+    /// <summary>The most unwritten bytes to keep in memory while building a state.</summary>
+    internal long UnwrittenBytesMax => _budget.PieceBytes;
+
+    internal KeyIndex Index { get; }
 
     internal RevisionLog Log { get; private set; }
+
+    /// <summary>The memory of its index.</summary>
+    public long MemoryBytes => IndexMemory.Of(Index, Log);
+
+    private bool IsFull => _recordsLeftOut > 0 || MemoryBytes + _otherBytes > IndexBytesMax;
 
     /// <summary>Size of all added records.</summary>
     public long RecordBytes { get; private set; }
@@ -110,18 +121,26 @@ internal sealed class StoreImport
     /// <summary>As <see cref="Add"/> while the index is within <see cref="IndexBytesMax"/>.</summary>
     public void AddIfRoom(Revision revision, bool isTombstone, ReadOnlySpan<byte> stored)
     {
-        if (IndexMemory.Of(Index, Log) > IndexBytesMax)
+        if (IsFull)
             _recordsLeftOut++;
         else
             Add(revision, isTombstone, stored);
+    }
+
+    /// <summary>Counts memory of the state besides its index.</summary>
+    /// <returns>Whether there is room for it. If not, <see cref="RequireComplete"/> fails.</returns>
+    public bool HasRoomFor(long bytes)
+    {
+        _otherBytes += bytes;
+        return !IsFull;
     }
 
     /// <summary>Call after the last <see cref="AddIfRoom"/>.</summary>
     /// <exception cref="InsufficientMemoryException">Not all records had room.</exception>
     public void RequireComplete()
     {
-        if (_recordsLeftOut > 0)
-            throw MemoryBudget.IndexTooLarge(IndexMemory.Of(Index, Log) / Math.Max(1, Log.Records) * (Log.Records + _recordsLeftOut));
+        if (IsFull)
+            throw _budget.StateTooLarge((MemoryBytes / Math.Max(1, Log.Records) * (Log.Records + _recordsLeftOut)) + _otherBytes);
     }
 
     /// <summary>Discards the state and everything written for it.</summary>
@@ -163,6 +182,7 @@ internal sealed class StoreImport
     }
 
     /// <summary>The keys that exist at the last revision and have a lease, in key order.</summary>
+    /// <exception cref="InsufficientMemoryException">There is no room for them.</exception>
     public IEnumerable<LeasedKey> LeasedKeys()
     {
         if (Leased is not null)
@@ -180,9 +200,11 @@ internal sealed class StoreImport
 
             // Copy the key, because the lease keeps it for as long as it lives.
             KeyValueFields fields = KeyValueCodec.Read(RevisionLog.Read(Log.Segments, version.Modified).Span);
-            found.Add(new LeasedKey(fields.Lease, fields.Key.ToArray()));
+            if (HasRoomFor(IndexMemory.OfLeasedKey(fields.Key.Length)))
+                found.Add(new LeasedKey(fields.Lease, fields.Key.ToArray()));
         }
 
+        RequireComplete();
         return found;
     }
 }

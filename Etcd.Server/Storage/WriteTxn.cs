@@ -1,4 +1,3 @@
-using System.Runtime.InteropServices;
 using Etcd.Server.Primitives;
 using Etcd.Server.Storage.Index;
 using Etcd.Server.Storage.Log;
@@ -12,7 +11,7 @@ namespace Etcd.Server.Storage;
 /// <param name="PreviousLease">The lease of the key's previous version, if any.</param>
 internal readonly record struct PutOutcome(long Revision, LeaseId PreviousLease);
 
-/// <summary>A deleted key that belonged to a lease.</summary>
+/// <summary>A key that belongs to a lease.</summary>
 /// <param name="Lease">The lease.</param>
 /// <param name="Key">The key; valid for as long as it is held.</param>
 internal readonly record struct LeasedKey(LeaseId Lease, ReadOnlyMemory<byte> Key);
@@ -21,19 +20,31 @@ internal readonly record struct LeasedKey(LeaseId Lease, ReadOnlyMemory<byte> Ke
 /// One transaction on the store. All its changes share one main revision, one above the store's, and are numbered in the order in which they
 /// are made. Its reads see its own changes. A transaction without changes takes no revision. It cannot be rolled back, so the caller must
 /// validate everything first. Writer thread only.
+/// <para>A few bytes of request can rewrite or delete the whole store. So beyond a share of the memory, its records go to the disk while it
+/// runs, and its events are dropped: watchers read them from the history.</para>
 /// </summary>
 internal sealed class WriteTxn : IStoreReads
 {
+    // A range is deleted in parts of so many keys, because deleting changes the tree that is walked.
+    private const int FoundMax = 1024;
+
     private readonly WorkingState _state;
     private readonly List<StoreEvent> _events;
+    private readonly IRecordSpill? _spill;
+    private readonly long _eventsMax;
+    private readonly long _spillBytes;
     private readonly List<uint> _found = [];
-    private readonly List<LeasedKey> _detached = [];
     private long _changes;
+    private int _firstOwnSegment;
+    private long _spillsAt;
 
-    internal WriteTxn(WorkingState state, List<StoreEvent> events)
+    internal WriteTxn(WorkingState state, List<StoreEvent> events, IRecordSpill? spill)
     {
         _state = state;
         _events = events;
+        _spill = spill;
+        _eventsMax = Math.Min(Limits.WatchRingEvents - 1, state.Budget.QueueBytes / StoreEvent.OverheadBytes);
+        _spillBytes = Math.Min(state.Budget.QueueBytes, Limits.CheckpointBytes);
     }
 
     /// <summary>Whether the transaction has begun and not ended.</summary>
@@ -48,8 +59,8 @@ internal sealed class WriteTxn : IStoreReads
     /// <inheritdoc/>
     public long CompactRevision => _state.CompactRevision;
 
-    /// <summary>The keys of the last delete that had leases, in key order.</summary>
-    public ReadOnlySpan<LeasedKey> Detached => CollectionsMarshal.AsSpan(_detached);
+    /// <summary>Whether the batch lacks events.</summary>
+    internal bool HasDroppedEvents { get; set; }
 
     /// <inheritdoc/>
     public ReadStatus Range(in RangeQuery query, RangeResult result) =>
@@ -97,22 +108,29 @@ internal sealed class WriteTxn : IStoreReads
         return new PutOutcome(revision.Main, previousLease);
     }
 
-    /// <summary>Deletes a key or a range, in key order. <see cref="Detached"/> then holds the keys that had leases.</summary>
+    /// <summary>Deletes a key or a range, in key order.</summary>
     /// <param name="key">The key, or the first of the range.</param>
     /// <param name="rangeEnd">As in <see cref="RangeQuery.RangeEnd"/>.</param>
+    /// <param name="detach">Receives each deleted key that had a lease.</param>
     /// <returns>Number of deleted keys.</returns>
-    public long DeleteRange(ReadOnlySpan<byte> key, ReadOnlySpan<byte> rangeEnd)
+    public long DeleteRange(ReadOnlySpan<byte> key, ReadOnlySpan<byte> rangeEnd, Action<LeaseId, ReadOnlyMemory<byte>>? detach = null)
     {
         Invariant.Check(IsOpen, "a transaction is begun before it writes");
-        _detached.Clear();
         if (rangeEnd.IsEmpty)
-            return Delete(key) ? 1 : 0;
+            return Delete(key, detach) ? 1 : 0;
 
-        CollectLive(new KeyRange(key, rangeEnd));
-        foreach (uint handle in _found)
-            Delete(KeyRecord.Span(_state.Index.Slabs, handle));
+        long before = _changes;
+        var range = new KeyRange(key, rangeEnd);
+        for (CollectLive(range.Start, range); _found.Count > 0; CollectLive(KeyRecord.Span(_state.Index.Slabs, _found[^1]), range))
+        {
+            foreach (uint handle in _found)
+                Delete(KeyRecord.Span(_state.Index.Slabs, handle), detach);
 
-        return _found.Count;
+            if (_found.Count < FoundMax)
+                break;
+        }
+
+        return _changes - before;
     }
 
     /// <summary>Ends the transaction. Its changes become visible with <see cref="MvccStore.Publish"/>.</summary>
@@ -121,7 +139,6 @@ internal sealed class WriteTxn : IStoreReads
     {
         Invariant.Check(IsOpen, "a transaction is ended once");
         IsOpen = false;
-        _detached.Clear();
         long revision = Revision;
         _state.Revision = revision;
         return revision;
@@ -131,8 +148,7 @@ internal sealed class WriteTxn : IStoreReads
     internal void Abandon()
     {
         IsOpen = false;
-        _detached.Clear();
-        _found.Clear();
+        HasDroppedEvents = false;
     }
 
     internal void Start(long baseRevision)
@@ -141,7 +157,32 @@ internal sealed class WriteTxn : IStoreReads
         IsOpen = true;
         BaseRevision = baseRevision;
         _changes = 0;
-        _detached.Clear();
+        ResetSpill();
+    }
+
+    private void ResetSpill() => (_firstOwnSegment, _spillsAt) = (_state.Log.Segments.Length, _state.Log.UnwrittenBytes + _spillBytes);
+
+    private void SpillIfDue()
+    {
+        if (_state.Log.UnwrittenBytes < _spillsAt || _spill is null)
+            return;
+
+        DropEvents();
+        if (_spill.TrySpill(_firstOwnSegment))
+        {
+            ResetSpill();
+            return;
+        }
+
+        _spillsAt += _spillBytes;
+        if (IndexMemory.Of(_state.Index, _state.Log) + _spillsAt > _state.Budget.UsableBytes)
+            throw new InsufficientMemoryException("the disk is full, and the records of a write do not fit into memory: free disk space");
+    }
+
+    private void DropEvents()
+    {
+        HasDroppedEvents = true;
+        _events.Clear();
     }
 
     private Revision NextRevision()
@@ -150,18 +191,18 @@ internal sealed class WriteTxn : IStoreReads
         return new Revision(BaseRevision + 1, _changes++);
     }
 
-    private void CollectLive(KeyRange range)
+    private void CollectLive(ReadOnlySpan<byte> from, KeyRange range)
     {
         _found.Clear();
-        IndexWalker walker = new IndexReader(_state.Index, _state.Index.Root).From(range.Start);
-        for (; walker.IsValid && range.EndsAfter(KeyRecord.Span(_state.Index.Slabs, walker.Key)); walker.Next())
+        IndexWalker walker = new IndexReader(_state.Index, _state.Index.Root).From(from);
+        for (; _found.Count < FoundMax && walker.IsValid && range.EndsAfter(KeyRecord.Span(_state.Index.Slabs, walker.Key)); walker.Next())
         {
             if (walker.IsLive)
                 _found.Add(walker.Key);
         }
     }
 
-    private bool Delete(ReadOnlySpan<byte> key)
+    private bool Delete(ReadOnlySpan<byte> key, Action<LeaseId, ReadOnlyMemory<byte>>? detach)
     {
         var revision = new Revision(BaseRevision + 1, _changes);
         if (!_state.Index.Delete(key, revision, out KeyVersion previous, out uint handle))
@@ -173,7 +214,7 @@ internal sealed class WriteTxn : IStoreReads
         KeyValueCodec.Write(_state.Log.Reserve(revision, size), fields);
         ReadOnlyMemory<byte> record = _state.Log.Commit(revision, size, tombstone: true, handle);
         if (previous.HasLease)
-            _detached.Add(new LeasedKey(LeaseOf(previous), KeyOf(record)));
+            detach?.Invoke(LeaseOf(previous), KeyOf(record));
 
         Emit(StoreEventType.Delete, revision, record, isCreate: false);
         return true;
@@ -184,8 +225,12 @@ internal sealed class WriteTxn : IStoreReads
 
     private void Emit(StoreEventType type, Revision revision, ReadOnlyMemory<byte> record, bool isCreate)
     {
-        if (_events.Count <= BatchWriter.EventsMax)
+        if (_events.Count >= _eventsMax)
+            DropEvents();
+        if (!HasDroppedEvents)
             _events.Add(new StoreEvent(type, revision, KeyOf(record), record, isCreate));
+
+        SpillIfDue();
     }
 
     private static ReadOnlyMemory<byte> KeyOf(ReadOnlyMemory<byte> record)

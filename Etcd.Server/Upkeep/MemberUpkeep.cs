@@ -1,3 +1,4 @@
+using Etcd.Server.Admission;
 using Etcd.Server.Compaction;
 using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Integrity;
@@ -21,6 +22,7 @@ internal sealed class MemberUpkeep
     private readonly ServerOptions _options;
     private readonly ClusterState _cluster;
     private readonly SpaceQuota _quota;
+    private readonly AdmissionControl _admission;
     private readonly MvccStore _store;
     private readonly ILogger _log;
     private readonly SpaceMonitor _space;
@@ -32,13 +34,14 @@ internal sealed class MemberUpkeep
     private Task _running = Task.CompletedTask;
 
     /// <summary>Builds the parts; nothing runs yet.</summary>
-    public MemberUpkeep(ServerOptions options, SpaceQuota quota, RepairParts parts)
+    public MemberUpkeep(ServerOptions options, SpaceQuota quota, AdmissionControl admission, RepairParts parts)
     {
         (MemberNode node, MvccStore store, MemberId self) = (parts.Node, parts.Store, parts.Self);
         (TimeProvider clock, ILogger log) = (parts.Clock, parts.Log);
         _options = options;
         _cluster = parts.Cluster;
         _quota = quota;
+        _admission = admission;
         _store = store;
         _log = log;
         _space = new SpaceMonitor(node, self, parts.Cluster, parts.Machine.Alarms, quota, options.QuotaAutoDisarm, clock, log);
@@ -92,7 +95,8 @@ internal sealed class MemberUpkeep
     private void TickOnce()
     {
         _space.Tick();
-        _store.TrimCache();
+        _admission.Tick(_quota.HeldBytes);
+        _store.ResizeCache(_admission.Budget.CacheBytes(_quota.HeldBytes));
         _compactor?.Tick();
     }
 

@@ -186,7 +186,7 @@ internal sealed class Replay(WalSnapshotMark from, bool keepEntries = true, Func
             throw record.Refuse(WalError.Malformed, $"wal: entry {entry.Index} has term {entry.Term} after term {before}");
 
         // Copy the data, because it is a slice of a whole chunk.
-        Entries.Add(keepsData is null ? entry : entry with { Data = keepsData(entry) ? entry.Data.ToArray() : default });
+        Entries.Add(keepsData is null ? entry : entry with { Data = keepsData(entry) ? Heap.Copy(entry.Data.Span) : default });
     }
 
     private void TakeState(in WalRecord record)

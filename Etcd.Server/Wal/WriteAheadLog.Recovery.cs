@@ -16,15 +16,16 @@ internal sealed partial class WriteAheadLog
     /// <param name="from">The newest usable snapshot of <see cref="ValidSnapshots"/>, or the beginning if there is none.</param>
     /// <param name="options">Options for writing.</param>
     /// <param name="check">Checks what was read, before anything is written. Throws if the log must not be continued.</param>
+    /// <param name="keepsData">Selects the entries whose data to keep; null for all.</param>
     public static WalOpenResult OpenForAppend(
-        IFileSystem files, string directory, WalSnapshotMark from, WalOptions options, Action<Replay>? check = null)
+        IFileSystem files, string directory, WalSnapshotMark from, WalOptions options, Action<Replay>? check = null, Func<Entry, bool>? keepsData = null)
     {
         List<SegmentName> names = SegmentDirectory.NamesFrom(files, directory, from.Index.Value);
         List<Segment> segments = SegmentDirectory.Open(files, directory, names, forWriting: true);
         try
         {
             RecordReader reader = new(segments);
-            Replay replay = new(from);
+            Replay replay = new(from, keepsData: keepsData);
             ReadOutcome end = replay.ReadAll(reader);
             replay.Finish(reader);
             check?.Invoke(replay);

@@ -1,5 +1,4 @@
 using System.Runtime.InteropServices;
-using Etcd.Server.Primitives;
 using Etcd.Server.Storage;
 
 namespace Etcd.Server.Watch;
@@ -35,8 +34,7 @@ internal sealed class CommitInbox(int eventsMax, long bytesMax)
             bool fits = HasListeners && gathered.Count + events.Length <= eventsMax && gathered.Bytes <= bytesMax;
             if (fits)
                 gathered.Add(events);
-
-            if (!fits || gathered.Bytes > MemoryBudget.WatchRevisionBytes)
+            else
                 gathered.Drop();
         }
 

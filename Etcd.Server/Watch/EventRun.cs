@@ -87,7 +87,7 @@ internal sealed class EventRun
     /// <summary>
     /// Selects a watcher's events from <paramref name="matched"/> and splits them into responses of about <paramref name="bytesMax"/>.
     /// A revision is never split: a client that reconnects between two responses continues after the last revision it saw, and
-    /// would miss the rest. Stops loading previous values at about <paramref name="previousBytesMax"/>.
+    /// would miss the rest. Stops loading previous values after the revision that makes enough <paramref name="previousBytes"/>.
     /// </summary>
     /// <returns>The first revision left for later because of that limit; <see cref="long.MaxValue"/> if there is none.</returns>
     /// <exception cref="InsufficientMemoryException">The previous values do not fit into memory.</exception>
@@ -97,7 +97,7 @@ internal sealed class EventRun
         in WatcherForm form,
         IEventHistory history,
         int bytesMax,
-        long previousBytesMax,
+        (long Enough, long Most) previousBytes,
         List<EventRun> into)
     {
         bool withPrevious = form.WithPrevious;
@@ -108,7 +108,7 @@ internal sealed class EventRun
         long bytesAtBoundary = 0;
         List<WatchEvent> wanted = Select(matched, minRevision, form.Filters);
         if (withPrevious)
-            wanted = LoadPrevious(wanted, history, previousBytesMax, out left);
+            wanted = LoadPrevious(wanted, history, previousBytes, out left);
 
         for (int i = 0; i < wanted.Count; i++)
         {
@@ -146,7 +146,7 @@ internal sealed class EventRun
     /// Loads previous values. A value that has been compacted since it was loaded for an earlier watcher is left out, as in etcd: a
     /// watcher's events must not depend on other watchers.
     /// </summary>
-    private static List<WatchEvent> LoadPrevious(List<WatchEvent> events, IEventHistory history, long bytesMax, out long left)
+    private static List<WatchEvent> LoadPrevious(List<WatchEvent> events, IEventHistory history, (long Enough, long Most) limits, out long left)
     {
         long compacted = history.CompactRevision;
         long bytes = 0;
@@ -155,7 +155,7 @@ internal sealed class EventRun
         for (int i = 0; i < events.Count; i++)
         {
             WatchEvent e = events[i];
-            if (bytes >= bytesMax && e.Revision != events[i - 1].Revision)
+            if (bytes >= limits.Enough && e.Revision != events[i - 1].Revision)
             {
                 left = e.Revision;
                 break;
@@ -164,7 +164,7 @@ internal sealed class EventRun
             e = e.Revision - 1 < compacted ? e : e.WithPrevious(history);
             loaded.Add(e);
             bytes += e.EncodedSize(withPrevious: true);
-            if (bytes > MemoryBudget.WatchRevisionBytes)
+            if (bytes > limits.Most)
                 throw new InsufficientMemoryException();
         }
 

@@ -1,10 +1,10 @@
+using Etcd.Server.Admission;
 using Etcd.Server.Primitives;
 
 namespace Etcd.Server.Watch;
 
-/// <summary>Counts the memory of all streams' unsent events. An event counts once, however many streams hold it. Thread-safe.</summary>
-/// <param name="bytesMax">The limit, which the hub enforces.</param>
-internal sealed class WatchBacklog(long bytesMax)
+/// <summary>Counts all streams' unsent events against the clients' memory. An event counts once, however many streams hold it. Thread-safe.</summary>
+internal sealed class WatchBacklog(AdmissionControl admission)
 {
     // One buffer of Kestrel's pool.
     private const int UnflushedBytesMin = 4096;
@@ -12,24 +12,29 @@ internal sealed class WatchBacklog(long bytesMax)
     // An entry of a stream's queue, which grows by doubling.
     private const int EntryBytes = 80;
 
-    private long _bytes;
     private int _streams;
 
-    public long Bytes => Volatile.Read(ref _bytes);
+    public long Bytes => admission.SharedBytes;
 
-    public bool IsFull => Bytes > bytesMax;
+    /// <summary>Events may take half of the clients' memory, and an eighth whatever the calls hold.</summary>
+    public long BytesMax => Math.Clamp(Bytes + admission.FreeBytes - (admission.LimitBytes / 8), admission.LimitBytes / 8, admission.LimitBytes / 2);
+
+    public bool IsFull => Bytes > admission.LimitBytes / 8 && Bytes > BytesMax;
+
+    /// <summary>The events of one revision, or their previous values. They are counted only once they are queued.</summary>
+    public long RevisionBytesMax => Math.Clamp(admission.FreeBytes, admission.Budget.CallBytesMin, admission.Budget.UsableBytes / 4);
 
     /// <summary>How much a stream may write before it waits for its client. Those bytes are a copy that no other stream shares.</summary>
     public int UnflushedBytesMax { get; private set; } = Limits.WatchUnflushedBytesMax;
 
-    public void CountStreams(int change) => UnflushedBytesMax =
-        (int)Math.Clamp(bytesMax / 2 / Math.Max(1, Interlocked.Add(ref _streams, change)), UnflushedBytesMin, Limits.WatchUnflushedBytesMax);
+    public void CountStreams(int change) => UnflushedBytesMax = (int)Math.Clamp(
+        admission.LimitBytes / 8 / Math.Max(1, Interlocked.Add(ref _streams, change)), UnflushedBytesMin, Limits.WatchUnflushedBytesMax);
 
     /// <summary>A stream begins (+1) or ceases (-1) to hold events.</summary>
     public void Count(EventRun? run, int change)
     {
         if (run is not null)
-            Interlocked.Add(ref _bytes, change * (EntryBytes + run.CountHolder(change)));
+            admission.AddShared(change * (EntryBytes + run.CountHolder(change)));
     }
 
     /// <summary>Changes a reference count by one.</summary>

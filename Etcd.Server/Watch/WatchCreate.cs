@@ -30,4 +30,7 @@ internal readonly record struct WatchCreate(
     WatchFilters Filters,
     bool WithPreviousKeyValue,
     bool ProgressNotify,
-    bool Fragment);
+    bool Fragment)
+{
+    public int KeyBytes => Key.Length + RangeEnd.Length;
+}

@@ -6,25 +6,22 @@ namespace Etcd.Server.Watch;
 /// </content>
 internal sealed partial class WatchHub
 {
-    private const int PatienceWithoutWaiters = 30;
-
     private static readonly TimeSpan RoomCheckInterval = TimeSpan.FromMilliseconds(5);
 
     private readonly Queue<Watcher> _waitingForRoom = new();
-    private long _stallsCheckedAt;
 
     // Responses with previous values that this step has built. It holds them until it ends, even if they are sent or refused.
     private long _stepBytes;
 
     public WatchBacklog Backlog { get; }
 
-    private bool IsStepFull => _stepBytes > _options.BacklogBytesMax / 2;
+    private bool IsStepFull => _stepBytes > _admission.LimitBytes / 8;
 
     private bool MayDispatch => !IsStepFull && !Backlog.IsFull && _waitingForRoom.Count == 0;
 
     private TimeSpan UntilRoomCheck => (Backlog.IsFull, _waitingForRoom.Count) switch
     {
-        (true, _) => RoomCheckInterval,
+        (true, > 0) => RoomCheckInterval,
         (false, > 0) => TimeSpan.Zero,
         _ => Timeout.InfiniteTimeSpan,
     };
@@ -47,8 +44,9 @@ internal sealed partial class WatchHub
 
     private void MakeRoom()
     {
-        if (Backlog.IsFull && _time.GetElapsedTime(_stallsCheckedAt) >= _options.StallMax / 10)
-            EvictStalled();
+        while (Backlog.IsFull && _waitingForRoom.Count > 0 && _admission.EvictForSharedBytes())
+        {
+        }
 
         // Some were served along with others, or have ended.
         while (_waitingForRoom.TryPeek(out Watcher? gone) && !gone.WaitsForRoom)
@@ -57,19 +55,5 @@ internal sealed partial class WatchHub
         // One for each slice: history that finds no room has to be read again.
         if (!Backlog.IsFull && _waitingForRoom.TryDequeue(out Watcher? next))
             (next.WaitsForRoom, _mayServe) = (false, true);
-    }
-
-    private void EvictStalled()
-    {
-        long now = _stallsCheckedAt = _time.GetTimestamp();
-        TimeSpan stallMax = _options.StallMax * (_waitingForRoom.Count > 0 ? 1 : PatienceWithoutWaiters);
-        IEnumerable<WatchStream> stalled =
-            from stream in Metrics.OpenStreams
-            let since = stream.StalledSince(now) ?? now
-            where _time.GetElapsedTime(since, now) >= stallMax
-            orderby since, stream.Ordinal
-            select stream;
-        foreach (WatchStream stream in stalled.TakeWhile(_ => Backlog.Bytes > _options.BacklogBytesMax / 2))
-            stream.Evict();
     }
 }

@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using Etcd.Protocol.Errors;
+using Etcd.Server.Admission;
 using Etcd.Server.Primitives;
 using Etcd.Server.Storage;
 using Etcd.Server.Storage.Disk;
@@ -108,7 +109,7 @@ internal sealed partial class WatchHub
         }
         else
         {
-            status = _history.ReadEvents(from, _options.CatchUpEventsMax, _read, out next, _options.CatchUpBytesMax);
+            status = _history.ReadEvents(from, _options.CatchUpEventsMax, _read, out next, _options.CatchUpBytesMax, Backlog.RevisionBytesMax);
         }
 
         // The store may be ahead of the hub; going along would send progress ahead of events still to come.
@@ -130,6 +131,7 @@ internal sealed partial class WatchHub
         HashSet<Interest> dropped = [];
         Predicate<Interest> isDropped = dropped.Contains;
         long total = 0;
+        long bytesMax = Backlog.RevisionBytesMax;
         bool exists = _history.VisitEvents(next - 1, e =>
         {
             _behind.Match(e.Key.Span, _hits);
@@ -140,7 +142,7 @@ internal sealed partial class WatchHub
 
             total += _hits.Count * bytes;
             AddToHits(e);
-            while (total > MemoryBudget.WatchRevisionBytes)
+            while (total > bytesMax)
             {
                 Interest largest = held.MaxBy(static pair => pair.Value).Key;
                 held.Remove(largest, out long freed);
@@ -151,12 +153,16 @@ internal sealed partial class WatchHub
         });
 
         foreach (Watcher watcher in _turns.Where(w => w.MinRevision >= from && w.MinRevision < next && isDropped(w.Interest!)).ToList())
-        {
-            StopWaiting(watcher);
-            EndAsCompacted(watcher, next);
-        }
+            EndAsTooLarge(watcher, next);
 
         return exists;
+    }
+
+    private void EndAsTooLarge(Watcher watcher, long next)
+    {
+        Refuse(Refusal.WatchRevision, watcher.Stream);
+        StopWaiting(watcher);
+        EndAsCompacted(watcher, next);
     }
 
     private void ServeCohort(Watcher first, long from, long next)
@@ -191,8 +197,7 @@ internal sealed partial class WatchHub
             }
             catch (InsufficientMemoryException)
             {
-                StopWaiting(watcher);
-                EndAsCompacted(watcher, next);
+                EndAsTooLarge(watcher, next);
             }
         }
 

@@ -1,5 +1,4 @@
 using System.Runtime.InteropServices;
-using Etcd.Server.Primitives;
 using Etcd.Server.Storage;
 using Etcd.Server.Storage.Disk;
 
@@ -220,9 +219,10 @@ internal sealed partial class WatchHub
     {
         var runs = new EventRuns();
         // If Build throws, it has loaded this much.
-        _stepBytes += MemoryBudget.WatchRevisionBytes;
-        runs.Left = EventRun.Build(interest.Matched, minRevision, form, _history, _options.ResponseBytesSoftMax, previousBytesMax, runs);
-        _stepBytes -= MemoryBudget.WatchRevisionBytes;
+        long bytesMax = form.WithPrevious ? Backlog.RevisionBytesMax : 0;
+        _stepBytes += bytesMax;
+        runs.Left = EventRun.Build(interest.Matched, minRevision, form, _history, _options.ResponseBytesSoftMax, (previousBytesMax, bytesMax), runs);
+        _stepBytes -= bytesMax;
         for (int i = 0; form.WithPrevious && i < runs.Count; i++)
             _stepBytes += runs[i].EncodedSize;
 

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Etcd.Protocol.Errors;
+using Etcd.Server.Admission;
 
 namespace Etcd.Server.Watch;
 
@@ -119,11 +120,12 @@ internal sealed partial class WatchHub
             { StartRevision: < 0 } => CompactedText,
             _ when end.IsEmptyFrom(key) => EmptyRangeText,
             _ when create.WatchId != 0 && stream.Watchers.ContainsKey(create.WatchId) => DuplicateIdText,
-            _ when _watcherCount >= _options.WatchersMax => EtcdErrors.TooManyRequests.Text,
+            _ when _watcherCount >= _admission.Budget.Watchers && !stream.IsInternal => Refuse(Refusal.Watchers, stream).Text,
             _ => null,
         };
         if (refusal is not null)
         {
+            stream.Release(create.KeyBytes);
             Refuse(stream, refusal);
             return;
         }
@@ -163,6 +165,8 @@ internal sealed partial class WatchHub
         if (watcher.ProgressNotify)
             StartProgressTimer(watcher.Stream);
     }
+
+    private EtcdError Refuse(Refusal reason, WatchStream stream) => _admission.Refusals.Refuse(reason, "/etcdserverpb.Watch/Watch", stream.Client);
 
     private void Refuse(WatchStream stream, string reason) => stream.Answer(new WatchBatch(NoWatchId, _revision)
     {
@@ -234,6 +238,7 @@ internal sealed partial class WatchHub
         }
 
         _watcherCount--;
+        watcher.Stream.Release(watcher.KeyBytes);
         watcher.State = WatcherState.Ended;
         if (watcher.ProgressNotify)
             watcher.Stream.ProgressWatchers--;

@@ -1,6 +1,8 @@
 using System.Runtime.ExceptionServices;
+using Etcd.Server.Admission;
 using Etcd.Server.Primitives;
 using Etcd.Server.Storage;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Etcd.Server.Watch;
 
@@ -26,6 +28,7 @@ internal sealed partial class WatchHub : IEventSink
     private readonly TimeProvider _time;
     private readonly Action _wake;
     private readonly WatchHubOptions _options;
+    private readonly AdmissionControl _admission;
     private readonly CommitInbox _inbox;
     private readonly EventRing _ring;
     private readonly WatcherIndex _synced;
@@ -52,13 +55,15 @@ internal sealed partial class WatchHub : IEventSink
     /// Called on any thread when there is work and <see cref="RunOnce"/> may not be running; must return at once.
     /// </param>
     /// <param name="options">Bounds; null for the server's defaults.</param>
-    public WatchHub(IEventHistory history, TimeProvider time, Action wake, WatchHubOptions? options = null)
+    /// <param name="admission">Limits the watchers and their unsent events; null for no limit.</param>
+    public WatchHub(IEventHistory history, TimeProvider time, Action wake, WatchHubOptions? options = null, AdmissionControl? admission = null)
     {
         _history = history;
         _time = time;
         _wake = wake;
         _options = options ?? new WatchHubOptions();
-        Backlog = new WatchBacklog(_options.BacklogBytesMax);
+        _admission = admission ?? new AdmissionControl(MemoryBudget.Unlimited, time, NullLogger.Instance);
+        Backlog = new WatchBacklog(_admission);
         _random = new Random(_options.Seed);
         _revision = history.CurrentRevision;
         _inbox = new CommitInbox(_options.RingEventsMax, _options.RingBytesMax);
@@ -72,18 +77,19 @@ internal sealed partial class WatchHub : IEventSink
 
     /// <summary>Opens a stream for one Watch call. Thread-safe.</summary>
     /// <param name="output">Notified when there is something to send.</param>
-    /// <param name="evicted">
-    /// Called under the hub's lock when it has closed the stream to free memory. Without it, the stream is not part of the <see cref="Backlog"/>.
-    /// </param>
+    /// <param name="memory">The reservation of the call, which counts its watchers. Evicting it closes the stream.</param>
+    /// <param name="isInternal">Whether it serves a lock or an election. Its one watcher is then part of the call, and is never refused.</param>
     /// <returns>The stream; close it when the call ends.</returns>
-    public WatchStream OpenStream(IWatchOutput output, Action? evicted = null)
+    public WatchStream OpenStream(IWatchOutput output, Reservation? memory = null, bool isInternal = false)
     {
-        var stream = new WatchStream(this, output, _options.StreamPendingBytesMax, evicted)
+        var stream = new WatchStream(this, output, _options.StreamPendingBytesMax, memory)
         {
+            IsInternal = isInternal,
             Ordinal = Interlocked.Increment(ref _ordinal),
             OpenedAt = _time.GetTimestamp(),
             ProgressPeriod = NextProgressPeriod(),
         };
+        memory?.ReleaseShared = stream.Close;
         Metrics.Opened(stream);
         _inbox.Listen(+1);
         Signal();

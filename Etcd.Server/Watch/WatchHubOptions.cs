@@ -15,22 +15,13 @@ internal sealed record WatchHubOptions
     /// Bytes of keys and values that the ring may reference, so that a run of large values does not pin memory that the
     /// store could free. Beyond that: as <see cref="RingEventsMax"/>.
     /// </summary>
-    public long RingBytesMax { get; init; } = MemoryBudget.WatchRingBytes;
-
-    /// <summary>Watchers of all streams. Beyond that new ones are refused.</summary>
-    public int WatchersMax { get; init; } = MemoryBudget.Watchers;
+    public long RingBytesMax { get; init; } = Limits.WatchRingBytes;
 
     /// <summary>Unsent bytes allowed on one stream. Beyond that its watchers fall back to catch-up.</summary>
-    public int StreamPendingBytesMax { get; init; } = MemoryBudget.WatchStreamBytes;
-
-    /// <summary>Memory for the unsent events of all streams. Beyond that watchers wait, and stalled streams are closed.</summary>
-    public long BacklogBytesMax { get; init; } = MemoryBudget.WatchBacklogBytes;
+    public int StreamPendingBytesMax { get; init; } = Limits.WatchStreamPendingBytesMax;
 
     /// <summary>What each stream may hold even while the backlog is full, so that locks and small settings do not wait.</summary>
     public int SmallResponseBytes { get; init; } = 4096;
-
-    /// <summary>How long a client may read nothing while watchers wait for room in the backlog.</summary>
-    public TimeSpan StallMax { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>
     /// A response takes no further revisions beyond this size. A single larger revision still goes out whole (or in fragments);

@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using Etcd.Server.Admission;
 using Etcd.Server.Primitives;
 
 namespace Etcd.Server.Watch;
@@ -22,10 +23,12 @@ internal sealed class WatchStream
     /// </summary>
     public const int PendingAnswersMax = 128;
 
+    private const int WatcherBytes = 1024;
+
     private readonly WatchHub _hub;
     private readonly IWatchOutput _output;
-    private readonly Action? _evicted;
-    private readonly WatchBacklog? _backlog;
+    private readonly Reservation? _memory;
+    private readonly WatchBacklog _backlog;
     private readonly int _pendingBytesMax;
     private readonly Lock _gate = new();
     private readonly Queue<WatchShare> _queue = new();
@@ -46,15 +49,14 @@ internal sealed class WatchStream
     private bool _closed;
     private bool _notifyPending;
     private EventRun? _sending;
-    private long? _stalledSince;
 
-    internal WatchStream(WatchHub hub, IWatchOutput output, int pendingBytesMax, Action? evicted)
+    internal WatchStream(WatchHub hub, IWatchOutput output, int pendingBytesMax, Reservation? memory)
     {
         _hub = hub;
         _output = output;
-        _evicted = evicted;
-        _backlog = evicted is null ? null : hub.Backlog;
-        _backlog?.CountStreams(+1);
+        _memory = memory;
+        _backlog = hub.Backlog;
+        _backlog.CountStreams(+1);
         _pendingBytesMax = pendingBytesMax;
     }
 
@@ -83,6 +85,12 @@ internal sealed class WatchStream
     /// <param name="request">The client's request; its memory may be reused when this returns.</param>
     public void Create(in WatchCreate request)
     {
+        if (Counted?.Add(Use.Kept, BytesOf(request.KeyBytes)) is { } refusal)
+        {
+            Refuse(refusal.Text);
+            return;
+        }
+
         Interlocked.Increment(ref _pendingAnswers);
         _hub.PostCreate(this, request);
     }
@@ -163,18 +171,17 @@ internal sealed class WatchStream
         return more;
     }
 
-    /// <summary>Reports progress on a long response, which holds its events after it has left the queue.</summary>
+    /// <summary>Counts the events of a long response, which holds them after it has left the queue.</summary>
     /// <param name="run">Its events; null once they are sent.</param>
     internal void Sending(EventRun? run)
     {
         lock (_gate)
         {
-            _stalledSince = null;
             if (_closed || run == _sending)
                 return;
 
-            _backlog?.Count(run, +1);
-            _backlog?.Count(_sending, -1);
+            _backlog.Count(run, +1);
+            _backlog.Count(_sending, -1);
             _sending = run;
         }
     }
@@ -189,9 +196,9 @@ internal sealed class WatchStream
 
             Sending(null);
             foreach (WatchShare share in _queue.Append(_next))
-                _backlog?.Count(share.Held, -1);
+                _backlog.Count(share.Held, -1);
 
-            _backlog?.CountStreams(-1);
+            _backlog.CountStreams(-1);
             _closed = true;
             _queue.Clear();
             _queued = 0;
@@ -213,6 +220,12 @@ internal sealed class WatchStream
     internal long NextId { get; set; }
 
     internal long OpenedAt { get; init; }
+
+    internal bool IsInternal { get; init; }
+
+    internal IClient? Client => _memory?.Client;
+
+    private Reservation? Counted => IsInternal ? null : _memory;
 
     /// <summary>Time between progress notifications, in ticks of the clock, jitter included.</summary>
     internal long ProgressPeriod { get; init; }
@@ -237,22 +250,10 @@ internal sealed class WatchStream
     /// <summary>The hub's revision when the share began.</summary>
     internal long ShareRevision { get; set; }
 
-    /// <summary>When this was first called since the client last read; null if evicting the stream would free nothing.</summary>
-    internal long? StalledSince(long now)
-    {
-        lock (_gate)
-        {
-            return _backlog is not null && (_sending is not null || _queue.Prepend(_next).Any(static share => share.Held is not null))
-                ? _stalledSince ??= now
-                : null;
-        }
-    }
+    /// <summary>Takes back the memory of a watcher that has ended or was not created.</summary>
+    internal void Release(int keyBytes) => Counted?.Subtract(Use.Kept, BytesOf(keyBytes));
 
-    internal void Evict()
-    {
-        Close();
-        _evicted!();
-    }
+    private static long BytesOf(int keyBytes) => WatcherBytes + (2L * keyBytes);
 
     /// <summary>Queues the answer to a request, even if the queue is full.</summary>
     internal void Answer(WatchBatch batch)
@@ -392,9 +393,8 @@ internal sealed class WatchStream
 
         int count = (int)Math.Min(_next.Count, ((bytesMax - 1) / _next.PendingBytesEach) + 1);
         share = _next.Take(count);
-        _stalledSince = null;
         if (count == _next.Count)
-            _backlog?.Count(share.Held, -1);
+            _backlog.Count(share.Held, -1);
 
         if (count < _next.Count)
         {
@@ -461,7 +461,7 @@ internal sealed class WatchStream
             }
 
             _pendingBytes += share.PendingBytes;
-            _backlog?.Count(share.Held, +1);
+            _backlog.Count(share.Held, +1);
         }
     }
 }

@@ -30,6 +30,9 @@ internal sealed class Watcher(WatchStream stream, long id, byte[] key, KeyRangeE
 
     public KeyRangeEnd End { get; } = end;
 
+    /// <summary>The length of the key and the range end, as they were reserved.</summary>
+    public int KeyBytes { get; } = request.KeyBytes;
+
     public WatcherForm Form { get; } = new(
         request.Filters & (WatchFilters.NoPut | WatchFilters.NoDelete), request.WithPreviousKeyValue, request.Fragment);
 

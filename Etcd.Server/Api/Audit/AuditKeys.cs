@@ -21,6 +21,9 @@ internal sealed class AuditKeys(Utf8JsonWriter json, int countMax)
 
     private int _count;
 
+    /// <summary>The memory for the record of a transaction. Escapes can make a key six times as long, and the line is copied twice.</summary>
+    public static long BytesFor(int keys, int requestBytes) => 3 * ((64L * keys) + (6 * Math.Min(requestBytes, 2L * keys * Limits.AuditFieldLengthMax)));
+
     /// <exception cref="ProtoFormatException">The request is malformed. The JSON stays well-formed.</exception>
     public void Write(object? request, ApplyOutcome? outcome)
     {
@@ -66,7 +69,7 @@ internal sealed class AuditKeys(Utf8JsonWriter json, int countMax)
                 AddExecuted(TxnRequestTree.Read(txn.Payload), new ProtoReader(outcome.Body.Span));
                 break;
             case RaftCommand { Kind: RaftCommandKind.Txn } txn:
-                AddRequested(TxnRequestTree.Read(txn.Payload));
+                AddRequested(TxnRequestTree.Check(txn.Payload, out _));
                 break;
             case RangeExchange range:
                 AddOp(TxnOpKind.Range, range.Request);
@@ -81,18 +84,17 @@ internal sealed class AuditKeys(Utf8JsonWriter json, int countMax)
     /// <summary>The response has "succeeded" first, and then one ResponseOp for each operation of the branch that ran.</summary>
     private void AddExecuted(TxnRequestTree txn, ProtoReader response)
     {
-        IReadOnlyList<TxnOp> branch = txn.Failure;
-        int next = 0;
+        TxnOps branch = txn.Failure;
         for (uint tag = response.ReadTag(); tag != 0; tag = response.ReadTag())
         {
             if (tag == SucceededTag)
             {
                 branch = response.ReadBool() ? txn.Success : txn.Failure;
             }
-            else if (tag == ResponsesTag && next < branch.Count)
+            else if (tag == ResponsesTag && branch.MoveNext())
             {
                 var result = new ProtoReader(response.ReadBytes());
-                TxnOp op = branch[next++];
+                TxnOp op = branch.Current;
                 if (op.Nested is { } nested && result.ReadTag() != 0)
                     AddExecuted(nested, new ProtoReader(result.ReadBytes()));
                 else if (op.Kind != TxnOpKind.Range)
@@ -107,16 +109,21 @@ internal sealed class AuditKeys(Utf8JsonWriter json, int countMax)
 
     private void AddRequested(TxnRequestTree txn)
     {
-        foreach (TxnOp op in txn.Success.Concat(txn.Failure))
+        AddRequested(txn.Success);
+        AddRequested(txn.Failure);
+        foreach (CompareCondition compare in txn.Compares)
+            Add("compare", compare.Key.Span, compare.RangeEnd.Span);
+    }
+
+    private void AddRequested(TxnOps branch)
+    {
+        foreach (TxnOp op in branch)
         {
             if (op.Nested is { } nested)
                 AddRequested(nested);
             else
                 AddOp(op.Kind, op.Payload.Span);
         }
-
-        foreach (CompareCondition compare in txn.Compares)
-            Add("compare", compare.Key.Span, compare.RangeEnd.Span);
     }
 
     private void AddOp(TxnOpKind kind, ReadOnlySpan<byte> payload)

@@ -29,7 +29,7 @@ internal static class AuditPolicy
     {
         try
         {
-            return TxnRequestTree.Read(txn.Payload).IsReadOnly;
+            return TxnRequestTree.Check(txn.Payload, out _).IsReadOnly;
         }
         catch (ProtoFormatException)
         {

@@ -1,5 +1,6 @@
 using Etcd.Protocol.Errors;
 using Etcd.Protocol.Etcdserverpb;
+using Etcd.Server.Admission.Calls;
 using Etcd.Server.Auth;
 using Etcd.Server.Commands;
 using Google.Protobuf;
@@ -143,8 +144,13 @@ internal sealed class AuthService(ApiContext api, PasswordHasher passwords, ILog
         return response;
     }
 
-    private Task<ApplyOutcome> Ask(RaftCommandKind kind, IMessage request, ServerCallContext context) =>
-        api.ProposeAsync(RaftCommand.Create(kind, request.ToByteArray(), api.Auth.UserRoom), context);
+    private Task<ApplyOutcome> Ask(RaftCommandKind kind, IMessage request, ServerCallContext context)
+    {
+        if (kind is RaftCommandKind.AuthUserAdd or RaftCommandKind.AuthUserGrantRole or RaftCommandKind.AuthRoleAdd or RaftCommandKind.AuthRoleGrantPermission)
+            api.Metadata.RequireRoom(context.Memory());
+
+        return api.ProposeAsync(RaftCommand.Create(kind, request.ToByteArray(), api.Auth.UserRoom), context);
+    }
 
     private Protocol.Etcdserverpb.ResponseHeader Header(ApplyOutcome outcome) => ResponseHeader.Message(api.Status, outcome.Revision);
 

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Security.Cryptography;
 using System.Text;
 using Etcd.Protocol.Errors;
+using Etcd.Server.Admission;
 using Etcd.Server.Auth;
 using Etcd.Server.Primitives;
 
@@ -79,12 +80,15 @@ internal sealed class PasswordHasher : IDisposable
         _comparing.Dispose();
     }
 
+    /// <summary>Counts the calls that are refused because too many wait.</summary>
+    public Refusals? Refusals { private get; init; }
+
     private async Task<T> WorkAsync<T>(SemaphoreSlim seats, Func<T> work, CancellationToken cancellation)
     {
         if (Interlocked.Increment(ref _waiting) > WaitingMax)
         {
             Interlocked.Decrement(ref _waiting);
-            throw EtcdErrors.TooManyRequests.ToException();
+            throw (Refusals?.Refuse(Refusal.Passwords, "bcrypt") ?? EtcdErrors.TooManyRequests).ToException();
         }
 
         try

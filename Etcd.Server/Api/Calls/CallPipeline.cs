@@ -1,33 +1,68 @@
 using Etcd.Protocol.Errors;
+using Etcd.Server.Admission.Calls;
 using Etcd.Server.Api.Metrics;
+using Grpc.Core;
 using Microsoft.AspNetCore.Http;
 
 namespace Etcd.Server.Api.Calls;
 
-/// <summary>Serves gRPC calls with a known endpoint: counts them, admits or refuses them before reading anything, and passes them to gRPC.</summary>
-internal sealed class CallPipeline
+/// <summary>
+/// Serves gRPC calls with a known endpoint: counts them, admits or refuses them before reading anything, and passes them to gRPC. A call that
+/// completes synchronously needs no await.
+/// </summary>
+internal sealed class CallPipeline(ApiContext api)
 {
-    private readonly ApiContext _api;
-    private readonly Func<HttpContext, CallRoute, Task> _admit;
-
-    public CallPipeline(ApiContext api)
+    public Task ServeAsync(HttpContext http, CallRoute route)
     {
-        _api = api;
-        _admit = Admit;
+        long began = CallMeter.Begin(http, route.Metrics, api);
+        Status? refusal = CallAdmission.Refuse(http, api.Status);
+        EtcdError? shortage = null;
+        if (refusal is not null || CallScope.Open(http, api.Admission, route.Policy, out shortage) is not { } scope)
+            return EndAsync(CallAnswer.EndAsync(http, refusal ?? shortage!.ToStatus()), http, route, began, scope: null);
+
+        scope.CountRequests(api.Options.MessageBytesMax, ShortCalls.Has);
+        scope.CountResponses();
+        Task call = Invoke(http, route);
+        if (!call.IsCompletedSuccessfully)
+            return EndAsync(call, http, route, began, scope);
+
+        CallMeter.End(http, route.Metrics, api, began);
+        return scope.EndAsync();
     }
 
-    public Task ServeAsync(HttpContext http, CallRoute route) => CallMeter.InvokeAsync(_admit, http, route, _api);
-
-    private Task Admit(HttpContext http, CallRoute route)
+    /// <summary>Serves a call of the gateway, which has admitted it.</summary>
+    public async Task ServeInnerAsync(HttpContext http, CallRoute route)
     {
-        if (CallAdmission.Refuse(http, _api.Status) is { } refusal)
-            return CallAnswer.EndAsync(http, refusal);
+        long began = CallMeter.Begin(http, route.Metrics, api);
+        var response = ResponseBody.Install(http, memory: null, windowBytes: 0);
+        Status? refusal = CallAdmission.Refuse(http, api.Status);
+        await EndAsync(refusal is null ? Invoke(http, route) : CallAnswer.EndAsync(http, refusal.Value), http, route, began, scope: null);
+        await response.FinishAsync();
+    }
 
-        if (route.Metrics is { Open.AreTooMany: true })
-            return CallAnswer.EndAsync(http, EtcdErrors.TooManyRequests.ToStatus());
+    // The scope must end however the call does.
+    private static Task Invoke(HttpContext http, CallRoute route)
+    {
+        try
+        {
+            return route.Endpoint.RequestDelegate!(http);
+        }
+        catch (Exception e)
+        {
+            return Task.FromException(e);
+        }
+    }
 
-        RequestBody.Count(http, _api.Requests);
-        DeadlineResponse.Guard(http);
-        return route.Endpoint.RequestDelegate!(http);
+    private async Task EndAsync(Task call, HttpContext http, CallRoute route, long began, CallScope? scope)
+    {
+        try
+        {
+            await call;
+        }
+        finally
+        {
+            CallMeter.End(http, route.Metrics, api, began);
+            await (scope?.EndAsync() ?? Task.CompletedTask);
+        }
     }
 }

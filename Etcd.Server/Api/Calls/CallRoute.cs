@@ -1,4 +1,5 @@
 using System.Collections.Frozen;
+using Etcd.Server.Admission.Calls;
 using Etcd.Server.Api.Metrics;
 using Grpc.AspNetCore.Server;
 using Microsoft.AspNetCore.Http;
@@ -8,15 +9,19 @@ namespace Etcd.Server.Api.Calls;
 
 /// <summary>What the calls of a gRPC method need from its endpoint, looked up once.</summary>
 /// <param name="Endpoint">The endpoint.</param>
-/// <param name="Metrics">Counts the calls; null if they are not counted.</param>
-internal sealed record CallRoute(Endpoint Endpoint, MethodMetrics? Metrics)
+/// <param name="Metrics">Counts the calls.</param>
+/// <param name="Policy">Admits them.</param>
+internal sealed record CallRoute(Endpoint Endpoint, MethodMetrics Metrics, MethodPolicy Policy)
 {
     /// <summary>The routes of all mapped gRPC methods, by path.</summary>
-    public static FrozenDictionary<string, CallRoute> AllOf(EndpointDataSource endpoints) => endpoints.Endpoints
+    public static FrozenDictionary<string, CallRoute> AllOf(EndpointDataSource endpoints, ApiContext api) => endpoints.Endpoints
         .Select(endpoint => (endpoint, Method: endpoint.Metadata.GetMetadata<GrpcMethodMetadata>()?.Method))
         .Where(mapped => mapped.Method is not null)
         .ToFrozenDictionary(
             mapped => mapped.Method!.FullName,
-            mapped => new CallRoute(mapped.endpoint, mapped.endpoint.Metadata.GetMetadata<MethodMetrics>()),
+            mapped => new CallRoute(
+                mapped.endpoint,
+                mapped.endpoint.Metadata.GetMetadata<MethodMetrics>() ?? api.Metrics.Grpc.Of(mapped.Method!),
+                MethodPolicy.Of(mapped.Method!, api.Admission, api.Metadata)),
             StringComparer.Ordinal);
 }

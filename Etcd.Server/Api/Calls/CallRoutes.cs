@@ -12,13 +12,15 @@ namespace Etcd.Server.Api.Calls;
 /// to choose one. Other requests go on to the router.
 /// </summary>
 /// <param name="endpoints">All mapped endpoints.</param>
-/// <param name="serve">Serves a call whose endpoint is set.</param>
-internal sealed class CallRoutes(EndpointDataSource endpoints, Func<HttpContext, CallRoute, Task> serve)
+/// <param name="api">The node.</param>
+/// <param name="pipeline">Serves a call whose endpoint is set.</param>
+internal sealed class CallRoutes(EndpointDataSource endpoints, ApiContext api, CallPipeline pipeline)
 {
-    private volatile FrozenDictionary<string, CallRoute>? _calls;
+    // Built at the first request, when all are mapped. Only once: the routes count the open calls.
+    private readonly Lazy<FrozenDictionary<string, CallRoute>> _calls = new(() => CallRoute.AllOf(endpoints, api));
 
-    // Built at the first request, when all are mapped.
-    private FrozenDictionary<string, CallRoute> Calls => _calls ??= CallRoute.AllOf(endpoints);
+    /// <summary>The routes by path.</summary>
+    public FrozenDictionary<string, CallRoute> Calls => _calls.Value;
 
     /// <summary>Serves a gRPC call, or passes on any other request.</summary>
     public Task InvokeAsync(RequestDelegate next, HttpContext http)
@@ -31,7 +33,7 @@ internal sealed class CallRoutes(EndpointDataSource endpoints, Func<HttpContext,
             return CallAnswer.EndAsync(http, UnknownCall.Refuse(path, IsService));
 
         http.SetEndpoint(route.Endpoint);
-        return serve(http, route);
+        return pipeline.ServeAsync(http, route);
     }
 
     private bool IsService(string name) => Calls.Keys.Any(path => path.AsSpan(1, path.LastIndexOf('/') - 1).SequenceEqual(name));
@@ -42,8 +44,7 @@ internal static class CallRoutesExtensions
     /// <summary>Adds routing, with gRPC calls served before it.</summary>
     public static void UseCallRouting(this IApplicationBuilder app)
     {
-        IServiceProvider services = app.ApplicationServices;
-        var routes = new CallRoutes(services.GetRequiredService<EndpointDataSource>(), services.GetRequiredService<CallPipeline>().ServeAsync);
+        CallRoutes routes = app.ApplicationServices.GetRequiredService<CallRoutes>();
         app.Use(next => http => routes.InvokeAsync(next, http));
         app.UseRouting();
     }

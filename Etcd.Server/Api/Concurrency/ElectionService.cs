@@ -2,6 +2,8 @@ using Etcd.Protocol.Errors;
 using Etcd.Protocol.Etcdserverpb;
 using Etcd.Protocol.Mvccpb;
 using Etcd.Protocol.V3Electionpb;
+using Etcd.Server.Admission;
+using Etcd.Server.Admission.Calls;
 using Etcd.Server.Api.Calls;
 using Etcd.Server.Primitives;
 using Etcd.Server.Storage;
@@ -39,8 +41,7 @@ internal sealed class ElectionService(ApiContext api) : Election.ElectionBase
     /// <inheritdoc/>
     public override Task<LeaderResponse> Leader(LeaderRequest request, ServerCallContext context) => ConcurrencyErrors.Run(async () =>
     {
-        FoundKey first = await _keys.FirstAsync(new Line(request.Name.Span), context, context.CancellationToken);
-        api.Answers.Take(2L * (first.Kv?.Value.Length ?? 0), context.GetHttpContext());
+        FoundKey first = await _keys.FirstAsync(new Line(request.Name.Span, context), context, context.CancellationToken);
         return first.Kv is { } kv ? new LeaderResponse { Header = first.Header, Kv = kv } : throw ConcurrencyErrors.NoLeader();
     });
 
@@ -55,7 +56,7 @@ internal sealed class ElectionService(ApiContext api) : Election.ElectionBase
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken, api.Stopping, leaderLost);
         try
         {
-            await ConcurrencyErrors.Run(() => ObserveAsync(new Line(request.Name.Span), responseStream, context, ended.Token));
+            await ConcurrencyErrors.Run(() => ObserveAsync(new Line(request.Name.Span, context), responseStream, context, ended.Token));
         }
         catch (OperationCanceledException)
         {
@@ -66,7 +67,7 @@ internal sealed class ElectionService(ApiContext api) : Election.ElectionBase
     private async Task<CampaignResponse> CampaignAsync(CampaignRequest request, ServerCallContext context)
     {
         LeaseId lease = await _keys.LeaseOrNewAsync(request.Lease, context);
-        var candidacy = new Candidacy(_keys, new Line(request.Name.Span), lease, context);
+        var candidacy = new Candidacy(_keys, new Line(request.Name.Span, context), lease, context);
         Protocol.Etcdserverpb.ResponseHeader header = await candidacy.EnterAsync(request.Value);
         if (candidacy.ValueBefore is { } before && before != request.Value)
             await ChangeValueAsync(candidacy, lease, request.Value, context);
@@ -149,6 +150,7 @@ internal sealed class ElectionService(ApiContext api) : Election.ElectionBase
             catch (EtcdErrorException e) when (e.Error == EtcdErrors.TooManyRequests)
             {
                 // A new leader wakes all observers at once. Those without memory read it again, and hold no copy meanwhile.
+                context.Memory().Rest();
                 await Task.Delay(TimeSpan.FromMilliseconds(100), cancellation);
             }
         }
@@ -158,30 +160,33 @@ internal sealed class ElectionService(ApiContext api) : Election.ElectionBase
     {
         FoundKey leader = await _keys.FirstAsync(line, context, cancellation);
         if (leader.Kv is null)
-            leader = await WhenElectedAsync(line, leader.Header, cancellation);
-
+            leader = await WhenElectedAsync(line, leader.Header, context, cancellation);
         if (leader.Kv is null)
             return;
 
-        using (api.Messages.Take(leader.Kv.Value.Length, context.GetHttpContext()))
-            await responses.SendAsync(new LeaderResponse { Header = leader.Header, Kv = leader.Kv }, cancellation);
+        await responses.SendAsync(new LeaderResponse { Header = leader.Header, Kv = leader.Kv }, cancellation);
 
         // Or each observer would hold a copy for the leader's whole term.
         leader.Kv.Value = ByteString.Empty;
+        context.Memory().Rest();
         await FollowAsync(leader.Kv.Key.ToByteArray(), leader.Header, responses, context, cancellation);
     }
 
     /// <summary>Waits for the first key in an empty queue; returns none if the caller must look again.</summary>
-    private async Task<FoundKey> WhenElectedAsync(Line line, Protocol.Etcdserverpb.ResponseHeader seen, CancellationToken cancellation)
+    private async Task<FoundKey> WhenElectedAsync(
+        Line line, Protocol.Etcdserverpb.ResponseHeader seen, ServerCallContext context, CancellationToken cancellation)
     {
-        using var watch = KeyWatch.OfLine(api.Local.Watches, line, seen.Revision + 1);
+        using var watch = KeyWatch.OfLine(api.Local.Watches, line, seen.Revision + 1, context);
         while (await watch.NextAsync(cancellation) is { } batch)
         {
             for (int i = 0; i < batch.EventCount; i++)
             {
                 StoreEvent e = batch.EventAt(i);
-                if (e.Type == StoreEventType.Put)
-                    return new FoundKey(ResponseHeader.Message(api.Status, e.Revision.Main), KeyValue.Parser.ParseFrom(e.KeyValue.Span));
+                if (e.Type != StoreEventType.Put)
+                    continue;
+
+                context.Memory().HoldResponse(e.KeyValue.Length);
+                return new FoundKey(ResponseHeader.Message(api.Status, e.Revision.Main), KeyValue.Parser.ParseFrom(e.KeyValue.Span));
             }
         }
 
@@ -192,7 +197,7 @@ internal sealed class ElectionService(ApiContext api) : Election.ElectionBase
     private async Task FollowAsync(
         byte[] key, Protocol.Etcdserverpb.ResponseHeader seen, IServerStreamWriter<LeaderResponse> responses, ServerCallContext context, CancellationToken cancellation)
     {
-        using var watch = KeyWatch.OfKey(api.Local.Watches, key, seen.Revision + 1);
+        using var watch = KeyWatch.OfKey(api.Local.Watches, key, seen.Revision + 1, context);
         while (await watch.NextAsync(cancellation) is { } batch)
         {
             for (int i = 0; i < batch.EventCount; i++)
@@ -201,13 +206,16 @@ internal sealed class ElectionService(ApiContext api) : Election.ElectionBase
                 if (e.Type == StoreEventType.Delete)
                     return;
 
-                using IDisposable? sending = await api.Messages.TakeAsync(e.KeyValue.Length, context.GetHttpContext(), cancellation);
+                Reservation memory = context.Memory();
+                await memory.HoldAsync(Use.Response, (long)memory.ResponseCopies * e.KeyValue.Length, cancellation);
                 var response = new LeaderResponse
                 {
                     Header = ResponseHeader.Message(api.Status, batch.Revision),
                     Kv = KeyValue.Parser.ParseFrom(e.KeyValue.Span),
                 };
                 await responses.SendAsync(response, cancellation);
+                response.Kv = null;
+                memory.Rest();
             }
         }
     }

@@ -1,5 +1,7 @@
+using Etcd.Server.Admission.Calls;
 using Etcd.Server.Api.Watch;
 using Etcd.Server.Watch;
+using Grpc.Core;
 
 namespace Etcd.Server.Api.Concurrency;
 
@@ -11,19 +13,20 @@ internal sealed class KeyWatch : IDisposable
     private readonly WatchOutput _output = new();
     private readonly WatchStream _stream;
 
-    private KeyWatch(WatchHub hub, byte[] key, byte[] rangeEnd, long fromRevision)
+    private KeyWatch(WatchHub hub, byte[] key, byte[] rangeEnd, long fromRevision, ServerCallContext call)
     {
-        _stream = hub.OpenStream(_output);
+        _stream = hub.OpenStream(_output, call.Memory(), isInternal: true);
         _stream.Create(new WatchCreate(
             WatchId: 0, key, rangeEnd, fromRevision, WatchFilters.None, WithPreviousKeyValue: false, ProgressNotify: false, Fragment: false));
         _stream.Submit();
     }
 
     /// <summary>Watches one key.</summary>
-    public static KeyWatch OfKey(WatchHub hub, byte[] key, long fromRevision) => new(hub, key, [], fromRevision);
+    public static KeyWatch OfKey(WatchHub hub, byte[] key, long fromRevision, ServerCallContext call) => new(hub, key, [], fromRevision, call);
 
     /// <summary>Watches a whole queue.</summary>
-    public static KeyWatch OfLine(WatchHub hub, Line line, long fromRevision) => new(hub, line.Prefix, line.End, fromRevision);
+    public static KeyWatch OfLine(WatchHub hub, Line line, long fromRevision, ServerCallContext call) =>
+        new(hub, line.Prefix, line.End, fromRevision, call);
 
     /// <summary>
     /// Returns the next events; null if the watch ended because the history it needs is compacted. The caller must then
@@ -39,7 +42,8 @@ internal sealed class KeyWatch : IDisposable
             }
             else if (batch.Canceled)
             {
-                return null;
+                // Looking again helps only against compaction; anything else would repeat at once.
+                return batch.CompactRevision > 0 ? null : throw new RpcException(new Status(StatusCode.Unavailable, batch.CancelReason ?? ""));
             }
             else if (batch.EventCount > 0)
             {

@@ -1,6 +1,9 @@
 using System.Globalization;
 using System.Text;
+using Etcd.Server.Admission;
+using Etcd.Server.Admission.Calls;
 using Etcd.Server.Primitives;
+using Grpc.Core;
 
 namespace Etcd.Server.Api.Concurrency;
 
@@ -12,8 +15,13 @@ internal sealed class Line
 {
     private const byte Slash = (byte)'/';
 
-    public Line(ReadOnlySpan<byte> name)
+    // In the queue's bounds, the caller's key, its transactions and its watch.
+    private const int NameCopies = 12;
+
+    /// <exception cref="Protocol.Errors.EtcdErrorException">The call has no memory for so long a name.</exception>
+    public Line(ReadOnlySpan<byte> name, ServerCallContext call)
     {
+        call.Memory().Hold(Use.Kept, call.Memory()[Use.Kept] + ((long)NameCopies * name.Length));
         Prefix = [.. name, Slash];
         // The first key after all keys with the prefix.
         End = [.. name, Slash + 1];

@@ -1,6 +1,9 @@
 using Etcd.Protocol.Errors;
 using Etcd.Protocol.Etcdserverpb;
 using Etcd.Protocol.Mvccpb;
+using Etcd.Server.Admission;
+using Etcd.Server.Admission.Calls;
+using Etcd.Server.Admission.Estimates;
 using Etcd.Server.Api.Authentication;
 using Etcd.Server.Api.Validation;
 using Etcd.Server.Apply;
@@ -44,11 +47,22 @@ internal sealed class LocalKeys(ApiContext api)
     public async Task<TxnResponse> TxnAsync(TxnRequest request, ServerCallContext call)
     {
         var command = RaftCommand.Create(RaftCommandKind.Txn, request.ToByteArray(), api.Auth.UserRoom);
-        if (RequestChecks.Txn(TxnRequestTree.Read(command.Payload), api.Options.MaxTxnOps) is { } error)
+        var txn = TxnRequestTree.Read(command.Payload);
+        if (RequestChecks.Txn(txn, api.Options.MaxTxnOps) is { } error)
             throw error.ToException();
+
+        // A waiter that gives up must be able to leave, so a transaction that reads nothing is never refused here.
+        if (WriteEstimate.ReadsStore(txn))
+        {
+            var estimate = new WriteEstimate(api.Reads.Store, api.Admission, call.Memory());
+            estimate.Add(txn, readsStore: true);
+            estimate.Reserve(command);
+        }
+
 
         ApplyOutcome outcome = await api.ProposeAsync(command, call);
         api.Audit?.WroteFor(call, command, outcome);
+        call.Memory().Rest();
         TxnResponse response = TxnResponse.Parser.ParseFrom(outcome.Body.Span);
         response.Header = ResponseHeader.Message(api.Status, outcome.Revision);
         return response;
@@ -70,11 +84,11 @@ internal sealed class LocalKeys(ApiContext api)
         return ResponseHeader.Message(api.Status, outcome.Revision);
     }
 
-    /// <summary>Reads a key, linearizably.</summary>
+    /// <summary>Reads a key, linearizably, without its value.</summary>
     public async Task<FoundKey> GetAsync(byte[] key, ServerCallContext call, CancellationToken cancellation)
     {
         AuthInfo who = await BeginReadAsync(call, cancellation);
-        return Read(who, new RangeQuery { Key = key });
+        return Read(who, new RangeQuery { Key = key, KeysOnly = true });
     }
 
     /// <summary>Reads the first key in a queue.</summary>
@@ -88,7 +102,7 @@ internal sealed class LocalKeys(ApiContext api)
             Limit = 1,
             SortTarget = RangeSortTarget.Create,
             SortOrder = RangeSortOrder.Ascend,
-        }, refusable: call);
+        }, call.Memory());
     }
 
     /// <summary>Reads the last key in a queue that was created up to a revision, without its value.</summary>
@@ -114,11 +128,12 @@ internal sealed class LocalKeys(ApiContext api)
     /// <summary>Waits until a key is deleted.</summary>
     /// <param name="key">The key, which exists at <paramref name="revision"/>.</param>
     /// <param name="revision">The revision.</param>
+    /// <param name="call">The client's call.</param>
     /// <param name="cancellation">Ends the wait.</param>
     /// <returns>Completes when the key was deleted, or when the caller must look again.</returns>
-    public async Task WhenDeletedAsync(byte[] key, long revision, CancellationToken cancellation)
+    public async Task WhenDeletedAsync(byte[] key, long revision, ServerCallContext call, CancellationToken cancellation)
     {
-        using var watch = KeyWatch.OfKey(api.Local.Watches, key, revision + 1);
+        using var watch = KeyWatch.OfKey(api.Local.Watches, key, revision + 1, call);
         while (await watch.NextAsync(cancellation) is { } batch)
         {
             for (int i = 0; i < batch.EventCount; i++)
@@ -135,9 +150,12 @@ internal sealed class LocalKeys(ApiContext api)
         return await api.Auth.IdentifyOrAnonymousAsync(call);
     }
 
-    private FoundKey Read(AuthInfo who, in RangeQuery query, ServerCallContext? refusable = null)
+    /// <param name="who">The user.</param>
+    /// <param name="query">Finds one key.</param>
+    /// <param name="memory">Reserves its value. Without a value, the read takes little, and is never refused.</param>
+    private FoundKey Read(AuthInfo who, in RangeQuery query, Reservation? memory = null)
     {
-        var result = new RangeResult { WorkingBytesMax = refusable is null ? long.MaxValue : api.Reads.Store.WorkingBytesMax };
+        var result = new RangeResult { Memory = memory };
         AuthSnapshot rights = api.Auth.Current;
         EtcdError? error = rights.CheckKeys(who, KeyAccess.Read, query.Key, query.RangeEnd)
             ?? api.Reads.Store.Range(query, result).ToError()
@@ -145,7 +163,7 @@ internal sealed class LocalKeys(ApiContext api)
         if (error is not null)
             throw error.ToException();
 
-        using IDisposable? parsing = refusable is null ? null : api.Messages.Take(result.KvBytes, refusable.GetHttpContext());
+        memory?.HoldResponse(result.KvBytes);
         KeyValue? found = result.Kvs.Length > 0 ? KeyValue.Parser.ParseFrom(result.Kvs[0].Span) : null;
         return new FoundKey(ResponseHeader.Message(api.Status, result.Revision), found);
     }

@@ -1,3 +1,4 @@
+using Etcd.Server.Admission;
 using Etcd.Server.Primitives;
 using Grpc.Core;
 using Microsoft.AspNetCore.Http;
@@ -8,6 +9,9 @@ namespace Etcd.Server.Api.Gateway;
 internal interface IGatewayReply
 {
     bool HasStarted { get; }
+
+    /// <summary>Learns when the client makes no progress; null before the call is admitted.</summary>
+    Reservation? Memory { set; }
 
     /// <summary>Writes the whole response.</summary>
     /// <param name="status">The HTTP status.</param>
@@ -31,8 +35,8 @@ internal sealed class HttpReply(HttpContext http) : IGatewayReply
     /// <inheritdoc/>
     public bool HasStarted { get; private set; }
 
-    /// <summary>Called whenever the client has taken a piece of a whole response.</summary>
-    public Action? Progressed { get; set; }
+    /// <inheritdoc/>
+    public Reservation? Memory { private get; set; }
 
     /// <inheritdoc/>
     public async Task WriteWholeAsync(int status, ReadOnlyMemory<byte> json)
@@ -42,8 +46,9 @@ internal sealed class HttpReply(HttpContext http) : IGatewayReply
         // Write in pieces; otherwise Kestrel would hold a full copy for as long as the client reads.
         for (; !json.IsEmpty; json = json[Math.Min(json.Length, WriteBytes)..])
         {
+            Memory?.AwaitRead();
             await http.Response.BodyWriter.WriteAsync(json[..Math.Min(json.Length, WriteBytes)], http.RequestAborted);
-            Progressed?.Invoke();
+            Memory?.ClientRead();
         }
     }
 
@@ -69,8 +74,10 @@ internal sealed class HttpReply(HttpContext http) : IGatewayReply
         {
             json.CopyTo(line);
             line[json.Length] = (byte)'\n';
+            Memory?.AwaitRead(json.Length);
             await http.Response.Body.WriteAsync(line.AsMemory(0, json.Length + 1), http.RequestAborted);
             await http.Response.Body.FlushAsync(http.RequestAborted);
+            Memory?.ClientRead();
         }
         finally
         {

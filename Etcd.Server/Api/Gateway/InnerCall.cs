@@ -3,8 +3,12 @@ using System.Buffers.Binary;
 using System.Globalization;
 using System.IO.Pipelines;
 using Etcd.Protocol.Errors;
+using Etcd.Server.Admission;
+using Etcd.Server.Admission.Estimates;
 using Etcd.Server.Api.Calls;
+using Etcd.Server.Primitives;
 using Google.Protobuf;
+using Google.Protobuf.Reflection;
 using Grpc.Core;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
@@ -18,10 +22,10 @@ namespace Etcd.Server.Api.Gateway;
 /// </summary>
 internal sealed class InnerCall : IAsyncDisposable
 {
-    private const int FrameHeadBytes = 5;
+    /// <summary>A response is here as bytes and as a message, then as JSON, and a line of a stream again in the connection's buffers.</summary>
+    public const int ResponseCopies = 4;
 
-    // A small key-value or event grows far more than its bytes do, as objects and as JSON.
-    private const int FieldOverheadBytes = 64;
+    private const int FrameHeadBytes = 5;
 
     private const string GrpcContent = "application/grpc";
 
@@ -30,25 +34,22 @@ internal sealed class InnerCall : IAsyncDisposable
     private readonly CancellationTokenSource _aborted;
     private readonly HttpContext _http;
     private readonly InnerResponse _response;
-    private readonly InnerResponseHead _head = new();
+    private readonly HttpResponseFeature _head = new();
     private readonly CallRoute _route;
-    private readonly MessageBudget _budget;
-    private readonly HttpContext _outer;
+    private readonly Reservation _memory;
     private Task _running = Task.CompletedTask;
-    private IDisposable? _held;
 
     /// <summary>Prepares a call.</summary>
     /// <param name="outer">The HTTP request behind the call; if it is aborted, so is the call.</param>
     /// <param name="path">The method's path.</param>
     /// <param name="route">The method's route.</param>
-    /// <param name="budget">The memory limit for responses: even if the service streams one, it is whole here.</param>
-    public InnerCall(HttpContext outer, string path, CallRoute route, MessageBudget budget)
+    /// <param name="memory">Its reservation, which the service shares. Even a response that the service streams is whole here.</param>
+    public InnerCall(HttpContext outer, string path, CallRoute route, Reservation memory)
     {
-        _outer = outer;
         _route = route;
-        _budget = budget;
+        _memory = memory;
         _aborted = CancellationTokenSource.CreateLinkedTokenSource(outer.RequestAborted);
-        _response = new InnerResponse(_responses.Writer, _aborted, outer);
+        _response = new InnerResponse(_responses.Writer, _aborted);
         var features = new FeatureCollection();
         features.Set<IHttpRequestFeature>(new HttpRequestFeature
         {
@@ -65,6 +66,7 @@ internal sealed class InnerCall : IAsyncDisposable
         features.Set<IHttpResponseTrailersFeature>(_response);
         features.Set<IHttpRequestLifetimeFeature>(_response);
         features.Set<IHttpResetFeature>(_response);
+        features.Set(memory);
         // Leave out the TLS feature: the certificate of a gateway client names no user, as in etcd, whose gateway uses its own.
         features.Set(outer.Features.Get<IHttpConnectionFeature>());
         _http = new DefaultHttpContext(features) { RequestServices = outer.RequestServices };
@@ -72,9 +74,6 @@ internal sealed class InnerCall : IAsyncDisposable
         _http.Request.Host = outer.Request.Host;
         _http.SetEndpoint(route.Endpoint);
     }
-
-    /// <summary>Longer responses are refused, unless they report a write.</summary>
-    public long ResponseBytesMax { get; init; } = long.MaxValue;
 
     /// <summary>Whether responses wait for memory instead of being refused.</summary>
     public bool IsStream { get; init; }
@@ -112,99 +111,74 @@ internal sealed class InnerCall : IAsyncDisposable
     /// <summary>Aborts the call: cancels the service and ends the responses.</summary>
     public Task CancelAsync() => _aborted.CancelAsync();
 
-    /// <summary>Reads the next response; null at the end. A long one reserves memory until <see cref="GiveBack"/> or the end of the call.</summary>
-    /// <param name="parser">Parses the response.</param>
+    /// <summary>Reads the next response; null at the end. It keeps its memory until <see cref="Release"/> or the end of the call.</summary>
+    /// <param name="type">The type of the response.</param>
     /// <param name="mayRefuse">Whether to fail if there is not enough memory.</param>
     /// <exception cref="EtcdErrorException">There is not enough memory.</exception>
-    public async ValueTask<IMessage?> ReadAsync(MessageParser parser, bool mayRefuse)
+    public async ValueTask<IMessage?> ReadAsync(MessageDescriptor type, bool mayRefuse)
     {
-        while (true)
-        {
-            ReadResult result = await _responses.Reader.ReadAsync(CancellationToken.None);
-            ReadOnlySequence<byte> buffer = result.Buffer;
-            if (buffer.Length >= FrameHeadBytes)
-                _held ??= await ReserveAsync(LengthOf(buffer), mayRefuse);
+        byte[] head = new byte[FrameHeadBytes];
+        if (!await TryFillAsync(head))
+            return null;
 
-            if (TryTake(ref buffer, out ReadOnlySequence<byte> message))
-            {
-                if (mayRefuse && HasTooManyFields(message))
-                    throw EtcdErrors.RequestTooLarge.ToException();
+        int length = BinaryPrimitives.ReadInt32BigEndian(head.AsSpan(1));
+        await ReserveAsync((long)ResponseCopies * length, mayRefuse);
+        byte[] message = Heap.Bytes(length);
+        if (!await TryFillAsync(message))
+            return null;
 
-                IMessage response = parser.ParseFrom(message);
-                _responses.Reader.AdvanceTo(buffer.Start);
-                return response;
-            }
-
-            _responses.Reader.AdvanceTo(buffer.Start, buffer.End);
-            if (result.IsCompleted)
-                return null;
-        }
+        // A small key-value or event grows far more than its bytes do, as objects and as JSON.
+        await ReserveAsync(((ResponseCopies - 1L) * length) + MessageSize.Of(message, type), mayRefuse);
+        return type.Parser.ParseFrom(message);
     }
-
-    /// <inheritdoc cref="MessageBudget.Renew"/>
-    public void Renew() => _budget.Renew(_held);
 
     /// <summary>Releases the memory of the last response.</summary>
-    public void GiveBack()
-    {
-        _held?.Dispose();
-        _held = null;
-    }
+    public void Release() => _memory.Release(Use.Unsent);
 
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {
-        GiveBack();
         // Cancel the service before waiting for it: it may be blocked.
         await _aborted.CancelAsync();
         await _requests.Writer.CompleteAsync();
         await _responses.Reader.CompleteAsync();
         await _running;
-        await _head.CompleteAsync();
         _aborted.Dispose();
     }
 
-    private static bool TryTake(ref ReadOnlySequence<byte> buffer, out ReadOnlySequence<byte> message)
+    private async ValueTask<bool> TryFillAsync(Memory<byte> rest)
     {
-        message = default;
-        if (buffer.Length < FrameHeadBytes)
-            return false;
+        while (!rest.IsEmpty)
+        {
+            ReadResult result = await _responses.Reader.ReadAsync(CancellationToken.None);
+            ReadOnlySequence<byte> taken = result.Buffer.Slice(0, Math.Min(result.Buffer.Length, rest.Length));
+            taken.CopyTo(rest.Span);
+            rest = rest[(int)taken.Length..];
+            _responses.Reader.AdvanceTo(taken.End);
+            if (result.IsCompleted && !rest.IsEmpty)
+                return false;
+        }
 
-        uint length = LengthOf(buffer);
-        if (buffer.Length < FrameHeadBytes + (long)length)
-            return false;
-
-        message = buffer.Slice(FrameHeadBytes, length);
-        buffer = buffer.Slice(message.End);
         return true;
     }
 
-    private static uint LengthOf(in ReadOnlySequence<byte> buffer)
+    private async ValueTask ReserveAsync(long bytes, bool mayRefuse)
     {
-        Span<byte> head = stackalloc byte[FrameHeadBytes];
-        buffer.Slice(0, FrameHeadBytes).CopyTo(head);
-        return BinaryPrimitives.ReadUInt32BigEndian(head[1..]);
-    }
-
-    private bool HasTooManyFields(in ReadOnlySequence<byte> message)
-    {
-        long fieldsLeft = (ResponseBytesMax - message.Length) / FieldOverheadBytes;
-        if (fieldsLeft >= message.Length)
-            return false;
-
-        using var fields = new CodedInputStream(PipeReader.Create(message).AsStream());
-        for (; fields.ReadTag() != 0; fieldsLeft--)
-            fields.SkipLastField();
-
-        return fieldsLeft < 0;
-    }
-
-    private async ValueTask<IDisposable?> ReserveAsync(uint length, bool mayRefuse)
-    {
-        if (mayRefuse && length > ResponseBytesMax)
-            throw EtcdErrors.RequestTooLarge.ToException();
-
-        return IsStream ? await _budget.TakeAsync(length, _outer, Aborted) : _budget.Take(length, _outer, mayRefuse);
+        if (!mayRefuse)
+        {
+            _memory.Set(Use.Unsent, bytes);
+        }
+        else if (!IsStream)
+        {
+            _memory.Hold(Use.Unsent, bytes);
+        }
+        else if (!_memory.TryHold(Use.Unsent, bytes))
+        {
+            // It holds events that others may wait for, so it counts as stalled meanwhile.
+            _memory.AwaitRead();
+            await _memory.HoldAsync(Use.Unsent, bytes, Aborted);
+            _memory.ClientRead();
+        }
     }
 
     private void Write(IMessage request)

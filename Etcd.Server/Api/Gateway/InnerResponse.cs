@@ -1,12 +1,11 @@
 using System.IO.Pipelines;
-using Etcd.Server.Api.Watch;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 
 namespace Etcd.Server.Api.Gateway;
 
 /// <summary>The response side of an <see cref="InnerCall"/>, in place of an HTTP/2 stream.</summary>
-internal sealed class InnerResponse(PipeWriter output, CancellationTokenSource aborted, HttpContext? outer = null)
+internal sealed class InnerResponse(PipeWriter output, CancellationTokenSource aborted)
     : IHttpResponseBodyFeature, IHttpResponseTrailersFeature, IHttpRequestLifetimeFeature, IHttpResetFeature
 {
     private readonly CancellationToken _given = aborted.Token;
@@ -48,30 +47,7 @@ internal sealed class InnerResponse(PipeWriter output, CancellationTokenSource a
     public void Abort() => aborted.Cancel();
 
     /// <inheritdoc/>
-    public void Reset(int errorCode)
-    {
-        // The gateway is stuck writing to the same client.
-        if (errorCode == WatchService.EvictionCode)
-            outer?.Abort();
-
-        aborted.Cancel();
-    }
-}
-
-/// <summary>Status, headers and completion callbacks; ASP.NET's own feature ignores the callbacks.</summary>
-internal sealed class InnerResponseHead : HttpResponseFeature
-{
-    private readonly Stack<(Func<object, Task> Callback, object State)> _completed = new();
-
-    /// <inheritdoc/>
-    public override void OnCompleted(Func<object, Task> callback, object state) => _completed.Push((callback, state));
-
-    /// <summary>Runs the completion callbacks.</summary>
-    public async ValueTask CompleteAsync()
-    {
-        while (_completed.TryPop(out (Func<object, Task> Callback, object State) next))
-            await next.Callback(next.State);
-    }
+    public void Reset(int errorCode) => aborted.Cancel();
 }
 
 /// <summary>The request side.</summary>

@@ -1,6 +1,6 @@
-using System.Collections.Frozen;
 using System.IO.Pipelines;
 using Etcd.Protocol.Errors;
+using Etcd.Server.Admission.Calls;
 using Etcd.Server.Api.Calls;
 using Google.Protobuf;
 using Google.Protobuf.Reflection;
@@ -28,14 +28,19 @@ internal sealed class JsonGateway
     private readonly ApiContext _api;
     private readonly int _requestBytesMax;
     private readonly Func<HttpContext, CallRoute, Task> _serve;
-    private volatile FrozenDictionary<string, CallRoute>? _routes;
+    private readonly CallRoutes _routes;
 
-    public JsonGateway(ApiContext api, CallPipeline calls)
+    public JsonGateway(ApiContext api, CallPipeline calls, CallRoutes routes)
     {
+        _routes = routes;
         _api = api;
         _requestBytesMax = api.Options.MessageBytesMax;
-        _serve = calls.ServeAsync;
+        _serve = calls.ServeInnerAsync;
     }
+
+    /// <summary>Whether a request is routed to a method, as whose call it is admitted.</summary>
+    public static bool IsCall(HttpContext http) =>
+        http.Request.Path.Value?.StartsWith("/v3", StringComparison.Ordinal) == true && GatewayRoutes.Find(MethodPath(http)) is not null;
 
     public async Task HandleAsync(HttpContext http)
     {
@@ -73,7 +78,7 @@ internal sealed class JsonGateway
         }
 
         string path = $"/{method.Service.FullName}/{method.Name}";
-        if (!Routes(http).TryGetValue(path, out CallRoute? served))
+        if (!_routes.Calls.TryGetValue(path, out CallRoute? served))
         {
             await reply.WriteErrorAsync(new Status(StatusCode.Unimplemented, "unknown service " + method.Service.FullName));
             return;
@@ -85,12 +90,19 @@ internal sealed class JsonGateway
             return;
         }
 
-        RequestBody counted = new RequestBody(_api.Requests, isCall: false).Of(http, body);
-        var requests = new JsonValues(counted, (long)JsonOverhead * _requestBytesMax, counted.TryReserve);
-        // A watch cannot be paged, so it must fit the largest value along with its predecessor.
-        long responseBytesMax = Math.Max(_api.Reads.Store.WholeResponseBytesMax, method.IsServerStreaming ? 2L * _requestBytesMax : 0);
-        await using var call = new InnerCall(http, path, served, _api.Texts) { ResponseBytesMax = responseBytesMax, IsStream = method.IsServerStreaming };
-        (reply as HttpReply)?.Progressed = call.Renew;
+        using var scope = CallScope.Open(http, _api.Admission, served.Policy, out EtcdError? refusal);
+        if (scope is null)
+        {
+            await FailAsync(reply, method, refusal!.ToStatus());
+            return;
+        }
+
+        scope.Reads(body);
+        scope.BecomeAmbient();
+        scope.Memory.ResponseCopies = InnerCall.ResponseCopies;
+        var requests = new JsonValues(body, (long)JsonOverhead * _requestBytesMax, scope.Memory) { IsStream = method is { IsClientStreaming: true, IsServerStreaming: true } };
+        await using var call = new InnerCall(http, path, served, scope.Memory) { IsStream = method.IsServerStreaming };
+        reply.Memory = scope.Memory;
         try
         {
             await (method.IsClientStreaming ? DuplexAsync(call, method, requests, reply) : SingleAsync(call, method, requests, reply));
@@ -133,13 +145,18 @@ internal sealed class JsonGateway
     private static ValueTask<IMessage?> ReadAsync(JsonValues requests, MethodDescriptor method, CancellationToken cancellation) =>
         requests.NextAsync(json => ProtoJsonReader.Read(json, method.InputType), cancellation);
 
+    // A method of its own, so that the message is garbage while the text is sent.
+    private static async ValueTask<ReadOnlyMemory<byte>?> ReadTextAsync(
+        InnerCall call, MethodDescriptor method, Func<IMessage, ReadOnlyMemory<byte>> format, bool mayRefuse) =>
+        await call.ReadAsync(method.OutputType, mayRefuse) is { } response ? format(response) : default(ReadOnlyMemory<byte>?);
+
     /// <summary>Writes the responses of a stream; returns its final status.</summary>
     private static async Task<Status> StreamAsync(InnerCall call, MethodDescriptor method, IGatewayReply reply)
     {
-        while (await call.ReadAsync(method.OutputType.Parser, mayRefuse: true) is { } response)
+        while (await ReadTextAsync(call, method, GatewayJson.OfResult, mayRefuse: true) is { } text)
         {
-            await reply.WriteLineAsync(StatusCodes.Status200OK, GatewayJson.OfResult(response));
-            call.GiveBack();
+            await reply.WriteLineAsync(StatusCodes.Status200OK, text);
+            call.Release();
         }
 
         return call.Status;
@@ -154,16 +171,16 @@ internal sealed class JsonGateway
 
     private static async Task AnswerUnaryAsync(InnerCall call, MethodDescriptor method, IGatewayReply reply)
     {
-        // Other methods reserve memory for their responses themselves; and the result of a write must not be refused afterwards.
-        bool mayRefuse = method.Name == "Range";
-        IMessage? response = await call.ReadAsync(method.OutputType.Parser, mayRefuse);
+        // The result of a write must not be refused afterwards, so its service has reserved it.
+        bool mayRefuse = method.Name is "Range" or "LeaseTimeToLive" or "LeaseLeases";
+        ReadOnlyMemory<byte>? response = await ReadTextAsync(call, method, GatewayJson.Of, mayRefuse);
         // The status decides, and it comes after the response.
-        while (await call.ReadAsync(method.OutputType.Parser, mayRefuse) is not null)
+        while (await call.ReadAsync(method.OutputType, mayRefuse) is not null)
         {
         }
 
         await (response is not null && call.Status.StatusCode == StatusCode.OK
-            ? reply.WriteWholeAsync(StatusCodes.Status200OK, GatewayJson.Of(response))
+            ? reply.WriteWholeAsync(StatusCodes.Status200OK, response.Value)
             : reply.WriteErrorAsync(call.Status));
     }
 
@@ -222,9 +239,6 @@ internal sealed class JsonGateway
 
     private static Task EndAsync(Status status, MethodDescriptor method, IGatewayReply reply) =>
         status.StatusCode == StatusCode.OK ? Task.CompletedTask : FailAsync(reply, method, status);
-
-    private FrozenDictionary<string, CallRoute> Routes(HttpContext http) =>
-        _routes ??= CallRoute.AllOf(http.RequestServices.GetRequiredService<EndpointDataSource>());
 }
 
 internal static class GatewayExtensions
@@ -232,7 +246,7 @@ internal static class GatewayExtensions
     /// <summary>Maps the gateway's paths.</summary>
     public static void MapGateway(this IEndpointRouteBuilder app, ApiContext api)
     {
-        var gateway = new JsonGateway(api, app.ServiceProvider.GetRequiredService<CallPipeline>());
+        var gateway = new JsonGateway(api, app.ServiceProvider.GetRequiredService<CallPipeline>(), app.ServiceProvider.GetRequiredService<CallRoutes>());
         app.Map("/v3/{**path}", gateway.HandleAsync);
         app.Map("/v3beta/{**path}", gateway.HandleAsync);
     }

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.IO.Pipelines;
 using System.Text.Json;
 using Etcd.Protocol.Errors;
+using Etcd.Server.Admission;
 using Etcd.Server.Primitives;
 
 namespace Etcd.Server.Api.Gateway;
@@ -12,14 +13,16 @@ namespace Etcd.Server.Api.Gateway;
 /// </summary>
 /// <param name="body">The body.</param>
 /// <param name="bytesMax">The size limit of a value in bytes.</param>
-/// <param name="tryReserve">Reserves memory for the bytes of the current value so far; null for no limit.</param>
-internal sealed class JsonValues(PipeReader body, long bytesMax, Func<long, bool>? tryReserve = null)
+/// <param name="memory">Reserves the current value; null for no limit.</param>
+internal sealed class JsonValues(PipeReader body, long bytesMax, Reservation? memory = null)
 {
-    // Compared with a gRPC request of the same length.
-    private const int Copies = 3;
+    // In the connection's buffers, as an array, as a message, and twice on its way to the service.
+    private const int Copies = 4;
 
-    // A row of the parsed document, whose buffer grows by doubling.
-    private const int TokenBytes = 48;
+    // A row of the parsed document, whose buffer grows by doubling, and a part of an object.
+    private const int TokenBytes = 80;
+
+    private const int ShortBytes = 64 * 1024;
 
     // Transactions can nest. Each takes three levels here, and two of the hundred that Google.Protobuf accepts in a response:
     // refuse a request whose response would be too deep before it is executed.
@@ -32,6 +35,9 @@ internal sealed class JsonValues(PipeReader body, long bytesMax, Func<long, bool
     private bool _escaped;
     private bool _begun;
 
+    /// <summary>Whether the client may send requests whenever it likes.</summary>
+    public bool IsStream { get; init; }
+
     /// <summary>Reads and converts the next value; null at the end of the body.</summary>
     /// <exception cref="FormatException">The body is not valid JSON.</exception>
     /// <exception cref="ValueTooLargeException">The value exceeds the limit.</exception>
@@ -43,7 +49,7 @@ internal sealed class JsonValues(PipeReader body, long bytesMax, Func<long, bool
             return null;
 
         // System.Text.Json rents arrays as long as the text, and the shared pool keeps one of each size for as long as the thread lives.
-        return text.Length <= MemoryBudget.ThreadBytes
+        return text.Length <= ShortBytes
             ? Parse(text, convert)
             : await LongWork.RunAsync(() => Parse(text, convert), cancellation);
     }
@@ -63,8 +69,13 @@ internal sealed class JsonValues(PipeReader body, long bytesMax, Func<long, bool
 
     private async ValueTask<byte[]?> NextTextAsync(CancellationToken cancellation)
     {
+        memory?.Release(Use.Request);
         while (true)
         {
+            // Between two requests, a stream is idle rather than stalled.
+            if (_begun || !IsStream)
+                memory?.AwaitRequest(_seen);
+
             ReadResult result = await body.ReadAsync(cancellation);
             SequencePosition consumed = result.Buffer.End;
             try
@@ -87,8 +98,11 @@ internal sealed class JsonValues(PipeReader body, long bytesMax, Func<long, bool
             if (tooLarge)
                 throw new ValueTooLargeException();
 
-            if (result.IsCompleted)
-                return _begun ? throw new FormatException("unexpected EOF") : null;
+            if (!result.IsCompleted)
+                continue;
+
+            memory?.RequestArrived();
+            return _begun ? throw new FormatException("unexpected EOF") : null;
         }
     }
 
@@ -97,12 +111,10 @@ internal sealed class JsonValues(PipeReader body, long bytesMax, Func<long, bool
         value = null;
         long end = FindEnd(result.Buffer);
         ReadOnlySequence<byte> bytes = end < 0 ? result.Buffer : result.Buffer.Slice(0, end);
-        if (_tokens * TokenBytes > MemoryBudget.WorkingBytes(MemoryBudget.IndexBytes))
-            throw EtcdErrors.RequestTooLarge.ToException();
-
-        long parsedBytes = (Copies * bytes.Length) + (_tokens * TokenBytes);
-        if (tryReserve?.Invoke(parsedBytes > MemoryBudget.ThreadBytes ? parsedBytes : bytes.Length) == false)
+        if (memory is { HasEnded: true })
             throw EtcdErrors.TooManyRequests.ToException();
+
+        memory?.Hold(Use.Request, (Copies * Math.Min(bytes.Length, bytesMax)) + (_tokens * TokenBytes));
 
         if (end < 0 && !(result.IsCompleted && _begun && _depth == 0))
             return false;
@@ -111,6 +123,7 @@ internal sealed class JsonValues(PipeReader body, long bytesMax, Func<long, bool
             throw new ValueTooLargeException();
 
         (_seen, _tokens, _depth, _inString, _escaped, _begun) = (0, 0, 0, false, false, false);
+        memory?.RequestArrived();
         value = bytes.ToArray();
         consumed = bytes.End;
         return true;

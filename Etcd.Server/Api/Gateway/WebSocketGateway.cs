@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.IO.Pipelines;
 using System.Net.WebSockets;
+using Etcd.Server.Admission;
 using Etcd.Server.Primitives;
 using Grpc.Core;
 using Microsoft.AspNetCore.Http;
@@ -99,6 +100,8 @@ internal static class WebSocketGateway
     {
         public bool HasStarted { get; private set; }
 
+        public Reservation? Memory { private get; set; }
+
         public Task WriteWholeAsync(int status, ReadOnlyMemory<byte> json) => WriteLineAsync(status, json);
 
         public Task WriteErrorAsync(Status status) => WriteLineAsync(GatewayJson.HttpStatus(status.StatusCode), GatewayJson.OfError(status));
@@ -106,7 +109,9 @@ internal static class WebSocketGateway
         public async Task WriteLineAsync(int status, ReadOnlyMemory<byte> json)
         {
             HasStarted = true;
+            Memory?.AwaitRead(json.Length);
             await socket.SendAsync(json, WebSocketMessageType.Text, endOfMessage: true, closed);
+            Memory?.ClientRead();
         }
     }
 }

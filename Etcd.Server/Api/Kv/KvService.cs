@@ -1,8 +1,11 @@
 using System.Diagnostics;
 using Etcd.Protocol.Errors;
 using Etcd.Protocol.Wire;
+using Etcd.Server.Admission;
+using Etcd.Server.Admission.Calls;
+using Etcd.Server.Admission.Estimates;
+using Etcd.Server.Api.Audit;
 using Etcd.Server.Api.Authentication;
-using Etcd.Server.Api.Calls;
 using Etcd.Server.Api.Validation;
 using Etcd.Server.Apply;
 using Etcd.Server.Apply.Txn;
@@ -25,9 +28,13 @@ namespace Etcd.Server.Api.Kv;
 /// </summary>
 internal sealed class KvService(ApiContext api)
 {
+    // A key of a transaction in the sets that find duplicates, and in the estimate.
+    private const int BytesPerTxnKey = 192;
+
+    // A longer response is streamed, and so is a shorter one while memory is short.
+    private const int WholeRangeBytesMax = 1 << 20;
+
     private readonly LongRange _longRange = new(api);
-    private readonly WriteResponseBudget _written = new(api);
-    private readonly DeleteBudget _deletes = new(api);
 
     public Task<RangeExchange> Range(RangeExchange exchange, ServerCallContext context)
     {
@@ -60,9 +67,12 @@ internal sealed class KvService(ApiContext api)
 
         if (Trampoline.IsRunning && put.PrevKv)
             return OnPoolAsync(Put, command, context);
+        if (!put.NeedsPrevious)
+            return api.ProposeAsync(command, context);
 
-        _written.Reserve(put, context);
-        return api.ProposeAsync(command, context);
+        WriteEstimate estimate = Estimate(context);
+        estimate.Add(put);
+        return ProposeAsync(command, estimate, context);
     }
 
     public Task<ApplyOutcome> DeleteRange(RaftCommand command, ServerCallContext context)
@@ -71,39 +81,39 @@ internal sealed class KvService(ApiContext api)
         if (RequestChecks.DeleteRange(delete) is { } error)
             return Task.FromException<ApplyOutcome>(error.ToException());
 
-        bool isTight = _deletes.IsTight;
-        if (Trampoline.IsRunning && (isTight || delete.PrevKv))
+        if (Trampoline.IsRunning && (delete.PrevKv || api.Reads.Store.IsDiskFull))
             return OnPoolAsync(DeleteRange, command, context);
 
-        if (isTight && !_deletes.Fits(delete))
-            return Task.FromException<ApplyOutcome>(EtcdErrors.RequestTooLarge.ToException());
-
-        _written.Reserve(delete, context);
-        return api.ProposeAsync(command, context);
+        WriteEstimate estimate = Estimate(context);
+        estimate.Add(delete);
+        return ProposeAsync(command, estimate, context);
     }
 
     /// <summary>Runs a transaction: through the log if it may write, else as a read.</summary>
     public Task<ApplyOutcome> Txn(RaftCommand command, ServerCallContext context)
     {
-        var txn = TxnRequestTree.Read(command.Payload);
+        var txn = TxnRequestTree.Check(command.Payload, out int keyed);
+        context.Memory().Hold(Use.Work, ((long)keyed * BytesPerTxnKey) + (api.Audit is null ? 0 : AuditKeys.BytesFor(keyed, command.Payload.Length)));
         if (!api.Alarms.HasRoomFor(txn, command.Payload.Length))
             return api.Alarms.RefuseAsync();
 
         if (RequestChecks.Txn(txn, api.Options.MaxTxnOps) is { } error)
             return Task.FromException<ApplyOutcome>(error.ToException());
 
-        bool isTight = _deletes.IsTight;
-        if (Trampoline.IsRunning && (isTight || txn.IsReadOnly || WriteResponseBudget.Reads(txn)))
+        bool isReadOnly = txn.IsReadOnly;
+        bool readsStore = WriteEstimate.ReadsStore(txn);
+        if (Trampoline.IsRunning && (isReadOnly || readsStore))
             return OnPoolAsync(Txn, command, context);
 
-        if (txn.IsReadOnly)
+        // A few reads cannot take long, and they reserve their memory as they go.
+        WriteEstimate estimate = Estimate(context);
+        if (!isReadOnly || keyed > WriteEstimate.PassesMax)
+            estimate.Add(txn, readsStore);
+
+        if (isReadOnly)
             return ReadOnlyAsync(txn, command.Payload, context);
 
-        if (isTight && !_deletes.Fits(txn))
-            return Task.FromException<ApplyOutcome>(EtcdErrors.RequestTooLarge.ToException());
-
-        _written.Reserve(txn, context);
-        return api.ProposeAsync(command, context);
+        return keyed == 0 && api.Auth.IsEnabled ? ProposeAsUserAsync(command, estimate, context) : ProposeAsync(command, estimate, context);
     }
 
     /// <summary>Compacts the history; with "physical" set, answers only when the work is done.</summary>
@@ -147,6 +157,25 @@ internal sealed class KvService(ApiContext api)
         return await serve(request, context);
     }
 
+    private WriteEstimate Estimate(ServerCallContext context) => new(api.Reads.Store, api.Admission, context.Memory());
+
+    private Task<ApplyOutcome> ProposeAsync(RaftCommand command, in WriteEstimate estimate, ServerCallContext context)
+    {
+        // etcd counts only the request, so a few bytes could double the store.
+        if (estimate.CopiedBytes > 0 && !api.Alarms.HasRoomFor(estimate.CopiedBytes))
+            return api.Alarms.RefuseAsync();
+
+        estimate.Reserve(command);
+        return api.ProposeAsync(command, context);
+    }
+
+    // Permissions are checked by key, so anybody could fill the log with transactions that have none.
+    private async Task<ApplyOutcome> ProposeAsUserAsync(RaftCommand command, WriteEstimate estimate, ServerCallContext context)
+    {
+        await api.Auth.RequireUserAsync(context);
+        return await ProposeAsync(command, estimate, context);
+    }
+
     private async Task<ApplyOutcome> CompactAsRootAsync(RaftCommand command, ServerCallContext context)
     {
         await api.Auth.RequireAdminAsync(context);
@@ -157,6 +186,8 @@ internal sealed class KvService(ApiContext api)
     {
         if (api.Auth.IsEnabled)
             return ReadAsUserAsync(exchange, context, began, readBegan);
+
+        exchange.Result.Memory = Trampoline.IsRunning ? null : context.Memory();
 
         if (!TryReadStore(query, exchange.Result, out EtcdError? error))
             return ReadOnPoolAsync(exchange, context, began);
@@ -189,14 +220,16 @@ internal sealed class KvService(ApiContext api)
         if (exchange.Result.Pinned is not null)
             return _longRange.SendAsync(exchange, context);
 
-        if (exchange.Result.KvBytes > MemoryBudget.UncountedMessageBytes)
-            api.Answers.Take(exchange.Result.KvBytes, context.GetHttpContext());
+        // The connection gets a copy of the records.
+        if (exchange.Result.KvBytes > Reservation.SmallBytes)
+            context.Memory().Hold(Use.Response, exchange.Result.KvBytes);
 
         return Task.FromResult(exchange);
     }
 
     private async Task<RangeExchange> ReadAsUserAsync(RangeExchange exchange, ServerCallContext context, long began, long readBegan)
     {
+        exchange.Result.Memory = context.Memory();
         AuthInfo who = await api.Auth.IdentifyOrAnonymousAsync(context);
         EtcdError? error;
         while (!TryReadAs(who, exchange, out error))
@@ -226,31 +259,30 @@ internal sealed class KvService(ApiContext api)
 
         long readBegan = Stopwatch.GetTimestamp();
         bool asUser = api.Auth.IsEnabled;
-        ApplyOutcome? outcome = asUser ? null : ReadStore(txn);
+        ApplyOutcome? outcome = asUser ? null : ReadStore(txn, context);
         EtcdError? error = outcome?.Error;
         if (asUser || api.Auth.IsEnabled)
         {
             AuthInfo who = await api.Auth.IdentifyOrAnonymousAsync(context);
-            error = ReadOnlyAs(who, txn, out outcome);
+            error = ReadOnlyAs(who, txn, context, out outcome);
         }
 
         api.Metrics.CountReadOnlyTxn(began, readBegan, request, outcome, error);
         if (error is not null)
             throw error.ToException();
 
-        // While it is sent, there is a second copy of its bytes.
-        api.Answers.Take(2L * outcome!.Body.Length, context.GetHttpContext());
+        context.Memory().HoldResponse(outcome!.Body.Length);
         return outcome;
     }
 
-    private EtcdError? ReadOnlyAs(AuthInfo who, TxnRequestTree txn, out ApplyOutcome? outcome)
+    private EtcdError? ReadOnlyAs(AuthInfo who, TxnRequestTree txn, ServerCallContext context, out ApplyOutcome? outcome)
     {
         outcome = null;
         AuthSnapshot rights = api.Auth.Current;
         if (RequestPermissions.Txn(rights, who, api.Local.Leases, txn) is { } refusal)
             return refusal;
 
-        outcome = ReadStore(txn);
+        outcome = ReadStore(txn, context);
         return outcome.Error ?? api.Auth.Recheck(rights, who);
     }
 
@@ -259,12 +291,11 @@ internal sealed class KvService(ApiContext api)
     {
         error = null;
         if (Trampoline.IsRunning)
-            return api.Reads.Store.TryRangeWithoutWaiting(query, ResponseBudget.SmallBytes, result);
+            return api.Reads.Store.TryRangeWithoutWaiting(query, ResponseBody.PieceBytes, result);
 
         try
         {
-            result.BytesMax = api.Answers.NextBytesMax;
-            result.WorkingBytesMax = api.Reads.Store.WorkingBytesMax;
+            result.BytesMax = api.Admission.PieceBytes(WholeRangeBytesMax);
             error = api.Reads.Store.Range(query, result).ToError();
         }
         catch (StoreException)
@@ -275,11 +306,11 @@ internal sealed class KvService(ApiContext api)
         return true;
     }
 
-    private ApplyOutcome ReadStore(TxnRequestTree txn)
+    private ApplyOutcome ReadStore(TxnRequestTree txn, ServerCallContext context)
     {
         try
         {
-            return ReadOnlyTxn.Run(api.Reads.Store, txn, api.Metrics.Store, api.Answers);
+            return ReadOnlyTxn.Run(api.Reads.Store, txn, api.Metrics.Store, context.Memory());
         }
         catch (StoreException)
         {

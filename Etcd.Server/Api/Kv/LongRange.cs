@@ -1,7 +1,8 @@
 using System.Buffers;
 using System.Buffers.Binary;
 using System.IO.Pipelines;
-using Etcd.Protocol.Errors;
+using Etcd.Server.Admission;
+using Etcd.Server.Admission.Calls;
 using Etcd.Server.Api.Calls;
 using Etcd.Server.Storage;
 using Etcd.Server.Storage.Disk;
@@ -19,8 +20,8 @@ internal sealed class LongRange(ApiContext api)
     private const int FrameHeadBytes = 5;
     private const int WriteBytes = 64 * 1024;
 
-    // Memory besides the records: the write buffer here and in Kestrel's two pipes.
-    private const int OwnBytes = 4 * WriteBytes;
+    // Memory besides the records: the write buffer here, and the connection's copy.
+    private const int OwnBytes = 3 * WriteBytes;
 
     /// <summary>Sends the response and releases its records.</summary>
     /// <param name="exchange">The response with pinned records.</param>
@@ -28,16 +29,15 @@ internal sealed class LongRange(ApiContext api)
     /// <returns>Never returns a message: the call ends with an exception, whose status is OK if everything was sent.</returns>
     public async Task<RangeExchange> SendAsync(RangeExchange exchange, ServerCallContext context)
     {
-        using var limit = new StallLimit(api, context.CancellationToken);
         try
         {
             // A piece has at least one record, and cannot be refused once the response has begun.
-            api.Answers.TakeForPieces(OwnBytes + exchange.Result.Pinned!.LargestBytes, context.GetHttpContext());
-            await WriteAsync(exchange, context.GetHttpContext().Response.BodyWriter, limit);
-        }
-        catch (OperationCanceledException) when (limit.IsOver)
-        {
-            throw EtcdErrors.Timeout.ToException();
+            PinnedRecords records = exchange.Result.Pinned!;
+            Reservation memory = context.Memory();
+            memory.Set(Use.Work, records.MemoryBytes);
+            memory.Hold(Use.Work, records.MemoryBytes + OwnBytes + Math.Max(records.LargestBytes, WriteBytes));
+            memory.PinsFiles = true;
+            await WriteAsync(exchange, memory, context.GetHttpContext().Response.BodyWriter, context.CancellationToken);
         }
         catch (StoreException)
         {
@@ -53,45 +53,43 @@ internal sealed class LongRange(ApiContext api)
         throw new RpcException(Status.DefaultSuccess);
     }
 
-    private async Task WriteAsync(RangeExchange exchange, PipeWriter body, StallLimit limit)
+    private static async ValueTask WriteAsync(RangeResult piece, ArrayBufferWriter<byte> output, PipeWriter body, CancellationToken cancellation)
+    {
+        for (int i = 0; i < piece.Kvs.Length; i++)
+        {
+            ReadOnlyMemory<byte> record = piece.Kvs[i];
+            RangeExchange.WriteRecordHead(output, record.Length);
+
+            // In slices, or each buffer on the way would grow to the size of the largest value.
+            for (int at = 0; at < record.Length; at += WriteBytes)
+            {
+                output.Write(record.Span.Slice(at, Math.Min(WriteBytes, record.Length - at)));
+                if (output.WrittenCount >= WriteBytes)
+                    await SendAsync(output, body, cancellation);
+            }
+        }
+    }
+
+    private async Task WriteAsync(RangeExchange exchange, Reservation memory, PipeWriter body, CancellationToken cancellation)
     {
         PinnedRecords records = exchange.Result.Pinned!;
         var output = new ArrayBufferWriter<byte>(2 * WriteBytes);
         api.Metrics.Grpc.SentBytes.Add(WriteHead(exchange, output));
+        long reserved = memory[Use.Work];
         var piece = new RangeResult();
-        while (records.ReadNext(piece, api.Answers.NextBytesMax))
+        while (true)
         {
-            await WriteAsync(piece, records.LargestBytes, output, body, limit);
+            long wanted = Math.Min(api.Admission.PieceBytes(PinnedRecords.PieceBytes), records.WholeBytes);
+            if (!records.ReadNext(piece, memory.TryHold(Use.Work, reserved + wanted) ? wanted : WriteBytes))
+                break;
+
+            await WriteAsync(piece, output, body, cancellation);
             piece.Clear();
+            memory.Set(Use.Work, reserved);
         }
 
         exchange.WriteRest(output);
-        await SendAsync(output, body, limit);
-    }
-
-    private async ValueTask WriteAsync(RangeResult piece, long reserved, ArrayBufferWriter<byte> output, PipeWriter body, StallLimit limit)
-    {
-        long bytes = Math.Max(0, piece.KvBytes - reserved);
-        api.Answers.Add(bytes);
-        try
-        {
-            for (int i = 0; i < piece.Kvs.Length; i++)
-            {
-                ReadOnlyMemory<byte> record = piece.Kvs[i];
-                RangeExchange.WriteRecordHead(output, record.Length);
-                // In slices, or each buffer on the way would grow to the size of the largest value.
-                for (int at = 0; at < record.Length; at += WriteBytes)
-                {
-                    output.Write(record.Span.Slice(at, Math.Min(WriteBytes, record.Length - at)));
-                    if (output.WrittenCount >= WriteBytes)
-                        await SendAsync(output, body, limit);
-                }
-            }
-        }
-        finally
-        {
-            api.Answers.Add(-bytes);
-        }
+        await SendAsync(output, body, cancellation);
     }
 
     private int WriteHead(RangeExchange exchange, ArrayBufferWriter<byte> output)
@@ -114,9 +112,9 @@ internal sealed class LongRange(ApiContext api)
         return (int)length;
     }
 
-    private static async ValueTask SendAsync(ArrayBufferWriter<byte> output, PipeWriter body, StallLimit limit)
+    private static async ValueTask SendAsync(ArrayBufferWriter<byte> output, PipeWriter body, CancellationToken cancellation)
     {
-        FlushResult sent = await body.WriteAsync(output.WrittenMemory, limit.Next());
+        FlushResult sent = await body.WriteAsync(output.WrittenMemory, cancellation);
         output.ResetWrittenCount();
         if (sent.IsCompleted)
             throw new OperationCanceledException("the client has gone");

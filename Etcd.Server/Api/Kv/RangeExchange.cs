@@ -15,8 +15,7 @@ internal sealed class RangeExchange
 {
     // Enough for what two cores have in progress; after an unusual burst, the excess is dropped.
     private const int PoolMax = 4096;
-    private const int RequestBytesKept = 4096;
-    private const int KvsKept = 64;
+    private const int RequestBytesKept = 512;
 
     private static readonly ConcurrentQueue<RangeExchange> Pool = new();
 
@@ -86,8 +85,9 @@ internal sealed class RangeExchange
 
     private void Return()
     {
-        bool small = _request.Length <= RequestBytesKept && Result.Kvs.Length <= KvsKept;
+        bool small = _request.Length <= RequestBytesKept && Result.IsSmall;
         Result.Clear();
+        Result.Memory = null;
         if (small && s_last is null)
             s_last = this;
         else if (small && Pool.Count < PoolMax)

@@ -1,4 +1,6 @@
 using Etcd.Protocol.Wire;
+using Etcd.Server.Admission;
+using Etcd.Server.Admission.Calls;
 using Etcd.Server.Api.Calls;
 using Etcd.Server.Api.Validation;
 using Etcd.Server.Apply;
@@ -20,7 +22,7 @@ namespace Etcd.Server.Api.Kv;
 /// </summary>
 internal sealed class RangeStreamer(ApiContext api)
 {
-    private long ChunkBytesMax => Math.Min(api.Answers.NextBytesMax, api.Messages.NextBytesMax);
+    private long ChunkBytesMax => api.Admission.PieceBytes(PinnedRecords.PieceBytes);
 
     public async Task Stream(RangeExchange request, IServerStreamWriter<RangeChunk> chunks, ServerCallContext context)
     {
@@ -101,19 +103,21 @@ internal sealed class RangeStreamer(ApiContext api)
         wanted = wanted <= 0 ? long.MaxValue : wanted;
         long limit = Math.Min(Limits.RangeStreamFirstChunkKeys, wanted);
         long count = 0;
+        Reservation memory = context.Memory();
         RangeCursor? first = null;
         ReadOnlyMemory<byte> lastKey = default;
         while (true)
         {
-            (RangeCursor cursor, RangeResult result) = ReadNext(request, lastKey, first?.Revision, limit);
+            (RangeCursor cursor, RangeResult result) = ReadNext(request, lastKey, first?.Revision, limit, memory);
             first ??= cursor;
             lastKey = result.LastKey;
             Recheck(rights, who);
             count += result.Kvs.Length;
             bool last = !result.More || count == wanted;
             long bytes = result.KvBytes;
-            using (api.Messages.Take(bytes, context.GetHttpContext()))
-                await chunks.SendAsync(Chunk(cursor, result, last, first.HeaderRevision, count), context.CancellationToken);
+            memory.Hold(Use.Response, bytes);
+            await chunks.SendAsync(Chunk(cursor, result, last, first.HeaderRevision, count), context.CancellationToken);
+            memory.Rest();
 
             if (last)
                 return;
@@ -123,7 +127,8 @@ internal sealed class RangeStreamer(ApiContext api)
     }
 
     /// <summary>Reads the keys after <paramref name="lastKey"/>: up to the limit, or fewer if they exceed the available memory.</summary>
-    private (RangeCursor Cursor, RangeResult Result) ReadNext(RangeExchange request, ReadOnlyMemory<byte> lastKey, long? revision, long limit)
+    private (RangeCursor Cursor, RangeResult Result) ReadNext(
+        RangeExchange request, ReadOnlyMemory<byte> lastKey, long? revision, long limit, Reservation memory)
     {
         // Up to this many records are returned whole instead of pinned.
         for (limit = Math.Min(limit, PinnedRecords.ItemsMax - 2); ; limit /= 2)
@@ -133,7 +138,7 @@ internal sealed class RangeStreamer(ApiContext api)
             query.Revision = revision ?? query.Revision;
             var cursor = new RangeCursor(api.Reads.Store, query);
             // Each chunk needs its own result: the previous one may still be in transit.
-            var result = new RangeResult { BytesMax = limit == 1 ? long.MaxValue : ChunkBytesMax, WorkingBytesMax = api.Reads.Store.WorkingBytesMax };
+            var result = new RangeResult { BytesMax = limit == 1 ? long.MaxValue : ChunkBytesMax, Memory = memory };
             Throw(cursor.Next((int)limit, result));
             if (result.Pinned is null)
                 return (cursor, result);

@@ -31,7 +31,7 @@ internal sealed class RetryableWriteMethods(ApiContext api, RetryableWrites serv
             MethodType.Unary,
             Service,
             "Position",
-            Marshallers.Create(MessageExtensions.ToByteArray, PositionRequest.Parser.ParseFrom),
+            Marshallers.Create(MessageExtensions.ToByteArray, PositionRequest.Parser.WithDiscardUnknownFields(true).ParseFrom),
             Marshallers.Create(MessageExtensions.ToByteArray, PositionResponse.Parser.ParseFrom));
         context.AddUnaryMethod(position, [_metrics.Of(position)], (_, _, _) => Task.FromResult(service.Position()));
         Add(context, "Put", RaftCommandKind.Put);

@@ -31,7 +31,7 @@ internal sealed class RetryableWrites(ApiContext api, KvService kv)
     /// <summary>Runs one attempt of a put, delete or transaction.</summary>
     public async Task<ApplyOutcome> WriteAsync(RaftCommand command, ServerCallContext call)
     {
-        RetryableWrite write = command.Retryable ?? throw new RpcException(new Status(
+        _ = command.Retryable ?? throw new RpcException(new Status(
             StatusCode.InvalidArgument, "etcdserver: a retryable write needs a 16-byte id, a position and the request of its method"));
         ApplyOutcome? outcome;
         try
@@ -47,11 +47,11 @@ internal sealed class RetryableWrites(ApiContext api, KvService kv)
         {
             throw MalformedRequest.Error(malformed);
         }
-        catch (RpcException) when (api.Proposals.Recall(write, "") is not null)
+        catch (RpcException) when (api.Proposals.Recall(command, "") is not null)
         {
             // A retry must get its result even if a new write would be refused, for example because the first attempt filled the quota.
             AuthInfo who = await api.Auth.IdentifyOrAnonymousAsync(call);
-            outcome = api.Proposals.Recall(write, who.Username);
+            outcome = api.Proposals.Recall(command, who.Username);
             if (outcome is null)
                 throw;
         }
@@ -67,6 +67,8 @@ internal sealed class RetryableWrites(ApiContext api, KvService kv)
         if (outcome == ApplyOutcome.Unsupported)
             return Refusal(WriteTrailer.Unsupported, "the leader does not support retryable writes");
 
+        if (outcome == ApplyOutcome.Reused)
+            return new RpcException(new Status(StatusCode.InvalidArgument, "etcdserver: the id of the write was used for another request"));
         if (!outcome.IsFromLog)
             return error.ToException();
 

@@ -1,5 +1,7 @@
 using Etcd.Protocol.Errors;
 using Etcd.Protocol.Etcdserverpb;
+using Etcd.Server.Admission;
+using Etcd.Server.Admission.Calls;
 using Etcd.Server.Api.Authentication;
 using Etcd.Server.Api.Calls;
 using Etcd.Server.Auth;
@@ -16,6 +18,9 @@ namespace Etcd.Server.Api.Lease;
 /// <summary>etcdserverpb.Lease: grants and revokes go through the log; renewals and TTL queries go to the leader.</summary>
 internal sealed class LeaseService(ApiContext api) : Protocol.Etcdserverpb.Lease.LeaseBase
 {
+    // In the sorted list, as a message, and encoded.
+    private const int ListedLeaseBytes = 100;
+
     /// <inheritdoc/>
     public override async Task<LeaseGrantResponse> LeaseGrant(LeaseGrantRequest request, ServerCallContext context)
     {
@@ -95,6 +100,9 @@ internal sealed class LeaseService(ApiContext api) : Protocol.Etcdserverpb.Lease
         if (rights.IsEnabled)
             await CheckAsync(KeyAccess.Read, request.Keys ? [new LeaseId(request.ID)] : [], context);
 
+        if (request.Keys)
+            context.Memory().Hold(Use.Work, api.Local.Leases.BytesToListKeys(new LeaseId(request.ID)));
+
         LeaseTimeToLive found = await api.LeaseTime.TimeToLiveAsync(
             new LeaseId(request.ID), request.Keys, context.CancellationToken);
         if (request.Keys && api.Auth.IsEnabled)
@@ -112,7 +120,7 @@ internal sealed class LeaseService(ApiContext api) : Protocol.Etcdserverpb.Lease
             TTL = found.RemainingSeconds,
             GrantedTTL = found.GrantedSeconds,
         };
-        response.Keys.AddRange(found.Keys.Select(key => ByteString.CopyFrom(key.Span)));
+        response.Keys.AddRange(found.Keys.Select(UnsafeByteOperations.UnsafeWrap));
         return response;
     }
 
@@ -120,6 +128,7 @@ internal sealed class LeaseService(ApiContext api) : Protocol.Etcdserverpb.Lease
     public override async Task<LeaseLeasesResponse> LeaseLeases(LeaseLeasesRequest request, ServerCallContext context)
     {
         await api.Reads.LinearizeAsync(context.CancellationToken);
+        context.Memory().Hold(Use.Work, (long)api.Local.Leases.Count * ListedLeaseBytes);
         IReadOnlyList<LeaseId> leases = api.Local.Leases.List();
         AuthSnapshot rights = api.Auth.Current;
         if (rights.IsEnabled)

@@ -1,6 +1,8 @@
 using System.Diagnostics;
 using Etcd.Protocol.Errors;
 using Etcd.Protocol.Etcdserverpb;
+using Etcd.Server.Admission;
+using Etcd.Server.Admission.Calls;
 using Etcd.Server.Api.Authentication;
 using Etcd.Server.Api.Calls;
 using Etcd.Server.Apply;
@@ -10,6 +12,7 @@ using Etcd.Server.Primitives;
 using Etcd.Server.Snapshots.State;
 using Etcd.Server.Storage;
 using Etcd.Server.Storage.Hashes;
+using Etcd.Server.Storage.Log;
 using Google.Protobuf;
 using Grpc.Core;
 
@@ -65,6 +68,9 @@ internal sealed class MaintenanceService(ApiContext api) : Protocol.Etcdserverpb
         {
             await api.Auth.RequireAdminAsync(context);
         }
+
+        if (request.Action == AlarmRequest.Types.AlarmAction.Activate && api.Status.Members.All(member => member.Id.Value != request.MemberID))
+            api.Metadata.RequireRoom(context.Memory());
 
         ApplyOutcome outcome = await api.ProposeAsync(
             RaftCommand.Create(RaftCommandKind.Alarm, request.ToByteArray(), api.Auth.UserRoom), context);
@@ -131,6 +137,8 @@ internal sealed class MaintenanceService(ApiContext api) : Protocol.Etcdserverpb
         SnapshotRequest request, IServerStreamWriter<SnapshotResponse> responseStream, ServerCallContext context)
     {
         await api.Auth.RequireAdminAsync(context);
+        ReserveExport(context);
+        context.Memory().PinsFiles = true;
         await new SnapshotStreamer(api).StreamAsync(responseStream, context.CancellationToken);
     }
 
@@ -143,6 +151,7 @@ internal sealed class MaintenanceService(ApiContext api) : Protocol.Etcdserverpb
             async () =>
             {
                 // Only now: a call that waits for its turn must not hold the history.
+                ReserveExport(context);
                 using StateExport state = await api.Reads.ExportAsync();
                 return await LongWork.RunAsync(() => state.Hash(context.CancellationToken), context.CancellationToken);
             },
@@ -170,4 +179,9 @@ internal sealed class MaintenanceService(ApiContext api) : Protocol.Etcdserverpb
             HashRevision = hash.Revision,
         };
     }
+
+    /// <summary>An export copies the leases and the metadata, and reads one segment of records at a time.</summary>
+    private void ReserveExport(ServerCallContext context) => context.Memory().Hold(
+        Use.Work,
+        LogSegment.BlockBytes + api.Options.MaxRequestBytes + (api.Reads.Store.Records * 2) + (api.Local.Leases.Count * 64L) + api.Metadata.UserBytes);
 }

@@ -23,26 +23,21 @@ internal sealed class SnapshotStreamer(ApiContext api)
     public async Task StreamAsync(IServerStreamWriter<SnapshotResponse> responses, CancellationToken cancellation)
     {
         using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellation, api.Stopping);
-        using var limit = new StallLimit(api, either.Token);
         using StateExport state = (await api.Reads.ExportAsync()).WithWholeLeases();
         try
         {
             long began = Stopwatch.GetTimestamp();
-            await SendAsync(state, responses, limit, either.Token);
+            await SendAsync(state, responses, either.Token);
             api.Metrics.Snapshots.Observe(Stopwatch.GetElapsedTime(began));
         }
         catch (OperationCanceledException) when (api.Stopping.IsCancellationRequested && !cancellation.IsCancellationRequested)
         {
             throw EtcdErrors.Stopped.ToException();
         }
-        catch (OperationCanceledException) when (limit.IsOver)
-        {
-            throw EtcdErrors.Timeout.ToException();
-        }
     }
 
     private static async Task SendAsync(
-        StateExport state, IServerStreamWriter<SnapshotResponse> responses, StallLimit limit, CancellationToken cancellation)
+        StateExport state, IServerStreamWriter<SnapshotResponse> responses, CancellationToken cancellation)
     {
         string version = state.StorageVersion ?? "";
         // Computing the length visits every record: keep it off the threads that serve connections.
@@ -62,11 +57,11 @@ internal sealed class SnapshotStreamer(ApiContext api)
                     Blob = UnsafeByteOperations.UnsafeWrap(part),
                     Version = version,
                 };
-                await responses.SendAsync(response, limit.Next());
+                await responses.SendAsync(response, cancellation);
             }
         }
 
         var end = new SnapshotResponse { Blob = UnsafeByteOperations.UnsafeWrap(hash.GetHashAndReset()), Version = version };
-        await responses.SendAsync(end, limit.Next());
+        await responses.SendAsync(end, cancellation);
     }
 }

@@ -1,7 +1,7 @@
+using Etcd.Server.Admission;
 using Etcd.Server.Apply;
 using Etcd.Server.Lease;
 using Etcd.Server.Node;
-using Etcd.Server.Primitives;
 using Etcd.Server.Quota;
 using Etcd.Server.Storage;
 using Etcd.Server.Watch;
@@ -109,6 +109,7 @@ internal sealed partial class MemberFigures
     private IEnumerable<Figure> Quota()
     {
         SpaceQuota quota = _metrics.Quota;
+        AdmissionControl admission = api.Admission;
         return
         [
             Gauge("etcd_server_quota_backend_bytes", "Current backend storage quota size in bytes.", () => quota.Bytes)
@@ -118,8 +119,17 @@ internal sealed partial class MemberFigures
                 .As("etcd.server.quota.used_share", "1"),
             new Figure(FigureType.Gauge, null, "1 if at least 80 % of the quota is used.", () => [new(quota.IsNearlyFull ? 1 : 0)])
                 .As("etcd.server.quota.nearly_full", "1"),
-            Gauge("etcd_server_memory_heap_limit_bytes", "Limit of the managed heap.", static () => MemoryBudget.HeapBytes)
+            Gauge("etcd_server_memory_heap_limit_bytes", "Limit of the managed heap.", () => admission.Budget.HeapBytes)
                 .As("etcd.server.memory.heap.limit", "By"),
+            Gauge("etcd_server_memory_clients_bytes", "Memory reserved for connections, calls and watchers.", () => admission.UsedBytes)
+                .As("etcd.server.memory.clients.used", "By"),
+            Gauge("etcd_server_memory_clients_limit_bytes", "Memory that connections, calls and watchers may reserve.", () => admission.LimitBytes)
+                .As("etcd.server.memory.clients.limit", "By"),
+            Counter(
+                "etcd_server_refusals_total",
+                "Calls, connections and watches that were refused or evicted, by the limit that they reached.",
+                () => admission.Refusals.All.Select(static counted => new Sample(counted.Count, ("reason", counted.Reason))))
+                .As("etcd.server.refusals", "{refusal}"),
             Gauge("etcd_server_memory_index_bytes", "Memory used or reserved for the key index and the leases.", () => quota.IndexBytes)
                 .As("etcd.server.memory.index.used", "By"),
             Gauge("etcd_server_memory_index_limit_bytes", "Index memory at which NOSPACE is raised.", () => quota.IndexBytesMax)

@@ -1,6 +1,9 @@
+using System.Buffers;
+using Etcd.Server.Admission.Calls;
 using Etcd.Server.Api.Audit;
 using Etcd.Server.Api.Calls;
 using Google.Protobuf;
+using Google.Protobuf.Reflection;
 using Grpc.AspNetCore.Server.Model;
 using Grpc.Core;
 
@@ -74,6 +77,8 @@ internal sealed class MeteredMethods<TService>(TService service, Action<ServiceB
         private Method<object, object> Counted(IMethod method, Func<DeserializationContext, object> read)
         {
             MethodMetrics counted = metrics.Of(method);
+            MessageDescriptor? known = null;
+            Func<MessageDescriptor> type = () => known ??= ((IMessage)read(new NoPayload())).Descriptor;
             return new Method<object, object>(
                 method.Type,
                 method.ServiceName,
@@ -82,6 +87,7 @@ internal sealed class MeteredMethods<TService>(TService service, Action<ServiceB
                 {
                     metrics.ReceivedBytes.Add(payload.PayloadLength);
                     counted.CountReceived();
+                    CallScope.ReserveParsed(payload, type);
                     try
                     {
                         return read(payload);
@@ -109,6 +115,13 @@ internal sealed class MeteredMethods<TService>(TService service, Action<ServiceB
             payload.Complete();
             return size;
         }
+    }
+
+    private sealed class NoPayload : DeserializationContext
+    {
+        public override int PayloadLength => 0;
+
+        public override ReadOnlySequence<byte> PayloadAsReadOnlySequence() => ReadOnlySequence<byte>.Empty;
     }
 
     private sealed class Requests<TRequest>(IAsyncStreamReader<object> requests) : IAsyncStreamReader<TRequest>

@@ -1,5 +1,4 @@
 using System.Text.Json;
-using Etcd.Server.Api.Calls;
 using Etcd.Server.Primitives;
 using Grpc.Core;
 
@@ -27,7 +26,6 @@ internal sealed class MethodMetrics
     {
         Service = method.ServiceName;
         Method = method.Name;
-        Open = new OpenCalls(method.FullName);
         IsUnary = method.Type == MethodType.Unary;
         Type = method.Type switch
         {
@@ -38,8 +36,6 @@ internal sealed class MethodMetrics
         };
         Durations = isTimed ? new DurationHistogram(Bounds) : null;
     }
-
-    public OpenCalls Open { get; }
 
     public string Service { get; }
 

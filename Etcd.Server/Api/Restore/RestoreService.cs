@@ -1,7 +1,7 @@
 using System.Runtime.CompilerServices;
 using Etcd.Protocol.Errors;
 using Etcd.Protocol.Restorepb;
-using Etcd.Server.Api.Calls;
+using Etcd.Server.Admission.Calls;
 using Etcd.Server.Node;
 using Etcd.Server.Primitives;
 using Grpc.Core;
@@ -16,14 +16,14 @@ internal sealed class RestoreService(ApiContext api) : Protocol.Restorepb.Restor
     {
         await api.Auth.RequireAdminAsync(context);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken, api.Stopping);
-        using var limit = new StallLimit(api, either.Token);
+        context.Memory().PinsFiles = true;
         try
         {
-            if (!await requestStream.MoveNext(limit.Next()))
+            if (!await requestStream.MoveNext(either.Token))
                 throw new RpcException(new Status(StatusCode.InvalidArgument, "the snapshot is empty"));
 
             long bytes = (long)Math.Min(requestStream.Current.TotalBytes, long.MaxValue);
-            PreparedSnapshot prepared = await api.Restores.PrepareAsync(PiecesAsync(requestStream, limit), bytes, either.Token);
+            PreparedSnapshot prepared = await api.Restores.PrepareAsync(PiecesAsync(requestStream, either.Token), bytes, either.Token);
             return new PrepareResponse
             {
                 Header = ResponseHeader.Message(api.Status, api.Status.Revision),
@@ -39,10 +39,6 @@ internal sealed class RestoreService(ApiContext api) : Protocol.Restorepb.Restor
         catch (OperationCanceledException) when (api.Stopping.IsCancellationRequested && !context.CancellationToken.IsCancellationRequested)
         {
             throw EtcdErrors.Stopped.ToException();
-        }
-        catch (OperationCanceledException) when (limit.IsOver)
-        {
-            throw EtcdErrors.Timeout.ToException();
         }
     }
 
@@ -103,15 +99,13 @@ internal sealed class RestoreService(ApiContext api) : Protocol.Restorepb.Restor
     }
 
     private static async IAsyncEnumerable<ReadOnlyMemory<byte>> PiecesAsync(
-        IAsyncStreamReader<PrepareRequest> requests, StallLimit limit, [EnumeratorCancellation] CancellationToken cancellation = default)
+        IAsyncStreamReader<PrepareRequest> requests, [EnumeratorCancellation] CancellationToken cancellation)
     {
         do
         {
             cancellation.ThrowIfCancellationRequested();
             yield return requests.Current.Blob.Memory;
         }
-        while (await requests.MoveNext(limit.Next()));
-
-        limit.End();
+        while (await requests.MoveNext(cancellation));
     }
 }

@@ -7,7 +7,10 @@ namespace Etcd.Server.Api.Validation;
 /// </summary>
 internal sealed class KeySpans
 {
-    private readonly List<Span> _spans = [];
+    // Spans that overlap compare as equal, so a lookup finds one that contains a key.
+    private static readonly Comparer<Span> ByPlace = Comparer<Span>.Create(static (a, b) => a.EndsBefore(b) ? -1 : b.EndsBefore(a) ? 1 : 0);
+
+    private SortedSet<Span>? _spans;
 
     /// <summary>Adds a range or, without a range end, a single key.</summary>
     public void Add(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> rangeEnd)
@@ -20,48 +23,32 @@ internal sealed class KeySpans
     /// <summary>Adds all spans of another set.</summary>
     public void AddAll(KeySpans other)
     {
+        if (other._spans is null)
+            return;
+
         foreach (Span span in other._spans)
             Add(span);
     }
 
     /// <summary>Whether one of the spans contains a key.</summary>
-    public bool Contains(ReadOnlySpan<byte> key)
-    {
-        int at = FirstEndingAfter(key);
-        return at < _spans.Count && _spans[at].Start.Span.SequenceCompareTo(key) <= 0;
-    }
+    public bool Contains(ReadOnlyMemory<byte> key) => _spans?.Contains(new Span(key, (byte[])[.. key.Span, 0])) ?? false;
 
     private void Add(Span added)
     {
-        int first = FirstEndingAfter(added.Start.Span);
-        int beyond = first;
-        for (; beyond < _spans.Count && _spans[beyond].Start.Span.SequenceCompareTo(added.End.Span) <= 0; beyond++)
+        _spans ??= new SortedSet<Span>(ByPlace);
+        while (_spans.TryGetValue(added, out Span other))
         {
-            Span other = _spans[beyond];
+            _spans.Remove(other);
             added = new Span(
                 other.Start.Span.SequenceCompareTo(added.Start.Span) < 0 ? other.Start : added.Start,
                 other.End.Span.SequenceCompareTo(added.End.Span) > 0 ? other.End : added.End);
         }
 
-        _spans.RemoveRange(first, beyond - first);
-        _spans.Insert(first, added);
+        _spans.Add(added);
     }
 
-    private int FirstEndingAfter(ReadOnlySpan<byte> key)
+    private readonly record struct Span(ReadOnlyMemory<byte> Start, ReadOnlyMemory<byte> End)
     {
-        int low = 0;
-        int high = _spans.Count;
-        while (low < high)
-        {
-            int middle = (low + high) >>> 1;
-            if (_spans[middle].End.Span.SequenceCompareTo(key) <= 0)
-                low = middle + 1;
-            else
-                high = middle;
-        }
-
-        return low;
+        public bool EndsBefore(Span other) => End.Span.SequenceCompareTo(other.Start.Span) <= 0;
     }
-
-    private readonly record struct Span(ReadOnlyMemory<byte> Start, ReadOnlyMemory<byte> End);
 }

@@ -50,10 +50,10 @@ internal static class RequestChecks
     /// <param name="txn">The transaction.</param>
     /// <param name="opsMax">The most operations (--max-txn-ops).</param>
     public static EtcdError? Txn(TxnRequestTree txn, int opsMax) =>
-        TxnOps(txn, opsMax) ?? TxnOverlaps.Check(txn.Success) ?? TxnOverlaps.Check(txn.Failure);
+        Limited(txn, opsMax) ?? TxnOverlaps.Check(txn.Success) ?? TxnOverlaps.Check(txn.Failure);
 
     // A transaction counts as its longest list; nested transactions may use the rest of the limit.
-    private static EtcdError? TxnOps(TxnRequestTree txn, int opsMax)
+    private static EtcdError? Limited(TxnRequestTree txn, int opsMax)
     {
         int ops = Math.Max(txn.Compares.Count, Math.Max(txn.Success.Count, txn.Failure.Count));
         if (ops > opsMax)
@@ -68,7 +68,7 @@ internal static class RequestChecks
         return Ops(txn.Success, opsMax - ops) ?? Ops(txn.Failure, opsMax - ops);
     }
 
-    private static EtcdError? Ops(IReadOnlyList<TxnOp> ops, int nestedMax)
+    private static EtcdError? Ops(TxnOps ops, int nestedMax)
     {
         foreach (TxnOp op in ops)
         {
@@ -85,7 +85,7 @@ internal static class RequestChecks
         TxnOpKind.Range => Range(RangeRequestReader.Read(op.Payload.Span)),
         TxnOpKind.Put => Put(new PutRequestView(op.Payload.Span)),
         TxnOpKind.DeleteRange => DeleteRange(new DeleteRangeRequestView(op.Payload.Span)),
-        TxnOpKind.Txn => TxnOps(op.Nested!, nestedMax),
+        TxnOpKind.Txn => Limited(op.Nested!.Value, nestedMax),
         _ => EtcdErrors.KeyNotFound,
     };
 }

@@ -14,9 +14,9 @@ internal static class TxnOverlaps
     /// <summary>Checks a list of operations, including nested ones.</summary>
     /// <param name="ops">The operations, already validated one by one.</param>
     /// <returns>"duplicate key given in txn request", or null.</returns>
-    public static EtcdError? Check(IReadOnlyList<TxnOp> ops) => TryCollect(ops, out _, out _) ? null : EtcdErrors.DuplicateKey;
+    public static EtcdError? Check(TxnOps ops) => TryCollect(ops, out _, out _) ? null : EtcdErrors.DuplicateKey;
 
-    private static bool TryCollect(IReadOnlyList<TxnOp> ops, out HashSet<ReadOnlyMemory<byte>> puts, out KeySpans deletes)
+    private static bool TryCollect(TxnOps ops, out HashSet<ReadOnlyMemory<byte>> puts, out KeySpans deletes)
     {
         puts = new HashSet<ReadOnlyMemory<byte>>(ByContent.Instance);
         deletes = new KeySpans();
@@ -28,7 +28,7 @@ internal static class TxnOverlaps
 
         foreach (TxnOp op in ops)
         {
-            if (op.Nested is not null && !TryAddNested(op.Nested, puts, deletes))
+            if (op.Nested is { } nested && !TryAddNested(nested, puts, deletes))
                 return false;
         }
 
@@ -57,7 +57,7 @@ internal static class TxnOverlaps
 
         foreach (ReadOnlyMemory<byte> key in putsElse)
         {
-            if (deletes.Contains(key.Span) || (!puts.Add(key) && !putsThen.Contains(key)))
+            if (deletes.Contains(key) || (!puts.Add(key) && !putsThen.Contains(key)))
                 return false;
         }
 
@@ -67,7 +67,7 @@ internal static class TxnOverlaps
     }
 
     private static bool TryAddPut(ReadOnlyMemory<byte> key, HashSet<ReadOnlyMemory<byte>> puts, KeySpans deletes) =>
-        !deletes.Contains(key.Span) && puts.Add(key);
+        !deletes.Contains(key) && puts.Add(key);
 
     private static ReadOnlyMemory<byte> BytesField(ReadOnlyMemory<byte> message, int field)
     {

@@ -1,5 +1,5 @@
-using System.IO.Pipelines;
 using Etcd.Protocol.Etcdserverpb;
+using Etcd.Server.Admission.Calls;
 using Etcd.Server.Api.Calls;
 using Etcd.Server.Watch;
 using Google.Protobuf;
@@ -10,7 +10,7 @@ namespace Etcd.Server.Api.Watch;
 
 /// <summary>
 /// Binds <see cref="WatchService"/> by hand: responses go from the store's records straight into the response body, without message
-/// objects or gRPC's serializer.
+/// objects or gRPC's serializer. They are never compressed.
 /// </summary>
 internal sealed class WatchMethods(ApiContext api, WatchService service) : IServiceMethodProvider<WatchService>
 {
@@ -28,19 +28,14 @@ internal sealed class WatchMethods(ApiContext api, WatchService service) : IServ
                 static (_, _) => throw new NotSupportedException("responses are written without gRPC"),
                 static _ => throw new NotSupportedException("a server does not read responses")));
         api.Metrics.Grpc.Of(method);
-        context.AddDuplexStreamingMethod(method, [], (_, requests, _, call) => CallErrors.TranslateAsync(service.Watch(requests, BodyOf(call), call), call));
-    }
-
-    // Responses are never compressed.
-    private static PipeWriter BodyOf(ServerCallContext call)
-    {
-        PipeWriter body = call.GetHttpContext().Response.BodyWriter;
-        return call.Deadline == DateTime.MaxValue ? body : new BufferedPipeWriter(body);
+        context.AddDuplexStreamingMethod(
+            method, [], (_, requests, _, call) => CallErrors.TranslateAsync(service.Watch(requests, call.GetHttpContext().Response.BodyWriter, call), call));
     }
 
     private WatchRequest Read(DeserializationContext payload)
     {
         _metrics.CountReceived(payload.PayloadLength);
+        CallScope.ReserveParsed(payload, static () => WatchRequest.Descriptor);
         try
         {
             return WatchRequest.Parser.ParseFrom(payload.PayloadAsReadOnlySequence());

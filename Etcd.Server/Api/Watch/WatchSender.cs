@@ -142,7 +142,6 @@ internal sealed class WatchSender(ApiContext api, WatchCallMetrics metrics, Pipe
                 if (unflushed == pieceBytes)
                 {
                     await FlushAsync();
-                    _stream.Sending(last.Run);
                     unflushed = 0;
                 }
             }

@@ -1,12 +1,11 @@
 using System.IO.Pipelines;
 using Etcd.Protocol.Errors;
 using Etcd.Protocol.Etcdserverpb;
+using Etcd.Server.Admission;
+using Etcd.Server.Admission.Calls;
 using Etcd.Server.Api.Calls;
 using Etcd.Server.Watch;
 using Grpc.Core;
-using Microsoft.AspNetCore.Http.Features;
-using Microsoft.Extensions.Logging;
-using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Etcd.Server.Api.Watch;
 
@@ -14,11 +13,8 @@ namespace Etcd.Server.Api.Watch;
 /// etcdserverpb.Watch. Each call has one <see cref="WatchStream"/>: the reader passes the client's requests to it, the sender
 /// writes its responses to the client. The hub decides what the responses say.
 /// </summary>
-internal sealed class WatchService(ApiContext api, ILogger<WatchService>? log = null)
+internal sealed class WatchService(ApiContext api)
 {
-    /// <summary>HTTP/2's REFUSED_STREAM. gRPC clients report it as Unavailable, so etcd clients resume their watches.</summary>
-    public const int EvictionCode = 7;
-
     private readonly WatchCallMetrics _metrics = new(api.Metrics.Grpc);
 
     /// <summary>Serves one call until the client ends it or disconnects, or the member stops.</summary>
@@ -30,15 +26,14 @@ internal sealed class WatchService(ApiContext api, ILogger<WatchService>? log = 
         CancellationToken leaderLost = context.LeaderLost(api.Status);
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken, api.Stopping, leaderLost);
         var output = new WatchSender(api, _metrics, body);
-        var evicted = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        WatchStream stream = api.Local.Watches.OpenStream(output, () => evicted.TrySetResult());
+        WatchStream stream = api.Local.Watches.OpenStream(output, context.Memory());
         Task sender = output.RunAsync(stream, ended.Token);
         Task reader = ReadAsync(stream, requests, context, ended.Token);
         try
         {
-            Task first = await Task.WhenAny(sender, reader, evicted.Task);
+            Task first = await Task.WhenAny(sender, reader);
             // A client may half-close the call and keep listening, as with etcd.
-            await (reader.IsCompletedSuccessfully ? await Task.WhenAny(sender, evicted.Task) : first);
+            await (reader.IsCompletedSuccessfully ? sender : first);
         }
         catch (OperationCanceledException)
         {
@@ -57,11 +52,6 @@ internal sealed class WatchService(ApiContext api, ILogger<WatchService>? log = 
             // Wait for the reader too: once the call has ended, Kestrel gives the request's buffers to other calls.
             await reader.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
-
-        // Only an eviction ends without an exception. A status would wait behind the unread bytes, which may be half a message.
-        WatchLog.Evicted(log ?? NullLogger<WatchService>.Instance, context.Peer);
-        context.GetHttpContext().Features.GetRequiredFeature<IHttpResetFeature>().Reset(EvictionCode);
-        throw new RpcException(new Status(StatusCode.Unavailable, EtcdErrors.TooManyRequests.Text));
     }
 
     /// <summary>Counts a stream that failed while its client was connected. An exception filter that never matches.</summary>
@@ -104,9 +94,14 @@ internal sealed class WatchService(ApiContext api, ILogger<WatchService>? log = 
             if (stream.PendingAnswers > WatchStream.PendingAnswersMax)
                 stream.Submit();
 
-            // Stop reading from a client that does not read its answers.
+            // Stop reading from a client that does not read its answers. Its further requests fill the call's window.
             while (stream.PendingAnswers > WatchStream.PendingAnswersMax)
+            {
+                if (context.Memory() is { AwaitsRead: true } memory)
+                    memory.Set(Use.Request, api.Admission.Budget.WindowBytes);
+
                 await Task.Delay(TimeSpan.FromMilliseconds(10), cancellation);
+            }
         }
     }
 

@@ -1,4 +1,5 @@
 using Etcd.Protocol.Errors;
+using Etcd.Server.Admission;
 using Etcd.Server.Commands;
 using Etcd.Server.Commands.Requests;
 using Etcd.Server.Primitives;
@@ -16,33 +17,24 @@ internal static class ReadOnlyTxn
     /// <param name="store">The store.</param>
     /// <param name="txn">The transaction.</param>
     /// <param name="metrics">Counts its reads.</param>
-    /// <param name="memory">Approves the memory for long responses; null for no limit.</param>
+    /// <param name="memory">Reserves the response and the reads; null for no limit.</param>
     /// <returns>The response, or the error.</returns>
-    public static ApplyOutcome Run(MvccStore store, TxnRequestTree txn, StoreMetrics metrics, IResponseBudget? memory = null)
+    public static ApplyOutcome Run(MvccStore store, TxnRequestTree txn, StoreMetrics metrics, Reservation? memory = null)
     {
         Invariant.Check(txn.IsReadOnly, "a transaction that writes goes through the log");
-        var buffer = new ResponseBuffer(memory) { WorkingBytesMax = store.WorkingBytesMax };
-        buffer.Clear((int)Math.Min(store.WholeResponseBytesMax, ResponseBuffer.LongestBytes));
-        return store.Read((txn, metrics, buffer), static (snapshot, what) => Run(snapshot, what.txn, what.metrics, what.buffer));
+        return store.Read((txn, metrics, memory), static (snapshot, what) => Run(snapshot, what.txn, what.metrics, what.memory));
     }
 
-    private static ApplyOutcome Run(StoreSnapshot snapshot, TxnRequestTree txn, StoreMetrics metrics, ResponseBuffer buffer)
+    private static ApplyOutcome Run(StoreSnapshot snapshot, TxnRequestTree txn, StoreMetrics metrics, Reservation? memory)
     {
-        var plan = new TxnPlan { WorkingBytesMax = buffer.WorkingBytesMax };
+        var plan = new TxnPlan(memory);
         EtcdError? error = plan.Make(snapshot, leases: null, txn);
         if (error is not null)
             return new ApplyOutcome(error, snapshot.BaseRevision);
 
-        try
-        {
-            new TxnExecution(plan, buffer, writer: null, metrics).Run(snapshot, write: null, txn);
-            return buffer.IsTooLong
-                ? new ApplyOutcome(EtcdErrors.RequestTooLarge, snapshot.BaseRevision)
-                : new ApplyOutcome(snapshot.BaseRevision, buffer.Written);
-        }
-        finally
-        {
-            buffer.Release();
-        }
+        var buffer = new ResponseBuffer();
+        buffer.Clear(memory);
+        new TxnExecution(plan, buffer, writer: null, metrics).Run(snapshot, write: null, txn);
+        return buffer.Refusal is { } refusal ? new ApplyOutcome(refusal, snapshot.BaseRevision) : new ApplyOutcome(snapshot.BaseRevision, buffer.Take());
     }
 }

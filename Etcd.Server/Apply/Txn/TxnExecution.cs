@@ -73,7 +73,7 @@ internal sealed class TxnExecution(TxnPlan plan, ResponseBuffer buffer, KvWriter
                 break;
             default:
                 ResponseFields.EmptyHeader(buffer);
-                RunBranch(reads, write, op.Nested!);
+                RunBranch(reads, write, op.Nested!.Value);
                 break;
         }
     }

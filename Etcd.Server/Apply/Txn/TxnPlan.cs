@@ -1,4 +1,5 @@
 using Etcd.Protocol.Errors;
+using Etcd.Server.Admission;
 using Etcd.Server.Commands.Requests;
 using Etcd.Server.Lease;
 using Etcd.Server.Primitives;
@@ -12,21 +13,15 @@ namespace Etcd.Server.Apply.Txn;
 /// (etcd issue 18667).
 /// The decisions are stored in the order in which a walk down the chosen branches meets the transactions.
 /// </summary>
-internal sealed class TxnPlan
+/// <param name="memory">Reserves the reads, which may then throw; null for a committed transaction.</param>
+internal sealed class TxnPlan(Reservation? memory = null)
 {
     // A compared range may be larger than the memory, and a committed transaction cannot be refused.
-    private const int PieceBytes = 1 << 20;
+    private const int PieceBytes = 256 * 1024;
 
     private readonly List<bool> _decisions = [];
-    private readonly RangeResult _found = new() { BytesMax = PieceBytes };
+    private readonly RangeResult _found = new() { BytesMax = PieceBytes, Memory = memory };
     private int _next;
-
-    /// <inheritdoc cref="RangeResult.WorkingBytesMax"/>
-    public long WorkingBytesMax
-    {
-        get => _found.WorkingBytesMax;
-        init => _found.WorkingBytesMax = value;
-    }
 
     /// <summary>Evaluates the conditions and checks the operations.</summary>
     /// <typeparam name="TReads">The type of state to read.</typeparam>
@@ -58,12 +53,12 @@ internal sealed class TxnPlan
         _decisions.Add(holds);
         foreach (TxnOp op in holds ? txn.Success : txn.Failure)
         {
-            if (op.Nested is not null)
-                Decide(reads, op.Nested);
+            if (op.Nested is { } nested)
+                Decide(reads, nested);
         }
     }
 
-    private bool Holds<TReads>(scoped in TReads reads, IReadOnlyList<CompareCondition> compares)
+    private bool Holds<TReads>(scoped in TReads reads, TxnCompares compares)
         where TReads : IStoreReads, allows ref struct
     {
         foreach (CompareCondition compare in compares)
@@ -80,20 +75,13 @@ internal sealed class TxnPlan
     private bool HoldsInPieces(CompareCondition compare, PinnedRecords records)
     {
         _found.Reserve(Math.Max(PieceBytes, records.LargestBytes));
-        try
+        for (var piece = new RangeResult(); records.ReadNext(piece, PieceBytes); piece.Clear())
         {
-            for (var piece = new RangeResult(); records.ReadNext(piece, PieceBytes); piece.Clear())
-            {
-                if (!compare.Holds(piece))
-                    return false;
-            }
+            if (!compare.Holds(piece))
+                return false;
+        }
 
-            return true;
-        }
-        finally
-        {
-            _found.EndRead();
-        }
+        return true;
     }
 
     private EtcdError? Check<TReads>(scoped in TReads reads, ILeaseAttachments? leases, TxnRequestTree txn)
@@ -105,7 +93,7 @@ internal sealed class TxnPlan
             {
                 TxnOpKind.Range => CheckRange(reads, RangeRequestReader.Read(op.Payload.Span).Revision),
                 TxnOpKind.Put => CheckPut(reads, leases, new PutRequestView(op.Payload.Span)),
-                TxnOpKind.Txn => Check(reads, leases, op.Nested!),
+                TxnOpKind.Txn => Check(reads, leases, op.Nested!.Value),
                 _ => null,
             };
             if (error is not null)
@@ -137,7 +125,7 @@ internal sealed class TxnPlan
         if (!put.RequiresPrevious)
             return null;
 
-        reads.Range(new RangeQuery { Key = put.Key }, _found);
+        reads.Range(new RangeQuery { Key = put.Key, CountOnly = true }, _found);
         return _found.Count == 0 ? EtcdErrors.KeyNotFound : null;
     }
 }

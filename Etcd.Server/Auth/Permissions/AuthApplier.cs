@@ -27,7 +27,7 @@ internal sealed class AuthApplier(AuthStore auth, Func<long> currentRevision)
             case CommandFields.AuthStatus:
                 return Answer(new AuthStatusResponse { Enabled = auth.Current.IsEnabled, AuthRevision = auth.Current.Revision });
             case CommandFields.Authenticate:
-                return Authenticate(InternalAuthenticateRequest.Parser.ParseFrom(payload), index);
+                return Authenticate(InternalAuthenticateRequest.Parser.ParseKnown(payload), index);
             default:
                 return ApplyToUsers(command.Field, payload, index) ?? ApplyToRoles(command.Field, payload);
         }
@@ -38,25 +38,25 @@ internal sealed class AuthApplier(AuthStore auth, Func<long> currentRevision)
         switch (field)
         {
             case CommandFields.AuthUserAdd:
-                AuthUserAddRequest add = AuthUserAddRequest.Parser.ParseFrom(payload);
+                AuthUserAddRequest add = AuthUserAddRequest.Parser.ParseKnown(payload);
                 bool noPassword = add.Options?.NoPassword ?? false;
                 return Done(auth.AddUser(
                     add.Name, noPassword ? null : PasswordOf(add.Name, add.Password, add.HashedPassword, index), noPassword));
             case CommandFields.AuthUserDelete:
-                return Done(auth.DeleteUser(AuthUserDeleteRequest.Parser.ParseFrom(payload).Name));
+                return Done(auth.DeleteUser(AuthUserDeleteRequest.Parser.ParseKnown(payload).Name));
             case CommandFields.AuthUserGet:
-                AuthUserGetRequest get = AuthUserGetRequest.Parser.ParseFrom(payload);
+                AuthUserGetRequest get = AuthUserGetRequest.Parser.ParseKnown(payload);
                 return auth.Current.Users.TryGetValue(get.Name, out AuthUser? user)
                     ? Answer(new AuthUserGetResponse { Roles = { user.Roles } })
                     : Done(EtcdErrors.UserNotFound);
             case CommandFields.AuthUserChangePassword:
-                AuthUserChangePasswordRequest change = AuthUserChangePasswordRequest.Parser.ParseFrom(payload);
+                AuthUserChangePasswordRequest change = AuthUserChangePasswordRequest.Parser.ParseKnown(payload);
                 return Done(auth.ChangePassword(change.Name, PasswordOf(change.Name, change.Password, change.HashedPassword, index)));
             case CommandFields.AuthUserGrantRole:
-                AuthUserGrantRoleRequest grant = AuthUserGrantRoleRequest.Parser.ParseFrom(payload);
+                AuthUserGrantRoleRequest grant = AuthUserGrantRoleRequest.Parser.ParseKnown(payload);
                 return Done(auth.GrantRole(grant.User, grant.Role));
             case CommandFields.AuthUserRevokeRole:
-                AuthUserRevokeRoleRequest revoke = AuthUserRevokeRoleRequest.Parser.ParseFrom(payload);
+                AuthUserRevokeRoleRequest revoke = AuthUserRevokeRoleRequest.Parser.ParseKnown(payload);
                 return Done(auth.RevokeRole(revoke.Name, revoke.Role));
             case CommandFields.AuthUserList:
                 return Answer(new AuthUserListResponse { Users = { auth.Current.Users.Keys } });
@@ -70,16 +70,16 @@ internal sealed class AuthApplier(AuthStore auth, Func<long> currentRevision)
         switch (field)
         {
             case CommandFields.AuthRoleAdd:
-                return Done(auth.AddRole(AuthRoleAddRequest.Parser.ParseFrom(payload).Name));
+                return Done(auth.AddRole(AuthRoleAddRequest.Parser.ParseKnown(payload).Name));
             case CommandFields.AuthRoleDelete:
-                return Done(auth.DeleteRole(AuthRoleDeleteRequest.Parser.ParseFrom(payload).Role));
+                return Done(auth.DeleteRole(AuthRoleDeleteRequest.Parser.ParseKnown(payload).Role));
             case CommandFields.AuthRoleGet:
-                return Get(AuthRoleGetRequest.Parser.ParseFrom(payload).Role);
+                return Get(AuthRoleGetRequest.Parser.ParseKnown(payload).Role);
             case CommandFields.AuthRoleGrantPermission:
-                AuthRoleGrantPermissionRequest grant = AuthRoleGrantPermissionRequest.Parser.ParseFrom(payload);
+                AuthRoleGrantPermissionRequest grant = AuthRoleGrantPermissionRequest.Parser.ParseKnown(payload);
                 return Done(auth.GrantPermission(grant.Name, grant.Perm is { } permission ? AuthRecords.Read(permission) : null));
             case CommandFields.AuthRoleRevokePermission:
-                AuthRoleRevokePermissionRequest revoke = AuthRoleRevokePermissionRequest.Parser.ParseFrom(payload);
+                AuthRoleRevokePermissionRequest revoke = AuthRoleRevokePermissionRequest.Parser.ParseKnown(payload);
                 return Done(auth.RevokePermission(revoke.Role, revoke.Key.ToByteArray(), revoke.RangeEnd.ToByteArray()));
             case CommandFields.AuthRoleList:
                 return Answer(new AuthRoleListResponse { Roles = { auth.Current.Roles.Keys } });

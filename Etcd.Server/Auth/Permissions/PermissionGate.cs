@@ -36,13 +36,13 @@ internal sealed class PermissionGate(AuthStore auth, LeaseManager leases)
             case CommandFields.Txn:
                 return RequestPermissions.Txn(now, who, leases, TxnRequestTree.Read(command.Payload));
             case CommandFields.LeaseRevoke:
-                var lease = new LeaseId(LeaseRevokeRequest.Parser.ParseFrom(command.Payload.Span).ID);
+                var lease = new LeaseId(LeaseRevokeRequest.Parser.ParseKnown(command.Payload.Span).ID);
                 return RequestPermissions.Lease(now, who, leases, lease);
             case CommandFields.AuthUserGet:
-                string name = AuthUserGetRequest.Parser.ParseFrom(command.Payload.Span).Name;
+                string name = AuthUserGetRequest.Parser.ParseKnown(command.Payload.Span).Name;
                 return name == who.Username ? null : now.CheckAdmin(who);
             case CommandFields.AuthRoleGet:
-                string role = AuthRoleGetRequest.Parser.ParseFrom(command.Payload.Span).Role;
+                string role = AuthRoleGetRequest.Parser.ParseKnown(command.Payload.Span).Role;
                 return now.HasRole(who.Username, role) ? null : now.CheckAdmin(who);
             default:
                 return IsForAdministrators(command.Field) ? now.CheckAdmin(who) : null;

@@ -13,9 +13,9 @@ internal static class RequestPermissions
 {
     /// <summary>Checks a put.</summary>
     /// <returns>The error; null if allowed.</returns>
-    public static EtcdError? Put(AuthSnapshot auth, AuthInfo who, LeaseManager leases, in PutRequestView put) =>
+    public static EtcdError? Put(AuthSnapshot auth, AuthInfo who, LeaseManager leases, in PutRequestView put, bool checksLease = true) =>
         auth.CheckKeys(who, KeyAccess.Write, put.Key, default)
-        ?? Lease(auth, who, leases, put.Lease)
+        ?? (checksLease ? Lease(auth, who, leases, put.Lease) : null)
         ?? (put.PrevKv ? auth.CheckKeys(who, KeyAccess.Read, put.Key, default) : null);
 
     /// <summary>Checks a delete.</summary>
@@ -26,7 +26,10 @@ internal static class RequestPermissions
 
     /// <summary>Checks both branches of a transaction, whatever its conditions will decide.</summary>
     /// <returns>The error; null if allowed.</returns>
-    public static EtcdError? Txn(AuthSnapshot auth, AuthInfo who, LeaseManager leases, TxnRequestTree txn)
+    public static EtcdError? Txn(AuthSnapshot auth, AuthInfo who, LeaseManager leases, TxnRequestTree txn) => Txn(auth, who, leases, txn, allowed: []);
+
+    // Each lease is checked once: both its keys and the puts that name it may be many.
+    private static EtcdError? Txn(AuthSnapshot auth, AuthInfo who, LeaseManager leases, TxnRequestTree txn, HashSet<LeaseId> allowed)
     {
         foreach (CompareCondition compare in txn.Compares)
         {
@@ -34,7 +37,7 @@ internal static class RequestPermissions
                 return refusal;
         }
 
-        return Ops(auth, who, leases, txn.Success) ?? Ops(auth, who, leases, txn.Failure);
+        return Ops(auth, who, leases, txn.Success, allowed) ?? Ops(auth, who, leases, txn.Failure, allowed);
     }
 
     /// <summary>Checks the use of a lease: the user must have write access to its keys. An unknown lease has none.</summary>
@@ -54,18 +57,18 @@ internal static class RequestPermissions
             ? null
             : leases.FirstOfKeys(lease, key => auth.CheckKeys(who, access, key.Span, default));
 
-    private static EtcdError? Ops(AuthSnapshot auth, AuthInfo who, LeaseManager leases, IReadOnlyList<TxnOp> ops)
+    private static EtcdError? Ops(AuthSnapshot auth, AuthInfo who, LeaseManager leases, TxnOps ops, HashSet<LeaseId> allowed)
     {
         foreach (TxnOp op in ops)
         {
-            if (Op(auth, who, leases, op) is { } refusal)
+            if (Op(auth, who, leases, op, allowed) is { } refusal)
                 return refusal;
         }
 
         return null;
     }
 
-    private static EtcdError? Op(AuthSnapshot auth, AuthInfo who, LeaseManager leases, in TxnOp op)
+    private static EtcdError? Op(AuthSnapshot auth, AuthInfo who, LeaseManager leases, in TxnOp op, HashSet<LeaseId> allowed)
     {
         switch (op.Kind)
         {
@@ -73,11 +76,12 @@ internal static class RequestPermissions
                 Storage.RangeQuery range = RangeRequestReader.Read(op.Payload.Span);
                 return auth.CheckKeys(who, KeyAccess.Read, range.Key, range.RangeEnd);
             case TxnOpKind.Put:
-                return Put(auth, who, leases, new PutRequestView(op.Payload.Span));
+                var put = new PutRequestView(op.Payload.Span);
+                return Put(auth, who, leases, put, checksLease: !put.Lease.IsNone && allowed.Add(put.Lease));
             case TxnOpKind.DeleteRange:
                 return DeleteRange(auth, who, new DeleteRangeRequestView(op.Payload.Span));
             case TxnOpKind.Txn:
-                return Txn(auth, who, leases, op.Nested!);
+                return Txn(auth, who, leases, op.Nested!.Value, allowed);
             default:
                 return null;
         }

@@ -13,6 +13,7 @@ namespace Etcd.Server.Auth.Tokens;
 internal sealed class SimpleTokens : ITokens
 {
     private const int PrefixLength = 16;
+    private const int TokenBytes = 256;
     // etcd's simpleTokenTTLResolution. Expired tokens are refused even before they are removed.
     private static readonly TimeSpan Sweep = TimeSpan.FromSeconds(1);
 
@@ -40,6 +41,9 @@ internal sealed class SimpleTokens : ITokens
     }
 
     public int Count => _holders.Count;
+
+    /// <summary>Beyond this, the least recently used tokens expire early. Their clients sign in again.</summary>
+    public long BytesMax { get; init; } = long.MaxValue;
 
     /// <inheritdoc/>
     public string NewPrefix() => string.Create(PrefixLength, _random, static (letters, random) =>
@@ -111,6 +115,12 @@ internal sealed class SimpleTokens : ITokens
             if (holder.IsExpiredAt(now))
                 _holders.TryRemove(token, out _);
         }
+
+        if (_holders.Count - (BytesMax / TokenBytes) is > 0 and var excess)
+        {
+            foreach ((string token, _) in _holders.ToArray().OrderBy(static pair => pair.Value.Expiry).Take((int)excess))
+                _holders.TryRemove(token, out _);
+        }
     }
 
     private sealed class Holder(string username, long expiry)
@@ -119,7 +129,9 @@ internal sealed class SimpleTokens : ITokens
 
         public string Username { get; } = username;
 
-        public bool IsExpiredAt(long now) => Volatile.Read(ref _expiry) < now;
+        public long Expiry => Volatile.Read(ref _expiry);
+
+        public bool IsExpiredAt(long now) => Expiry < now;
 
         public bool UseAt(long now, long expiry)
         {

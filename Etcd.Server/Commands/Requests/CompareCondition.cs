@@ -4,7 +4,7 @@ using Etcd.Server.Storage;
 namespace Etcd.Server.Commands.Requests;
 
 /// <summary>One condition of a transaction, etcdserverpb.Compare.</summary>
-internal sealed class CompareCondition
+internal readonly struct CompareCondition
 {
     private const int Equal = 0;
     private const int Greater = 1;

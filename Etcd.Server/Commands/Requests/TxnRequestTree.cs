@@ -1,34 +1,12 @@
-using System.Buffers;
 using Etcd.Protocol.Wire;
 
 namespace Etcd.Server.Commands.Requests;
 
-/// <summary>The kind of a transaction's operation, with the field numbers of etcdserverpb.RequestOp's union.</summary>
-internal enum TxnOpKind
-{
-    /// <summary>No field is set.</summary>
-    None = 0,
-
-    Range = 1,
-
-    Put = 2,
-
-    DeleteRange = 3,
-
-    /// <summary>A nested transaction.</summary>
-    Txn = 4,
-}
-
-/// <summary>An operation of a transaction.</summary>
-/// <param name="Kind">The kind of operation.</param>
-/// <param name="Payload">The encoded operation.</param>
-/// <param name="Nested">The nested transaction, if the operation is one.</param>
-internal readonly record struct TxnOp(TxnOpKind Kind, ReadOnlyMemory<byte> Payload, TxnRequestTree? Nested);
-
 /// <summary>
-/// An etcdserverpb.TxnRequest: its conditions and operations as slices of its bytes, with nested transactions decoded. Immutable; any thread.
+/// An etcdserverpb.TxnRequest, read in place. It holds no object for a condition or an operation: four bytes make a nested transaction, and any
+/// member must be able to apply the longest request. Immutable; any thread.
 /// </summary>
-internal sealed class TxnRequestTree
+internal readonly struct TxnRequestTree
 {
     /// <summary>
     /// The most levels of nested transactions. The limit on operations is reached long before (each level takes at least one of 128), but is
@@ -36,110 +14,148 @@ internal sealed class TxnRequestTree
     /// </summary>
     private const int DepthMax = 500;
 
-    private TxnRequestTree(
-        IReadOnlyList<CompareCondition> compares, IReadOnlyList<TxnOp> success, IReadOnlyList<TxnOp> failure)
-    {
-        Compares = compares;
-        Success = success;
-        Failure = failure;
-    }
+    private const uint CompareTag = (1 << 3) | 2;
+    private const uint SuccessTag = (2 << 3) | 2;
+    private const uint FailureTag = (3 << 3) | 2;
 
-    public IReadOnlyList<CompareCondition> Compares { get; }
+    private readonly ReadOnlyMemory<byte> _first;
+    private readonly ReadOnlyMemory<byte> _later;
+
+    /// <param name="first">The encoded request.</param>
+    /// <param name="later">The rest of the operation that it is nested in. If that repeats the field, the parts are merged.</param>
+    internal TxnRequestTree(ReadOnlyMemory<byte> first, ReadOnlyMemory<byte> later) => (_first, _later) = (first, later);
+
+    public TxnCompares Compares => new(new TxnFields(_first, _later, CompareTag));
 
     /// <summary>The operations to run if all conditions hold.</summary>
-    public IReadOnlyList<TxnOp> Success { get; }
+    public TxnOps Success => new(new TxnFields(_first, _later, SuccessTag));
 
     /// <summary>The operations to run otherwise.</summary>
-    public IReadOnlyList<TxnOp> Failure { get; }
+    public TxnOps Failure => new(new TxnFields(_first, _later, FailureTag));
 
     /// <summary>
     /// Whether every operation is a range, so that the transaction need not go through the log. A nested transaction counts as a write,
     /// whatever it contains, as in etcd.
     /// </summary>
-    public bool IsReadOnly => All(Success, static op => op.Kind == TxnOpKind.Range) && All(Failure, static op => op.Kind == TxnOpKind.Range);
+    public bool IsReadOnly => Success.All(static op => op.Kind == TxnOpKind.Range) && Failure.All(static op => op.Kind == TxnOpKind.Range);
 
     /// <summary>Whether this member's own state is good enough: every operation is a serializable range.</summary>
-    public bool IsSerializable => All(Success, IsSerializableRange) && All(Failure, IsSerializableRange);
+    public bool IsSerializable => Success.All(IsSerializableRange) && Failure.All(IsSerializableRange);
 
-    /// <summary>Reads a request.</summary>
+    /// <summary>Reads a request from the log, which the proposer has checked. Malformed bytes throw when they are reached.</summary>
     /// <param name="message">The encoded request. The result keeps slices of it.</param>
-    /// <exception cref="ProtoFormatException">The bytes are malformed.</exception>
-    public static TxnRequestTree Read(ReadOnlyMemory<byte> message) => Read(message, 0);
+    public static TxnRequestTree Read(ReadOnlyMemory<byte> message) => new(message, default);
 
-    private static TxnRequestTree Read(ReadOnlyMemory<byte> message, int depth)
+    /// <summary>Reads a client's request, and checks its structure.</summary>
+    /// <param name="message">The encoded request. The result keeps slices of it.</param>
+    /// <param name="keyed">The number of conditions and operations that name a key, at all levels.</param>
+    /// <exception cref="ProtoFormatException">The bytes are malformed.</exception>
+    public static TxnRequestTree Check(ReadOnlyMemory<byte> message, out int keyed)
+    {
+        TxnRequestTree txn = Read(message);
+        keyed = txn.CountKeyed(depth: 0);
+        return txn;
+    }
+
+    private static bool IsSerializableRange(TxnOp op) => op.Kind == TxnOpKind.Range && RangeRequestReader.Read(op.Payload.Span).Serializable;
+
+    private static int CountKeyed(TxnOps ops, int depth)
+    {
+        int count = 0;
+        foreach (TxnOp op in ops)
+            count += op.Nested?.CountKeyed(depth + 1) ?? 1;
+
+        return count;
+    }
+
+    private int CountKeyed(int depth)
     {
         if (depth > DepthMax)
             throw new ProtoFormatException(ProtoFault.TooDeep, 0);
 
-        List<CompareCondition> compares = [];
-        List<TxnOp> success = [];
-        List<TxnOp> failure = [];
+        int count = 0;
+        foreach (CompareCondition _ in Compares)
+            count++;
+
+        return count + CountKeyed(Success, depth) + CountKeyed(Failure, depth);
+    }
+}
+
+/// <summary>The occurrences of one repeated field of a transaction.</summary>
+internal struct TxnFields(ReadOnlyMemory<byte> rest, ReadOnlyMemory<byte> later, uint wanted)
+{
+    private const uint NestedTag = ((int)TxnOpKind.Txn << 3) | 2;
+
+    public ReadOnlyMemory<byte> Current { get; private set; }
+
+    public readonly int Count()
+    {
+        int count = 0;
+        for (TxnFields copy = this; copy.MoveNext();)
+            count++;
+
+        return count;
+    }
+
+    public bool MoveNext()
+    {
+        ReadOnlyMemory<byte> found;
+        while (!TryTake(ref rest, wanted, out found))
+        {
+            if (!TryTake(ref later, NestedTag, out rest))
+                return false;
+        }
+
+        Current = found;
+        return true;
+    }
+
+    internal static bool TryTake(ref ReadOnlyMemory<byte> message, uint wanted, out ReadOnlyMemory<byte> value)
+    {
         var reader = new ProtoReader(message.Span);
         for (uint tag = reader.ReadTag(); tag != 0; tag = reader.ReadTag())
         {
-            switch (tag)
+            if (tag == wanted)
             {
-                case (1 << 3) | 2:
-                    compares.Add(new CompareCondition(message.Slice(reader, out reader)));
-                    break;
-                case (2 << 3) | 2:
-                    success.Add(ReadOp(message.Slice(reader, out reader), depth));
-                    break;
-                case (3 << 3) | 2:
-                    failure.Add(ReadOp(message.Slice(reader, out reader), depth));
-                    break;
-                default:
-                    reader.Skip(tag);
-                    break;
+                value = message.Slice(reader, out reader);
+                message = message[reader.Position..];
+                return true;
             }
+
+            reader.Skip(tag);
         }
 
-        return new TxnRequestTree(compares, success, failure);
+        (message, value) = (default, default);
+        return false;
     }
+}
 
-    private static TxnOp ReadOp(ReadOnlyMemory<byte> message, int depth)
+/// <summary>The conditions of a transaction.</summary>
+internal struct TxnCompares(TxnFields fields)
+{
+    public readonly int Count => fields.Count();
+
+    public readonly CompareCondition Current => new(fields.Current);
+
+    public readonly TxnCompares GetEnumerator() => this;
+
+    public bool MoveNext() => fields.MoveNext();
+}
+
+/// <summary>The operations of one branch.</summary>
+internal struct TxnOps(TxnFields fields)
+{
+    public readonly int Count => fields.Count();
+
+    public readonly TxnOp Current => TxnOp.Read(fields.Current);
+
+    public readonly TxnOps GetEnumerator() => this;
+
+    public bool MoveNext() => fields.MoveNext();
+
+    public readonly bool All(Func<TxnOp, bool> test)
     {
-        TxnOpKind kind = TxnOpKind.None;
-        ReadOnlyMemory<byte> payload = default;
-        ArrayBufferWriter<byte>? merged = null;
-        var reader = new ProtoReader(message.Span);
-        for (uint tag = reader.ReadTag(); tag != 0; tag = reader.ReadTag())
-        {
-            uint field = tag >> 3;
-            if (field is < 1 or > 4 || (ProtoWireType)(tag & 7) != ProtoWireType.LengthDelimited)
-            {
-                reader.Skip(tag);
-                continue;
-            }
-
-            // The last field of a union on the wire counts. If the same field occurs twice, the two are merged, which for encoded messages
-            // means concatenating them.
-            ReadOnlyMemory<byte> next = message.Slice(reader, out reader);
-            if ((int)kind != (int)field)
-            {
-                (kind, payload, merged) = ((TxnOpKind)field, next, null);
-                continue;
-            }
-
-            if (merged is null)
-            {
-                merged = new ArrayBufferWriter<byte>(payload.Length + next.Length);
-                merged.Write(payload.Span);
-            }
-
-            merged.Write(next.Span);
-            payload = merged.WrittenMemory;
-        }
-
-        return new TxnOp(kind, payload, kind == TxnOpKind.Txn ? Read(payload, depth + 1) : null);
-    }
-
-    private static bool IsSerializableRange(TxnOp op) =>
-        op.Kind == TxnOpKind.Range && RangeRequestReader.Read(op.Payload.Span).Serializable;
-
-    private static bool All(IReadOnlyList<TxnOp> ops, Func<TxnOp, bool> test)
-    {
-        foreach (TxnOp op in ops)
+        foreach (TxnOp op in this)
         {
             if (!test(op))
                 return false;

@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using Etcd.Server.Admission;
 using Etcd.Server.Api.Authentication;
 using Etcd.Server.Auth;
 using Etcd.Server.Auth.Tokens;
@@ -22,10 +23,11 @@ internal static class AuthSettings
     /// <param name="options">The flags.</param>
     /// <param name="clock">The clock for token lifetimes.</param>
     /// <param name="replayed">The last log entry that is applied again at startup.</param>
+    /// <param name="memory">Limits the number of simple tokens.</param>
     /// <param name="log">Receives warnings for the operator.</param>
     /// <exception cref="FormatException">The flag is invalid. The message is etcd's where etcd has one.</exception>
     /// <exception cref="IOException">A key file cannot be read.</exception>
-    public static ITokens Tokens(ServerOptions options, TimeProvider clock, LogIndex replayed, ILogger log)
+    public static ITokens Tokens(ServerOptions options, TimeProvider clock, LogIndex replayed, MemoryBudget memory, ILogger log)
     {
         (string kind, Dictionary<string, string> given) = Read(options.AuthToken);
         switch (kind)
@@ -34,7 +36,7 @@ internal static class AuthSettings
                 return NoTokens.Instance;
             case "simple":
                 HostingLog.SimpleTokens(log);
-                return new SimpleTokens(clock, options.AuthTokenLifetime, RandomNumberGenerator.GetInt32, replayed);
+                return new SimpleTokens(clock, options.AuthTokenLifetime, RandomNumberGenerator.GetInt32, replayed) { BytesMax = memory.QueueBytes };
             case "jwt":
                 return MakeJwt(given, clock, log);
             default:

@@ -1,4 +1,5 @@
 using System.Security.Authentication;
+using Etcd.Server.Admission;
 using Etcd.Server.Diagnostics;
 using Etcd.Server.Primitives;
 using static Etcd.Server.Hosting.Flags.FlagValues;

@@ -1,4 +1,5 @@
 using Etcd.Server.Primitives;
+using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.Logging;
 
 namespace Etcd.Server.Hosting.Listeners;
@@ -7,10 +8,11 @@ namespace Etcd.Server.Hosting.Listeners;
 /// Limits the number of open client connections on all ports together. Further ones are closed at once, so that their clients turn to another member. (etcd
 /// leaves them waiting until others close.) Thread-safe.
 /// </summary>
-/// <param name="max">The limit.</param>
+/// <param name="max">The limit of file descriptors.</param>
+/// <param name="admit">Reserves the memory of a connection; gives null if there is none.</param>
 /// <param name="time">The clock.</param>
 /// <param name="logger">Logs that the limit was reached.</param>
-internal sealed class ConnectionLimit(int max, TimeProvider time, ILogger logger)
+internal sealed class ConnectionLimit(int max, Func<ConnectionContext, IDisposable?> admit, TimeProvider time, ILogger logger)
 {
     // Read once, because reading the limit opens a file.
     private readonly int? _files = FileLimit.Current;
@@ -28,15 +30,14 @@ internal sealed class ConnectionLimit(int max, TimeProvider time, ILogger logger
 
         Leave();
         if (_line.IsDue())
-        {
-            if (max == MemoryBudget.Connections)
-                ListenerLog.MemoryLimitReached(logger, max);
-            else
-                ListenerLog.LimitReached(logger, max, _files);
-        }
+            ListenerLog.LimitReached(logger, max, _files);
 
         return false;
     }
+
+    /// <summary>Counts the memory of a connection that has a place.</summary>
+    /// <returns>The connection, which releases both when it is disposed of; null if there is no memory.</returns>
+    public ConnectionContext? Admit(ConnectionContext connection) => admit(connection) is { } memory ? new CountedConnection(connection, this, memory) : null;
 
     /// <summary>Releases the place.</summary>
     public void Leave() => Interlocked.Decrement(ref _open);

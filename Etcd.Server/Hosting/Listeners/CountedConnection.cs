@@ -9,7 +9,7 @@ namespace Etcd.Server.Hosting.Listeners;
 /// A connection that keeps its place in a <see cref="ConnectionLimit"/> until its socket is closed. <see cref="ConnectionClosed"/> fires earlier,
 /// when the client stops sending.
 /// </summary>
-internal sealed class CountedConnection(ConnectionContext connection, ConnectionLimit limit) : ConnectionContext
+internal sealed class CountedConnection(ConnectionContext connection, ConnectionLimit limit, IDisposable memory) : ConnectionContext
 {
     private int _hasLeft;
 
@@ -63,6 +63,7 @@ internal sealed class CountedConnection(ConnectionContext connection, Connection
         }
         finally
         {
+            memory.Dispose();
             if (Interlocked.Exchange(ref _hasLeft, 1) == 0)
                 limit.Leave();
 

@@ -1,3 +1,4 @@
+using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 
 namespace Etcd.Server.Hosting.Listeners;
@@ -26,8 +27,11 @@ internal sealed class EtcdListenerOptions
     /// </summary>
     public TimeSpan ShutdownGrace { get; set; } = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>Maximum number of open connections on all ports of a server; null for no limit. See <see cref="ConnectionLimit"/>.</summary>
-    public int? ConnectionsMax { get; set; }
+    /// <summary>Reserves the memory of a connection; null to count no connections. See <see cref="ConnectionLimit"/>.</summary>
+    public Func<ConnectionContext, IDisposable?>? Admit { get; set; }
+
+    /// <summary>Maximum number of counted connections on all ports of a server.</summary>
+    public int ConnectionsMax { get; set; } = int.MaxValue;
 
     /// <summary>
     /// Number of file descriptors to keep free: connections are refused if no more than this are left. So the member can continue and stays reachable

@@ -1,4 +1,4 @@
-using Etcd.Server.Primitives;
+using Etcd.Server.Admission;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 
@@ -7,6 +7,9 @@ namespace Etcd.Server.Hosting.Listeners;
 /// <summary>Connection settings from etcd's flags, with etcd's defaults.</summary>
 internal sealed record ConnectionSettings
 {
+    /// <summary>Sizes the buffers and windows.</summary>
+    public MemoryBudget Memory { get; init; } = MemoryBudget.Unlimited;
+
     /// <summary><c>--max-concurrent-streams</c>: maximum number of open calls per connection.</summary>
     public uint StreamsPerConnectionMax { get; init; } = uint.MaxValue;
 
@@ -26,17 +29,11 @@ internal static class KestrelDefaults
     /// </summary>
     public const int StreamsPerConnectionCeiling = 1 << 27;
 
-    /// <summary>Flow control window of a call towards the server.</summary>
-    public static int StreamWindowBytes => MemoryBudget.ReceiveBytes;
+    /// <summary>A connection's flow control window has room for so many calls, so that a slow one does not block the others.</summary>
+    public const int WindowsPerConnection = 16;
 
-    /// <summary>Flow control window of a connection: enough for several calls, so that a slow one does not block the others.</summary>
-    public static int ConnectionWindowBytes => 16 * StreamWindowBytes;
-
-    /// <summary>
-    /// Metadata may contain tokens, and grpc-go allows 16 MiB or more. 1 MiB is enough for real clients and bounds the memory that a hostile one can
-    /// use.
-    /// </summary>
-    public const int HeaderBytesMax = 1024 * 1024;
+    /// <summary>Metadata may contain tokens. grpc-go allows 16 MiB, but Kestrel holds headers before admission sees them.</summary>
+    public const int HeaderBytesMin = 32 * 1024;
 
     /// <summary>
     /// How long a connection may be idle: effectively forever. Do not use Kestrel's own infinite value: it is added to the clock, the sum overflows,
@@ -54,18 +51,18 @@ internal static class KestrelDefaults
 
         // A proxy that terminates TLS forwards calls over plain connections, but keeps the client's ":scheme: https". etcd ignores it.
         kestrel.AllowAlternateSchemes = true;
-        ApplyLimits(kestrel.Limits);
+        ApplyLimits(kestrel.Limits, settings.Memory);
         ApplyHttp2(kestrel.Limits.Http2, settings);
     }
 
     /// <summary>Applies the settings for sockets.</summary>
-    public static void Apply(SocketTransportOptions sockets)
+    public static void Apply(SocketTransportOptions sockets, MemoryBudget memory)
     {
         ArgumentNullException.ThrowIfNull(sockets);
         // Clients reconnect all at once. The system caps the value at net.core.somaxconn.
         sockets.Backlog = 4096;
         sockets.NoDelay = true;
-        sockets.MaxReadBufferSize = MemoryBudget.ReadAheadBytes;
+        sockets.MaxReadBufferSize = memory.BufferBytes;
 
         // With fewer queues, a wake-up handles more ready sockets. On two cores and with 100 clients, an empty call costs 4.3 µs of CPU with one
         // queue, and 5.1 with Kestrel's two; with a single client, 20 and 69.
@@ -78,7 +75,7 @@ internal static class KestrelDefaults
         sockets.WaitForDataBeforeAllocatingBuffer = true;
     }
 
-    private static void ApplyLimits(KestrelServerLimits limits)
+    private static void ApplyLimits(KestrelServerLimits limits, MemoryBudget memory)
     {
         // Messages have their own limit, and streams have none.
         limits.MaxRequestBodySize = null;
@@ -89,7 +86,7 @@ internal static class KestrelDefaults
 
         limits.MaxConcurrentConnections = null;
         limits.MaxConcurrentUpgradedConnections = null;
-        limits.MaxRequestHeadersTotalSize = HeaderBytesMax;
+        limits.MaxRequestHeadersTotalSize = limits.Http2.MaxRequestHeaderFieldSize = Math.Max(HeaderBytesMin, memory.BufferBytes);
         limits.MaxRequestHeaderCount = 1000;
         limits.RequestHeadersTimeout = TimeSpan.FromSeconds(30);
 
@@ -99,10 +96,11 @@ internal static class KestrelDefaults
 
     private static void ApplyHttp2(Http2Limits http2, ConnectionSettings settings)
     {
-        http2.MaxStreamsPerConnection = (int)Math.Clamp(settings.StreamsPerConnectionMax, 1u, StreamsPerConnectionCeiling);
-        http2.InitialStreamWindowSize = StreamWindowBytes;
-        http2.InitialConnectionWindowSize = ConnectionWindowBytes;
-        http2.MaxRequestHeaderFieldSize = HeaderBytesMax;
+        // Admission refuses calls long before. This bounds those that have ended, but whose client has opened no window for their response.
+        long streamsMax = Math.Min(4L * settings.Memory.CallsPerMethod, StreamsPerConnectionCeiling);
+        http2.MaxStreamsPerConnection = (int)Math.Clamp(settings.StreamsPerConnectionMax, 1, streamsMax);
+        http2.InitialStreamWindowSize = settings.Memory.WindowBytes;
+        http2.InitialConnectionWindowSize = WindowsPerConnection * settings.Memory.WindowBytes;
         bool pings = settings.KeepAliveInterval > TimeSpan.Zero && settings.KeepAliveTimeout > TimeSpan.Zero;
         http2.KeepAlivePingDelay = pings ? AtLeastOneSecond(settings.KeepAliveInterval) : TimeSpan.MaxValue;
         http2.KeepAlivePingTimeout = pings ? AtLeastOneSecond(settings.KeepAliveTimeout) : TimeSpan.MaxValue;

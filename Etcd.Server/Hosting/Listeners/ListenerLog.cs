@@ -15,9 +15,6 @@ internal static partial class ListenerLog
         + "new ones are refused until others are closed. Raise the limit (ulimit -n)")]
     public static partial void LimitReached(ILogger logger, int connections, int? fileLimit);
 
-    [LoggerMessage(9120, LogLevel.Warning, "reached the maximum number of client connections for the memory limit; new ones are refused until others are closed")]
-    public static partial void MemoryLimitReached(ILogger logger, int connections);
-
     /// <summary>The text is etcd's: operators search for it.</summary>
     [LoggerMessage(9102, LogLevel.Warning, "rejected connection on client endpoint")]
     public static partial void Rejected(ILogger logger, string remoteAddr, string serverName, string error);

@@ -97,10 +97,19 @@ internal sealed class SocketListener : IConnectionListener
                 return Create(socket);
 
             hasPlace = _limit.TryEnter();
-            if (hasPlace)
-                return new CountedConnection(Create(socket), _limit);
+            if (!hasPlace)
+            {
+                socket.Dispose();
+                return null;
+            }
 
-            socket.Dispose();
+            ConnectionContext connection = Create(socket);
+            if (_limit.Admit(connection) is { } admitted)
+                return admitted;
+
+            _limit.Leave();
+            connection.Abort();
+            connection.DisposeAsync().AsTask().MayFailLate();
             return null;
         }
         catch

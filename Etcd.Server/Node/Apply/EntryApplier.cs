@@ -172,7 +172,7 @@ internal sealed class EntryApplier(SharedParts shared, NoSpaceAlarm noSpace)
         if (!Ascii.Equals(command.User.Span, _lastUser))
             _lastUser = Encoding.UTF8.GetString(command.User.Span);
 
-        _retryable.Add(new AppliedWrite(write.Id, entry.Index, _lastUser, outcome));
+        _retryable.Add(new AppliedWrite(write.Id, entry.Index, _lastUser, RetryableWrite.Fingerprint(command.Field, command.Payload.Span), outcome));
     }
 
     private ApplyNews ApplyConfChange(in Entry entry)

@@ -1,3 +1,4 @@
+using Etcd.Server.Admission;
 using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
 
@@ -15,6 +16,7 @@ internal sealed class ForwardedProposals(MemberParts parts, GuardedProposals gua
 
     private readonly IRaft _raft = parts.Raft;
     private readonly Queue<(Arrival Arrival, long At)> _parked = new();
+    private readonly long _bytesMax = Math.Min(parts.Admission.Budget.QueueBytes, Limits.PeerStreamBytesMax);
     private long _bytes;
 
     /// <summary>The timestamp of the first parked proposal, if any.</summary>
@@ -30,11 +32,15 @@ internal sealed class ForwardedProposals(MemberParts parts, GuardedProposals gua
             return;
 
         // Large values must not crowd out deletes, leases and locks.
-        long bytesMax = MemoryBudget.PeerQueueBytes + (arrival.Bytes <= SmallBytes ? MemoryBudget.PeerQueueBytes / 8 : 0);
+        long bytesMax = _bytesMax + (arrival.Bytes <= SmallBytes ? _bytesMax / 8 : 0);
         if (_parked.Count == 0 || _bytes + arrival.Bytes <= bytesMax)
         {
             _bytes += arrival.Bytes;
             _parked.Enqueue((arrival, parts.Clock.GetTimestamp()));
+        }
+        else
+        {
+            parts.Admission.Refusals.Refuse(Refusal.ForwardedWrites, "propose");
         }
     }
 

@@ -10,7 +10,8 @@ namespace Etcd.Server.Node.Owner;
 internal readonly record struct Arrival(Message Message, string? File, int Bytes);
 
 /// <summary>Messages, ticks and questions on their way to the owner of raft. Any thread adds; only the owner takes.</summary>
-internal sealed class OwnerInbox
+/// <param name="entryBytesMax">The limit for messages with entries.</param>
+internal sealed class OwnerInbox(long entryBytesMax)
 {
     // Approximate size of a message without entries.
     private const int MessageOverheadBytes = 256;
@@ -30,7 +31,7 @@ internal sealed class OwnerInbox
         int bytes = BytesOf(message);
         long waiting = Interlocked.Add(ref _arrivingBytes, bytes);
         // Entries must not crowd out heartbeats and votes.
-        if (waiting > (message.Entries.IsEmpty ? Limits.PeerArrivingBytesMax : MemoryBudget.PeerQueueBytes) && waiting > bytes)
+        if (waiting > Math.Min(Limits.PeerArrivingBytesMax, message.Entries.IsEmpty ? long.MaxValue : entryBytesMax) && waiting > bytes)
         {
             Interlocked.Add(ref _arrivingBytes, -bytes);
             return false;

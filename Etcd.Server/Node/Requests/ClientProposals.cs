@@ -1,4 +1,5 @@
 using Etcd.Protocol.Errors;
+using Etcd.Server.Admission;
 using Etcd.Server.Commands;
 using Etcd.Server.Node.Owner;
 using Etcd.Server.Primitives;
@@ -17,6 +18,9 @@ internal sealed class ClientProposals(SharedParts shared, RaftOwner owner)
     private readonly TimeProvider _writeClock = shared.Parts.WriteClock ?? shared.Parts.Clock;
     private readonly long _timeout = shared.Parts.Options.RequestTimeoutTimestamps(shared.Parts.Clock);
 
+    // The leader's queue must hold the writes of two followers.
+    private readonly long _pendingBytesMax = Math.Min(shared.Parts.Admission.Budget.QueueBytes / 2, Limits.ProposalQueueBytesMax);
+
     private bool IsFarBehind => shared.Status.Committed > shared.Progress.Applied + Limits.CommittedApplyGapMax;
 
     /// <inheritdoc cref="IProposals.ProposeAsync"/>
@@ -34,14 +38,14 @@ internal sealed class ClientProposals(SharedParts shared, RaftOwner owner)
             return Refuse(outage);
 
         if (shared.Proposals.IsFull || (command.Kind != RaftCommandKind.Alarm && IsFarBehind))
-            return Task.FromException<ApplyOutcome>(EtcdErrors.TooManyRequests.ToException());
+            return Refuse(Refusal.WriteQueue, command);
 
         command.Seal(_parts.Ids.Next(), _writeClock.GetUtcNow().ToUnixTimeSeconds());
         if (command.Data.Length - (command.Retryable is null ? 0 : RetryableWrite.FieldBytes) > _parts.Options.RequestBytesMax)
-            return Task.FromException<ApplyOutcome>(EtcdErrors.RequestTooLarge.ToException());
+            return Refuse(Refusal.RequestSize, command);
 
-        if (command.Data.Length > SmallCommandBytes && shared.Pending.Bytes >= MemoryBudget.PendingWriteBytes)
-            return Task.FromException<ApplyOutcome>(EtcdErrors.TooManyRequests.ToException());
+        if (Math.Max(command.Data.Length, command.StateBytes) > SmallCommandBytes && shared.Pending.Bytes >= _pendingBytesMax)
+            return Refuse(Refusal.WriteQueue, command);
 
         return Propose(command, onlyIn: default, seen: null);
     }
@@ -63,12 +67,15 @@ internal sealed class ClientProposals(SharedParts shared, RaftOwner owner)
             return Refuse(outage);
 
         if (shared.Proposals.HasManyChanges)
-            return Task.FromException<ApplyOutcome>(EtcdErrors.TooManyRequests.ToException());
+            return Task.FromException<ApplyOutcome>(_parts.Admission.Refusals.Refuse(Refusal.WriteQueue, "ConfChange").ToException());
 
         ulong id = _parts.Ids.Next();
         long now = _clock.GetTimestamp();
         return Propose(new Proposal(id, EntryType.ConfChange, (change with { RequestId = id }).Encode(), now, now + _timeout));
     }
+
+    private Task<ApplyOutcome> Refuse(Refusal reason, RaftCommand command) =>
+        Task.FromException<ApplyOutcome>(_parts.Admission.Refusals.Refuse(reason, command.Kind.ToString(), command.Memory?.Client).ToException());
 
     private Task<ApplyOutcome> Refuse(Outage outage)
     {

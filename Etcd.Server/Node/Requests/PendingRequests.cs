@@ -21,7 +21,7 @@ internal sealed class PendingRequests(int slots = 1 << 16)
 
     private long _bytes;
 
-    /// <summary>Size of the waiting requests.</summary>
+    /// <summary>Size of the waiting requests, or of what they add to the index.</summary>
     public long Bytes => Volatile.Read(ref _bytes);
 
     /// <summary>Approximate number of waiting requests. Scans every slot.</summary>
@@ -39,7 +39,7 @@ internal sealed class PendingRequests(int slots = 1 << 16)
 
     public void Add(Proposal proposal)
     {
-        Interlocked.Add(ref _bytes, proposal.Data.Length);
+        Interlocked.Add(ref _bytes, proposal.Weight);
         int slot = Slot(proposal.Id);
         if (Interlocked.CompareExchange(ref _ring[slot], proposal, null) is not null)
         {
@@ -148,7 +148,7 @@ internal sealed class PendingRequests(int slots = 1 << 16)
 
     private Proposal Taken(Proposal proposal)
     {
-        Interlocked.Add(ref _bytes, -proposal.Data.Length);
+        Interlocked.Add(ref _bytes, -proposal.Weight);
         return proposal;
     }
 

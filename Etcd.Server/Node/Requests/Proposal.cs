@@ -25,6 +25,9 @@ internal class Proposal(ulong id, EntryType type, ReadOnlyMemory<byte> data, lon
 
     public ReadOnlyMemory<byte> Data { get; } = data;
 
+    /// <summary>The memory that it takes in a queue, or in the index afterwards.</summary>
+    public long Weight => Math.Max(Data.Length, Command?.StateBytes ?? 0);
+
     public long Began { get; } = began;
 
     public long Deadline { get; } = deadline;

@@ -5,7 +5,7 @@ using Etcd.Server.Raft;
 namespace Etcd.Server.Node.Requests;
 
 /// <summary>Requests on their way to the owner of raft, which puts them into the log. Any thread adds; only the owner takes.</summary>
-internal sealed class ProposalInbox
+internal sealed class ProposalInbox(long bytesMax)
 {
     private readonly CountedQueue<Proposal> _requests = new();
     private readonly CountedQueue<Proposal> _changes = new();
@@ -19,7 +19,7 @@ internal sealed class ProposalInbox
 
     /// <summary>Requests that have timed out are no longer pending, but may still be here.</summary>
     public bool IsFull =>
-        _requests.Count >= Limits.ProposalQueueMax || Volatile.Read(ref _waitingBytes) >= 2 * MemoryBudget.PendingWriteBytes;
+        _requests.Count >= Limits.ProposalQueueMax || Volatile.Read(ref _waitingBytes) >= bytesMax;
 
     /// <summary>Whether the limit of waiting membership changes is reached.</summary>
     public bool HasManyChanges => _changes.Count >= Limits.MemberChangesWaitingMax;

@@ -4,7 +4,7 @@ using Etcd.Server.Primitives;
 namespace Etcd.Server.Node.Requests;
 
 /// <summary>A retryable write that this member has applied.</summary>
-internal readonly record struct AppliedWrite(UInt128 Id, LogIndex Index, string User, ApplyOutcome Outcome);
+internal readonly record struct AppliedWrite(UInt128 Id, LogIndex Index, string User, ulong Fingerprint, ApplyOutcome Outcome);
 
 /// <summary>
 /// The results of all retryable writes that were applied after <see cref="Floor"/>. They are kept in segments, in log order, so a search
@@ -39,29 +39,38 @@ internal sealed class RecentWrites(NodeOptions options, TimeProvider clock)
 
         Segment segment = _segments[^1];
         (segment.Last, segment.WrittenAt) = (write.Index, now);
-        segment.Results[write.Id] = new Result(write.User, write.Outcome.Revision, Keep(write));
+        segment.Results[write.Id] = new Result(write.User, write.Fingerprint, write.Outcome.Revision, Keep(write));
     }
 
-    /// <summary>The outcome of a write as a user may see it; null if the write is not known.</summary>
-    public ApplyOutcome? Find(in RetryableWrite write, string user)
-    {
-        for (int i = _segments.Count - 1; i >= 0 && _segments[i].Last > write.Since; i--)
-        {
-            if (!_segments[i].Results.TryGetValue(write.Id, out Result result))
-                continue;
+    public bool Contains(in RetryableWrite write) => TryFind(write, out _);
 
-            return result.User != user || result.Response is { Outcome: null }
-                ? ApplyOutcome.WithoutResponse(result.Revision)
-                : result.Response?.Outcome ?? new ApplyOutcome(result.Revision);
-        }
+    /// <summary>The outcome of a write as an attempt may see it; null if the write is not known.</summary>
+    public ApplyOutcome? Find(RaftCommand attempt, string user) => !TryFind(attempt.Retryable!.Value, out Result result) ? null
+        : Deny(attempt, user, result.User, result.Fingerprint, result.Revision)
+            ?? (result.Response is null ? new ApplyOutcome(result.Revision) : result.Response.Outcome ?? ApplyOutcome.WithoutResponse(result.Revision));
 
-        return null;
-    }
+    /// <summary>What an attempt gets in place of the outcome if it is not the same user's same request; null if it is.</summary>
+    public static ApplyOutcome? Deny(RaftCommand attempt, string user, string writer, ulong fingerprint, long revision) =>
+        user != writer ? ApplyOutcome.WithoutResponse(revision)
+        : RetryableWrite.Fingerprint((int)attempt.Kind, attempt.Payload.Span) != fingerprint ? ApplyOutcome.Reused
+        : null;
 
     public void Expire()
     {
         while (_segments.Count > 0 && clock.GetElapsedTime(_segments[0].WrittenAt) > options.RememberWritesFor)
             Evict();
+    }
+
+    private bool TryFind(in RetryableWrite write, out Result result)
+    {
+        result = default;
+        for (int i = _segments.Count - 1; i >= 0 && _segments[i].Last > write.Since; i--)
+        {
+            if (_segments[i].Results.TryGetValue(write.Id, out result))
+                return true;
+        }
+
+        return false;
     }
 
     private Segment Evict()
@@ -90,7 +99,7 @@ internal sealed class RecentWrites(NodeOptions options, TimeProvider clock)
         _responseBytes += ResponseOverheadBytes + write.Outcome.Body.Length;
 
         // Large responses evict other responses, but no ids: that would make new writes stale.
-        while (_responseBytes > Math.Min(Limits.RememberedResponsesBytesMax, MemoryBudget.RememberedBytes))
+        while (_responseBytes > options.RememberedResponseBytes)
             DropOldestResponse();
 
         return response;
@@ -104,7 +113,7 @@ internal sealed class RecentWrites(NodeOptions options, TimeProvider clock)
     }
 
     // Most writes return only a revision, and have no Response.
-    private readonly record struct Result(string User, long Revision, Response? Response);
+    private readonly record struct Result(string User, ulong Fingerprint, long Revision, Response? Response);
 
     private sealed class Response(LogIndex index)
     {

@@ -28,17 +28,17 @@ internal sealed class WriteResults
     }
 
     /// <inheritdoc cref="RecentWrites.Find"/>
-    public ApplyOutcome? Find(in RetryableWrite write, string user)
+    public ApplyOutcome? Find(RaftCommand attempt, string user)
     {
         lock (_gate)
-            return _recent.Find(write, user);
+            return _recent.Find(attempt, user);
     }
 
     /// <summary>Whether a write was applied; null if this member cannot tell.</summary>
     public bool? Has(in RetryableWrite write)
     {
         lock (_gate)
-            return _recent.Find(write, "") is not null ? true : write.Since < _recent.Floor ? null : false;
+            return _recent.Contains(write) ? true : write.Since < _recent.Floor ? null : false;
     }
 
     /// <summary>Lets a pending attempt wait for its write.</summary>
@@ -47,7 +47,7 @@ internal sealed class WriteResults
     {
         lock (_gate)
         {
-            if (_recent.Find(write, attempt.Command!.User) is { } known)
+            if (_recent.Find(attempt.Command!, attempt.Command!.User) is { } known)
                 return known;
 
             // After an offline restore, indexes begin again. Only the revision shows that the restored state may contain the write.
@@ -76,7 +76,8 @@ internal sealed class WriteResults
                     if (attempt.IsSettled || !_pending.TryTake(attempt.Id, out _))
                         continue;
 
-                    attempt.Settle(attempt.Command!.User == write.User ? write.Outcome : ApplyOutcome.WithoutResponse(write.Outcome.Revision));
+                    RaftCommand command = attempt.Command!;
+                    attempt.Settle(RecentWrites.Deny(command, command.User, write.User, write.Fingerprint, write.Outcome.Revision) ?? write.Outcome);
                     settled.Add(attempt);
                 }
             }

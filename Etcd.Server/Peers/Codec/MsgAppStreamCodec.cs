@@ -191,7 +191,7 @@ internal sealed class MsgAppStreamDecoder(MemberId local, MemberId remote) : ISt
         if (count == 0)
             return [];
 
-        ReadOnlyMemory<byte> owned = from.ToArray();
+        ReadOnlyMemory<byte> owned = Heap.Copy(from);
         var entries = new Entry[count];
         int at = 0;
         try

@@ -27,6 +27,7 @@ internal sealed class PeerLink : IAsyncDisposable
     public PeerLink(PeerContext context, MemberId member, IReadOnlyList<string> urls, bool isMember)
     {
         _context = context;
+        Outbox = new PeerOutbox(context.Options.QueueBytes);
         Member = member;
         Traffic = context.Metrics[member];
         Urls = new UrlPicker(urls);
@@ -55,7 +56,7 @@ internal sealed class PeerLink : IAsyncDisposable
     public UrlPicker Urls { get; }
 
     /// <summary>Messages waiting to be sent.</summary>
-    public PeerOutbox Outbox { get; } = new();
+    public PeerOutbox Outbox { get; }
 
     /// <summary>How long it has been connected; null if it is not.</summary>
     public TimeSpan? ActiveFor => _status.ActiveFor;

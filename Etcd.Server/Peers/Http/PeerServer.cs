@@ -30,7 +30,7 @@ internal static class PeerServer
         builder.Services.Configure<KestrelServerOptions>(kestrel => kestrel.Limits.MaxResponseBufferSize = ConnectionBufferBytes);
         // The thread that has a message sends it, instead of waking one of the pool for that. Requests still arrive on the pool's threads.
         builder.Services.Configure<SocketTransportOptions>(static sockets => sockets.UnsafePreferInlineScheduling = true);
-        builder.Services.AddSingleton<IMemoryPoolFactory<byte>, PeerBufferPool>();
+        builder.Services.AddSingleton<IMemoryPoolFactory<byte>>(_ => new PeerBufferPool(ProcessHeap.BudgetFor(options).BufferBytes));
         return builder.Build();
     }
 }

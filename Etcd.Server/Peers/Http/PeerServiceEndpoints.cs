@@ -17,6 +17,8 @@ namespace Etcd.Server.Peers.Http;
 /// <summary>Endpoints of the peer port for everything except raft messages: members, versions, leases and hashes.</summary>
 internal static class PeerServiceEndpoints
 {
+    private const string Protobuf = "application/protobuf";
+
     private const string LeaseTimeout = "waiting for node to catch up its applied index has timed out";
     private const string LeaseNotFound = "lease not found";
 
@@ -188,10 +190,9 @@ internal static class PeerServiceEndpoints
                 return;
             }
 
-            byte[] answer = isInternal
-                ? await TimeToLiveAsync(LeaseInternalRequest.Parser.ParseFrom(body), services, http.RequestAborted)
-                : await RenewAsync(LeaseKeepAliveRequest.Parser.ParseFrom(body), services, http.RequestAborted);
-            await PeerReply.BytesAsync(http, "application/protobuf", answer);
+            await (isInternal
+                ? TimeToLiveAsync(http, LeaseInternalRequest.Parser.ParseFrom(body), services)
+                : PeerReply.BytesAsync(http, Protobuf, await RenewAsync(LeaseKeepAliveRequest.Parser.ParseFrom(body), services, http.RequestAborted)));
         }
         catch (InvalidProtocolBufferException)
         {
@@ -209,11 +210,12 @@ internal static class PeerServiceEndpoints
         return new LeaseKeepAliveResponse { ID = request.ID, TTL = ttl }.ToByteArray();
     }
 
-    private static async Task<byte[]> TimeToLiveAsync(LeaseInternalRequest request, IPeerServices services, CancellationToken cancellation)
+    private static async Task TimeToLiveAsync(HttpContext http, LeaseInternalRequest request, IPeerServices services)
     {
         // Go's server panics if the inner request is missing. Treat it as an unknown lease.
         LeaseTimeToLiveRequest question = request.LeaseTimeToLiveRequest ?? new LeaseTimeToLiveRequest();
-        PeerLease lease = await services.LeaseTimeToLiveAsync(new LeaseId(question.ID), question.Keys, cancellation);
+        using IDisposable? memory = question.Keys ? services.ReserveKeysOf(new LeaseId(question.ID)) : null;
+        PeerLease lease = await services.LeaseTimeToLiveAsync(new LeaseId(question.ID), question.Keys, http.RequestAborted);
         var answer = new LeaseTimeToLiveResponse
         {
             Header = new ResponseHeader(),
@@ -221,8 +223,8 @@ internal static class PeerServiceEndpoints
             TTL = lease.RemainingSeconds,
             GrantedTTL = lease.GrantedSeconds,
         };
-        answer.Keys.AddRange(lease.Keys.Select(k => ByteString.CopyFrom(k.Span)));
-        return new LeaseInternalResponse { LeaseTimeToLiveResponse = answer }.ToByteArray();
+        answer.Keys.AddRange(lease.Keys.Select(UnsafeByteOperations.UnsafeWrap));
+        await PeerReply.BytesAsync(http, Protobuf, new LeaseInternalResponse { LeaseTimeToLiveResponse = answer }.ToByteArray());
     }
 
     private static Task RefuseLeaseAsync(HttpContext http, EtcdError error, bool isInternal)

@@ -9,6 +9,9 @@ namespace Etcd.Server.Peers.Http;
 /// <summary>Settings of the peer transport. Immutable.</summary>
 internal sealed record PeerTransportOptions
 {
+    /// <summary>Bytes of entries that may wait for one member, on each channel.</summary>
+    public long QueueBytes { get; init; } = Limits.PeerStreamBytesMax;
+
     /// <summary>This member's identity.</summary>
     public required PeerIdentity Identity { get; init; }
 

@@ -1,4 +1,5 @@
 using Etcd.Protocol.Errors;
+using Etcd.Server.Admission;
 using Etcd.Server.Api.Authentication;
 using Etcd.Server.Lease;
 using Etcd.Server.Lease.Renewals;
@@ -9,8 +10,8 @@ using Etcd.Server.Node;
 using Etcd.Server.Primitives;
 using Etcd.Server.Snapshots.State;
 using Etcd.Server.Storage;
-using Etcd.Server.Storage.Hashes;
 using Etcd.Server.Storage.Disk;
+using Etcd.Server.Storage.Hashes;
 
 namespace Etcd.Server.Peers.Services;
 
@@ -33,6 +34,12 @@ internal sealed class PeerServices(
     CallerAuth auth,
     Restores restores) : IPeerServices
 {
+    public required AdmissionControl Admission { private get; init; }
+
+    public required LeaseManager Leases { private get; init; }
+
+    private Slots KeyLists => field ??= new Slots("/leases/internal", Admission.Budget.CallsPerMethod);
+
     /// <inheritdoc/>
     public IReadOnlyList<Member> Members => cluster.Current.Members;
 
@@ -91,6 +98,17 @@ internal sealed class PeerServices(
             LeaseStatus.NotFound => throw EtcdErrors.LeaseNotFound.ToException(),
             _ => throw EtcdErrors.LessorNotPrimary.ToException(),
         };
+    }
+
+    /// <inheritdoc/>
+    public IDisposable? ReserveKeysOf(LeaseId lease)
+    {
+        Reservation memory = Admission.Open(KeyLists) ?? throw EtcdErrors.TooManyRequests.ToException();
+        if (memory.Add(Use.Work, Leases.BytesToListKeys(lease)) is not { } refusal)
+            return memory;
+
+        memory.Dispose();
+        throw refusal.ToException();
     }
 
     /// <inheritdoc/>

@@ -57,10 +57,10 @@ internal sealed class PreparedFiles(IFileSystem files, string folder)
     /// <summary>
     /// Whether a state may stay in memory until it is used, which loads it sooner: it is small, and the disk has room for the checkpoint that writes it then.
     /// </summary>
-    public bool MayStayInMemory(PreparedName name)
+    public bool MayStayInMemory(PreparedName name, long bytesMax)
     {
         using IDataFile file = files.Open(PathOf(name), FileOpenMode.Read);
-        return file.Length <= MemoryBudget.SpareStateBytes && file.Length <= files.FreeBytes(folder) - Limits.DiskReserveBytes;
+        return file.Length <= bytesMax && file.Length <= files.FreeBytes(folder) - Limits.DiskReserveBytes;
     }
 
     /// <summary>Opens a state as it is sent to other members: the database, and its SHA-256.</summary>

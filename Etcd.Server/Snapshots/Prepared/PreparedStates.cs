@@ -1,3 +1,4 @@
+using Etcd.Server.Admission;
 using Etcd.Server.Io;
 using Etcd.Server.Primitives;
 using Etcd.Server.Snapshots.State;
@@ -10,9 +11,9 @@ namespace Etcd.Server.Snapshots.Prepared;
 /// A switch never waits for that: if it is not done, the apply thread loads the state itself. Any thread, apart from <see cref="IPreparedStates"/>.
 /// </summary>
 /// <param name="files">The files.</param>
-/// <param name="newImport">Begins a state that can replace the member's; true if nothing of it is written before it is used.</param>
+/// <param name="store">The store that a state replaces.</param>
 /// <param name="run">Runs work in the background.</param>
-internal sealed class PreparedStates(PreparedFiles files, Func<bool, StoreImport> newImport, Action<Action> run) : IPreparedStates
+internal sealed class PreparedStates(PreparedFiles files, MvccStore store, Action<Action> run) : IPreparedStates
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<LogIndex, Held> _held = [];
@@ -20,6 +21,16 @@ internal sealed class PreparedStates(PreparedFiles files, Func<bool, StoreImport
     private LogIndex _newest;
 
     public PreparedFiles Files => files;
+
+    /// <summary>The loaded state; null if there is none. The caller may only read its figures.</summary>
+    public PreparedState? Loaded
+    {
+        get
+        {
+            lock (_gate)
+                return _held.Count == 0 ? null : _held.Values.Select(static held => held.Loaded).FirstOrDefault(static state => state is not null);
+        }
+    }
 
     /// <summary>The states that the member has.</summary>
     public IReadOnlyList<PreparedName> Names
@@ -157,7 +168,7 @@ internal sealed class PreparedStates(PreparedFiles files, Func<bool, StoreImport
             }
         }
 
-        return new StoredStates(files, newImport).Take(name);
+        return new StoredStates(files, store.NewImport).Take(name);
     }
 
     /// <inheritdoc/>
@@ -175,7 +186,9 @@ internal sealed class PreparedStates(PreparedFiles files, Func<bool, StoreImport
     private PreparedState Load(Held held)
     {
         held.Stopping.ThrowIfCancellationRequested();
-        StoreImport import = newImport(files.MayStayInMemory(held.Name));
+        MemoryBudget budget = store.Budget;
+        StoreImport import = store.NewImport(files.MayStayInMemory(held.Name, budget.QueueBytes));
+        import.IndexBytesMax = Math.Min(budget.StateBytes, budget.StatePeakBytes - store.MemoryBytes);
         try
         {
             PreparedState state = files.Load(held.Name, import, held.ChecksHash, held.Stopping);
@@ -243,6 +256,8 @@ internal sealed class PreparedStates(PreparedFiles files, Func<bool, StoreImport
 
         /// <summary>Cancelled once there is no use in loading it.</summary>
         public CancellationToken Stopping => stopping.Token;
+
+        public PreparedState? Loaded => _loaded;
 
         public void Stop() => stopping.Cancel();
 

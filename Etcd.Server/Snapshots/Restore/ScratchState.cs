@@ -1,4 +1,5 @@
 using Etcd.Server.Apply;
+using Etcd.Server.Hosting;
 using Etcd.Server.Io;
 using Etcd.Server.Lease;
 using Etcd.Server.Membership;
@@ -48,12 +49,12 @@ internal sealed class ScratchState : IDisposable
         }
 
         _store.Begin(clusterId: 0, MemberId.None);
-        Store = new MvccStore(_store);
+        Store = new MvccStore(_store, budget: ProcessHeap.Budget);
         State = new StateMachine(Store, new LeaseManager(clock), new ClusterState(clusterId: 0), learnersMax: int.MaxValue)
         {
-            IsAwaited = static _ => false,
+            Awaiting = static _ => null,
             // Nobody needs what is on the disk once this is gone, so it is only for what does not fit into memory.
-            Checkpoints = new CheckpointOptions { Entries = EntriesInMemoryMax, Bytes = MemoryBudget.SpareStateBytes },
+            Checkpoints = new CheckpointOptions { Entries = EntriesInMemoryMax, Bytes = Store.Budget.QueueBytes },
         };
     }
 
@@ -78,13 +79,8 @@ internal sealed class ScratchState : IDisposable
         Maintain();
     }
 
-    /// <summary>Does what a member's other threads do between two batches: it writes to the disk, and drops compacted versions.</summary>
-    public void Maintain()
-    {
-        while (Store.RunDiskOnce() || (State.NeedsMaintenance && State.Maintain() == TimeSpan.Zero))
-        {
-        }
-    }
+    /// <inheritdoc cref="StateMachine.MaintainAlone"/>
+    public void Maintain() => State.MaintainAlone();
 
     /// <summary>Keeps the state as it is now, to save it later. Its leases begin anew.</summary>
     /// <param name="end">The last entry in it.</param>

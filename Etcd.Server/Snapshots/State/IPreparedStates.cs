@@ -49,4 +49,7 @@ internal sealed record PreparedState(StateImport Import, IReadOnlyList<LeasedKey
 
     /// <summary>Size of the records.</summary>
     public long Bytes { get; } = Import.Store.RecordBytes;
+
+    /// <summary>The memory of its leased keys in their leases.</summary>
+    public long AttachedBytes { get; } = Leased.Sum(static leased => IndexMemory.OfLeasedKey(leased.Key.Length));
 }

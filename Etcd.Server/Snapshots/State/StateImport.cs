@@ -182,7 +182,7 @@ internal sealed class StateImport
                     Times.Take(entry.Key, entry.Value);
                     break;
                 default:
-                    if (!Auth.Take(bucket, entry.Key, entry.Value))
+                    if (Store.HasRoomFor(128 + (2L * (entry.Key.Length + entry.Value.Length))) && !Auth.Take(bucket, entry.Key, entry.Value))
                         Keep(bucket, entry);
 
                     break;
@@ -200,7 +200,8 @@ internal sealed class StateImport
         if (lease.ID == 0)
             throw new InvalidDataException("a lease has no id");
 
-        Leases.Add(new LeaseRecord(new LeaseId(lease.ID), lease.TTL, lease.RemainingTTL));
+        if (Store.HasRoomFor(LeaseManager.LeaseBytes))
+            Leases.Add(new LeaseRecord(new LeaseId(lease.ID), lease.TTL, lease.RemainingTTL));
     }
 
     private void TakeMember(BoltCursor entry)

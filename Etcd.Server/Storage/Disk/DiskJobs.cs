@@ -7,16 +7,18 @@ using Etcd.Server.Storage.Writes;
 namespace Etcd.Server.Storage.Disk;
 
 /// <summary>
-/// Begins the store's disk jobs, one at a time, and takes their results. Only a checkpoint writes records to files; until then new ones are in
-/// memory and in the raft log. A job pins the state at once; the <see cref="StoreWorker"/> does the work on its own thread. Writer thread only.
+/// Begins the store's disk jobs, one at a time, and takes their results. New records are in memory and in the raft log until a
+/// checkpoint writes them, or a large transaction spills them. A job pins the state at once; the <see cref="StoreWorker"/> does the work on its own thread. Writer thread only.
 /// </summary>
-internal sealed class DiskJobs(WorkingState state, StoreWorker worker, FileSpace space, DamageReports damages)
+internal sealed class DiskJobs(WorkingState state, StoreWorker worker, FileSpace space, DamageReports damages, Func<SegmentWriter> newWriter)
+    : IRecordSpill
 {
     private readonly FileRewrites _rewrites = new();
-    private readonly ResidentRecords _resident = new();
+    private readonly ResidentRecords _resident = new(Math.Min(state.Budget.PieceBytes, 4 << 20));
     private readonly ClosingFiles _closing = new(worker);
     private readonly List<StoreFile> _loadedFiles = [];
     private SegmentWriter? _importedBy;
+    private SegmentWriter? _spilledBy;
     private StoreJob? _job;
     private bool _startsNewFile;
 
@@ -58,6 +60,20 @@ internal sealed class DiskJobs(WorkingState state, StoreWorker worker, FileSpace
             },
         });
         WantsCheckpoint = false;
+    }
+
+    /// <inheritdoc/>
+    /// <remarks>A running job has only earlier segments. The next one takes the files over; a crash before its checkpoint leaves them unnamed.</remarks>
+    public bool TrySpill(int first)
+    {
+        SegmentWriter writer = _spilledBy ??= newWriter();
+        state.Log.SealLast();
+        SegmentSource[] sources = Array.ConvertAll(state.Log.Segments[first..], SegmentSource.Of);
+        writer.Mark();
+        bool isWritten = FullDisk.Try(() => state.Log.Replace(first, sources, writer.Copy(sources, keepBlocks: false)));
+        _loadedFiles.AddRange(isWritten ? writer.Created : writer.Undo());
+        WantsCheckpoint = true;
+        return isWritten;
     }
 
     /// <summary>Copies part of a file, if there is one to copy and no other job.</summary>
@@ -108,7 +124,7 @@ internal sealed class DiskJobs(WorkingState state, StoreWorker worker, FileSpace
         // Dead records keep their table entries until their file is copied, and the current file may have a million.
         StoreFile? current = worker.Current;
         long records = state.Log.Segments.Where(s => s.DeadBytes > 0 && s.Extent?.File == current).Sum(static s => (long)s.Count);
-        _startsNewFile |= records * IndexMemory.RecordBytes > MemoryBudget.IndexBytes / 8;
+        _startsNewFile |= records * IndexMemory.RecordBytes > state.Budget.StateBytes / 8;
         _rewrites.Resume();
     }
 
@@ -172,10 +188,10 @@ internal sealed class DiskJobs(WorkingState state, StoreWorker worker, FileSpace
 
     private void HandOver(StoreJob job)
     {
-        job.Adopted = _importedBy;
+        job.Adopted = [_importedBy, _spilledBy];
         job.LoadedFiles = [.. _loadedFiles];
         job.StartsNewFile = _startsNewFile;
-        _importedBy = null;
+        (_importedBy, _spilledBy) = (null, null);
         _loadedFiles.Clear();
         _startsNewFile = false;
         _job = job;

@@ -53,8 +53,7 @@ internal sealed class Extent
         int first = offset / StoreFormat.PageBytes;
         int last = (offset + length - 1) / StoreFormat.PageBytes;
         int end = Math.Min((last + 1) * StoreFormat.PageBytes, Place.DataBytes);
-        HeapHeadroom.Keep();
-        byte[] pages = GC.AllocateUninitializedArray<byte>(end - (first * StoreFormat.PageBytes));
+        byte[] pages = Heap.Bytes(end - (first * StoreFormat.PageBytes));
         ReadPages(first, pages);
         return pages.AsMemory(offset - (first * StoreFormat.PageBytes), length);
     }
@@ -68,7 +67,7 @@ internal sealed class Extent
     public void CheckIndex(ref byte[] buffer)
     {
         if (buffer.Length < Place.IndexBytes)
-            buffer = GC.AllocateUninitializedArray<byte>(Place.IndexBytes);
+            buffer = Heap.Bytes(Place.IndexBytes);
 
         Span<byte> index = buffer.AsSpan(0, Place.IndexBytes);
         File.ReadExactly(index, Place.Offset + Place.DataBytes);
@@ -162,7 +161,7 @@ internal sealed class Extent
         if (last > first + 1)
             return false;
 
-        byte[] record = GC.AllocateUninitializedArray<byte>(length);
+        byte[] record = new byte[length];
         int head = Math.Min(length, StoreFormat.PageBytes - inFirst);
         if (!TryCopyFromPage(first, inFirst, record.AsSpan(0, head), waits) || (head < length && !TryCopyFromPage(last, 0, record.AsSpan(head), waits)))
             return false;

@@ -1,4 +1,3 @@
-using Etcd.Server.Primitives;
 using Etcd.Server.Storage.Damage;
 
 namespace Etcd.Server.Storage.Disk;
@@ -14,6 +13,7 @@ internal sealed class PageCache(long bytesMax)
     private readonly uint _readsPerTurn = (uint)Math.Max(1, bytesMax / StoreFormat.PageBytes);
     private readonly Lock _gate = new();
     private readonly List<Page> _pages = [];
+    private long _bytesMax = bytesMax;
     private long _bytes;
     private int _hand;
     private uint _reads;
@@ -29,7 +29,7 @@ internal sealed class PageCache(long bytesMax)
         byte turn = NumberOf(turns);
         byte last = lastRead;
         lastRead = turn;
-        return last == turn || (turns > 0 && last == NumberOf(turns - 1)) || Volatile.Read(ref _bytes) + StoreFormat.PageBytes <= MemoryLoad.Shrink(bytesMax);
+        return last == turn || (turns > 0 && last == NumberOf(turns - 1)) || Volatile.Read(ref _bytes) + StoreFormat.PageBytes <= _bytesMax;
     }
 
     /// <summary>Adds a page, unless another thread has added it in the meantime.</summary>
@@ -46,10 +46,11 @@ internal sealed class PageCache(long bytesMax)
         }
     }
 
-    /// <summary>Evicts pages if memory has become scarce, even if nothing is read any more.</summary>
-    public void Trim()
+    /// <summary>Sets the limit, and evicts the pages beyond it.</summary>
+    public void Resize(long bytes)
     {
-        if (Volatile.Read(ref _bytes) <= MemoryLoad.Shrink(bytesMax))
+        Volatile.Write(ref _bytesMax, bytes);
+        if (Volatile.Read(ref _bytes) <= bytes)
             return;
 
         lock (_gate)
@@ -58,7 +59,7 @@ internal sealed class PageCache(long bytesMax)
 
     private void Evict()
     {
-        while (_bytes > MemoryLoad.Shrink(bytesMax) && _pages.Count > 0)
+        while (_bytes > _bytesMax && _pages.Count > 0)
         {
             if (_hand >= _pages.Count)
                 _hand = 0;

@@ -1,10 +1,9 @@
-using Etcd.Server.Primitives;
 using Etcd.Server.Storage.Log;
 
 namespace Etcd.Server.Storage.Disk;
 
 /// <summary>The newest records in files, which also stay in memory up to a limit. Writer thread only.</summary>
-internal sealed class ResidentRecords
+internal sealed class ResidentRecords(long bytesMax)
 {
     private readonly Queue<LogSegment> _segments = new();
     private long _bytes;
@@ -17,7 +16,7 @@ internal sealed class ResidentRecords
 
         _segments.Enqueue(segment);
         _bytes += segment.BlockLength;
-        while (_bytes > MemoryLoad.Shrink(MemoryBudget.ResidentBytes))
+        while (_bytes > bytesMax)
         {
             LogSegment oldest = _segments.Dequeue();
             _bytes -= oldest.BlockLength;

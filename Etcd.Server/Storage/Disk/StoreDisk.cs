@@ -1,4 +1,4 @@
-using Etcd.Server.Primitives;
+using Etcd.Server.Admission;
 using Etcd.Server.Storage.Damage;
 using Etcd.Server.Storage.Reads;
 using Etcd.Server.Storage.Writes;
@@ -9,18 +9,21 @@ namespace Etcd.Server.Storage.Disk;
 internal sealed class StoreDisk
 {
     private readonly StoreFolder _folder;
-    private readonly PageCache _pages = new(MemoryBudget.PageCacheBytes);
+    private readonly MemoryBudget _budget;
+    private readonly PageCache _pages;
 
     public StoreDisk(StoreFolder folder, IStoreEvents events, WorkingState state)
     {
         _folder = folder;
+        _budget = state.Budget;
+        _pages = new PageCache(_budget.CacheBytes(stateBytes: 0));
         PublishedState published = state.Published;
         Damages.Found = events.OnDamage;
         // A reader may use a state that was replaced since, or may have begun before a run was copied.
         Damages.IsPart = extent => Array.Exists(published.Current.Segments, s => s.Extent == extent);
         Space = new FileSpace(folder);
         Worker = new StoreWorker(folder, _pages, events);
-        Jobs = new DiskJobs(state, Worker, Space, Damages);
+        Jobs = new DiskJobs(state, Worker, Space, Damages, () => new SegmentWriter(folder, _pages));
         Scrubber = new Scrubber(published, folder, Damages);
     }
 
@@ -45,19 +48,20 @@ internal sealed class StoreDisk
     {
         try
         {
-            return _folder.Current is null ? null : StoreLoader.Load(_folder, _pages);
+            return _folder.Current is null ? null : StoreLoader.Load(_folder, _pages, _budget);
         }
         catch (Exception e) when (e.GetBaseException() is OutOfMemoryException)
         {
             // The partial index is garbage only after this block.
         }
 
-        throw MemoryBudget.IndexTooLarge(IndexMemory.Estimate(_folder, _pages));
+        throw _budget.StateTooLarge(IndexMemory.Estimate(_folder, _pages));
     }
 
-    /// <inheritdoc cref="PageCache.Trim"/>
-    public void TrimCache() => _pages.Trim();
+    /// <inheritdoc cref="PageCache.Resize"/>
+    public void ResizeCache(long bytes) => _pages.Resize(bytes);
 
     /// <summary>Begins a state that is written to the folder while it is built, or later.</summary>
-    public StoreImport NewImport(bool staysInMemory) => new(new SegmentWriter(_folder, _pages, isAside: true)) { StaysInMemory = staysInMemory };
+    public StoreImport NewImport(bool staysInMemory) =>
+        new(_budget, new SegmentWriter(_folder, _pages, isAside: true)) { StaysInMemory = staysInMemory };
 }

@@ -36,8 +36,8 @@ internal sealed class StoreJob(RevisionLog log)
     /// <summary>For a checkpoint: the state other than keys. The worker enumerates it.</summary>
     public IEnumerable<MetaRecord> Meta { get; init; } = [];
 
-    /// <summary>The writer of an installed state whose files are not durable yet; the worker takes them over.</summary>
-    public SegmentWriter? Adopted { get; set; }
+    /// <summary>The writers of an installed state and of spilled records, whose files are not durable yet; the worker takes them over.</summary>
+    public IReadOnlyList<SegmentWriter?> Adopted { get; set; } = [];
 
     /// <summary>Files of states that were loaded or installed since the previous job.</summary>
     public IReadOnlyList<StoreFile> LoadedFiles { get; set; } = [];

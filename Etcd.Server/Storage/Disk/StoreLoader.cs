@@ -1,3 +1,4 @@
+using Etcd.Server.Admission;
 using Etcd.Server.Io;
 using Etcd.Server.Primitives;
 using Etcd.Server.Storage.Index;
@@ -14,9 +15,12 @@ internal sealed class StoreLoader
     private readonly StoreImport _import;
     private readonly KeyIndexBuilder _index;
     private readonly KeyMerge _merge;
+    private readonly long _bytesMax;
+    private long _leaseBytes;
 
-    private StoreLoader(StoreImport import, List<ExtentIndex.KeyCursor> runs)
+    private StoreLoader(StoreImport import, List<ExtentIndex.KeyCursor> runs, long bytesMax)
     {
+        _bytesMax = bytesMax;
         _import = import;
         _index = new KeyIndexBuilder(import.Index);
         _merge = new KeyMerge(runs);
@@ -25,13 +29,14 @@ internal sealed class StoreLoader
     /// <summary>Loads the folder's newest checkpoint.</summary>
     /// <param name="folder">The folder.</param>
     /// <param name="cache">Serves later reads of the records.</param>
+    /// <param name="budget">Limits the index.</param>
     /// <exception cref="StoreException">A file is missing or damaged.</exception>
-    public static StoreImport Load(StoreFolder folder, PageCache cache)
+    public static StoreImport Load(StoreFolder folder, PageCache cache, MemoryBudget budget)
     {
         var files = new Dictionary<ulong, StoreFile>();
         try
         {
-            return Load(folder, cache, files);
+            return Load(folder, cache, budget, files);
         }
         catch (Exception e) when (e is StoreException or OutOfMemoryException)
         {
@@ -43,7 +48,7 @@ internal sealed class StoreLoader
         }
     }
 
-    private static StoreImport Load(StoreFolder folder, PageCache cache, Dictionary<ulong, StoreFile> files)
+    private static StoreImport Load(StoreFolder folder, PageCache cache, MemoryBudget budget, Dictionary<ulong, StoreFile> files)
     {
         Manifest manifest = folder.Current!;
         var segments = new LogSegment[manifest.Extents.Count];
@@ -61,7 +66,7 @@ internal sealed class StoreLoader
                 segments[i] = Open(file, extent, cache, cursors);
                 // Each run repeats its keys, so together their indexes can be far larger than the one that is built from them.
                 indexBytes += extent.Place.IndexBytes;
-                if (indexBytes > MemoryBudget.SpareStateBytes && cursors is [.., var cursor] && cursor.Segment == segments[i])
+                if (indexBytes > budget.QueueBytes && cursors is [.., var cursor] && cursor.Segment == segments[i])
                     cursor.Release();
 
                 if (segments[i].First <= last)
@@ -75,10 +80,10 @@ internal sealed class StoreLoader
             }
         }
 
-        var import = new StoreImport(new RevisionLog(segments), [.. files.Values], manifest.Revision);
+        var import = new StoreImport(budget, new RevisionLog(segments), [.. files.Values], manifest.Revision);
         try
         {
-            new StoreLoader(import, cursors).Merge();
+            new StoreLoader(import, cursors, budget.UsableBytes).Merge();
         }
         catch (InvalidDataException e)
         {
@@ -98,7 +103,7 @@ internal sealed class StoreLoader
     public static LogSegment Open(StoreFile file, in ManifestExtent extent, PageCache cache, List<ExtentIndex.KeyCursor> cursors)
     {
         ExtentPlace place = extent.Place;
-        byte[] index = GC.AllocateUninitializedArray<byte>(place.IndexBytes);
+        byte[] index = Heap.Bytes(place.IndexBytes);
         file.ReadExactly(index, place.Offset + place.DataBytes);
         if (Crc32C.Append(0, index) != place.IndexCrc)
             throw new StoreException(StoreError.Corrupt, "store: checksum mismatch of an index", file.Path, place.Offset + place.DataBytes);
@@ -128,6 +133,7 @@ internal sealed class StoreLoader
             if (!lease.IsNone && !top.Key.SequenceEqual(key))
             {
                 leased.Add(new LeasedKey(lease, key));
+                _leaseBytes += IndexMemory.OfLeasedKey(key.Length);
                 lease = LeaseId.None;
             }
 
@@ -147,7 +153,7 @@ internal sealed class StoreLoader
     private void Add(ExtentIndex.KeyCursor top)
     {
         // Stop before the heap is full: another thread might fail first, and the member could not name the memory that it needs.
-        if (_import.Index.Slabs.UsedBytes + (_import.Log.Records * IndexMemory.RecordBytes) > MemoryBudget.AllIndexesBytes)
+        if (_import.Index.Slabs.UsedBytes + (_import.Log.Records * IndexMemory.RecordBytes) + _leaseBytes > _bytesMax)
             throw new InsufficientMemoryException();
 
         LogRecord record = top.Record;

@@ -46,7 +46,9 @@ internal sealed class StoreWorker(StoreFolder folder, PageCache cache, IStoreEve
         if (Interlocked.Exchange(ref _job, null) is not { } job)
             return deleted is not null;
 
-        job.Adopted?.HandOver(_writer);
+        foreach (SegmentWriter? adopted in job.Adopted)
+            adopted?.HandOver(_writer);
+
         _files.UnionWith(job.LoadedFiles);
         _writer.Mark();
         if (Write(job, out Manifest? manifest) && manifest is not null)

@@ -1,3 +1,4 @@
+using Etcd.Server.Admission;
 using Etcd.Server.Primitives;
 
 namespace Etcd.Server.Storage.Index;
@@ -11,13 +12,14 @@ namespace Etcd.Server.Storage.Index;
 /// </summary>
 internal sealed class KeyIndex
 {
-    public KeyIndex()
+    public KeyIndex(MemoryBudget? budget = null)
     {
+        Slabs = new Slabs { MergesFromBytes = (budget ?? MemoryBudget.Unlimited).StateBytes / 2 };
         Tree = new KeyTree(Slabs);
         Versions = new KeyVersions(Slabs);
     }
 
-    public Slabs Slabs { get; } = new();
+    public Slabs Slabs { get; }
 
     public EpochGate Epochs { get; } = new();
 

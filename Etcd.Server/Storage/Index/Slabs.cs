@@ -39,7 +39,7 @@ internal sealed class Slabs
     /// From this size on, free blocks are merged and split before a slab is added. Keys that gain versions at the same pace leave blocks of
     /// sizes that nobody needs again, several times the memory in use. Merging pauses the writer, so it waits until memory matters.
     /// </summary>
-    public long MergesFromBytes { get; init; } = MemoryBudget.IndexBytes / 2;
+    public long MergesFromBytes { get; init; } = long.MaxValue;
 
     /// <summary>Bytes allocated from the runtime.</summary>
     public long ReservedBytes { get; private set; }
@@ -190,7 +190,8 @@ internal sealed class Slabs
             }
         }
 
-        _slabs[number] = GC.AllocateUninitializedArray<long>(words);
+        Heap.Expect(8L * words);
+        _slabs[number] = new long[words];
         ReservedBytes += words * 8L;
         return number;
     }

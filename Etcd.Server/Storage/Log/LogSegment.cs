@@ -28,8 +28,7 @@ internal sealed class LogSegment
     public LogSegment(Revision first, int blockBytes, int records)
     {
         First = first;
-        HeapHeadroom.Keep();
-        _block = blockBytes < 0 ? null : GC.AllocateUninitializedArray<byte>(blockBytes);
+        _block = blockBytes < 0 ? null : Heap.Bytes(blockBytes);
         _table = new Entry[records + 1];
     }
 
@@ -208,7 +207,7 @@ internal sealed class LogSegment
 
         int used = UsedBytes;
         if (buffer.Length < used)
-            buffer = GC.AllocateUninitializedArray<byte>(used);
+            buffer = Heap.Bytes(used);
 
         Extent!.ReadAll(buffer.AsSpan(0, used));
         return buffer.AsMemory(0, used);

@@ -7,7 +7,7 @@ namespace Etcd.Server.Storage.Reads;
 /// <summary>Reads the history for watchers, as <see cref="IEventHistory"/> describes. Any thread.</summary>
 internal sealed class EventReader(PublishedState published)
 {
-    public EventReadStatus ReadEvents(long fromRevision, int eventsMax, List<StoreEvent> into, out long nextRevision, long bytesMax)
+    public EventReadStatus ReadEvents(long fromRevision, int eventsMax, List<StoreEvent> into, out long nextRevision, long bytesMax, long revisionBytesMax)
     {
         using EpochGate.Pin pin = published.Enter(out StoreState state);
         nextRevision = fromRevision;
@@ -41,7 +41,7 @@ internal sealed class EventReader(PublishedState published)
                 return EventReadStatus.Ok;
             }
 
-            if (isFirst && bytes + ((long)(into.Count - before) * StoreEvent.OverheadBytes) > MemoryBudget.WatchRevisionBytes)
+            if (isFirst && bytes + ((long)(into.Count - before) * StoreEvent.OverheadBytes) > revisionBytesMax)
             {
                 into.RemoveRange(before, into.Count - before);
                 nextRevision = reading + 1;

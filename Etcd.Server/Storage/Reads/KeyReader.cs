@@ -28,10 +28,16 @@ internal sealed class KeyReader(PublishedState published, LongReads longReads)
         return RangeExecutor.Execute(state.Index, state, query, result, withCount: false);
     }
 
-    public long MemoryOfDelete(KeyRange range)
+    public RangeSize Measure(in RangeQuery query)
     {
         using EpochGate.Pin pin = published.Enter(out StoreState state);
-        return IndexMemory.OfDelete(state, range);
+        return RangeMeasure.Of(state, query);
+    }
+
+    public long VisitsAtLeast(in RangeQuery query)
+    {
+        using EpochGate.Pin pin = published.Enter(out StoreState state);
+        return RangeMeasure.VisitsAtLeast(state, query);
     }
 
     public long CountKeys()

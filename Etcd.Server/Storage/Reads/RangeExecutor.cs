@@ -1,4 +1,3 @@
-using Etcd.Protocol.Errors;
 using Etcd.Server.Primitives;
 using Etcd.Server.Storage.Index;
 
@@ -11,11 +10,8 @@ namespace Etcd.Server.Storage.Reads;
 /// </summary>
 internal static class RangeExecutor
 {
-    // A found key in the lists of items and of records, which grow by doubling.
-    private const int ItemBytes = 256;
-
-    // Of the bytes that such a read returns, until they are sent.
-    private const int Copies = 4;
+    // Reserving takes a lock, so it is not done for each key.
+    private const int ItemsPerReserve = 64;
 
     /// <summary>Answers a query.</summary>
     /// <param name="index">The index.</param>
@@ -33,24 +29,17 @@ internal static class RangeExecutor
             return status;
 
         var reader = new IndexReader(index, state.Root);
-        try
-        {
-            if (query.RangeEnd.IsEmpty)
-                FindOne(index, reader, query, atMain, result);
-            else if (query.CountOnly)
-                result.Count = CountRange(index, reader, new KeyRange(query.Key, query.RangeEnd), atMain, state.Revision);
-            else
-                FindRange(index, reader, query, atMain, state, withCount, result);
+        if (query.RangeEnd.IsEmpty)
+            FindOne(index, reader, query, atMain, result);
+        else if (query.CountOnly)
+            result.Count = CountRange(index, reader, new KeyRange(query.Key, query.RangeEnd), atMain, state.Revision);
+        else
+            FindRange(index, reader, query, atMain, state, withCount, result);
 
-            if (result.Pinned is not null)
-                AssemblePinned(query, result);
-            else if (result.Items.Count > 0)
-                Assemble(index, state, query, result);
-        }
-        finally
-        {
-            result.EndRead();
-        }
+        if (result.Pinned is not null)
+            AssemblePinned(query, result);
+        else if (result.Items.Count > 0)
+            Assemble(index, state, query, result);
 
         return ReadStatus.Ok;
     }
@@ -134,6 +123,7 @@ internal static class RangeExecutor
         long limit = FetchLimit(query);
         bool isCurrent = atMain == state.Revision;
         int itemsMax = MayPinWhileFinding(query, result) ? PinnedRecords.ItemsMax : int.MaxValue;
+        long keptMax = RangeSize.ItemsMax(query);
         int found = 0;
         long total = isCurrent ? reader.LiveCount(range) : 0;
         IndexWalker walker;
@@ -143,7 +133,6 @@ internal static class RangeExecutor
             walker = reader.From(range.Start);
 
         long count = 0;
-        long keyBytes = 0;
         uint firstKey = 0;
         uint lastKey = 0;
         for (; walker.IsValid; walker.Next())
@@ -164,15 +153,14 @@ internal static class RangeExecutor
             if (!Passes(query, version))
                 continue;
 
-            keyBytes += query.KeysOnly ? KeyRecord.Span(index.Slabs, walker.Key).Length : 0;
-            long bytes = ((long)result.Items.Count * ItemBytes) + (Copies * keyBytes);
-            if (bytes > result.WorkingBytesMax)
-                throw TooLarge(result);
+            if (found % ItemsPerReserve == 0)
+                result.Reserve();
 
-            result.Reserve(bytes);
             result.Items.Add(new RangeItem { Key = walker.Key, Ordinal = found++, Version = version });
             if (result.Items.Count == itemsMax)
                 (result.Pinned ??= new PinnedRecords(state.Segments)).Take(result.Items);
+            else if (result.Items.Count == keptMax)
+                DropBeyondLimit(query, result.Items);
         }
 
         result.Count = isCurrent ? total : count;
@@ -184,10 +172,14 @@ internal static class RangeExecutor
         index.RemainingCounts.Add(atMain, lastKey, range.End, result.Count - count + 1);
     }
 
-    private static EtcdErrorException TooLarge(RangeResult result)
+    // Keeps one more than the limit, to know that there are more. A sort by key expects the items in key order.
+    private static void DropBeyondLimit(in RangeQuery query, List<RangeItem> items)
     {
-        result.Clear();
-        return EtcdErrors.RequestTooLarge.ToException();
+        int excess = items.Count - (int)query.Limit - 1;
+        if (query.SortTarget != RangeSortTarget.Key)
+            SortBy(items, query.SortTarget, query.SortOrder == RangeSortOrder.Descend);
+
+        items.RemoveRange(query.SortTarget == RangeSortTarget.Key ? 0 : items.Count - excess, excess);
     }
 
     // If records are pinned during the search, the found keys need not be visited again.
@@ -199,7 +191,7 @@ internal static class RangeExecutor
         query.Limit > 0 && query.SortTarget == RangeSortTarget.Key && query.SortOrder == RangeSortOrder.Descend && !query.HasRevisionFilters;
 
     // Fetch one more than the limit, to know whether there are more.
-    private static long FetchLimit(in RangeQuery query)
+    internal static long FetchLimit(in RangeQuery query)
     {
         if (!query.IsDefaultOrdering || query.HasRevisionFilters || query.Limit <= 0)
             return 0;
@@ -207,7 +199,7 @@ internal static class RangeExecutor
         return query.Limit == long.MaxValue ? query.Limit : query.Limit + 1;
     }
 
-    private static bool Passes(in RangeQuery query, in KeyVersion version)
+    internal static bool Passes(in RangeQuery query, in KeyVersion version)
     {
         long modified = version.Modified.Main;
         return (query.MaxModRevision == 0 || modified <= query.MaxModRevision)
@@ -239,6 +231,9 @@ internal static class RangeExecutor
             return;
         }
 
+        if (query.KeysOnly)
+            result.Reserve(KeyOnlyBytes(index, items));
+
         foreach (ref RangeItem item in items)
         {
             if (!query.KeysOnly)
@@ -248,6 +243,15 @@ internal static class RangeExecutor
         }
 
         result.ReleaseItems();
+    }
+
+    private static long KeyOnlyBytes(KeyIndex index, ReadOnlySpan<RangeItem> items)
+    {
+        long bytes = 0;
+        foreach (ref readonly RangeItem item in items)
+            bytes += KeyRecord.Span(index.Slabs, item.Key).Length + RangeSize.KeyOnlyBytes;
+
+        return bytes;
     }
 
     private static void CutPiece(KeyIndex index, in RangeQuery query, RangeResult result)
@@ -271,6 +275,7 @@ internal static class RangeExecutor
             return;
 
         // There are many records, but small ones.
+        result.Reserve(pinned.WholeBytes);
         while (pinned.ReadNext(result))
         {
         }
@@ -296,8 +301,8 @@ internal static class RangeExecutor
     private static void Sort(in StoreState state, in RangeQuery query, RangeResult result)
     {
         RangeSortTarget target = query.SortTarget;
-        if (target == RangeSortTarget.Value && !RecordFetch.TryFill(state.Segments, result.ItemSpan(), result.WorkingBytesMax / Copies, result))
-            throw TooLarge(result);
+        if (target == RangeSortTarget.Value)
+            RecordFetch.TryFill(state.Segments, result.ItemSpan(), long.MaxValue, result);
 
         bool descending = query.SortOrder == RangeSortOrder.Descend;
         if (target == RangeSortTarget.Key)

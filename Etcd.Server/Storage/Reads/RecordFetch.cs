@@ -263,7 +263,7 @@ internal static class RecordFetch
         {
             if (_used + record.Length > _bytes.Length)
             {
-                _bytes = GC.AllocateUninitializedArray<byte>((int)Math.Max(record.Length, Math.Min(CopyBytes, _left)));
+                _bytes = Heap.Bytes((int)Math.Max(record.Length, Math.Min(CopyBytes, _left)));
                 _used = 0;
             }
 

@@ -9,9 +9,6 @@ namespace Etcd.Server.Storage.Writes;
 /// </summary>
 internal sealed class BatchWriter
 {
-    /// <summary>A batch stops collecting events once it has more, so that a mass delete needs little memory. Watchers read the history.</summary>
-    public const int EventsMax = Limits.WatchRingEvents - 1;
-
     // Capacity beyond this, from an unusual batch (a delete of a whole prefix), is released.
     private const int EventsKept = 16 * 1024;
 
@@ -20,10 +17,10 @@ internal sealed class BatchWriter
     private readonly WriteTxn _txn;
     private IEventSink? _sink;
 
-    public BatchWriter(WorkingState state)
+    public BatchWriter(WorkingState state, IRecordSpill? spill)
     {
         _state = state;
-        _txn = new WriteTxn(state, _events);
+        _txn = new WriteTxn(state, _events, spill);
     }
 
     /// <summary>Whether <see cref="Abandon"/> was called and the state was not replaced since.</summary>
@@ -57,14 +54,15 @@ internal sealed class BatchWriter
         if (_state.Index.Slabs.HasRetired)
             _state.Index.Collect();
 
-        if (_events.Count == 0)
+        if (_events.Count == 0 && !_txn.HasDroppedEvents)
             return;
 
-        if (_events.Count > EventsMax)
+        if (_txn.HasDroppedEvents)
             _sink?.OnStoreReplaced();
         else
             _sink?.OnCommitted(CollectionsMarshal.AsSpan(_events), _state.Revision);
 
+        _txn.HasDroppedEvents = false;
         _events.Clear();
         if (_events.Capacity > EventsKept)
             _events.Capacity = 0;

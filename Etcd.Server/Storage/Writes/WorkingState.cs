@@ -1,3 +1,4 @@
+using Etcd.Server.Admission;
 using Etcd.Server.Storage.Index;
 using Etcd.Server.Storage.Log;
 using Etcd.Server.Storage.Reads;
@@ -10,11 +11,18 @@ namespace Etcd.Server.Storage.Writes;
 /// </summary>
 internal sealed class WorkingState
 {
-    public WorkingState() => Published = new PublishedState(ToState());
+    public WorkingState(MemoryBudget budget)
+    {
+        Budget = budget;
+        Index = new KeyIndex(budget);
+        Published = new PublishedState(ToState());
+    }
+
+    public MemoryBudget Budget { get; }
 
     public PublishedState Published { get; }
 
-    public KeyIndex Index { get; private set; } = new();
+    public KeyIndex Index { get; private set; }
 
     public RevisionLog Log { get; private set; } = new();
 

@@ -1,4 +1,5 @@
 using Etcd.Server.Apply;
+using Etcd.Server.Hosting;
 using Etcd.Server.Lease;
 using Etcd.Server.Membership;
 using Etcd.Server.Storage;
@@ -20,7 +21,7 @@ internal static class StoreDefragmentation
             return (0, 0);
 
         store.Begin(owner.ClusterId, owner.Member);
-        var history = new MvccStore(store);
+        var history = new MvccStore(store, budget: ProcessHeap.Budget);
         var state = new StateMachine(history, new LeaseManager(TimeProvider.System), new ClusterState(owner.ClusterId), learnersMax: int.MaxValue);
         state.Load(store);
         long before = store.FileBytes;

@@ -184,7 +184,7 @@ public sealed class LargeValueTests : IAsyncLifetime
         await receiving;
 
         Assert.Equal(StatusCode.Unavailable, (await Assert.ThrowsAsync<RpcException>(() => ReceiveAsync(stalled[0]))).StatusCode);
-        await _server.Process.WaitForLineAsync("closed a stalled watch stream", Token);
+        await _server.Process.WaitForLineAsync("\"reason\":\"stalled\"", Token);
         RequireNoExhaustion();
     }
 

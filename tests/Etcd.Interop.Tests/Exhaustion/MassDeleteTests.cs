@@ -10,8 +10,6 @@ namespace Etcd.Interop.Tests.Exhaustion;
 [Trait("Category", "Slow")]
 public sealed class MassDeleteTests : IAsyncDisposable
 {
-    private const string TooLarge = "etcdserver: request is too large";
-
     private ServerCluster _cluster = null!;
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
@@ -37,24 +35,15 @@ public sealed class MassDeleteTests : IAsyncDisposable
     {
         await StartAsync(members, mebibytes);
         await FillIndexAsync(n => new() { Key = Key(KeyOfWrite(n, versions), keyBytes) });
-        await DeleteAsync(1, (int)(await CountAsync(Leader)).Count, part: 1);
-        await DeleteAsync(0, 1, part: 1);
+        int keys = (int)(await CountAsync(Leader)).Count;
+        await Task.WhenAll(_cluster.Members.Select((member, i) => DeleteAsync(member, 1 + (keys * i / members), 1 + (keys * (i + 1) / members))));
+        await DeleteAsync(Leader, 0, 1);
         await _cluster.Members[^1].KillAsync(Token);
         await _cluster.Members[^1].StartAsync(Token);
         await RequireEmptyAndWritableAsync();
 
-        async Task DeleteAsync(int from, int to, int part)
-        {
-            var kv = new KV.KVClient(_cluster.Members[part % members].Channel);
-            try
-            {
-                await kv.DeleteRangeAsync(new() { Key = Key(from, keyBytes), RangeEnd = Key(to, keyBytes) }, Options);
-            }
-            catch (RpcException e) when (e.Status.Detail == TooLarge && to - from > 10_000)
-            {
-                await Task.WhenAll(DeleteAsync(from, (from + to) / 2, 2 * part), DeleteAsync((from + to) / 2, to, (2 * part) + 1));
-            }
-        }
+        Task DeleteAsync(ClusterMember member, int from, int to) =>
+            new KV.KVClient(member.Channel).DeleteRangeAsync(new() { Key = Key(from, keyBytes), RangeEnd = Key(to, keyBytes) }, Options).ResponseAsync;
     }
 
     [Theory]

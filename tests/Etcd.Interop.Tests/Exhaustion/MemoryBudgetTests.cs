@@ -91,7 +91,7 @@ public sealed partial class MemoryBudgetTests : IAsyncDisposable
 
     [Fact]
     [Trait("Category", "Slow")]
-    public async Task An_index_of_nearly_half_the_heap_is_writable_and_must_be_deleted_in_parts()
+    public async Task An_index_of_nearly_half_the_heap_is_writable_and_is_deleted_at_once()
     {
         await StartAsync(1, isLimited: false);
         await Small.KillAsync(Token);
@@ -100,13 +100,7 @@ public sealed partial class MemoryBudgetTests : IAsyncDisposable
         await CountAsync();
         await FillAsync(540_000, keyBytes: 200);
 
-        var all = new DeleteRangeRequest { Key = First, RangeEnd = End };
-        await RequireTooLargeAsync(Kv.DeleteRangeAsync(all, Options));
-        await RequireTooLargeAsync(Kv.TxnAsync(new() { Success = { new RequestOp { RequestDeleteRange = all } } }, Options));
-        for (int end = 180_000; end < 540_000; end += 180_000)
-            await Kv.DeleteRangeAsync(new() { Key = First, RangeEnd = Put(end, 200, 0).Key }, Options);
-
-        Assert.Equal(180_000, (await Kv.DeleteRangeAsync(all, Options)).Deleted);
+        Assert.Equal(540_000, (await Kv.DeleteRangeAsync(new() { Key = First, RangeEnd = End }, Options)).Deleted);
     }
 
     [Fact]

@@ -92,7 +92,7 @@ public sealed class MemoryTests : IAsyncLifetime
             ? new PutRequest { Key = All.Key, Value = most }
             : new WatchRequest { CreateRequest = new WatchCreateRequest { Key = most } };
         byte[] frame = Frame(request);
-        return WhileAsync(800, () => Call(method, new EndlessContent(frame[..^missing])));
+        return WhileAsync(800, () => Call(method, new EndlessContent(frame.AsMemory(..^missing))));
     }
 
     [Fact]

@@ -83,7 +83,7 @@ internal sealed class ApiHost : IAsyncDisposable
     /// <param name="missing">How much of its end is not sent; the body's end is not in any case.</param>
     /// <param name="cancellation">Ends the call.</param>
     public Task<HttpResponseMessage> BeginAsync(string method, byte[] message, int missing, CancellationToken cancellation) =>
-        SendAsync(method, new EndlessContent(Frame(message)[..^missing]), null, cancellation);
+        SendAsync(method, new EndlessContent(Frame(message).AsMemory(..^missing)), null, cancellation);
 
     /// <summary>Reads the next message of an answer.</summary>
     public static async Task<byte[]> ReadAsync(Stream answer)

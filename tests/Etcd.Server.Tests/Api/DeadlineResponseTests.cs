@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.IO.Pipelines;
 using Etcd.Protocol.Etcdserverpb;
+using Etcd.Server.Admission.Calls;
 using Etcd.Server.Api.Calls;
 using Etcd.Server.Api.Gateway;
 using Etcd.TestKit;
@@ -35,10 +36,9 @@ public sealed class DeadlineResponseTests
         var http = new DefaultHttpContext();
         http.Features.Set<IHttpResponseBodyFeature>(new InnerResponse(connection.Writer, aborted));
         http.Request.Headers.GrpcTimeout = "1m";
-        await using ApiHost host = await ApiHost.StartAsync();
-        await new CallPipeline(host.Api).ServeAsync(http, new CallRoute(new Endpoint(static _ => Task.CompletedTask, null, null), null));
+        ResponseBody.Install(http, memory: null, windowBytes: 0);
         PipeWriter body = http.Response.BodyWriter;
-        body.Write("early"u8);
+        await body.WriteAsync("early"u8.ToArray(), Cancel);
         Memory<byte> held = body.GetMemory();
 
         await http.Response.CompleteAsync();

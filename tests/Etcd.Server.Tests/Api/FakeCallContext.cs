@@ -5,6 +5,8 @@ namespace Etcd.Server.Tests.Api;
 /// <summary>A call without a connection, for tests that call a service themselves.</summary>
 internal sealed class FakeCallContext(CancellationToken cancellation) : ServerCallContext
 {
+    protected override IDictionary<object, object> UserStateCore { get; } = HttpCall.WithMemory();
+
     protected override string MethodCore => "Watch";
 
     protected override string HostCore => "";

@@ -236,6 +236,8 @@ public sealed class HttpEndpointTests
 
         public bool HasRoomFor(in PutRequestView put) => alarms.HasRoomFor(in put);
 
+        public bool HasRoomFor(long bytes) => alarms.HasRoomFor(bytes);
+
         public bool HasRoomFor(TxnRequestTree txn, int requestBytes) => alarms.HasRoomFor(txn, requestBytes);
 
         public Task<ApplyOutcome> RefuseAsync() => alarms.RefuseAsync();

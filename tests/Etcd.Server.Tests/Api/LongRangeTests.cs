@@ -52,7 +52,7 @@ public sealed class LongRangeTests
         using JsonDocument json = await JsonDocument.ParseAsync(await answer.Content.ReadAsStreamAsync(Cancel), cancellationToken: Cancel);
         Assert.Equal(Keys, json.RootElement.GetProperty("kvs").GetArrayLength());
         Assert.Equal(Keys.ToString(CultureInfo.InvariantCulture), json.RootElement.GetProperty("count").GetString());
-        await ApiHost.UntilAsync("the memory of the answer to be free", () => host.Api.Answers.Taken == 0);
+        await ApiHost.UntilAsync("the memory of the answer to be free", () => host.Api.Admission.UsedBytes < 100_000);
     }
 
     [Fact]

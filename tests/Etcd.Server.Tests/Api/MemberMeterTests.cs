@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
 using Etcd.Protocol.Etcdserverpb;
+using Etcd.Server.Admission;
 using Etcd.Server.Api.Metrics;
 using Etcd.Server.Hosting;
 using Etcd.Server.Hosting.Flags;
@@ -49,6 +50,9 @@ public sealed class MemberMeterTests
             double least = Read(third) - (isHistogram ? Read(second) : 0);
             double most = Read(fourth) - (isHistogram ? Read(first) : 0);
             double value = values.GetValueOrDefault(row.Instrument);
+
+            // The request for a page holds memory itself, and may still do so when its response has arrived.
+            least -= row.Family == "etcd_server_memory_clients_bytes" ? 2 * Slots.CallBytes : 0;
             Assert.True(Math.Min(least, most) <= value && value <= Math.Max(least, most), $"{row.Instrument}: {value}, not from {least} to {most}");
         }
 

@@ -1,5 +1,7 @@
 using System.Buffers;
 using System.IO.Pipelines;
+using Etcd.Server.Admission;
+using Etcd.Server.Admission.Calls;
 using Etcd.Server.Api.Calls;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
@@ -34,9 +36,9 @@ public sealed class RefusedMessageTests
     public async Task What_arrives_when_there_is_no_memory_for_it_counts_as_examined()
     {
         var body = new ExaminedBody();
-        var budget = new RequestBudget(0);
-        Assert.True(budget.TryGrow(0, Sent), "the first request always has room");
-        RequestBody counted = new RequestBody(budget, isCall: true).Of(new DefaultHttpContext(), body);
+        var http = new DefaultHttpContext();
+        http.Features.Set<IRequestBodyPipeFeature>(body);
+        var counted = new RequestBody(http.Request, Reservation.Within(Sent), Grpc.Core.MethodType.Unary, int.MaxValue, static _ => false);
 
         await Assert.ThrowsAsync<Etcd.Protocol.Errors.EtcdErrorException>(async () => await counted.ReadAsync(TestContext.Current.CancellationToken));
 

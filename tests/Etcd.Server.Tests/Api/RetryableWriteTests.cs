@@ -69,6 +69,19 @@ public sealed class RetryableWriteTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Another_request_under_a_used_id_is_refused()
+    {
+        WriteRequest put = Identified(new() { Put = new PutRequest { Key = Key } });
+        await _once.PutAsync(put, Call);
+        var delete = new WriteRequest { Id = put.Id, Since = put.Since, DeleteRange = new() { Key = Key } };
+        var other = new WriteRequest(put) { Put = { Value = Key } };
+
+        Assert.Equal(StatusCode.InvalidArgument, (await Assert.ThrowsAsync<RpcException>(async () => await _once.DeleteRangeAsync(delete, Call))).StatusCode);
+        Assert.Equal("etcdserver: the id of the write was used for another request", (await FailureAsync(other)).Status.Detail);
+        Assert.Equal(2, (await _once.PutAsync(put, Call)).Position.Revision);
+    }
+
+    [Fact]
     public async Task Incomplete_and_stale_requests_change_nothing()
     {
         WriteRequest put = Identified(new() { Put = new PutRequest { Key = Key } });

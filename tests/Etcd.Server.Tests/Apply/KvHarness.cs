@@ -1,7 +1,9 @@
 using Etcd.Protocol.Errors;
 using Etcd.Protocol.Etcdserverpb;
+using Etcd.Server.Admission;
 using Etcd.Server.Apply;
 using Etcd.Server.Commands;
+using Etcd.Server.Primitives;
 using Etcd.Server.Storage;
 using Google.Protobuf;
 
@@ -11,7 +13,7 @@ namespace Etcd.Server.Tests.Apply;
 internal sealed class KvHarness
 {
     public KvHarness(params long[] leases)
-        : this(ResponseBuffer.LongestBytes, leases)
+        : this(Limits.WholeResponseBytesMax, leases)
     {
     }
 
@@ -32,13 +34,15 @@ internal sealed class KvHarness
     public PutResponse Put(PutRequest request) => Answer(Applier.Put(request.ToByteArray()), PutResponse.Parser, (r, h) => r.Header = h);
 
     public DeleteRangeResponse Delete(DeleteRangeRequest request) =>
-        Answer(Applier.DeleteRange(request.ToByteArray()), DeleteRangeResponse.Parser, (r, h) => r.Header = h);
+        Answer(Applier.DeleteRange(request.ToByteArray(), Awaited), DeleteRangeResponse.Parser, (r, h) => r.Header = h);
 
-    public TxnResponse Txn(TxnRequest request) => Answer(Applier.Txn(request.ToByteArray()), TxnResponse.Parser, (r, h) => r.Header = h);
+    public static Reservation Awaited => Reservation.Within(long.MaxValue);
+
+    public TxnResponse Txn(TxnRequest request) => Answer(Applier.Txn(request.ToByteArray(), Awaited), TxnResponse.Parser, (r, h) => r.Header = h);
 
     public EtcdError? TxnError(TxnRequest request)
     {
-        ApplyOutcome outcome = Applier.Txn(request.ToByteArray());
+        ApplyOutcome outcome = Applier.Txn(request.ToByteArray(), Awaited);
         Store.Publish();
         return outcome.Error;
     }

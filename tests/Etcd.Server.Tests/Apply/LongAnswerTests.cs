@@ -29,7 +29,7 @@ public sealed class LongAnswerTests
     {
         var here = new StateBench();
         var there = new StateBench();
-        there.Machine.IsAwaited = static _ => false;
+        there.Machine.Awaiting = static _ => null;
         InternalRaftRequest command = write == "txn" ? new() { Txn = ReadAndDeleteAll } : new() { DeleteRange = DeleteAll };
         foreach (StateBench member in new[] { here, there })
         {
@@ -52,7 +52,9 @@ public sealed class LongAnswerTests
         var kv = new KvHarness(answerBytesMax: 3 * ValueBytes / 2, []);
         kv.Put("k1", new string('v', ValueBytes));
         kv.Put("k2", new string('v', ValueBytes));
-        ApplyOutcome outcome = write == "txn" ? kv.Applier.Txn(ReadAndDeleteAll.ToByteArray()) : kv.Applier.DeleteRange(DeleteAll.ToByteArray());
+        ApplyOutcome outcome = write == "txn"
+            ? kv.Applier.Txn(ReadAndDeleteAll.ToByteArray(), KvHarness.Awaited)
+            : kv.Applier.DeleteRange(DeleteAll.ToByteArray(), KvHarness.Awaited);
         kv.Store.Publish();
         Assert.Equal(EtcdErrors.Timeout, outcome.Error);
         kv.Put("k3", new string('v', ValueBytes));

@@ -48,7 +48,9 @@ public class TxnTests
             .. new RequestOp { RequestPut = new PutRequest { Lease = 9 } }.ToByteArray(),
         ];
         byte[] txn = [(2 << 3) | 2, (byte)pieces.Length, .. pieces];
-        TxnOp op = Assert.Single(TxnRequestTree.Read(txn).Success);
+        TxnOps ops = TxnRequestTree.Read(txn).Success;
+        Assert.Equal((1, true), (ops.Count, ops.MoveNext()));
+        TxnOp op = ops.Current;
         Assert.Equal(TxnOpKind.Put, op.Kind);
         Assert.Equal(RequestOp.Parser.ParseFrom(pieces).RequestPut, PutRequest.Parser.ParseFrom(op.Payload.Span));
     }

@@ -18,27 +18,31 @@ public sealed class RoomTests
         ["Raft"] = [],
         ["RaftWire"] = ["Raft"],
         ["Io"] = [],
+        ["Admission"] = [],
         ["Bolt"] = ["Io"],
         ["Wal"] = ["Io", "Raft", "RaftWire"],
         ["Archive"] = ["Io", "Raft", "RaftWire", "Wal"],
-        ["Storage"] = ["Io"],
-        ["Watch"] = ["Storage", "Io"],
+        ["Storage"] = ["Admission", "Io"],
+        ["Watch"] = ["Admission", "Storage", "Io"],
         ["Lease"] = ["Storage", "Io"],
         ["Membership"] = [],
         ["Auth"] = [],
         ["Snapshots"] = ["Io", "Raft"],
-        ["Commands"] = ["Storage", "Lease", "Membership", "Auth", "Raft"],
-        ["Quota"] = ["Commands", "Storage"],
+        ["Commands"] = ["Admission", "Storage", "Lease", "Membership", "Auth", "Raft"],
+        ["Admission.Estimates"] = ["Admission", "Commands", "Storage", "Lease", "Auth", "Alarms", "Membership", "Snapshots.State"],
+        ["Admission.Calls"] = ["Admission", "Admission.Estimates"],
+        ["Quota"] = ["Admission", "Admission.Estimates", "Commands", "Storage"],
         ["Alarms"] = ["Commands", "Quota"],
         ["Auth.Permissions"] = ["Auth", "Commands", "Storage", "Lease"],
         ["Snapshots.State"] = ["Bolt", "Storage", "Lease", "Membership", "Auth", "Alarms", "Raft", "Io"],
-        ["Snapshots.Prepared"] = ["Bolt", "Io", "Storage", "Snapshots.State"],
-        ["Apply"] = ["Bolt", "Storage", "Watch", "Lease", "Membership", "Auth", "Auth.Permissions", "Alarms", "Quota", "Commands", "Snapshots.State", "Raft", "Io"],
+        ["Snapshots.Prepared"] = ["Admission", "Bolt", "Io", "Storage", "Snapshots.State"],
+        ["Apply"] = ["Admission", "Bolt", "Storage", "Watch", "Lease", "Membership", "Auth", "Auth.Permissions", "Alarms", "Quota", "Commands", "Snapshots.State", "Raft", "Io"],
         ["Peers"] = ["Raft", "RaftWire", "Membership", "Snapshots", "Io"],
-        ["Recovery"] = ["Wal", "Snapshots", "Snapshots.State", "Apply", "Commands", "Storage", "Lease", "Membership", "Auth", "Raft", "Io"],
+        ["Recovery"] = ["Admission", "Wal", "Snapshots", "Snapshots.State", "Apply", "Commands", "Storage", "Lease", "Membership", "Auth", "Raft", "Io"],
         ["Node"] =
         [
             "Raft", "Wal", "Snapshots", "Snapshots.State", "Apply", "Alarms", "Quota", "Commands", "Peers", "Storage", "Watch", "Lease", "Membership", "Auth", "Io",
+            "Admission",
             // The node ticks it, and it proposes to the node.
             "Lease.Expiry",
         ],
@@ -71,7 +75,7 @@ public sealed class RoomTests
     private static readonly string[] MayUseMessages =
     [
         "Wal", "Snapshots", "Auth", "Auth.Permissions", "Commands", "Alarms", "Snapshots.State", "Apply", "Recovery", "Peers", "Compaction", "Membership.Versions",
-        "Api", .. Connections, .. Top,
+        "Admission.Estimates", "Admission.Calls", "Api", .. Connections, .. Top,
     ];
 
     /// <summary>The pure state machine: what it may not mention at all.</summary>

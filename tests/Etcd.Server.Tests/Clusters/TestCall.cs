@@ -7,6 +7,8 @@ namespace Etcd.Server.Tests.Clusters;
 /// <param name="headers">What the client sent in front.</param>
 internal sealed class TestCall(CancellationToken cancellation, Metadata? headers = null) : ServerCallContext
 {
+    protected override IDictionary<object, object> UserStateCore { get; } = HttpCall.WithMemory();
+
     protected override string MethodCore => "";
 
     protected override string HostCore => "";

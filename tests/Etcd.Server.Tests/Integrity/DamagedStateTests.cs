@@ -47,7 +47,11 @@ public sealed class DamagedStateTests
         damaged.Store.ReportDamage(new StoreException(StoreError.Corrupt, "store: lost", TestMember.Folders.Store));
         Assert.True(damaged.Node.HoldApply(default));
         Write(cluster, "waits");
-        var services = new Server.Peers.Services.PeerServices(damaged.Node, damaged.State, damaged.Store, null!, null!, null!, null!, null!);
+        var services = new Server.Peers.Services.PeerServices(damaged.Node, damaged.State, damaged.Store, null!, null!, null!, null!, null!)
+        {
+            Admission = null!,
+            Leases = null!,
+        };
         Task<Server.Peers.PeerStateSource> asked = services.StateAsync(CancellationToken.None).AsTask();
         cluster.Run();
         Assert.Equal(EtcdErrors.Corrupt, Assert.IsType<EtcdErrorException>(asked.Exception?.InnerException).Error);

@@ -103,7 +103,7 @@ public sealed class GuardedProposalsTests
     [Fact]
     public void What_the_leader_concluded_before_a_restore_is_not_proposed_after_it()
     {
-        var inbox = new ProposalInbox();
+        var inbox = new ProposalInbox(long.MaxValue);
         var batches = new ProposalBatches(inbox, _guard);
         List<Proposal> refused = [];
         LogIndex before = _raft.Applied;

@@ -1,5 +1,6 @@
 using System.Text;
 using Etcd.Protocol.Errors;
+using Etcd.Server.Admission;
 using Etcd.Server.Apply;
 using Etcd.Server.Commands;
 using Etcd.Server.Lease;
@@ -8,6 +9,7 @@ using Etcd.Server.Node;
 using Etcd.Server.Node.Requests;
 using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Etcd.Server.Tests.Node;
 
@@ -53,6 +55,7 @@ public sealed class MemberNodeTests : IMemberEvents
             Peers = new RecordingPeers(_trace),
             Completions = _completions,
             Ids = new RequestIds(new MemberId(1), DateTimeOffset.UnixEpoch),
+            Admission = new AdmissionControl(MemoryBudget.Unlimited, TimeProvider.System, NullLogger.Instance),
             Clock = _clock,
             Events = this,
         });

@@ -1,4 +1,5 @@
 using Etcd.Protocol.Errors;
+using Etcd.Server.Admission;
 using Etcd.Server.Apply;
 using Etcd.Server.Commands;
 using Etcd.Server.Lease;
@@ -6,6 +7,7 @@ using Etcd.Server.Membership;
 using Etcd.Server.Node;
 using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Etcd.Server.Tests.Node;
 
@@ -43,6 +45,7 @@ public sealed partial class MemberOrderTests
             Peers = _peers,
             Completions = _completions,
             Ids = new RequestIds(Me, DateTimeOffset.UnixEpoch),
+            Admission = new AdmissionControl(MemoryBudget.Unlimited, TimeProvider.System, NullLogger.Instance),
             Clock = _clock,
             Events = _events,
         });

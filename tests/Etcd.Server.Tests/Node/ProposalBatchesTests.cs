@@ -14,7 +14,7 @@ public sealed class ProposalBatchesTests
     private static readonly MemberId Me = new(1);
 
     private readonly Ready _ready = new();
-    private readonly ProposalInbox _inbox = new();
+    private readonly ProposalInbox _inbox = new(long.MaxValue);
     private readonly ProposalBatches _batches;
     private readonly RaftNode _raft = new(
         new RaftOptions { Id = Me, Random = static _ => 0 }, new RecoveredLog(default, null, [], default, new ConfState([Me], [])));

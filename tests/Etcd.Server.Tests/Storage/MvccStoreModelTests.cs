@@ -256,10 +256,10 @@ public class MvccStoreModelTests
         private void Delete(string key, string? end)
         {
             List<NaiveStore.Change> expected = model.DeleteRange(key, end);
-            Assert.Equal(expected.Count, _txn!.DeleteRange(Bytes(key), end is null ? [] : Bytes(end)));
-            Assert.Equal(
-                expected.Where(c => c.Lease != 0).Select(c => (c.Lease, c.Key)),
-                _txn.Detached.ToArray().Select(d => (d.Lease.Value, Encoding.ASCII.GetString(d.Key.Span))));
+            List<(long, string)> detached = [];
+            Assert.Equal(expected.Count, _txn!.DeleteRange(
+                Bytes(key), end is null ? [] : Bytes(end), (lease, deleted) => detached.Add((lease.Value, Encoding.ASCII.GetString(deleted.Span)))));
+            Assert.Equal(expected.Where(c => c.Lease != 0).Select(c => (c.Lease, c.Key)), detached);
         }
 
         private void Begin()

@@ -70,7 +70,7 @@ internal sealed class FakeHistory : IEventHistory
     public void Compact(long revision) => Volatile.Write(ref _compacted, revision);
 
     public EventReadStatus ReadEvents(
-        long fromRevision, int eventsMax, List<StoreEvent> into, out long nextRevision, long bytesMax = long.MaxValue)
+        long fromRevision, int eventsMax, List<StoreEvent> into, out long nextRevision, long bytesMax = long.MaxValue, long revisionBytesMax = long.MaxValue)
     {
         WhenRead?.Invoke();
         lock (_gate)

@@ -1,5 +1,3 @@
-using Etcd.Server.Watch;
-
 namespace Etcd.Server.Tests.Watch;
 
 /// <summary>Goal: the unsent events of all streams are bounded, at the cost of the clients that do not read. Method: a hub on a fake clock.</summary>
@@ -7,7 +5,7 @@ public sealed class WatchBacklogTests
 {
     private static readonly string Large = new('v', 60_000);
 
-    private readonly WatchBench _bench = new(new WatchHubOptions { BacklogBytesMax = 100_000 });
+    private readonly WatchBench _bench = new(backlogBytesMax: 100_000);
 
     [Fact]
     public void An_event_counts_once_for_all_streams_that_hold_it()
@@ -45,9 +43,11 @@ public sealed class WatchBacklogTests
         Put("a", Large);
         Put("c", Large);
         Put("c", Large);
+        stalled.Memory!.AwaitRead();
         for (int i = 0; i < 10; i++)
         {
             Assert.NotNull(slow.Take());
+            slow.Memory!.AwaitRead();
             Pass(seconds: 0.5);
         }
 

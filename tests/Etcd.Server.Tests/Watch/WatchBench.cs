@@ -3,9 +3,11 @@ using System.Buffers.Binary;
 using System.Text;
 using Etcd.Protocol.Etcdserverpb;
 using Etcd.Protocol.Mvccpb;
+using Etcd.Server.Admission;
 using Etcd.Server.Api.Watch;
 using Etcd.Server.Storage;
 using Etcd.Server.Watch;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Etcd.Server.Tests.Watch;
 
@@ -14,10 +16,21 @@ internal sealed class WatchBench
 {
     public static readonly WatchHeader Header = new(0xcdf818194e3a8c32, 0x8e9e05c52164694d, 7);
 
-    public WatchBench(WatchHubOptions? options = null)
+    private readonly Slots _calls = new("Watch", int.MaxValue, SlotKind.Lasting) { BytesEach = 0 };
+
+    /// <param name="options">The hub's bounds.</param>
+    /// <param name="backlogBytesMax">What the streams of other clients have left for unsent events.</param>
+    public WatchBench(WatchHubOptions? options = null, long? backlogBytesMax = null)
     {
-        Hub = new WatchHub(History, Clock, () => Wakes++, options);
+        Admission = new AdmissionControl(MemoryBudget.Unlimited, Clock, NullLogger.Instance);
+        OthersBytes = (Admission.LimitBytes / 2) - backlogBytesMax ?? 0;
+        Admission.AddShared(OthersBytes);
+        Hub = new WatchHub(History, Clock, () => Wakes++, options, Admission);
     }
+
+    public AdmissionControl Admission { get; }
+
+    public long OthersBytes { get; }
 
     public FakeHistory History { get; } = new();
 
@@ -27,7 +40,7 @@ internal sealed class WatchBench
 
     public int Wakes { get; private set; }
 
-    public ClientStream Open() => new(Hub);
+    public ClientStream Open() => new(Hub, Admission.Open(_calls));
 
     /// <summary>Writes one revision and tells the hub.</summary>
     public long Put(params (string Key, string? Value)[] changes)
@@ -55,14 +68,17 @@ internal sealed class WatchBench
 /// <summary>The client's side of one stream: what it received, decoded by the generated protobuf code.</summary>
 internal sealed class ClientStream : IWatchOutput
 {
-    public ClientStream(WatchHub hub)
+    public ClientStream(WatchHub hub, Reservation? memory = null)
     {
-        Stream = hub.OpenStream(this, () => IsEvicted = true);
+        Memory = memory;
+        Stream = hub.OpenStream(this, memory);
     }
+
+    public Reservation? Memory { get; }
 
     public WatchStream Stream { get; }
 
-    public bool IsEvicted { get; private set; }
+    public bool IsEvicted => Memory!.HasEnded;
 
     public int Signals { get; private set; }
 

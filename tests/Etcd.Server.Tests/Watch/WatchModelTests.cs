@@ -80,10 +80,8 @@ public sealed class WatchModelTests
                 ProgressInterval = TimeSpan.FromSeconds(10),
                 Seed = seed,
                 CatchUpBytesMax = _random.Next(1, 3000),
-                BacklogBytesMax = seed % 2 == 0 ? _random.Next(1, 10_000) : long.MaxValue,
                 SmallResponseBytes = _random.Next(1, 200),
-                StallMax = TimeSpan.FromDays(1),
-            });
+            }, backlogBytesMax: seed % 2 == 0 ? _random.Next(1, 10_000) : null);
         }
 
         public int EventsReceived { get; private set; }
@@ -101,7 +99,7 @@ public sealed class WatchModelTests
             }
 
             Finish();
-            Assert.Equal(0, _bench.Hub.Backlog.Bytes);
+            Assert.Equal(_bench.OthersBytes, _bench.Admission.SharedBytes);
         }
 
         private void Step()

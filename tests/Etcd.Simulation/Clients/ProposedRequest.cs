@@ -29,7 +29,7 @@ internal abstract class ProposedRequest(Requester client, Life life, RaftCommand
     public virtual void Send()
     {
         SpaceQuota quota = Life.Api.Member.Quota;
-        if (quota.UsedBytes + Room >= quota.Bytes)
+        if (quota.UsedBytes + Room >= quota.Bytes || quota.IndexBytes + Room >= quota.IndexBytesMax)
             Cluster.History.OnLackOfRoom(Life.Machine.Id);
 
         Response = Life.Api.SendAsync(Command, Call);

@@ -11,7 +11,7 @@ namespace Etcd.Simulation.Clients;
 internal sealed class RangeRead(Requester client, Life life, RangeRequest request) : ClientRequest
 {
     private readonly SimCluster _cluster = client.Cluster;
-    private readonly CallContext _call = client.Call;
+    private readonly CallContext _call = new(client.Call.Token);
     private Task<RangeExchange>? _answer;
     private long _notBefore;
     private ulong _from;

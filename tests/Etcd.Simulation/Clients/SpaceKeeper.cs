@@ -1,5 +1,6 @@
 using Etcd.Protocol.Etcdserverpb;
 using Etcd.Server.Commands;
+using Etcd.Server.Quota;
 using Etcd.Simulation.Checkers;
 using Etcd.Simulation.Engine;
 using Etcd.Simulation.Members;
@@ -7,7 +8,8 @@ using Etcd.Simulation.Members;
 namespace Etcd.Simulation.Clients;
 
 /// <summary>
-/// The operator of a cluster with a small quota. After a NOSPACE alarm, it compacts the history, defragments the members and lowers the alarms.
+/// The operator of a cluster with a small quota or little memory. After a NOSPACE alarm, it compacts the history, defragments the members and lowers the alarms.
+/// A member whose index is still too large gets more memory.
 /// </summary>
 internal sealed class SpaceKeeper : Requester
 {
@@ -19,7 +21,7 @@ internal sealed class SpaceKeeper : Requester
 
     public void Start()
     {
-        if (Cluster.Options.QuotaBytes > 0)
+        if (Cluster.Options.LimitsSpace)
             Think();
     }
 
@@ -60,6 +62,7 @@ internal sealed class SpaceKeeper : Requester
             case 2:
                 _toLower = new Queue<ulong>(Cluster.History.Cluster.Full);
                 Lower(life);
+                Cluster.Machines.FindAll(static m => m.Life is { Api.Member.Quota.IndexShare: > SpaceQuota.NearlyFullShare }).ForEach(static m => m.RestartWithMoreMemory());
                 break;
             default:
                 Lower(life);

@@ -166,7 +166,11 @@ internal sealed class WatchCall(SimWatcher client, Life life) : ClientRequest, I
             Say($"hears {response}");
 
         client.Events += response.Events.Count;
-        if (response.Created)
+        if (response is { Created: true, Canceled: true } && response.CancelReason == EtcdErrors.TooManyRequests.Text && _cluster.Options.HeapBytesMin > 0)
+        {
+            client.Watches.Remove(_asked.Dequeue().Watch);
+        }
+        else if (response.Created)
         {
             (WatchChecker watch, long notBefore) = _asked.Dequeue();
             _byId.Add(response.WatchId, watch);

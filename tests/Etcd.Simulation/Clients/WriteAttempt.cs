@@ -83,8 +83,8 @@ internal sealed class WriteAttempt(Requester client, Life life, RetriedWrite wri
         Failover.Count(Enum.Parse<FailoverPath>(trailer, ignoreCase: true));
         bool isJustified = trailer switch
         {
-            // Responses are small here, so only a change of user hides one.
-            WriteTrailer.Lost => Failover.AppliedAttempt(write.Identity.Id) != Command.Id && Cluster.Options.RightsRate > 0,
+            // Responses are small here, so only a change of user or a small heap hides one.
+            WriteTrailer.Lost => Failover.AppliedAttempt(write.Identity.Id) != Command.Id && Cluster.Options is { RightsRate: > 0 } or { HeapBytesMin: > 0 },
             WriteTrailer.Unsupported => Cluster.Options.OldReleaseShare > 0,
             WriteTrailer.Final => Error is not null,
             _ => true,

@@ -154,6 +154,15 @@ internal sealed record SwarmOptions
     /// <summary>Each member's quota; zero for a large one.</summary>
     public long QuotaBytes { get; init; }
 
+    /// <summary>
+    /// The smallest heap; zero for no limits. Each machine draws its own, up to 32 times as large. They are as small beside this load as 128 MiB
+    /// is beside a real one.
+    /// </summary>
+    public long HeapBytesMin { get; init; }
+
+    /// <summary>Whether a member may run out of space for the store, on the disk or in memory.</summary>
+    public bool LimitsSpace => QuotaBytes > 0 || HeapBytesMin > 0;
+
     /// <summary>How often an operator saves the state, or brings the running cluster back to a saved one.</summary>
     public double RestoreRate { get; init; }
 
@@ -183,6 +192,7 @@ internal sealed record SwarmOptions
         RightsRate = 0,
         Watchers = 0,
         QuotaBytes = 0,
+        HeapBytesMin = 0,
         DiskLossRate = 0,
         RestoreRate = 0,
         OldReleaseShare = 1,
@@ -288,6 +298,7 @@ internal sealed record SwarmOptions
             RememberedWrites = random.Pick([4096, 4096, 32, 4, 1]),
             RememberWritesSeconds = random.Pick([60, 60, 1]),
             CancelShare = Sometimes(0.4, 0.05, 0.5),
+            HeapBytesMin = (long)Sometimes(0.5, 16_000, 500_000),
         };
         // A member can only mend its data while others have them.
         if (drawn.MembershipRate > 0)

@@ -101,6 +101,7 @@ internal sealed record LastingFault(FaultKind Kind)
             // These refuse requests or drop leases by design.
             RightsRate = 0,
             QuotaBytes = 0,
+            HeapBytesMin = 0,
             RestoreRate = 0,
 
             // Tiny limits drop proposals, and without pre-vote a partitioned member deposes the leader (Raft thesis 9.6).

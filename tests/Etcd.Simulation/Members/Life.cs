@@ -41,6 +41,7 @@ internal sealed class Life : SimProcess, IMemberHost, ICompletions
     private readonly ProcessClock _clock;
     private readonly SimPeers _peers;
     private ObservedStateMachine _machine = null!;
+    private MemberApi? _api;
     private int _received;
     private ulong _visible;
 
@@ -78,7 +79,7 @@ internal sealed class Life : SimProcess, IMemberHost, ICompletions
     public override string Version => _member.ServerVersion;
 
     /// <summary>The member's API, for clients.</summary>
-    public MemberApi Api => field ??= new MemberApi(_member);
+    public MemberApi Api => _api ??= new MemberApi(_member);
 
     IFileSystem IMemberHost.Files => Machine.Disk;
 
@@ -186,9 +187,10 @@ internal sealed class Life : SimProcess, IMemberHost, ICompletions
             throw new Checkers.SimulationFailure("apply order", $"{Machine.Name} shows {applied} after {_visible}");
 
         _visible = applied;
-        if (!Node.IsDamaged)
+        // A member that stops within a batch may have published a part of it.
+        if (!Node.IsDamaged && Failure is not InsufficientMemoryException)
             _cluster.History.OnVisible(Machine.Id, applied, Store.CurrentRevision);
-        else if (_cluster.Options.DamageRate == 0)
+        else if (Node.IsDamaged && _cluster.Options.DamageRate == 0)
             throw new Checkers.SimulationFailure("damage", $"{Machine.Name} has lost a part of its state, and no disk was damaged");
 
         for (int i = 0; i < Pending.Count; i++)
@@ -196,6 +198,8 @@ internal sealed class Life : SimProcess, IMemberHost, ICompletions
             if (IsOver(Pending[i]))
                 Pending.RemoveAt(i--);
         }
+
+        _api?.Release();
     }
 
     private static bool IsOver(ClientRequest request)
@@ -250,23 +254,26 @@ internal sealed class Life : SimProcess, IMemberHost, ICompletions
 
     private MemberSettings Settings(SwarmOptions options, SimRandom random)
     {
-        var settings = new MemberSettings(new ServerOptions
+        var flags = new ServerOptions
         {
             MaxWals = 1,
             QuotaBackendBytes = options.QuotaBytes,
             ScrubInterval = TimeSpan.FromSeconds(options.DamageRate > 0 ? 2 : 1000),
-        });
+        };
+        var settings = new MemberSettings(flags, Machine.Memory);
+        RaftOptions byBudget = settings.Raft(Machine.Id);
         return settings with
         {
             Folders = Folders,
             Wal = new WalOptions { SegmentBytes = options.SegmentBytes, BufferBytes = 64 * 1024 },
             Leases = new LeaseOptions { Checkpoints = true, CheckpointInterval = TimeSpan.FromSeconds(options.LeaseCheckpointSeconds) },
-            Checkpoints = new CheckpointOptions { Entries = options.CheckpointEntries },
-            Watches = options.WatchHub,
+            Checkpoints = settings.Checkpoints with { Entries = options.CheckpointEntries },
+            Watches = options.WatchHub with { RingBytesMax = settings.Watches.RingBytesMax },
             Node = new NodeOptions
             {
                 PendingRequestSlots = 64,
-                RememberedWrites = options.RememberedWrites,
+                RememberedWrites = Math.Min(options.RememberedWrites, settings.Node.RememberedWrites),
+                RememberedResponseBytes = settings.Node.RememberedResponseBytes,
                 RememberWritesFor = TimeSpan.FromSeconds(options.RememberWritesSeconds),
             },
             Raft = id => new RaftOptions
@@ -277,10 +284,10 @@ internal sealed class Life : SimProcess, IMemberHost, ICompletions
                 MessageBytesMax = options.MessageBytesMax,
                 InflightMessagesMax = options.InflightMessagesMax,
                 CatchUpEntries = options.CatchUpEntries,
-                CatchUpBytesMax = options.CatchUpBytesMax,
+                CatchUpBytesMax = Math.Min(options.CatchUpBytesMax, byBudget.CatchUpBytesMax),
                 InflightBytesMax = options.InflightBytesMax,
-                UncommittedBytesMax = options.UncommittedBytesMax,
-                UnappliedBytesMax = options.UnappliedBytesMax,
+                UncommittedBytesMax = Math.Min(options.UncommittedBytesMax, byBudget.UncommittedBytesMax),
+                UnappliedBytesMax = Math.Min(options.UnappliedBytesMax, byBudget.UnappliedBytesMax),
                 Random = random.Next,
             },
         };

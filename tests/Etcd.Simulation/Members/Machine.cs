@@ -1,4 +1,5 @@
 using System.Globalization;
+using Etcd.Server.Admission;
 using Etcd.Server.Io;
 using Etcd.Server.Membership.Bootstrap;
 using Etcd.Server.Peers;
@@ -45,6 +46,8 @@ internal sealed class Machine : INetworkMember
         Url = replaced?.Url ?? cluster.UrlOf(id);
         FirstId = replaced?.FirstId ?? id;
         IsFirst = replaced?.IsFirst ?? false;
+        Memory = replaced?.Memory
+            ?? (Options.HeapBytesMin is > 0 and var min ? new MemoryBudget(random.LogUniform(min, 32 * min)) : MemoryBudget.Unlimited);
         if (replaced is not null)
         {
             replaced.IsGone = true;
@@ -59,6 +62,9 @@ internal sealed class Machine : INetworkMember
     public SimClock Clock { get; }
 
     public SimDisk Disk { get; private set; }
+
+    /// <summary>The budget of its next process.</summary>
+    public MemoryBudget Memory { get; private set; }
 
     /// <summary>Its member's peer URL.</summary>
     public string Url { get; }
@@ -146,7 +152,7 @@ internal sealed class Machine : INetworkMember
             PowerFailure();
             return;
         }
-        catch (FileSystemException e)
+        catch (Exception e) when (e is FileSystemException or InsufficientMemoryException)
         {
             HandleFailure(e);
             return;
@@ -342,6 +348,13 @@ internal sealed class Machine : INetworkMember
         StartLater();
     }
 
+    /// <summary>Ends the process, and triples the heap for the next.</summary>
+    public void RestartWithMoreMemory()
+    {
+        Memory = new MemoryBudget(3 * Memory.HeapBytes);
+        Kill();
+    }
+
     /// <summary>Cuts the machine's power.</summary>
     public void PowerFailure()
     {
@@ -417,6 +430,12 @@ internal sealed class Machine : INetworkMember
                 }
 
                 break;
+            case InsufficientMemoryException e when Options.HeapBytesMin > 0:
+                // Members with more memory have admitted what this one cannot hold. It must come back with all its data.
+                Say("stopped: " + e.Message);
+                _cluster.MemoryStops++;
+                RestartWithMoreMemory();
+                break;
             case SimulationFailure found:
                 throw found;
             default:
@@ -429,7 +448,7 @@ internal sealed class Machine : INetworkMember
         bool wasUp = IsUp;
         EndLife();
         if (wasUp && Options.UsesExtensions)
-            Refusals.OnProcessEnded(_cluster, this);
+            Faults.Refusals.OnProcessEnded(_cluster, this);
 
         if (Disk.SyncHasFailed || Disk.HasCrashed)
         {

@@ -2,6 +2,7 @@ using System.Buffers;
 using Etcd.Protocol.Errors;
 using Etcd.Protocol.Etcdserverpb;
 using Etcd.Server;
+using Etcd.Server.Admission;
 using Etcd.Server.Api;
 using Etcd.Server.Api.Authentication;
 using Etcd.Server.Api.Kv;
@@ -23,6 +24,8 @@ internal sealed class MemberApi
     private readonly ApiContext _api;
     private readonly KvService _keys;
     private readonly RetryableWrites _retryable;
+    private readonly Slots _slots = new("simulated", int.MaxValue) { BytesEach = 16 };
+    private readonly List<(Task Response, Reservation Memory)> _open = [];
 
     public MemberApi(EtcdMember member)
     {
@@ -30,6 +33,10 @@ internal sealed class MemberApi
         _api = member.Api;
         _keys = new KvService(_api);
         _retryable = new RetryableWrites(_api, _keys);
+
+        // The first few calls of a method are admitted whatever the budget is.
+        for (int i = 0; i < 8; i++)
+            _api.Admission.Open(_slots);
     }
 
     public EtcdMember Member { get; }
@@ -38,7 +45,7 @@ internal sealed class MemberApi
     public (ulong Index, long Revision) Position => _retryable.Here;
 
     /// <summary>Sends a command on behalf of the caller.</summary>
-    public Task<ApplyOutcome> SendAsync(RaftCommand command, ServerCallContext call) => command.Kind switch
+    public Task<ApplyOutcome> SendAsync(RaftCommand command, ServerCallContext call) => Admit(call, () => command.Kind switch
     {
         _ when command.Retryable is not null => _retryable.WriteAsync(command, call),
         RaftCommandKind.Put => _keys.Put(command, call),
@@ -50,10 +57,19 @@ internal sealed class MemberApi
         // The service compares the password on another thread first, which a simulated run cannot do.
         RaftCommandKind.Authenticate => _api.Proposals.ProposeAsync(command),
         _ => _api.ProposeAsync(command, call),
-    };
+    });
 
     public Task<RangeExchange> RangeAsync(RangeRequest request, ServerCallContext call) =>
-        _keys.Range(RangeExchange.Read(new Payload(request.ToByteArray())), call);
+        Admit(call, () => _keys.Range(RangeExchange.Read(new Payload(request.ToByteArray())), call));
+
+    /// <summary>Releases the reservations of the calls that have ended.</summary>
+    public void Release() => _open.RemoveAll(static call =>
+    {
+        if (call.Response.IsCompleted)
+            call.Memory.Dispose();
+
+        return call.Response.IsCompleted;
+    });
 
     public Task<long> RenewAsync(LeaseId lease) => _api.LeaseTime.RenewAsync(lease, null, CancellationToken.None);
 
@@ -62,6 +78,18 @@ internal sealed class MemberApi
         _api.Auth.IsEnabled ? WatchPermission.RefuseAsync(_api.Auth, new WatchRequest { CreateRequest = create }, call, CancellationToken.None) : default;
 
     public WatchStream OpenStream(IWatchOutput output) => _api.Local.Watches.OpenStream(output);
+
+    /// <summary>Gives a call its reservation, as the HTTP server does. The task is the service's own, so the run gains no event.</summary>
+    private Task<T> Admit<T>(ServerCallContext call, Func<Task<T>> serve)
+    {
+        if (_api.Admission.Open(_slots) is not { } memory)
+            return Task.FromException<T>(EtcdErrors.TooManyRequests.ToException());
+
+        call.GetHttpContext().Features.Set(memory);
+        Task<T> response = serve();
+        _open.Add((response, memory));
+        return response;
+    }
 
     private async Task<ApplyOutcome> SendForLeaseAsync(RaftCommand command, ServerCallContext call)
     {

@@ -1,3 +1,4 @@
+using Etcd.Server.Admission;
 using Etcd.Server.Apply;
 using Etcd.Server.Commands;
 using Etcd.Server.Primitives;
@@ -17,9 +18,9 @@ internal sealed class ObservedStateMachine(
 {
     private ulong _last;
 
-    public Func<ulong, bool> IsAwaited
+    public Func<ulong, Reservation?> Awaiting
     {
-        set => inner.IsAwaited = value;
+        set => inner.Awaiting = value;
     }
 
     public bool NeedsMaintenance => inner.NeedsMaintenance;

@@ -66,6 +66,9 @@ internal sealed class SimCluster
     /// <summary>How many disks were replaced by empty ones.</summary>
     public int LostDisks { get; set; }
 
+    /// <summary>How often a member stopped because its state did not fit.</summary>
+    public int MemoryStops { get; set; }
+
     /// <summary>How many members took the place of one that had lost its disk.</summary>
     public int Replacements { get; private set; }
 

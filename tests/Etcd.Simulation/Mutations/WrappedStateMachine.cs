@@ -1,3 +1,4 @@
+using Etcd.Server.Admission;
 using Etcd.Server.Apply;
 using Etcd.Server.Commands;
 using Etcd.Server.Primitives;
@@ -8,9 +9,9 @@ namespace Etcd.Simulation.Mutations;
 /// <summary>A state machine that forwards every call to another one; mutations override the calls that they corrupt.</summary>
 internal abstract class WrappedStateMachine(IStateMachine inner) : IStateMachine
 {
-    public Func<ulong, bool> IsAwaited
+    public Func<ulong, Reservation?> Awaiting
     {
-        set => inner.IsAwaited = value;
+        set => inner.Awaiting = value;
     }
 
     public bool NeedsMaintenance => inner.NeedsMaintenance;

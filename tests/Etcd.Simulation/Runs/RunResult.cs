@@ -28,6 +28,9 @@ internal readonly record struct RunCounts(
     /// <summary>Requests that were refused for lack of space.</summary>
     public long NoSpace { get; init; }
 
+    /// <summary>Members that stopped because their state did not fit into their memory.</summary>
+    public int MemoryStops { get; init; }
+
     /// <summary>Disks that were replaced by empty ones.</summary>
     public int LostDisks { get; init; }
 
@@ -54,6 +57,7 @@ internal readonly record struct RunCounts(
         WatchCompactions = a.WatchCompactions + b.WatchCompactions,
         Denials = a.Denials + b.Denials,
         NoSpace = a.NoSpace + b.NoSpace,
+        MemoryStops = a.MemoryStops + b.MemoryStops,
         LostDisks = a.LostDisks + b.LostDisks,
         Replacements = a.Replacements + b.Replacements,
         Restores = a.Restores + b.Restores,
@@ -62,6 +66,7 @@ internal readonly record struct RunCounts(
 
     public override string ToString() =>
         $"{Events} events, {Messages} messages, {Entries} entries, {Answers} commands answered, {Reads} reads, {Elections} elections, {Faults} faults, {Snapshots} snapshots, {MembershipChanges} changes of the members, "
-        + $"{WatchEvents} events watched, {WatchCompactions} watches too late, {Denials} denials, {NoSpace} times no space, {LostDisks} disks lost, {Replacements} members replaced, {Restores} restores"
+        + $"{WatchEvents} events watched, {WatchCompactions} watches too late, {Denials} denials, {NoSpace} times no space, "
+        + $"{MemoryStops} stops for memory,  {LostDisks} disks lost, {Replacements} members replaced, {Restores} restores"
         + $"; {Failover}";
 }

@@ -87,6 +87,7 @@ internal sealed class Simulator
             WatchCompactions = _watchers.Sum(static watcher => watcher.Compactions),
             Denials = _cluster.History.Denials,
             NoSpace = _cluster.History.NoSpace,
+            MemoryStops = _cluster.MemoryStops,
             LostDisks = _cluster.LostDisks,
             Replacements = _cluster.Replacements,
             Restores = _cluster.History.Restores.Count,
@@ -174,8 +175,8 @@ internal sealed class Simulator
     /// <summary>Whatever has happened, a cluster without faults can go back to a saved state.</summary>
     private void RestoreOnce()
     {
-        // A state can be too large for a small quota.
-        if (_cluster.Options is not { RestoreRate: > 0, QuotaBytes: 0 })
+        // A state can be too large for a small quota or heap.
+        if (_cluster.Options is not { RestoreRate: > 0, LimitsSpace: false })
             return;
 
         _restorer.Insists = true;
@@ -226,7 +227,7 @@ internal sealed class Simulator
     private void MakeProgress(string circumstances, List<Machine> away)
     {
         // With a small quota, a refusal is an answer too, so count successful puts. Users may lack the right to put.
-        Func<long> done = _cluster.Options is { QuotaBytes: > 0, RightsRate: 0 } ? () => _cluster.History.Puts : () => _cluster.History.Answers;
+        Func<long> done = _cluster.Options is { LimitsSpace: true, RightsRate: 0 } ? () => _cluster.History.Puts : () => _cluster.History.Answers;
         long before = done();
         ulong committed = _cluster.Consensus.Committed;
         long began = Scheduler.Now;

@@ -39,6 +39,7 @@ public sealed class ChosenLoadTests
                 CrashRate = 1.5,
                 AtDiskShare = 0.7,
                 QuotaBytes = 0,
+                HeapBytesMin = 0,
                 DamageRate = 0,
                 Watchers = 2,
                 FaultSeconds = 20,
@@ -55,9 +56,9 @@ public sealed class ChosenLoadTests
     public void Every_kind_of_load_and_replacements_come_up()
     {
         RunCounts sum = default;
-        for (ulong seed = 1; seed <= 100 && (sum.WatchEvents == 0 || sum.WatchCompactions == 0 || sum.Denials == 0 || sum.NoSpace == 0 || sum.Replacements == 0 || sum.Restores < 10); seed++)
+        for (ulong seed = 1; seed <= 100 && (sum.WatchEvents == 0 || sum.WatchCompactions == 0 || sum.Denials == 0 || sum.NoSpace == 0 || sum.MemoryStops == 0 || sum.Replacements == 0 || sum.Restores < 10); seed++)
             sum += new Simulator(seed).Run().Counts;
 
-        Assert.True(sum is { WatchEvents: > 0, WatchCompactions: > 0, Denials: > 0, NoSpace: > 0, Replacements: > 0, Restores: >= 10 }, sum.ToString());
+        Assert.True(sum is { WatchEvents: > 0, WatchCompactions: > 0, Denials: > 0, NoSpace: > 0, MemoryStops: > 0, Replacements: > 0, Restores: >= 10 }, sum.ToString());
     }
 }

@@ -4,7 +4,7 @@ namespace Etcd.TestKit.Network;
 
 /// <summary>A request body that never ends after its first bytes.</summary>
 /// <param name="beginning">The bytes to send.</param>
-internal sealed class EndlessContent(byte[] beginning) : HttpContent
+internal sealed class EndlessContent(ReadOnlyMemory<byte> beginning) : HttpContent
 {
     /// <inheritdoc/>
     protected override Task SerializeToStreamAsync(Stream stream, TransportContext? context) => SerializeToStreamAsync(stream, context, CancellationToken.None);

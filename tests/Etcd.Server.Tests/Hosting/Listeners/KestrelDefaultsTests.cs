@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Net;
 using System.Net.Sockets;
+using Etcd.Server.Admission;
 using Etcd.Server.Hosting.Listeners;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
@@ -38,8 +39,8 @@ public sealed class KestrelDefaultsTests
         Http2Frame settings = await connection.ReadFrameAsync(Http2Frame.Settings, Cancellation);
         Http2Frame update = await connection.ReadFrameAsync(Http2Frame.WindowUpdate, Cancellation);
 
-        Assert.Equal((uint)KestrelDefaults.StreamWindowBytes, settings.Setting(InitialWindowSize));
-        Assert.Equal(KestrelDefaults.ConnectionWindowBytes - 65535, BinaryPrimitives.ReadInt32BigEndian(update.Payload));
+        Assert.Equal(1u << 20, settings.Setting(InitialWindowSize));
+        Assert.Equal((16 << 20) - 65535, BinaryPrimitives.ReadInt32BigEndian(update.Payload));
     }
 
     [Fact]
@@ -100,7 +101,7 @@ public sealed class KestrelDefaultsTests
     {
         var sockets = new SocketTransportOptions();
 
-        KestrelDefaults.Apply(sockets);
+        KestrelDefaults.Apply(sockets, MemoryBudget.Unlimited);
 
         Assert.InRange(sockets.IOQueueCount, 1, Math.Max(1, Environment.ProcessorCount / 2));
         Assert.Equal((4096, true, false, true), (sockets.Backlog, sockets.NoDelay, sockets.UnsafePreferInlineScheduling, sockets.WaitForDataBeforeAllocatingBuffer));

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Etcd.Server.Admission;
 using Etcd.Server.Hosting.Listeners;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
@@ -40,7 +41,7 @@ internal sealed class ListenerHost : IAsyncDisposable
         // A stop that comes to its end does so by itself.
         builder.Services.Configure<Microsoft.Extensions.Hosting.HostOptions>(host => host.ShutdownTimeout = TimeSpan.FromMinutes(5));
         builder.Services.AddEtcdListeners(options);
-        builder.Services.Configure<SocketTransportOptions>(KestrelDefaults.Apply);
+        builder.Services.Configure<SocketTransportOptions>(static sockets => KestrelDefaults.Apply(sockets, MemoryBudget.Unlimited));
         builder.WebHost.ConfigureKestrel(kestrel =>
         {
             KestrelDefaults.Apply(kestrel, settings);

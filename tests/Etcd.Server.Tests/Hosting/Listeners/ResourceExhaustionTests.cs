@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Net.Sockets;
 using System.Text;
-using Etcd.Server.Hosting.Listeners;
 
 namespace Etcd.Server.Tests.Hosting.Listeners;
 
@@ -50,7 +49,7 @@ public sealed class ResourceExhaustionTests
     }
 
     [Theory]
-    [InlineData(1, KestrelDefaults.HeaderBytesMax + 1024)]
+    [InlineData(1, (1 << 20) + 1024)]
     [InlineData(1001, 10)]
     public async Task Headers_without_end_are_refused(int count, int bytes)
     {

@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
+using Etcd.Server.Admission;
 using Etcd.Server.Bolt;
 using Etcd.Server.Primitives;
 using Etcd.Server.Snapshots.Prepared;
@@ -23,9 +24,10 @@ public sealed class PreparedStatesTests
     {
         var disk = new SimDisk();
         disk.CreateDirectory(Folder);
-        using var rig = new DiskRig(disk);
-        // As with little memory: the state is written beside the store while it is loaded.
-        var states = new PreparedStates(new PreparedFiles(disk, Folder), _ => rig.Store.NewImport(), static work => work());
+        using var rig = new DiskRig(disk, budget: new MemoryBudget(16 << 20));
+
+        // With little memory, the state is written beside the store while it is loaded.
+        var states = new PreparedStates(new PreparedFiles(disk, Folder), rig.Store, static work => work());
         long before = disk.UsedBytes;
         for (int i = 0; i < 2; i++)
         {
@@ -52,7 +54,7 @@ public sealed class PreparedStatesTests
         restarted.Recover(new LogIndex(4), default);
         Assert.Equal([false, true], new ulong[] { 5, 6 }.Select(id => restarted.IsFirst(new LogIndex(id))));
 
-        PreparedStates NewStates() => new(new PreparedFiles(disk, Folder), rig.Store.NewImport, static work => work());
+        PreparedStates NewStates() => new(new PreparedFiles(disk, Folder), rig.Store, static work => work());
     }
 
     private static void Receive(PreparedStates states)

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using Etcd.Server.Admission;
 using Etcd.Server.Io;
 using Etcd.Server.Primitives;
 using Etcd.Server.Storage;
@@ -23,11 +24,12 @@ internal sealed class DiskRig : IStoreEvents, IDisposable
     /// <summary>Starts on what is on the disk.</summary>
     /// <param name="disk">The disk.</param>
     /// <param name="loads">Whether the checkpoint is loaded; a received snapshot may be newer.</param>
-    public DiskRig(IFileSystem disk, bool loads = true)
+    /// <param name="budget">The store's memory; null for no limit.</param>
+    public DiskRig(IFileSystem disk, bool loads = true, MemoryBudget? budget = null)
     {
         _folder = StoreFolder.Open(disk, Folder);
         _folder.Begin(Cluster, Member);
-        Store = new MvccStore(_folder, this);
+        Store = new MvccStore(_folder, this, budget);
         if (!loads || _folder.Mark is not { } found)
             return;
 

@@ -127,7 +127,7 @@ public sealed class PinnedRecordsTests : IDisposable
         RangeResult pinned = Read(PinnedRecords.PieceBytes, All());
         var piece = new RangeResult();
         Assert.True(pinned.Pinned!.ReadNext(piece));
-        Assert.InRange(piece.KvBytes, PinnedRecords.PieceBytes - ValueBytes - 100, PinnedRecords.PieceBytes);
+        Assert.InRange(piece.KvBytes, PinnedRecords.PieceBytes * 0.95, PinnedRecords.PieceBytes);
         pinned.Clear();
     }
 

@@ -1,0 +1,110 @@
+using Etcd.Server.Primitives;
+
+namespace Etcd.Server.Admission;
+
+/// <content>Takes memory back. An evicted holder counts as gone at once, though its buffers are freed a moment later.</content>
+internal sealed partial class AdmissionControl
+{
+    /// <summary>How long a holder may make no progress while others need its memory.</summary>
+    public static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
+
+    private static readonly TimeSpan PatienceWithFiles = TimeSpan.FromMilliseconds(Limits.ClientStallMilliseconds);
+
+    // A scan visits every holder, so one that finds nobody is not repeated for each refusal of a flood.
+    private static readonly TimeSpan ScanInterval = TimeSpan.FromMilliseconds(10);
+
+    private long _nextScan;
+    private long _nextLastingScan;
+    private long _nextSharingScan;
+    private long _nextOverdraftScan;
+    private long _nextFilesScan;
+
+    /// <summary>Follows the size of the state, and evicts whoever is overdue. Call it regularly.</summary>
+    public void Tick(long stateBytes)
+    {
+        LimitBytes = Budget.ClientBytes(stateBytes);
+        while (FreeBytes < 0 && EvictOldest(static _ => true, Patience, ref _nextScan))
+        {
+        }
+
+        // Other members' clients can grow the state, so refusing calls here is not enough.
+        while (Volatile.Read(ref _lastingBytes) > LimitBytes && Largest() is { } largest)
+            Evict(largest, Refusal.Displaced);
+
+        while (EvictOldest(static holder => holder.PinsFiles, PatienceWithFiles, ref _nextFilesScan, rest: 10 * Patience))
+        {
+        }
+    }
+
+    /// <summary>Evicts the watch stream that has been stalled the longest.</summary>
+    /// <returns>False if none is stalled.</returns>
+    public bool EvictForSharedBytes() => EvictOldest(static holder => holder.ReleaseShared is not null, Patience, ref _nextSharingScan);
+
+    private bool EvictFor(Reservation needy, Shortage shortage) => shortage switch
+    {
+        Shortage.Slots => EvictOldest(holder => holder.Slots == needy.Slots, Patience, ref needy.Slots.NextScan),
+        Shortage.Lasting => EvictOldest(holder => holder != needy && holder.LastingBytes > 0, Patience, ref _nextLastingScan),
+        _ => EvictOldest(holder => holder != needy, Patience, ref _nextScan),
+    };
+
+    /// <summary>Unsent bytes cannot be refused. If they arrive faster than their holders prove to be stalled, there is no time to wait.</summary>
+    private void EvictIfOverdrawn()
+    {
+        while (-FreeBytes > Math.Max(LimitBytes / 4, Budget.CallBytesMin / 2)
+            && EvictOldest(static holder => holder[Use.Unsent] > holder[Use.Response], TimeSpan.Zero, ref _nextOverdraftScan))
+        {
+        }
+    }
+
+    private bool EvictOldest(Func<Reservation, bool> helps, TimeSpan patience, ref long nextScan, TimeSpan? rest = null)
+    {
+        long now = Now;
+        if (now < nextScan)
+            return false;
+
+        Reservation? oldest = null;
+        long since = now - Timestamps(patience);
+        lock (_gate)
+        {
+            for (Reservation? holder = _newest; holder is not null; holder = holder.Older)
+            {
+                if (holder.WaitingSince is var began && began <= since && helps(holder))
+                    (oldest, since) = (holder, began);
+            }
+        }
+
+        if (oldest is null)
+            nextScan = now + Timestamps(rest ?? ScanInterval);
+        else
+            Evict(oldest, Refusal.Stalled);
+
+        return oldest is not null;
+    }
+
+    private Reservation? Largest()
+    {
+        Reservation? largest = null;
+        lock (_gate)
+        {
+            for (Reservation? holder = _newest; holder is not null; holder = holder.Older)
+            {
+                if (holder.Slots.Count > (holder.Bytes > holder.Slots.BytesEach ? 0 : SlotsMin) && holder.LastingBytes > (largest?.LastingBytes ?? 0))
+                    largest = holder;
+            }
+        }
+
+        return largest;
+    }
+
+    private void Evict(Reservation holder, Refusal reason)
+    {
+        if (!Close(holder))
+            return;
+
+        Refuse(reason, holder);
+        holder.ReleaseShared?.Invoke();
+        holder.Client?.Evict();
+    }
+
+    private long Timestamps(TimeSpan duration) => (long)(duration.TotalSeconds * _clock.TimestampFrequency);
+}

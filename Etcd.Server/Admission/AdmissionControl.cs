@@ -1,0 +1,260 @@
+using Etcd.Protocol.Errors;
+using Etcd.Server.Primitives;
+using Microsoft.Extensions.Logging;
+
+namespace Etcd.Server.Admission;
+
+/// <summary>
+/// Decides what a member takes on. Everything that clients make it hold is a <see cref="Reservation"/> within one limit, which shrinks as the
+/// state grows. Thread-safe; it never blocks, and calls no client under its lock.
+/// <list type="number">
+/// <item>A reservation must leave as much free as it holds, up to an eighth of the limit. So large calls cannot keep out smaller ones.</item>
+/// <item>Lasting reservations leave a part to short ones (<see cref="SlotKind"/>).</item>
+/// <item>Before anything is refused, stalled holders are evicted, the oldest first.</item>
+/// </list>
+/// </summary>
+internal sealed partial class AdmissionControl
+{
+    // So many of each method are admitted whatever others hold, so that an operator can always repair.
+    private const int SlotsMin = 8;
+    private const int BytesMin = 32 * 1024;
+
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(20);
+
+    private readonly Lock _gate = new();
+    private readonly TimeProvider _clock;
+    private Reservation? _newest;
+    private long _reservedBytes;
+    private long _lastingBytes;
+    private long _sharedBytes;
+    private long _steps;
+
+    public AdmissionControl(MemoryBudget budget, TimeProvider clock, ILogger log)
+    {
+        _clock = clock;
+        Budget = budget;
+        Refusals = new Refusals(clock, log);
+        LimitBytes = budget.ClientBytes(0);
+    }
+
+    public MemoryBudget Budget { get; }
+
+    public Refusals Refusals { get; }
+
+    /// <summary>The clients' share beside the present state.</summary>
+    public long LimitBytes { get; private set; }
+
+    public long UsedBytes => Volatile.Read(ref _reservedBytes) + SharedBytes;
+
+    public long FreeBytes => LimitBytes - UsedBytes;
+
+    /// <summary>Unsent watch events. An event counts once, however many streams hold it.</summary>
+    public long SharedBytes => Volatile.Read(ref _sharedBytes);
+
+    /// <summary>The most that one reservation can get.</summary>
+    public long LargestBytes => Math.Max(Budget.CallBytesMin, (LimitBytes - Volatile.Read(ref _lastingBytes)) / 4 * 3);
+
+    internal long Now => _clock.GetTimestamp();
+
+    internal long After(TimeSpan duration) => Now + Timestamps(duration);
+
+    /// <summary>Takes a slot.</summary>
+    /// <returns>Null if there is none, which counts as a refusal: "too many requests".</returns>
+    public Reservation? Open(Slots slots, IClient? client = null)
+    {
+        var reservation = new Reservation(this, slots, client);
+        Shortage shortage;
+        while ((shortage = TryOpen(reservation)) != Shortage.None)
+        {
+            if (!EvictFor(reservation, shortage))
+            {
+                Refusals.Refuse(shortage == Shortage.Slots ? slots.Refusal : Refusal.Memory, slots.Name, client);
+                return null;
+            }
+        }
+
+        return reservation;
+    }
+
+    /// <summary>How much a read that can be done in pieces should take at once, so that it leaves room for the next ones.</summary>
+    public long PieceBytes(long bytesMax) => Math.Min(Math.Max(FreeBytes / 16, 64 * 1024), bytesMax);
+
+    /// <summary>Counts watch events that streams have begun (positive) or ceased to hold.</summary>
+    public void AddShared(long bytes) => Interlocked.Add(ref _sharedBytes, bytes);
+
+    /// <summary>Reserves time for an expensive transaction, until its call ends. Several together get an eighth of the limit.</summary>
+    /// <param name="reservation">The call.</param>
+    /// <param name="steps">Its cost, in any unit.</param>
+    /// <param name="stepsMax">The limit, in the same unit.</param>
+    /// <exception cref="EtcdErrorException">There is not enough.</exception>
+    public void Spend(Reservation reservation, long steps, long stepsMax)
+    {
+        lock (_gate)
+        {
+            if (_steps + steps <= (_steps == reservation.Steps ? stepsMax : stepsMax / 8) && !reservation.HasEnded)
+            {
+                _steps += steps;
+                reservation.Steps += steps;
+                return;
+            }
+        }
+
+        throw Refuse(reservation.Steps + steps > stepsMax ? Refusal.TxnSize : Refusal.WriteQueue, reservation).ToException();
+    }
+
+    /// <inheritdoc cref="Refusals.Refuse"/>
+    public EtcdError Refuse(Refusal reason, Reservation call) => Refusals.Refuse(reason, call.Slots.Name, call.Client);
+
+    internal EtcdError? Add(Reservation reservation, Use use, long bytes) => MakeRoomAndAdd(reservation, use, bytes) switch
+    {
+        Shortage.None => null,
+        Shortage.Ended => EtcdErrors.TooManyRequests,
+        Shortage.Size => Refuse(Refusal.CallSize, reservation),
+        _ => Refuse(Refusal.Memory, reservation),
+    };
+
+    internal void Refund(Reservation reservation)
+    {
+        lock (_gate)
+            (_steps, reservation.Steps) = (_steps - reservation.Steps, 0);
+    }
+
+    internal bool TryAdd(Reservation reservation, Use use, long bytes) => AddIfRoom(reservation, use, bytes) == Shortage.None;
+
+    internal async ValueTask WaitAsync(Reservation reservation, Use use, long bytes, CancellationToken cancellation)
+    {
+        while (MakeRoomAndAdd(reservation, use, bytes - reservation[use]) is Shortage.Memory or Shortage.Lasting)
+            await Task.Delay(RetryInterval, _clock, cancellation);
+
+        // It has the memory by now, unless waiting is of no use.
+        reservation.Hold(use, bytes);
+    }
+
+    internal void Change(Reservation reservation, Use use, long bytes, bool isRelative)
+    {
+        bool hasGrown;
+        lock (_gate)
+        {
+            if (reservation.HasEnded)
+                return;
+
+            long size = isRelative ? reservation[use] + bytes : bytes;
+            hasGrown = size > reservation[use];
+            Resize(reservation, use, size);
+        }
+
+        if (hasGrown)
+            EvictIfOverdrawn();
+    }
+
+    /// <returns>False if it had already ended.</returns>
+    internal bool Close(Reservation reservation)
+    {
+        lock (_gate)
+        {
+            if (reservation.HasEnded)
+                return false;
+
+            reservation.HasEnded = true;
+            Count(reservation, -1);
+            reservation.Slots.Count--;
+            Refund(reservation);
+            reservation.Older?.Newer = reservation.Newer;
+            reservation.Newer?.Older = reservation.Older;
+            _newest = _newest == reservation ? reservation.Older : _newest;
+            (reservation.Older, reservation.Newer) = (null, null);
+            return true;
+        }
+    }
+
+    private Shortage TryOpen(Reservation reservation)
+    {
+        Slots slots = reservation.Slots;
+        lock (_gate)
+        {
+            Shortage shortage = slots.Count < SlotsMin ? Shortage.None
+                : slots.Count >= slots.Max ? Shortage.Slots
+                : Check(reservation, slots.BytesEach, reservation.LastingBytes);
+            if (shortage != Shortage.None && (shortage, slots.Kind) != (Shortage.Memory, SlotKind.Essential))
+                return shortage;
+
+            Count(reservation, +1);
+            slots.Count++;
+            _newest?.Newer = reservation;
+            (reservation.Older, _newest) = (_newest, reservation);
+            return Shortage.None;
+        }
+    }
+
+    private Shortage MakeRoomAndAdd(Reservation reservation, Use use, long bytes)
+    {
+        Shortage shortage;
+        do
+            shortage = AddIfRoom(reservation, use, bytes);
+        while (shortage is Shortage.Memory or Shortage.Lasting && EvictFor(reservation, shortage));
+
+        return shortage;
+    }
+
+    private Shortage AddIfRoom(Reservation reservation, Use use, long bytes)
+    {
+        Heap.Expect(reservation[use] + bytes);
+        lock (_gate)
+        {
+            if (reservation.HasEnded)
+                return Shortage.Ended;
+
+            (long part, long total, long lasting) = (reservation[use], reservation.Bytes, reservation.LastingBytes);
+            reservation[use] = part + bytes;
+            Shortage shortage = Check(reservation, reservation.Bytes - total, reservation.LastingBytes - lasting);
+            reservation[use] = part;
+            if (shortage == Shortage.None)
+                Resize(reservation, use, part + bytes);
+
+            return shortage;
+        }
+    }
+
+    /// <param name="grown">The reservation at its new size, which the totals do not include yet.</param>
+    /// <param name="more">Its growth.</param>
+    /// <param name="moreLasting">The part of that which stays.</param>
+    private Shortage Check(Reservation grown, long more, long moreLasting)
+    {
+        long limit = LimitBytes;
+        if (grown.Slots.Count < SlotsMin && grown.Bytes <= BytesMin)
+            return Shortage.None;
+        if (moreLasting > 0 && _lastingBytes + moreLasting > limit / 8 * (grown.Slots.Kind == SlotKind.Essential ? 7 : 6))
+            return Shortage.Lasting;
+
+        long passing = grown.Bytes - grown.LastingBytes;
+        if (passing > LargestBytes)
+            return Shortage.Size;
+
+        // A large call that is nearly alone may overdraw: a small heap has no room for the largest request otherwise.
+        bool isAlone = passing > limit / 8 && UsedBytes + more - (_lastingBytes + moreLasting) - passing <= limit / 4;
+        return more == 0 || isAlone || UsedBytes + more + Math.Min(grown.Bytes, limit / 8) <= limit ? Shortage.None : Shortage.Memory;
+    }
+
+    private void Resize(Reservation reservation, Use use, long bytes)
+    {
+        Count(reservation, -1);
+        reservation[use] = bytes;
+        Count(reservation, +1);
+    }
+
+    private void Count(Reservation reservation, int sign)
+    {
+        _reservedBytes += sign * reservation.Bytes;
+        _lastingBytes += sign * reservation.LastingBytes;
+    }
+
+    private enum Shortage
+    {
+        None,
+        Slots,
+        Lasting,
+        Memory,
+        Size,
+        Ended,
+    }
+}

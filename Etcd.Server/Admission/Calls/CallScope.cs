@@ -1,0 +1,173 @@
+using System.Buffers;
+using System.IO.Pipelines;
+using System.Net;
+using Etcd.Protocol.Errors;
+using Etcd.Server.Admission.Estimates;
+using Google.Protobuf.Reflection;
+using Grpc.Core;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
+using Microsoft.Extensions.Primitives;
+
+namespace Etcd.Server.Admission.Calls;
+
+/// <summary>
+/// Ties a <see cref="Reservation"/> to an HTTP request: a gRPC call, a call of the gateway, or any other. Every request passes here before its
+/// handler runs, and is counted until its client has read the response.
+/// </summary>
+internal sealed class CallScope : IClient, IDisposable
+{
+    // HTTP/2's REFUSED_STREAM. gRPC clients report it as Unavailable, so they resume their streams. They also repeat a unary call on it.
+    private const int RefusedStream = 7;
+
+    // Shorter messages cannot grow beyond what a slot covers by much, and measuring one needs its descriptor.
+    private const int MeasuredBytesMin = 256;
+
+    // gRPC gives neither its parsers nor its decompression any context.
+    private static readonly AsyncLocal<CallScope?> Ambient = new();
+
+    // Kestrel reuses the context for another request, so other threads may touch it only until this one has ended.
+    private readonly Lock _gate = new();
+    private readonly AdmissionControl _control;
+    private readonly MethodPolicy _policy;
+    private HttpContext? _http;
+    private PipeReader? _request;
+    private ResponseBody? _response;
+
+    private CallScope(HttpContext http, AdmissionControl control, MethodPolicy policy) => (_http, _control, _policy) = (http, control, policy);
+
+    /// <summary>The reservation of the call that this code runs for, once it has used <see cref="BecomeAmbient"/>.</summary>
+    public static Reservation? AmbientMemory => Ambient.Value?.Memory;
+
+    public Reservation Memory { get; private set; } = null!;
+
+    /// <inheritdoc/>
+    public string Address
+    {
+        get
+        {
+            lock (_gate)
+                return _http?.Connection is { RemoteIpAddress: { } ip } connection ? new IPEndPoint(ip, connection.RemotePort).ToString() : "";
+        }
+    }
+
+    /// <summary>Admits a request, before anything of its body is read.</summary>
+    /// <returns>Null if it is refused.</returns>
+    public static CallScope? Open(HttpContext http, AdmissionControl control, MethodPolicy policy, out EtcdError? refusal)
+    {
+        var scope = new CallScope(http, control, policy);
+        refusal = control.Open(policy.Slots, scope) is { } memory ? scope.Begin(memory) : EtcdErrors.TooManyRequests;
+        if (refusal is null)
+            return scope;
+
+        scope.Memory?.Dispose();
+        return null;
+    }
+
+    /// <summary>Reserves what a request of the ambient call takes as a message object, and again as a command.</summary>
+    /// <exception cref="EtcdErrorException">There is no room.</exception>
+    public static void ReserveParsed(DeserializationContext request, Func<MessageDescriptor> type)
+    {
+        if (request.PayloadLength < MeasuredBytesMin || Ambient.Value is not { } scope)
+            return;
+        if (request.PayloadLength > scope._policy.RequestBytesMax)
+            throw scope._control.Refuse(Refusal.CallSize, scope.Memory).ToException();
+
+        ReadOnlySequence<byte> bytes = request.PayloadAsReadOnlySequence();
+        scope.Memory.Hold(Use.Request, (2 * bytes.Length) + MessageSize.Of(bytes.IsSingleSegment ? bytes.FirstSpan : bytes.ToArray(), type()));
+    }
+
+    public void BecomeAmbient() => Ambient.Value = this;
+
+    /// <summary>Names the body that the call reads, so that an eviction can interrupt a read.</summary>
+    public void Reads(PipeReader request) => _request = request;
+
+    /// <summary>Counts gRPC messages as they arrive.</summary>
+    public void CountRequests(int messageBytesMax, Predicate<HttpRequest> isShortCall)
+    {
+        HttpRequest request = _http!.Request;
+        Reads(request.BodyReader);
+        _http.Features.Set<IRequestBodyPipeFeature>(new RequestBody(request, Memory, _policy.Type, messageBytesMax, isShortCall));
+        if (_policy.ParsesRequests || request.Headers.GrpcEncoding.Count > 0)
+            BecomeAmbient();
+    }
+
+    /// <summary>Counts the response, and passes it on at the client's pace.</summary>
+    public void CountResponses() => _response = ResponseBody.Install(_http!, Memory, _policy.Type == MethodType.DuplexStreaming ? _control.Budget.WindowBytes : 0);
+
+    /// <summary>Waits until the client has read all but the end of the response, and then releases everything.</summary>
+    public Task EndAsync()
+    {
+        if (_response?.TryFinish(Math.Min(_control.Budget.BufferBytes, ResponseBody.PieceBytes)) == false)
+            return FinishAsync();
+
+        Dispose();
+        return Task.CompletedTask;
+    }
+
+    /// <inheritdoc/>
+    public void Evict()
+    {
+        lock (_gate)
+        {
+            // A call that waits for its request has had no effect, and can still get a status.
+            if (Memory.AwaitsRequest && !Memory.AwaitsRead)
+                (_http is null ? null : _request)?.CancelPendingRead();
+            else if (_policy.Type is MethodType.ServerStreaming or MethodType.DuplexStreaming && _http?.Features.Get<IHttpResetFeature>() is { } stream)
+                stream.Reset(RefusedStream);
+            else
+                _http?.Abort();
+        }
+    }
+
+    /// <inheritdoc/>
+    public void Dispose()
+    {
+        HttpContext? http;
+        lock (_gate)
+            (http, _http) = (_http, null);
+
+        _response?.End();
+        http?.Features.Get<ConnectionScope>()?.Inherit(Slots.CallBytes + (_response?.UnflushedBytes ?? 0));
+        Memory.Dispose();
+    }
+
+    private static long BytesOf(IHeaderDictionary headers)
+    {
+        long bytes = 0;
+        foreach ((string name, StringValues values) in headers)
+        {
+            foreach (string? value in values)
+                bytes += 48 + (2L * (name.Length + (value?.Length ?? 0)));
+        }
+
+        return bytes;
+    }
+
+    private EtcdError? Begin(Reservation memory)
+    {
+        Memory = memory;
+        _http!.Features.Set(memory);
+        long headers = BytesOf(_http.Request.Headers);
+        long work = _policy.WorkBytes?.Invoke() ?? 0;
+        return (headers > Reservation.SmallBytes ? memory.Add(Use.Kept, headers) : null)
+            ?? (work > Reservation.SmallBytes ? memory.Add(Use.Work, work) : null);
+    }
+
+    private async Task FinishAsync()
+    {
+        using (this)
+        {
+            Memory.Set(Use.Unsent, _response!.UnflushedBytes);
+            Memory.Release(Use.Request);
+            Memory.Rest();
+            await _response.FinishAsync();
+        }
+    }
+}
+
+internal static class CallScopeExtensions
+{
+    /// <summary>The reservation of a call.</summary>
+    public static Reservation Memory(this ServerCallContext call) => call.GetHttpContext().Features.GetRequiredFeature<Reservation>();
+}

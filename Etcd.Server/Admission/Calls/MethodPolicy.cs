@@ -1,0 +1,53 @@
+using Etcd.Server.Admission.Estimates;
+using Grpc.Core;
+
+namespace Etcd.Server.Admission.Calls;
+
+/// <summary>
+/// What a call reserves before its method runs. Requests and responses are counted for every method. One that is not listed here is also assumed
+/// to be expensive, so that few of its calls run at once. List a method once its work is constant, or it reserves that itself.
+/// </summary>
+/// <param name="Slots">Limits its open calls.</param>
+/// <param name="Type">Which sides stream.</param>
+/// <param name="WorkBytes">What each call reserves at its start; null for nothing.</param>
+internal sealed record MethodPolicy(Slots Slots, MethodType Type, Func<long>? WorkBytes)
+{
+    /// <summary>The longest request; longer ones are too large.</summary>
+    public long RequestBytesMax { get; private init; } = long.MaxValue;
+
+    /// <summary>Whether requests become message objects. The frequent methods keep them as bytes.</summary>
+    public bool ParsesRequests { get; private init; } = true;
+
+    /// <summary>The policy of a gRPC method, which its calls through the gateway share.</summary>
+    public static MethodPolicy Of(IMethod method, AdmissionControl control, MetadataSize metadata)
+    {
+        return (method.ServiceName[..method.ServiceName.IndexOf('.', StringComparison.Ordinal)], method.Name) switch
+        {
+            ("etcdserverpb" or "oncepb", "Put" or "DeleteRange" or "Txn" or "Range" or "RangeStream" or "Compact") => Own() with { ParsesRequests = false },
+            ("etcdserverpb", "LeaseKeepAlive") => Own(SlotKind.Essential),
+            ("etcdserverpb" or "grpc", "Watch") or ("v3lockpb", "Lock") or ("v3electionpb", "Campaign" or "Observe") => Own(SlotKind.Lasting),
+            ("v3lockpb", "Unlock") or ("v3electionpb", "Proclaim" or "Leader" or "Resign") => Own(),
+            ("oncepb", "Position") or ("grpc", "Check" or "List") or ("historypb", "RevisionAt" or "ArchiveLineage") => Own(),
+            ("restorepb", "Prepare" or "Switch" or "SwitchKeepingLeases" or "Discard") => Own(),
+            ("etcdserverpb", "LeaseGrant" or "LeaseRevoke" or "LeaseTimeToLive" or "LeaseLeases") => Own(),
+            ("etcdserverpb", "Defragment" or "Hash" or "HashKV" or "Snapshot" or "MoveLeader" or "Downgrade") => Own(),
+            ("etcdserverpb", "AuthEnable" or "AuthDisable" or "AuthStatus" or "Authenticate") => Own(),
+            ("etcdserverpb", "UserDelete" or "UserRevokeRole" or "RoleDelete" or "RoleRevokePermission") => Own(),
+
+            // They return users and roles, or add at most as much as there is.
+            ("etcdserverpb", "UserGet" or "UserList" or "RoleGet" or "RoleList" or "UserGrantRole") => Reserving(() => metadata.UserBytes),
+            ("etcdserverpb", "RoleGrantPermission") => Stored(() => metadata.UserBytes),
+            ("etcdserverpb", "UserAdd" or "UserChangePassword" or "RoleAdd") => Stored(null),
+            ("etcdserverpb", "MemberAdd" or "MemberUpdate") => Stored(() => metadata.ClusterBytes),
+            ("etcdserverpb", "MemberRemove" or "MemberList" or "MemberPromote" or "Alarm" or "Status") => Reserving(() => metadata.ClusterBytes),
+            _ => Reserving(() => control.LargestBytes / 2),
+        };
+
+        MethodPolicy Own(SlotKind kind = SlotKind.Short) => new(new Slots(method.FullName, control.Budget.CallsPerMethod, kind), method.Type, null);
+        MethodPolicy Reserving(Func<long>? workBytes) => Own() with { WorkBytes = workBytes };
+        MethodPolicy Stored(Func<long>? workBytes) => Reserving(workBytes) with { RequestBytesMax = metadata.RequestBytesMax };
+    }
+
+    /// <summary>The policy of the plain HTTP endpoints, whose responses are small.</summary>
+    public static MethodPolicy OfHttp(AdmissionControl control) => new(new Slots("HTTP", control.Budget.CallsPerMethod), MethodType.Unary, null);
+}

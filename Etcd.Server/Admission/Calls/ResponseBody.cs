@@ -1,0 +1,240 @@
+using System.Buffers;
+using System.IO.Pipelines;
+using Etcd.Server.Primitives;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
+
+namespace Etcd.Server.Admission.Calls;
+
+/// <summary>
+/// The response of a call, counted until the client has read it. Kestrel sends all that one stream has before it turns to the next, and frees it
+/// only once the connection moves. So it gets the start of a long response at once, and the rest in pieces from a buffer here. One writer at a time.
+/// <para>gRPC enforces a deadline on a timer's thread, even while a service writes, and Kestrel then gives the buffers to other calls. So with a
+/// deadline, everything is buffered and passed on under a lock. gRPC sets the deadline's status outside of that lock: if the response starts in
+/// that very moment, it logs an error, and the call may end without a status. The client's own deadline has passed by then.</para>
+/// </summary>
+internal sealed class ResponseBody : PipeWriter, IHttpResponseBodyFeature
+{
+    /// <summary>What a long response passes on before it waits for the client.</summary>
+    public const int PieceBytes = 64 * 1024;
+
+    // Up to this size, a flush is passed on whole, so a deadline cannot cut it in two.
+    private const int WholeBytes = 4 * PieceBytes;
+    private const int BufferBytes = 16 * 1024;
+
+    private readonly Lock _gate = new();
+    private readonly HttpContext _http;
+    private readonly IHttpResponseBodyFeature _response;
+    private readonly PipeWriter _body;
+    private readonly Reservation? _memory;
+    private readonly int _windowBytes;
+    private readonly bool _hasDeadline;
+    private Queue<ArraySegment<byte>>? _full;
+    private byte[]? _buffer;
+    private int _used;
+    private long _bufferedBytes;
+    private long _passedBytes;
+    private CancellationToken? _aborted;
+    private Task? _sending;
+    private bool _hasEnded;
+
+    private ResponseBody(HttpContext http, Reservation? memory, int windowBytes)
+    {
+        (_http, _memory, _windowBytes) = (http, memory, windowBytes);
+        _response = http.Features.GetRequiredFeature<IHttpResponseBodyFeature>();
+        _body = _response.Writer;
+        _hasDeadline = http.Request.Headers.GrpcTimeout.Count > 0;
+    }
+
+    /// <inheritdoc/>
+    public Stream Stream => AsStream(leaveOpen: true);
+
+    /// <inheritdoc/>
+    public PipeWriter Writer => this;
+
+    /// <inheritdoc/>
+    public override long UnflushedBytes => _passedBytes + _bufferedBytes;
+
+    /// <summary>Takes the place of a response.</summary>
+    /// <param name="http">The call.</param>
+    /// <param name="memory">Its reservation; null within a call of the gateway, which counts what it sends.</param>
+    /// <param name="windowBytes">Requests that may pile up unread while the service waits to send.</param>
+    public static ResponseBody Install(HttpContext http, Reservation? memory, int windowBytes)
+    {
+        var body = new ResponseBody(http, memory, windowBytes);
+        http.Features.Set<IHttpResponseBodyFeature>(body);
+        return body;
+    }
+
+    /// <inheritdoc/>
+    public Task StartAsync(CancellationToken cancellationToken = default)
+    {
+        lock (_gate)
+            return _hasEnded ? Task.CompletedTask : _response.StartAsync(cancellationToken);
+    }
+
+    /// <inheritdoc/>
+    public override Memory<byte> GetMemory(int sizeHint = 0) => IsDirect() ? _body.GetMemory(sizeHint) : Lend(sizeHint);
+
+    /// <inheritdoc/>
+    public override Span<byte> GetSpan(int sizeHint = 0) => IsDirect() ? _body.GetSpan(sizeHint) : Lend(sizeHint).Span;
+
+    /// <inheritdoc/>
+    public override void Advance(int bytes)
+    {
+        if (_buffer is null)
+        {
+            _body.Advance(bytes);
+            _passedBytes += bytes;
+            return;
+        }
+
+        _used += bytes;
+        _bufferedBytes += bytes;
+    }
+
+    /// <inheritdoc/>
+    public override ValueTask<FlushResult> FlushAsync(CancellationToken cancellationToken = default)
+    {
+        // An eviction must end the wait, and Kestrel would not while the connection is blocked.
+        CancellationToken cancellation = cancellationToken.CanBeCanceled ? cancellationToken : _aborted ??= _http.RequestAborted;
+        long unsent = UnflushedBytes;
+        ValueTask<FlushResult> flush = SendPiece(cancellation);
+        if (flush.IsCompletedSuccessfully && _bufferedBytes == 0)
+            return flush;
+
+        Task<FlushResult> sending = SendRestAsync(flush, unsent, cancellation);
+        _sending = sending;
+        return new(sending);
+    }
+
+    /// <summary>Passes on the end of the response if it is short enough to go with the trailers, uncounted.</summary>
+    public bool TryFinish(int bytesMax)
+    {
+        if (_sending is { IsCompleted: false } || UnflushedBytes > bytesMax)
+            return false;
+
+        if (_buffer is not null)
+        {
+            lock (_gate)
+                Pass();
+        }
+
+        return true;
+    }
+
+    /// <summary>Completes when the client has read the response, or is gone.</summary>
+    public async Task FinishAsync()
+    {
+        try
+        {
+            // A stream that has ended may have left a flush behind.
+            await (_sending ?? Task.CompletedTask);
+            if (UnflushedBytes > 0)
+                await FlushAsync();
+        }
+        catch (Exception e) when (e is OperationCanceledException or InvalidOperationException or IOException)
+        {
+            // The deadline has ended the response, or the client is gone.
+        }
+    }
+
+    /// <summary>Kestrel's response is not touched from here on.</summary>
+    public void End()
+    {
+        lock (_gate)
+            _hasEnded = true;
+    }
+
+    /// <inheritdoc/>
+    async Task IHttpResponseBodyFeature.CompleteAsync()
+    {
+        if (!_hasDeadline)
+            await FinishAsync();
+
+        End();
+        await _response.CompleteAsync();
+    }
+
+    /// <inheritdoc/>
+    public override void Complete(Exception? exception = null)
+    {
+        End();
+        _body.Complete(exception);
+    }
+
+    /// <inheritdoc/>
+    public override void CancelPendingFlush() => _body.CancelPendingFlush();
+
+    /// <inheritdoc/>
+    public void DisableBuffering() => _response.DisableBuffering();
+
+    /// <inheritdoc/>
+    public Task SendFileAsync(string path, long offset, long? count, CancellationToken cancellationToken = default) =>
+        SendFileFallback.SendFileAsync(Stream, path, offset, count, cancellationToken);
+
+    private bool IsDirect() => !_hasDeadline && _buffer is null && _passedBytes < WholeBytes;
+
+    private Memory<byte> Lend(int sizeHint)
+    {
+        if (_buffer is not null && _buffer.Length - _used < Math.Max(sizeHint, 1))
+        {
+            (_full ??= new()).Enqueue(new(_buffer, 0, _used));
+            (_buffer, _used) = (null, 0);
+        }
+
+        return (_buffer ??= PooledBuffers.Rent(Math.Max(sizeHint, BufferBytes))).AsMemory(_used);
+    }
+
+    private ValueTask<FlushResult> SendPiece(CancellationToken cancellation)
+    {
+        lock (_gate)
+        {
+            Pass();
+            _passedBytes = 0;
+
+            // As for a lost connection, which stops a stream's service and is no error of the member.
+            return _hasEnded ? ValueTask.FromException<FlushResult>(new IOException("the response has ended")) : _body.FlushAsync(cancellation);
+        }
+    }
+
+    private void Pass()
+    {
+        long bytesMax = UnflushedBytes <= WholeBytes ? long.MaxValue : PieceBytes;
+        while (_buffer is not null && _passedBytes < bytesMax)
+        {
+            if (_full is null || !_full.TryDequeue(out ArraySegment<byte> next))
+                (next, _buffer, _used) = (new(_buffer, 0, _used), null, 0);
+
+            if (!_hasEnded)
+                _body.Write(next);
+
+            _passedBytes += next.Count;
+            _bufferedBytes -= next.Count;
+            PooledBuffers.Return(next.Array!);
+        }
+    }
+
+    private async Task<FlushResult> SendRestAsync(ValueTask<FlushResult> flush, long unsent, CancellationToken cancellation)
+    {
+        try
+        {
+            while (true)
+            {
+                _memory?.AwaitRead();
+                _memory?.Set(Use.Unsent, unsent + (_memory.IsReading ? 0 : _windowBytes));
+                FlushResult result = await flush;
+                if (_bufferedBytes == 0 || result.IsCompleted)
+                    return result;
+
+                unsent = _bufferedBytes;
+                flush = SendPiece(cancellation);
+            }
+        }
+        finally
+        {
+            _memory?.ClientRead();
+            _memory?.Release(Use.Unsent);
+        }
+    }
+}

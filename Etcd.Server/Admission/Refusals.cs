@@ -1,0 +1,59 @@
+using System.Text.Json;
+using Etcd.Protocol.Errors;
+using Etcd.Server.Primitives;
+using Microsoft.Extensions.Logging;
+
+namespace Etcd.Server.Admission;
+
+/// <summary>The one way to refuse: counts the reason, logs it now and then, and gives etcd's error for it. Thread-safe.</summary>
+internal sealed class Refusals(TimeProvider clock, ILogger log)
+{
+    private static readonly Refusal[] Reasons = Enum.GetValues<Refusal>();
+
+    private readonly long[] _counts = new long[Reasons.Length];
+    private readonly LogThrottle[] _lines = Array.ConvertAll(Reasons, _ => new LogThrottle(clock, TimeSpan.FromSeconds(10)));
+
+    /// <summary>The counts by label, including zeros, so that a rate exists from the first refusal on.</summary>
+    public IEnumerable<(string Reason, long Count)> All => Reasons.Select(reason => (LabelOf(reason), this[reason]));
+
+    public long this[Refusal reason] => Volatile.Read(ref _counts[(int)reason]);
+
+    /// <summary>Records a refusal.</summary>
+    /// <param name="reason">The limit.</param>
+    /// <param name="what">The method or the kind of command.</param>
+    /// <param name="client">The client, if it is known.</param>
+    /// <returns>The error for the client.</returns>
+    public EtcdError Refuse(Refusal reason, string what, IClient? client = null)
+    {
+        long total = Interlocked.Increment(ref _counts[(int)reason]);
+        if (_lines[(int)reason].IsDue())
+            AdmissionLog.Refused(log, LabelOf(reason), what, client?.Address ?? "", total, AdviceFor(reason));
+
+        return reason switch
+        {
+            Refusal.CallSize or Refusal.RequestSize or Refusal.TxnSize => EtcdErrors.RequestTooLarge,
+            Refusal.State or Refusal.Quota or Refusal.Metadata => EtcdErrors.NoSpace,
+            _ => EtcdErrors.TooManyRequests,
+        };
+    }
+
+    private static string LabelOf(Refusal reason) => JsonNamingPolicy.SnakeCaseLower.ConvertName(reason.ToString());
+
+    private static string AdviceFor(Refusal reason) => reason switch
+    {
+        Refusal.Connections => "share connections, or raise the memory limit",
+        Refusal.Calls or Refusal.Memory => "send fewer or smaller requests at once, or raise the memory limit",
+        Refusal.Watchers => "watch prefixes instead of single keys, or raise the memory limit",
+        Refusal.CallSize => "read in pages, omit prev_kv, or raise the memory limit",
+        Refusal.RequestSize => "send less, or raise --max-request-bytes",
+        Refusal.TxnSize => "split the transaction",
+        Refusal.WriteQueue or Refusal.ForwardedWrites => "send fewer writes at once, and check the disks",
+        Refusal.Passwords => "reuse tokens instead of signing in for each call",
+        Refusal.State => "delete and compact keys, or raise the memory limit",
+        Refusal.Quota => "delete, compact and defragment, or raise --quota-backend-bytes",
+        Refusal.Metadata => "delete users, roles or alarms, or raise the memory limit",
+        Refusal.WatchRevision => "change fewer keys at once, or raise the memory limit",
+        Refusal.Stalled => "check the client: it stopped sending its request or reading its response",
+        _ => "raise the memory limit",
+    };
+}

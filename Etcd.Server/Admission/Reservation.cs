@@ -1,0 +1,194 @@
+using Etcd.Protocol.Errors;
+
+namespace Etcd.Server.Admission;
+
+/// <summary>What a part of a <see cref="Reservation"/> is for.</summary>
+internal enum Use
+{
+    /// <summary>What stays between requests: metadata, and watchers.</summary>
+    Kept,
+
+    /// <summary>The request, and its copies.</summary>
+    Request,
+
+    /// <summary>What serving it takes: found keys, and their records.</summary>
+    Work,
+
+    /// <summary>The response, reserved before it is built.</summary>
+    Response,
+
+    /// <summary>What the client has not read yet. It counts only as far as it exceeds <see cref="Response"/>.</summary>
+    Unsent,
+}
+
+/// <summary>The other end of a <see cref="Reservation"/>. Any thread may call it, even after the reservation has ended.</summary>
+internal interface IClient
+{
+    string Address { get; }
+
+    /// <summary>Ends the call or the connection. Must not block.</summary>
+    void Evict();
+}
+
+/// <summary>
+/// The memory of one call or connection, from its first byte until its client has read the last. Reserve before allocating. Disposing releases
+/// everything, and nothing can be reserved afterwards. Thread-safe; one thread at a time may raise a part with <see cref="Hold"/>.
+/// </summary>
+internal sealed class Reservation : IDisposable
+{
+    /// <summary>A part up to this size is not counted: the slot covers it.</summary>
+    public const int SmallBytes = 2 * 1024;
+
+    /// <summary>A small key-value grows by much more than its length once it is parsed. Add this for each in a response.</summary>
+    public const int BytesPerKey = 48;
+
+    private const long NotWaiting = long.MaxValue;
+
+    // A client that sends a byte now and then makes no progress.
+    private const int ProgressBytes = 16 * 1024;
+
+    private readonly AdmissionControl? _control;
+    private readonly long _bytesMax;
+    private Parts _parts;
+    private long _requestAwaitedSince = NotWaiting;
+    private long _readAwaitedSince = NotWaiting;
+    private long _arrivedBytes;
+
+    internal Reservation(AdmissionControl control, Slots slots, IClient? client) => (_control, Slots, Client) = (control, slots, client);
+
+    private Reservation(long bytesMax) => (_bytesMax, Slots) = (bytesMax, null!);
+
+    /// <summary>How often a response exists at once: in its buffer and in the connection's, or more often as JSON.</summary>
+    public int ResponseCopies { get; set; } = 2;
+
+    /// <summary>Whether it keeps files of the store from being deleted. Then it may not stall for long even if memory is plentiful.</summary>
+    public bool PinsFiles { get; set; }
+
+    /// <summary>Releases what the holder shares with others, at the moment of its eviction; null if it shares nothing.</summary>
+    public Action? ReleaseShared { get; set; }
+
+    /// <summary>Whether the service is ready for the next request. If not, the client's requests pile up in the connection.</summary>
+    public bool IsReading { get; set; }
+
+    /// <summary>Whether it was disposed of or evicted.</summary>
+    public bool HasEnded { get; internal set; }
+
+    /// <summary>Whether a response waits for the client to read.</summary>
+    public bool AwaitsRead => Volatile.Read(ref _readAwaitedSince) != NotWaiting;
+
+    /// <summary>Whether a request has begun or is due, and waits for the client to send.</summary>
+    public bool AwaitsRequest => Volatile.Read(ref _requestAwaitedSince) != NotWaiting;
+
+    internal Slots Slots { get; }
+
+    internal IClient? Client { get; }
+
+    /// <summary>Since when it has waited for its client without progress; <see cref="long.MaxValue"/> if it does not wait.</summary>
+    internal long WaitingSince => Math.Min(Volatile.Read(ref _requestAwaitedSince), Volatile.Read(ref _readAwaitedSince));
+
+    // The rest is guarded by the control's lock.
+    internal long Bytes => KeptBytes + Math.Max(this[Use.Response], this[Use.Unsent]);
+
+    internal long LastingBytes => Slots.Kind == SlotKind.Short ? 0 : KeptBytes;
+
+    internal long Steps { get; set; }
+
+    internal Reservation? Older { get; set; }
+
+    internal Reservation? Newer { get; set; }
+
+    private long KeptBytes => Slots.BytesEach + this[Use.Kept] + this[Use.Request] + this[Use.Work];
+
+    public long this[Use use]
+    {
+        get => _parts[(int)use];
+        internal set => _parts[(int)use] = value;
+    }
+
+    /// <summary>A reservation outside of any member's budget, which limits each part by itself. For one thread.</summary>
+    public static Reservation Within(long bytesMax) => new(bytesMax);
+
+    /// <summary>Raises a part to this size, unless it is larger.</summary>
+    /// <exception cref="EtcdErrorException">There is no room.</exception>
+    public void Hold(Use use, long bytes)
+    {
+        if (bytes > SmallBytes && bytes > this[use] && Add(use, bytes - this[use]) is { } refusal)
+            throw refusal.ToException();
+    }
+
+    /// <summary>Reserves a response of this length, with its copies.</summary>
+    /// <inheritdoc cref="Hold"/>
+    public void HoldResponse(long bytes) => Hold(Use.Response, ResponseCopies * bytes);
+
+    /// <summary>As <see cref="Hold"/>, for a caller that can do with less. It evicts nobody, and counts no refusal.</summary>
+    public bool TryHold(Use use, long bytes) =>
+        bytes <= SmallBytes || bytes <= this[use] || (_control?.TryAdd(this, use, bytes - this[use]) ?? Add(use, bytes - this[use]) is null);
+
+    /// <summary>As <see cref="Hold"/>, but waits for room: one event wakes all its streams at once.</summary>
+    public ValueTask HoldAsync(Use use, long bytes, CancellationToken cancellation) =>
+        TryHold(use, bytes) ? default : _control!.WaitAsync(this, use, bytes, cancellation);
+
+    /// <summary>Adds to a part.</summary>
+    /// <returns>The error for the client if there is no room.</returns>
+    public EtcdError? Add(Use use, long bytes)
+    {
+        if (_control is not null)
+            return _control.Add(this, use, bytes);
+
+        if (this[use] + bytes > _bytesMax)
+            return EtcdErrors.RequestTooLarge;
+
+        this[use] += bytes;
+        return null;
+    }
+
+    /// <summary>Takes back what <see cref="Add"/> has added.</summary>
+    public void Subtract(Use use, long bytes) => _control?.Change(this, use, -bytes, isRelative: true);
+
+    /// <summary>Sets a part whether or not there is room, for memory that is already in use.</summary>
+    public void Set(Use use, long bytes)
+    {
+        bytes = bytes <= SmallBytes ? 0 : bytes;
+        if (bytes != this[use])
+            _control?.Change(this, use, bytes, isRelative: false);
+    }
+
+    public void Release(Use use) => Set(use, 0);
+
+    /// <summary>Releases what one step of a long call has reserved: its work, its response and its time.</summary>
+    public void Rest()
+    {
+        Release(Use.Work);
+        Release(Use.Response);
+        if (Steps > 0)
+            _control!.Refund(this);
+    }
+
+    /// <summary>Notes that the request is incomplete.</summary>
+    /// <param name="arrivedBytes">How much of it is here.</param>
+    public void AwaitRequest(long arrivedBytes)
+    {
+        if (AwaitsRequest && arrivedBytes < _arrivedBytes + ProgressBytes)
+            return;
+
+        _arrivedBytes = arrivedBytes;
+        Volatile.Write(ref _requestAwaitedSince, _control!.Now);
+    }
+
+    public void RequestArrived() => Volatile.Write(ref _requestAwaitedSince, NotWaiting);
+
+    /// <summary>Notes that the next piece of the response waits for the client.</summary>
+    /// <param name="wholeBytes">Its length, if it is long and progress within it cannot be seen. It gets time for a MiB per second.</param>
+    public void AwaitRead(int wholeBytes = 0) => Volatile.Write(ref _readAwaitedSince, _control!.After(TimeSpan.FromSeconds(wholeBytes >> 20)));
+
+    public void ClientRead() => Volatile.Write(ref _readAwaitedSince, NotWaiting);
+
+    /// <inheritdoc/>
+    public void Dispose() => _control?.Close(this);
+
+    [System.Runtime.CompilerServices.InlineArray(5)]
+    private struct Parts
+    {
+        private long _first;
+    }
+}

@@ -1,0 +1,10 @@
+using Google.Protobuf;
+
+namespace Etcd.Server.Commands;
+
+/// <summary>Parses commands from the log. etcd passes on a client's unknown fields, and keeping one takes fifty times its length.</summary>
+internal static class KnownFields
+{
+    public static T ParseKnown<T>(this MessageParser<T> parser, ReadOnlySpan<byte> message)
+        where T : IMessage<T> => parser.WithDiscardUnknownFields(true).ParseFrom(message);
+}

@@ -1,0 +1,78 @@
+using Etcd.Server.Primitives;
+
+namespace Etcd.Server.Hosting;
+
+/// <summary>
+/// Collects garbage shortly before the heap reaches its limit. .NET 10 would do so at the limit itself. But if several threads allocate large
+/// arrays just then, one may get an <see cref="OutOfMemoryException"/> although half of the heap is free (docs/sizing.md has the measurement).
+/// </summary>
+/// <param name="heapBytes">The heap's limit.</param>
+internal sealed class HeapGuard(long heapBytes) : Heap
+{
+    private const long MiB = 1 << 20;
+
+    // Compacting a larger heap pauses the member for too long.
+    private const long CompactedBytesMax = 384 * MiB;
+
+    [ThreadStatic]
+    private static bool s_willRetry;
+
+    private readonly long _tightBytes = heapBytes - Math.Clamp(heapBytes / 16, 12 * MiB, 32 * MiB);
+    private readonly Lock _gate = new();
+
+    // In terms of the bytes that the process has allocated.
+    private long _nextCheck;
+
+    /// <summary>Whether an <see cref="OutOfMemoryException"/> on this thread will be handled.</summary>
+    public static bool WillRetry => s_willRetry;
+
+    private bool IsCheckDue => GC.GetTotalAllocatedBytes() >= Volatile.Read(ref _nextCheck);
+
+    protected override byte[] Allocate(int length)
+    {
+        MakeRoom();
+        try
+        {
+            s_willRetry = true;
+            return GC.AllocateUninitializedArray<byte>(length);
+        }
+        catch (OutOfMemoryException)
+        {
+            Collect();
+        }
+        finally
+        {
+            s_willRetry = false;
+        }
+
+        return GC.AllocateUninitializedArray<byte>(length);
+    }
+
+    protected override void MakeRoom()
+    {
+        if (!IsCheckDue)
+            return;
+
+        lock (_gate)
+        {
+            if (!IsCheckDue)
+                return;
+
+            // The committed size is known only as of the last collection.
+            GCMemoryInfo last = GC.GetGCMemoryInfo();
+            long growth = GC.GetTotalMemory(forceFullCollection: false) - (last.HeapSizeBytes - last.FragmentedBytes);
+            bool isTight = last.TotalCommittedBytes + Math.Max(growth, 0) > _tightBytes;
+            if (isTight)
+                Collect();
+
+            // A heap that is really full must not be collected all the time.
+            Volatile.Write(ref _nextCheck, GC.GetTotalAllocatedBytes() + (isTight ? heapBytes / 16 : MiB));
+        }
+    }
+
+    private void Collect()
+    {
+        bool compacts = heapBytes <= CompactedBytesMax;
+        GC.Collect(GC.MaxGeneration, compacts ? GCCollectionMode.Aggressive : GCCollectionMode.Forced, blocking: true, compacts);
+    }
+}

@@ -1,0 +1,33 @@
+namespace Etcd.Server.Primitives;
+
+/// <summary>Where large arrays come from. The server program replaces it, because it has the heap to itself. Thread-safe.</summary>
+internal class Heap
+{
+    /// <summary>Smaller arrays are ordinary objects to the runtime.</summary>
+    public const int LargeBytes = 80 * 1024;
+
+    public static Heap Current { get; set; } = new();
+
+    /// <summary>An array with any content.</summary>
+    public static byte[] Bytes(int length) => length < LargeBytes ? new byte[length] : Current.Allocate(length);
+
+    public static byte[] Copy(ReadOnlySpan<byte> bytes)
+    {
+        byte[] copy = Bytes(bytes.Length);
+        bytes.CopyTo(copy);
+        return copy;
+    }
+
+    /// <summary>Announces that so much is about to be allocated by other means.</summary>
+    public static void Expect(long bytes)
+    {
+        if (bytes >= LargeBytes)
+            Current.MakeRoom();
+    }
+
+    protected virtual byte[] Allocate(int length) => new byte[length];
+
+    protected virtual void MakeRoom()
+    {
+    }
+}

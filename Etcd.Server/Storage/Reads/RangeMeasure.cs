@@ -1,0 +1,58 @@
+using Etcd.Server.Storage.Index;
+
+namespace Etcd.Server.Storage.Reads;
+
+/// <summary>Finds what a query would take without reading a record. The caller must have pinned the epoch.</summary>
+internal static class RangeMeasure
+{
+    /// <summary>A lower bound of the keys that it visits, in logarithmic time.</summary>
+    public static long VisitsAtLeast(in StoreState state, in RangeQuery query)
+    {
+        long live = new IndexReader(state.Index, state.Root).LiveCount(new KeyRange(query.Key, query.RangeEnd));
+        return Math.Min(live, VisitsMax(state, query));
+    }
+
+    /// <summary>Visits each key that the query would.</summary>
+    public static RangeSize Of(in StoreState state, in RangeQuery query)
+    {
+        if (RangeExecutor.Resolve(state, query.Revision, out long atMain) != ReadStatus.Ok)
+            return default;
+
+        KeyIndex index = state.Index;
+        var reader = new IndexReader(index, state.Root);
+        if (query.RangeEnd.IsEmpty)
+            return reader.TryFind(query.Key, out uint handle) ? OfKey(state, query, handle, atMain) : default;
+
+        var range = new KeyRange(query.Key, query.RangeEnd);
+        long keysMax = VisitsMax(state, query);
+        RangeSize size = default;
+        for (IndexWalker walker = reader.From(range.Start); walker.IsValid && size.Keys < keysMax; walker.Next())
+        {
+            if (!range.EndsAfter(KeyRecord.Span(index.Slabs, walker.Key)))
+                break;
+
+            size += OfKey(state, query, walker.Key, atMain);
+        }
+
+        return size;
+    }
+
+    // At the current revision, the tree knows the counts, so a read can stop at its limit.
+    private static long VisitsMax(in StoreState state, in RangeQuery query) =>
+        query.Revision > 0 && query.Revision != state.Revision ? long.MaxValue
+        : query.CountOnly ? 0
+        : RangeExecutor.FetchLimit(query) is > 0 and var limit ? limit
+        : long.MaxValue;
+
+    private static RangeSize OfKey(in StoreState state, in RangeQuery query, uint key, long atMain)
+    {
+        if (!state.Index.Versions.TryFind(key, atMain, out KeyVersion version) || version.IsTombstone || !RangeExecutor.Passes(query, version))
+            return default(RangeSize) with { Visited = 1 };
+
+        int keyBytes = KeyRecord.Span(state.Index.Slabs, key).Length;
+        int bytes = query.KeysOnly && query.SortTarget != RangeSortTarget.Value
+            ? keyBytes + RangeSize.KeyOnlyBytes
+            : RecordFetch.LengthOf(state.Segments, RecordFetch.PlaceOf(state.Segments, version.Modified));
+        return new RangeSize(Visited: 1, Keys: 1, keyBytes, bytes, bytes);
+    }
+}

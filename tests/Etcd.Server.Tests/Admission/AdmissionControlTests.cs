@@ -1,0 +1,207 @@
+using Etcd.Protocol.Errors;
+using Etcd.Server.Admission;
+using Etcd.Server.Admission.Calls;
+using Etcd.TestKit;
+using Grpc.Core;
+using Microsoft.Extensions.Logging.Testing;
+
+namespace Etcd.Server.Tests.Admission;
+
+/// <summary>Goal: the rules of admission and eviction. Method: the budget of 512 MiB, and a fake clock.</summary>
+public sealed class AdmissionControlTests
+{
+    private const long MiB = 1 << 20;
+
+    private readonly FakeTimeProvider _clock = new();
+    private readonly FakeLogCollector _log = new();
+    private readonly AdmissionControl _control;
+    private readonly Slots _calls = new("short", 1000);
+    private readonly Slots _streams = new("lasting", 1000, SlotKind.Lasting);
+
+    public AdmissionControlTests() => _control = new AdmissionControl(new MemoryBudget(384 * MiB), _clock, new FakeLogger(_log));
+
+    [Theory]
+    [InlineData(128, 14, 256, 1024, 16_384)]
+    [InlineData(512, 187, 3328, 5632, 90_112)]
+    [InlineData(2048, 878, 15_616, 24_064, 385_024)]
+    public void The_documented_numbers_fit(long limit, long state, int connections, int calls, int watchers)
+    {
+        var budget = new MemoryBudget(MemoryBudget.HeapOf(limit * MiB));
+        Assert.Equal((state, connections, calls, watchers), (budget.StateBytes / MiB, budget.Connections, budget.CallsPerMethod, budget.Watchers));
+        Assert.All([connections * 40L, calls * 8L, watchers], kibibytes => Assert.True(kibibytes * 1024 <= budget.ClientBytes(0) / 4 * 3));
+    }
+
+    [Fact]
+    public void Large_calls_leave_room_for_smaller_ones()
+    {
+        foreach (long bytes in new[] { 10 * MiB, MiB, MiB / 10 })
+            Assert.NotEmpty(Fill(_calls, Use.Request, bytes));
+
+        Assert.InRange(_control.UsedBytes, _control.LimitBytes - MiB, _control.LimitBytes);
+    }
+
+    [Fact]
+    public void Watchers_leave_room_for_calls_and_for_keep_alives()
+    {
+        Fill(_streams, Use.Kept, MiB);
+        Assert.NotEmpty(Fill(_calls, Use.Request, 3 * MiB));
+        Fill(_calls, Use.Request, 20_000);
+
+        var renewals = new Slots("essential", 1000, SlotKind.Essential);
+        Assert.All(Enumerable.Range(0, 1000), _ => Assert.NotNull(_control.Open(renewals)));
+    }
+
+    [Fact]
+    public void The_oldest_stalled_holder_is_evicted_before_a_call_is_refused()
+    {
+        List<(Reservation Memory, Client Client)> holders = Fill(_calls, Use.Request, 10 * MiB);
+        foreach (int stalls in new[] { 3, 1, 2 })
+        {
+            holders[stalls].Memory.AwaitRead();
+            _clock.Advance(TimeSpan.FromMilliseconds(100));
+        }
+
+        using Reservation call = _control.Open(_calls)!;
+        Assert.Equal(EtcdErrors.TooManyRequests, call.Add(Use.Request, 10 * MiB));
+        _clock.Advance(AdmissionControl.Patience);
+        Assert.Null(call.Add(Use.Request, 10 * MiB));
+        Assert.Equal([holders[3]], holders.Where(static holder => holder.Client.IsEvicted));
+        Assert.Equal(EtcdErrors.TooManyRequests, holders[3].Memory.Add(Use.Work, MiB));
+    }
+
+    [Theory]
+    [InlineData(1, true)]
+    [InlineData(20_000, false)]
+    public void A_trickle_is_no_progress(int bytesPerStep, bool isEvicted)
+    {
+        (Reservation sender, Client client) = Fill(_calls, Use.Request, 10 * MiB)[0];
+        for (int step = 0; step < 10; step++)
+        {
+            sender.AwaitRequest(step * bytesPerStep);
+            _clock.Advance(AdmissionControl.Patience / 2);
+        }
+
+        _control.Open(_calls)!.Add(Use.Request, 10 * MiB);
+        Assert.Equal(isEvicted, client.IsEvicted);
+    }
+
+    [Fact]
+    public void A_stalled_call_gives_up_its_slot()
+    {
+        var slots = new Slots("few", 10);
+        Reservation[] open = [.. Enumerable.Range(0, 10).Select(_ => _control.Open(slots)!)];
+        open[4].AwaitRequest(0);
+        Assert.Null(_control.Open(slots));
+        _clock.Advance(AdmissionControl.Patience);
+        Assert.NotNull(_control.Open(slots));
+        Assert.Equal([open[4]], open.Where(static call => call.HasEnded));
+    }
+
+    [Fact]
+    public void With_plenty_of_memory_only_those_that_pin_files_are_evicted()
+    {
+        (Reservation patient, Reservation pinning) = (_control.Open(_calls)!, _control.Open(_calls)!);
+        pinning.PinsFiles = true;
+        patient.AwaitRead();
+        pinning.AwaitRead();
+        foreach ((int minutes, bool isEvicted) in new[] { (9, false), (2, true) })
+        {
+            _clock.Advance(TimeSpan.FromMinutes(minutes));
+            _control.Tick(stateBytes: 0);
+            Assert.Equal((false, isEvicted), (patient.HasEnded, pinning.HasEnded));
+        }
+    }
+
+    [Fact]
+    public void A_growing_state_displaces_the_largest_watchers()
+    {
+        Reservation small = _control.Open(_streams)!;
+        small.Hold(Use.Kept, 10_000);
+        Fill(_streams, Use.Kept, 10 * MiB);
+
+        _control.Tick(_control.Budget.StateBytes);
+        Assert.InRange(_control.UsedBytes, _control.LimitBytes - (10 * MiB), _control.LimitBytes);
+        Assert.False(small.HasEnded);
+        Assert.NotEqual(0, _control.Refusals[Refusal.Displaced]);
+    }
+
+    [Fact]
+    public void Each_refusal_is_counted_and_a_few_are_logged()
+    {
+        using Reservation call = _control.Open(_calls)!;
+        for (int second = 0; second < 15; second++)
+        {
+            Assert.Equal(EtcdErrors.RequestTooLarge, call.Add(Use.Work, _control.LimitBytes));
+            _clock.Advance(TimeSpan.FromSeconds(1));
+        }
+
+        Assert.Equal([("call_size", 15L)], _control.Refusals.All.Where(static counted => counted.Count > 0));
+        Assert.Equal(["1", "11"], _log.GetSnapshot().Select(static line => line.GetStructuredStateValue("total")));
+    }
+
+    [Fact]
+    public void Every_reason_is_documented() => Assert.All(
+        _control.Refusals.All, counted => Assert.Contains($"| `{counted.Reason}` |", File.ReadAllText(Path.Combine(Repository.Root, "docs/sizing.md")), StringComparison.Ordinal));
+
+    [Fact]
+    public void A_new_method_is_assumed_to_be_expensive()
+    {
+        Marshaller<byte[]> bytes = Marshallers.Create(static b => b, static b => b);
+        var policy = MethodPolicy.Of(new Method<byte[], byte[]>(MethodType.Unary, "etcdserverpb.KV", "New", bytes, bytes), _control, null!);
+
+        Assert.InRange(Fill(policy.Slots, Use.Work, policy.WorkBytes!()).Count, 1, 2);
+    }
+
+    [Fact]
+    public void Whatever_happens_the_limit_holds_and_everything_is_released()
+    {
+        var random = new Random(1);
+        List<Reservation> open = [];
+        for (int step = 0; step < 20_000; step++)
+        {
+            if (random.Next(4) == 0 && _control.Open(random.Next(2) == 0 ? _calls : _streams) is { } opened)
+                open.Add(opened);
+            if (open.Count == 0)
+                continue;
+
+            Reservation any = open[random.Next(Math.Max(0, open.Count - 100), open.Count)];
+            var use = (Use)random.Next(5);
+            Action[] actions =
+            [
+                () => any.Add(use, 1L << random.Next(26)), () => any.TryHold(use, 1L << random.Next(26)), () => any.Release(use),
+                any.Rest, () => any.AwaitRead(), any.ClientRead, any.Dispose, () => _clock.Advance(TimeSpan.FromMilliseconds(50)),
+            ];
+            actions[random.Next(actions.Length)]();
+            Assert.InRange(_control.UsedBytes, 0, _control.LimitBytes + MiB);
+        }
+
+        open.ForEach(static reservation => reservation.Dispose());
+        Assert.Equal(0, _control.UsedBytes);
+    }
+
+    private List<(Reservation Memory, Client Client)> Fill(Slots slots, Use use, long bytes)
+    {
+        List<(Reservation, Client)> holders = [];
+        for (var client = new Client(); _control.Open(slots, client) is { } memory; client = new Client())
+        {
+            if (memory.Add(use, bytes) is not null)
+            {
+                memory.Dispose();
+                break;
+            }
+
+            holders.Add((memory, client));
+        }
+
+        return holders;
+    }
+
+    private sealed class Client : IClient
+    {
+        public bool IsEvicted { get; private set; }
+
+        public string Address => "";
+
+        public void Evict() => IsEvicted = true;
+    }
+}

@@ -1,0 +1,257 @@
+using System.Net.Sockets;
+using System.Text;
+using Etcd.Protocol.Etcdserverpb;
+using Etcd.Protocol.V3Electionpb;
+using Etcd.Server.Admission;
+using Etcd.Server.Primitives;
+using Etcd.Server.Tests.Api;
+using Etcd.TestKit.Network;
+using Google.Protobuf;
+using Grpc.Core;
+using Grpc.Net.Client;
+using LockClient = Etcd.Protocol.V3Lockpb.Lock.LockClient;
+
+namespace Etcd.Server.Tests.Admission;
+
+/// <summary>
+/// Goal: calls are counted from their first byte to their last, what has no room is refused without effect, and a stalled client cannot keep
+/// others out. Method: a whole member with the budget of 128 MiB.
+/// </summary>
+public sealed class CallMemoryTests : IAsyncLifetime
+{
+    private const int Keys = 25;
+    private const string TooMany = "etcdserver: too many requests";
+    private const string TooLarge = "etcdserver: request is too large";
+
+    private static readonly ByteString Value = ByteString.CopyFrom(new byte[200_000]);
+    private static readonly RangeRequest All = new() { Key = Key(0), RangeEnd = Key(Keys) };
+    private static readonly PutRequest LargePut = new() { Key = Text("large"), Value = ByteString.CopyFrom(new byte[1_400_000]) };
+
+    private ApiHost _host = null!;
+
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    private static CallOptions Call => new(cancellationToken: Cancel);
+
+    private KV.KVClient Kv => new(_host.Channel);
+
+    private AdmissionControl Admission => _host.Member.Admission;
+
+    public async ValueTask InitializeAsync()
+    {
+        _host = await ApiHost.StartAsync(static options => options with { MemoryLimitBytes = 128 << 20 });
+        for (int i = 0; i < Keys; i++)
+            await Kv.PutAsync(new() { Key = Key(i), Value = Value }, Call);
+    }
+
+    public ValueTask DisposeAsync() => _host.DisposeAsync();
+
+    [Theory]
+    [InlineData("sending")]
+    [InlineData("sending JSON")]
+    [InlineData("reading")]
+    [InlineData("reading JSON")]
+    [InlineData("reading a stream")]
+    [InlineData("reading a snapshot")]
+    public async Task A_client_that_stops_is_evicted_for_one_that_needs_its_memory(string stops)
+    {
+        using (var stalled = new HttpClient(new SocketsHttpHandler { InitialHttp2StreamWindowSize = ushort.MaxValue }) { BaseAddress = _host.Http.BaseAddress })
+        {
+            List<Task<HttpResponseMessage>> calls = [];
+            await ApiHost.UntilAsync("the memory to be full", () =>
+            {
+                calls.Add(stalled.SendAsync(Stalling(stops), HttpCompletionOption.ResponseHeadersRead, Cancel).MayFailLate());
+                return Admission.Refusals[Refusal.Memory] + Admission.Refusals[Refusal.Stalled] > 0;
+            });
+
+            // More than any of the stalled calls holds.
+            var read = new TxnRequest { Success = { new RequestOp { RequestRange = All } } };
+            using var channel = GrpcChannel.ForAddress(_host.Http.BaseAddress!, new GrpcChannelOptions { MaxReceiveMessageSize = null });
+            await ApiHost.UntilAsync("a large read", async () => await Record.ExceptionAsync(async () => await new KV.KVClient(channel).TxnAsync(read, Call)) is null);
+            Assert.NotEqual(0, Admission.Refusals[Refusal.Stalled]);
+            await Kv.PutAsync(LargePut, Call);
+            stalled.CancelPendingRequests();
+            foreach (Task<HttpResponseMessage> call in calls)
+                await Record.ExceptionAsync(async () => (await call).Dispose());
+        }
+
+        await UntilFreeAsync();
+        await ApiHost.UntilAsync("the files to be released", () => _host.Member.Store.OpenReads == 0);
+    }
+
+    [Fact]
+    public async Task A_request_that_is_evicted_before_it_is_complete_gets_etcds_error()
+    {
+        Task<HttpResponseMessage> stalled = _host.BeginAsync("/etcdserverpb.KV/Put", LargePut.ToByteArray(), missing: 1, Cancel);
+        await ApiHost.UntilAsync("the request", () => Admission.UsedBytes > LargePut.Value.Length);
+        using (TakeAll())
+            await ApiHost.UntilAsync("the eviction", () => Admission.Refusals[Refusal.Stalled] > 0);
+
+        using HttpResponseMessage refused = await stalled;
+        Assert.Equal(TooMany, Assert.Single(refused.Headers.GetValues("grpc-message")));
+    }
+
+    [Fact]
+    public async Task Without_room_large_calls_are_refused_without_effect_and_small_ones_are_served()
+    {
+        var delete = new DeleteRangeRequest { Key = Key(0), RangeEnd = Key(10), PrevKv = true };
+        using (TakeAll())
+        {
+            Assert.Equal(TooMany, await RefusalAsync(Kv.PutAsync(LargePut, Call)));
+            Assert.Equal(TooMany, await RefusalAsync(Kv.DeleteRangeAsync(delete, Call)));
+            Assert.Equal(TooMany, await RefusalAsync(Kv.TxnAsync(new() { Success = { new RequestOp { RequestDeleteRange = delete } } }, Call)));
+            Assert.Equal(TooMany, await RefusalAsync(Kv.RangeAsync(All, Call)));
+            using HttpResponseMessage json = await _host.Http.PostAsync("/v3/kv/put", new StringContent(LargePut.ToString()), Cancel);
+            Assert.Contains(TooMany, await json.Content.ReadAsStringAsync(Cancel), StringComparison.Ordinal);
+
+            await Kv.PutAsync(new() { Key = Text("small"), PrevKv = true }, Call);
+            Assert.Contains("etcd_server_refusals_total{reason=\"memory\"} 5\n", await _host.Http.GetStringAsync("/metrics", Cancel), StringComparison.Ordinal);
+        }
+
+        Assert.Equal(10, (await Kv.DeleteRangeAsync(delete, Call)).PrevKvs.Count);
+        await UntilFreeAsync();
+    }
+
+    [Fact]
+    public async Task A_transaction_that_would_read_the_store_too_often_is_refused()
+    {
+        var compare = new Compare { Key = All.Key, RangeEnd = All.RangeEnd, Result = Compare.Types.CompareResult.Greater };
+        var nested = new RequestOp { RequestTxn = new() { Compare = { Enumerable.Repeat(compare, 64) } } };
+
+        Assert.Equal(TooLarge, await RefusalAsync(Kv.TxnAsync(new() { Success = { Enumerable.Repeat(nested, 64) } }, Call)));
+        Assert.Equal(1, Admission.Refusals[Refusal.TxnSize]);
+        await Kv.TxnAsync(new() { Success = { nested } }, Call);
+    }
+
+    [Fact]
+    public async Task Roles_stop_growing_at_their_share_and_keys_are_still_written()
+    {
+        var auth = new Protocol.Etcdserverpb.Auth.AuthClient(_host.Channel);
+        Assert.Equal(TooLarge, await RefusalAsync(auth.RoleAddAsync(new() { Name = new string('r', 1_000_000) }, Call)));
+
+        RpcException full = await Assert.ThrowsAsync<RpcException>(async () =>
+        {
+            for (int i = 0; i < 100; i++)
+                await auth.RoleAddAsync(new() { Name = $"{i}".PadRight(50_000) }, Call);
+        });
+        Assert.Equal("etcdserver: mvcc: database space exceeded", full.Status.Detail);
+        await Kv.PutAsync(LargePut, Call);
+        await auth.RoleDeleteAsync(new() { Role = (await auth.RoleListAsync(new(), Call)).Roles[0] }, Call);
+        await auth.RoleAddAsync(new() { Name = "fits" }, Call);
+    }
+
+    [Fact]
+    public async Task Locks_and_elections_work_at_the_watcher_limit()
+    {
+        using AsyncDuplexStreamingCall<WatchRequest, WatchResponse> watches = new Protocol.Etcdserverpb.Watch.WatchClient(_host.Channel).Watch(Call);
+        var creating = Task.Run(async () =>
+        {
+            for (int i = 0; i <= Admission.Budget.Watchers; i++)
+                await watches.RequestStream.WriteAsync(new() { CreateRequest = new() { Key = Text("idle") } }, Cancel);
+        }, Cancel);
+        for (int i = 0; i <= Admission.Budget.Watchers; i++)
+        {
+            Assert.True(await watches.ResponseStream.MoveNext(Cancel));
+            Assert.Equal(i < Admission.Budget.Watchers ? "" : TooMany, watches.ResponseStream.Current.CancelReason);
+        }
+
+        await creating;
+
+        var elections = new Election.ElectionClient(_host.Channel);
+        LeaderKey leader = (await elections.CampaignAsync(new() { Name = Text("e"), Value = Text("first") }, Call)).Leader;
+        using AsyncServerStreamingCall<LeaderResponse> observer = elections.Observe(new() { Name = Text("e") }, Call);
+        Assert.True(await observer.ResponseStream.MoveNext(Cancel));
+        await elections.ProclaimAsync(new() { Leader = leader, Value = Text("second") }, Call);
+        Assert.True(await observer.ResponseStream.MoveNext(Cancel));
+        Assert.Equal(Text("second"), observer.ResponseStream.Current.Kv.Value);
+
+        var locks = new LockClient(_host.Channel);
+        ByteString held = (await locks.LockAsync(new() { Name = Text("l") }, Call)).Key;
+        Task waiting = locks.LockAsync(new() { Name = Text("l") }, Call).ResponseAsync;
+        await ApiHost.UntilAsync("the waiter's watch", () => _host.Member.Watches.Metrics.Watchers == Admission.Budget.Watchers + 2);
+        await locks.UnlockAsync(new() { Key = held }, Call);
+        await waiting;
+        Assert.Equal(1, Admission.Refusals[Refusal.Watchers]);
+    }
+
+    /// <summary>Counts bytes rather than time: what the connection has carried when the put's response arrives.</summary>
+    [Fact]
+    public async Task A_put_does_not_wait_for_the_lists_on_its_connection()
+    {
+        await using ApiHost roomy = await ApiHost.StartAsync();
+        SlowLink? link = null;
+        using var handler = new SocketsHttpHandler
+        {
+            InitialHttp2StreamWindowSize = 16 << 20,
+            ConnectCallback = async (to, cancel) =>
+            {
+                var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { ReceiveBufferSize = 256 * 1024, NoDelay = true };
+                await socket.ConnectAsync(to.DnsEndPoint, cancel);
+                return link = new SlowLink(socket);
+            },
+        };
+        using var channel = GrpcChannel.ForAddress(
+            roomy.Http.BaseAddress!, new GrpcChannelOptions { HttpClient = new HttpClient(handler), DisposeHttpClient = true, MaxReceiveMessageSize = null });
+        var kv = new KV.KVClient(channel);
+        for (int i = 0; i < Keys; i++)
+            await kv.PutAsync(new() { Key = Key(i), Value = Value }, Call);
+
+        Task[] lists = [.. Enumerable.Range(0, 10).Select(_ => kv.RangeAsync(All, Call).ResponseAsync)];
+        await ApiHost.UntilAsync("the lists to flow", () => link!.Received > 1 << 20);
+        long before = link!.Received;
+        await kv.PutAsync(new() { Key = Text("small") }, Call);
+        Assert.InRange(link.Received - before, 0, 20_000_000);
+        await Task.WhenAll(lists);
+    }
+
+    private static ByteString Text(string text) => ByteString.CopyFromUtf8(text);
+
+    private static ByteString Key(int number) => Text($"k{number:D2}");
+
+    private static async Task<string> RefusalAsync<T>(AsyncUnaryCall<T> call) => (await Assert.ThrowsAsync<RpcException>(() => call.ResponseAsync)).Status.Detail;
+
+    private static HttpRequestMessage Stalling(string stops)
+    {
+        var some = new RangeRequest { Key = Key(0), RangeEnd = Key(5) };
+        (string Path, HttpContent Content) call = stops switch
+        {
+            "sending" => ("/etcdserverpb.KV/Put", new EndlessContent(ApiHost.Frame(LargePut.ToByteArray()).AsMemory(..^1))),
+            "sending JSON" => ("/v3/kv/put", new EndlessContent(Encoding.UTF8.GetBytes(new PutRequest { Value = Value }.ToString()).AsMemory(..^1))),
+            "reading" => ("/etcdserverpb.KV/Txn", Framed(new TxnRequest { Success = { new RequestOp { RequestRange = some } } })),
+            "reading JSON" => ("/v3/kv/range", new StringContent(some.ToString())),
+            "reading a stream" => ("/etcdserverpb.KV/RangeStream", Framed(All)),
+            _ => ("/etcdserverpb.Maintenance/Snapshot", Framed(new SnapshotRequest())),
+        };
+        call.Content.Headers.ContentType = new(stops.EndsWith("JSON", StringComparison.Ordinal) ? "application/json" : "application/grpc");
+        return new(HttpMethod.Post, call.Path) { Version = new(2, 0), VersionPolicy = HttpVersionPolicy.RequestVersionExact, Content = call.Content };
+
+        static HttpContent Framed(IMessage request) => new ByteArrayContent(ApiHost.Frame(request.ToByteArray()));
+    }
+
+    private Reservation TakeAll()
+    {
+        Reservation others = Admission.Open(new Slots("others", 1))!;
+        others.Set(Use.Work, Admission.LimitBytes);
+        return others;
+    }
+
+    // A few connections stay.
+    private Task UntilFreeAsync() => ApiHost.UntilAsync("the memory to be free", () => Admission.UsedBytes < 100_000);
+
+    /// <summary>Receives at most 64 KiB per millisecond.</summary>
+    private sealed class SlowLink(Socket socket) : NetworkStream(socket, ownsSocket: true)
+    {
+        private long _received;
+
+        public long Received => Volatile.Read(ref _received);
+
+        public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
+        {
+            int read = await base.ReadAsync(buffer, cancellationToken);
+            if (Interlocked.Add(ref _received, read) % (64 * 1024) < read)
+                await Task.Delay(TimeSpan.FromMilliseconds(1), cancellationToken);
+
+            return read;
+        }
+    }
+}
