@@ -28,6 +28,7 @@ internal sealed partial class AdmissionControl
     private long _lastingBytes;
     private long _sharedBytes;
     private long _steps;
+    private int _blockedConnections;
 
     public AdmissionControl(MemoryBudget budget, TimeProvider clock, ILogger log)
     {
@@ -53,6 +54,9 @@ internal sealed partial class AdmissionControl
 
     /// <summary>The most that one reservation can get.</summary>
     public long LargestBytes => Math.Max(Budget.CallBytesMin, (LimitBytes - Volatile.Read(ref _lastingBytes)) / 4 * 3);
+
+    /// <summary>Connections whose sockets take no more data. Mostly there is none, and then no call needs to ask its own.</summary>
+    internal int BlockedConnections => Volatile.Read(ref _blockedConnections);
 
     internal long Now => _clock.GetTimestamp();
 
@@ -113,6 +117,18 @@ internal sealed partial class AdmissionControl
         _ => Refuse(Refusal.Memory, reservation),
     };
 
+    internal void CountBlocked(int change) => Interlocked.Add(ref _blockedConnections, change);
+
+    /// <summary>Makes a holder a candidate for eviction. Most short calls never wait for their clients, and so never get here.</summary>
+    internal void List(Reservation reservation)
+    {
+        lock (_gate)
+        {
+            if (!reservation.IsListed && !reservation.HasEnded)
+                Link(reservation);
+        }
+    }
+
     internal void Refund(Reservation reservation)
     {
         lock (_gate)
@@ -158,10 +174,12 @@ internal sealed partial class AdmissionControl
             reservation.HasEnded = true;
             Count(reservation, -1);
             reservation.Slots.Count--;
-            Refund(reservation);
+            (_steps, reservation.Steps) = (_steps - reservation.Steps, 0);
             reservation.Older?.Newer = reservation.Newer;
             reservation.Newer?.Older = reservation.Older;
-            _newest = _newest == reservation ? reservation.Older : _newest;
+            if (_newest == reservation)
+                _newest = reservation.Older;
+
             (reservation.Older, reservation.Newer) = (null, null);
             return true;
         }
@@ -180,10 +198,17 @@ internal sealed partial class AdmissionControl
 
             Count(reservation, +1);
             slots.Count++;
-            _newest?.Newer = reservation;
-            (reservation.Older, _newest) = (_newest, reservation);
+            if (slots.Kind != SlotKind.Short)
+                Link(reservation);
+
             return Shortage.None;
         }
+    }
+
+    private void Link(Reservation reservation)
+    {
+        _newest?.Newer = reservation;
+        (reservation.Older, reservation.IsListed, _newest) = (_newest, true, reservation);
     }
 
     private Shortage MakeRoomAndAdd(Reservation reservation, Use use, long bytes)

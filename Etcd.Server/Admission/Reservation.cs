@@ -93,6 +93,8 @@ internal sealed class Reservation : IDisposable
 
     internal long Steps { get; set; }
 
+    internal bool IsListed { get; set; }
+
     internal Reservation? Older { get; set; }
 
     internal Reservation? Newer { get; set; }
@@ -172,19 +174,26 @@ internal sealed class Reservation : IDisposable
             return;
 
         _arrivedBytes = arrivedBytes;
-        Volatile.Write(ref _requestAwaitedSince, _control!.Now);
+        Await(ref _requestAwaitedSince, _control!.Now);
     }
 
     public void RequestArrived() => Volatile.Write(ref _requestAwaitedSince, NotWaiting);
 
     /// <summary>Notes that the next piece of the response waits for the client.</summary>
     /// <param name="wholeBytes">Its length, if it is long and progress within it cannot be seen. It gets time for a MiB per second.</param>
-    public void AwaitRead(int wholeBytes = 0) => Volatile.Write(ref _readAwaitedSince, _control!.After(TimeSpan.FromSeconds(wholeBytes >> 20)));
+    public void AwaitRead(int wholeBytes = 0) => Await(ref _readAwaitedSince, _control!.After(TimeSpan.FromSeconds(wholeBytes >> 20)));
 
     public void ClientRead() => Volatile.Write(ref _readAwaitedSince, NotWaiting);
 
     /// <inheritdoc/>
     public void Dispose() => _control?.Close(this);
+
+    private void Await(ref long since, long now)
+    {
+        Volatile.Write(ref since, now);
+        if (!IsListed)
+            _control!.List(this);
+    }
 
     [System.Runtime.CompilerServices.InlineArray(5)]
     private struct Parts

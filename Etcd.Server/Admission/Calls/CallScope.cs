@@ -82,14 +82,18 @@ internal sealed class CallScope : IClient, IDisposable
     /// <summary>Names the body that the call reads, so that an eviction can interrupt a read.</summary>
     public void Reads(PipeReader request) => _request = request;
 
-    /// <summary>Counts gRPC messages as they arrive.</summary>
-    public void CountRequests(int messageBytesMax, Predicate<HttpRequest> isShortCall)
+    /// <summary>Counts gRPC messages as they arrive, and the responses.</summary>
+    public void CountMessages(int messageBytesMax, Predicate<HttpRequest> isShortCall)
     {
         HttpRequest request = _http!.Request;
         Reads(request.BodyReader);
-        _http.Features.Set<IRequestBodyPipeFeature>(new RequestBody(request, Memory, _policy.Type, messageBytesMax, isShortCall));
+        var body = new RequestBody(request, Memory, _policy.Type, messageBytesMax, isShortCall);
         if (_policy.ParsesRequests || request.Headers.GrpcEncoding.Count > 0)
             BecomeAmbient();
+
+        // Last, because replacing a feature empties the context's caches.
+        CountResponses();
+        _http.Features[typeof(IRequestBodyPipeFeature)] = body;
     }
 
     /// <summary>Counts the response, and passes it on at the client's pace.</summary>
@@ -111,7 +115,7 @@ internal sealed class CallScope : IClient, IDisposable
         lock (_gate)
         {
             // A call that waits for its request has had no effect, and can still get a status.
-            if (Memory.AwaitsRequest && !Memory.AwaitsRead)
+            if (Memory is { AwaitsRequest: true, AwaitsRead: false })
                 (_http is null ? null : _request)?.CancelPendingRead();
             else if (_policy.Type is MethodType.ServerStreaming or MethodType.DuplexStreaming && _http?.Features.Get<IHttpResetFeature>() is { } stream)
                 stream.Reset(RefusedStream);
@@ -128,7 +132,9 @@ internal sealed class CallScope : IClient, IDisposable
             (http, _http) = (_http, null);
 
         _response?.End();
-        http?.Features.Get<ConnectionScope>()?.Inherit(Slots.CallBytes + (_response?.UnflushedBytes ?? 0));
+        if (_control.BlockedConnections > 0)
+            http?.Features.Get<ConnectionScope>()?.Inherit(Slots.CallBytes + (_response?.UnflushedBytes ?? 0));
+
         Memory.Dispose();
     }
 
@@ -147,8 +153,7 @@ internal sealed class CallScope : IClient, IDisposable
     private EtcdError? Begin(Reservation memory)
     {
         Memory = memory;
-        _http!.Features.Set(memory);
-        long headers = BytesOf(_http.Request.Headers);
+        long headers = BytesOf(_http!.Request.Headers);
         long work = _policy.WorkBytes?.Invoke() ?? 0;
         return (headers > Reservation.SmallBytes ? memory.Add(Use.Kept, headers) : null)
             ?? (work > Reservation.SmallBytes ? memory.Add(Use.Work, work) : null);
@@ -168,6 +173,10 @@ internal sealed class CallScope : IClient, IDisposable
 
 internal static class CallScopeExtensions
 {
-    /// <summary>The reservation of a call.</summary>
-    public static Reservation Memory(this ServerCallContext call) => call.GetHttpContext().Features.GetRequiredFeature<Reservation>();
+    /// <summary>The reservation of a call. Only the gateway adds it as a feature: Kestrel's lookups slow down with each feature it does not know.</summary>
+    public static Reservation Memory(this ServerCallContext call)
+    {
+        IFeatureCollection features = call.GetHttpContext().Features;
+        return features[typeof(IRequestBodyPipeFeature)] is RequestBody body ? body.Memory : features.GetRequiredFeature<Reservation>();
+    }
 }

@@ -13,12 +13,13 @@ internal sealed class ConnectionScope : PipeWriter, IDuplexPipe, IClient, IDispo
     // Idle, it takes 32 KiB; TLS and buffers in use add to that.
     private const int ConnectionBytes = 40 * 1024;
 
+    private readonly AdmissionControl _control;
     private readonly ConnectionContext _connection;
     private readonly PipeWriter _output;
     private Reservation _memory = null!;
 
-    private ConnectionScope(ConnectionContext connection) =>
-        (_connection, Input, _output) = (connection, connection.Transport.Input, connection.Transport.Output);
+    private ConnectionScope(ConnectionContext connection, AdmissionControl control) =>
+        (_control, _connection, Input, _output) = (control, connection, connection.Transport.Input, connection.Transport.Output);
 
     /// <inheritdoc/>
     public PipeReader Input { get; }
@@ -42,7 +43,7 @@ internal sealed class ConnectionScope : PipeWriter, IDuplexPipe, IClient, IDispo
         var slots = new Slots("connect", control.Budget.Connections, SlotKind.Essential) { BytesEach = ConnectionBytes, Refusal = Refusal.Connections };
         return connection =>
         {
-            var scope = new ConnectionScope(connection);
+            var scope = new ConnectionScope(connection, control);
             if (control.Open(slots, scope) is not { } memory)
                 return null;
 
@@ -92,12 +93,14 @@ internal sealed class ConnectionScope : PipeWriter, IDuplexPipe, IClient, IDispo
     private async ValueTask<FlushResult> AwaitAsync(ValueTask<FlushResult> flush)
     {
         _memory.AwaitRead();
+        _control.CountBlocked(+1);
         try
         {
             return await flush.ConfigureAwait(false);
         }
         finally
         {
+            _control.CountBlocked(-1);
             _memory.ClientRead();
             _memory.Release(Use.Unsent);
         }

@@ -39,6 +39,8 @@ internal sealed class RequestBody(HttpRequest request, Reservation memory, Metho
     /// <inheritdoc/>
     public PipeReader Reader => this;
 
+    public Reservation Memory => memory;
+
     /// <inheritdoc/>
     /// <exception cref="EtcdErrorException">There is no room for the message, or the call was evicted.</exception>
     public override ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default)

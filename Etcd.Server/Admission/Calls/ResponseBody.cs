@@ -22,13 +22,12 @@ internal sealed class ResponseBody : PipeWriter, IHttpResponseBodyFeature
     private const int WholeBytes = 4 * PieceBytes;
     private const int BufferBytes = 16 * 1024;
 
-    private readonly Lock _gate = new();
+    private readonly Lock? _gate;
     private readonly HttpContext _http;
     private readonly IHttpResponseBodyFeature _response;
     private readonly PipeWriter _body;
     private readonly Reservation? _memory;
     private readonly int _windowBytes;
-    private readonly bool _hasDeadline;
     private Queue<ArraySegment<byte>>? _full;
     private byte[]? _buffer;
     private int _used;
@@ -36,14 +35,14 @@ internal sealed class ResponseBody : PipeWriter, IHttpResponseBodyFeature
     private long _passedBytes;
     private CancellationToken? _aborted;
     private Task? _sending;
-    private bool _hasEnded;
+    private volatile bool _hasEnded;
 
     private ResponseBody(HttpContext http, Reservation? memory, int windowBytes)
     {
         (_http, _memory, _windowBytes) = (http, memory, windowBytes);
-        _response = http.Features.GetRequiredFeature<IHttpResponseBodyFeature>();
+        _response = (IHttpResponseBodyFeature)http.Features[typeof(IHttpResponseBodyFeature)]!;
         _body = _response.Writer;
-        _hasDeadline = http.Request.Headers.GrpcTimeout.Count > 0;
+        _gate = http.Request.Headers.GrpcTimeout.Count > 0 ? new() : null;
     }
 
     /// <inheritdoc/>
@@ -55,6 +54,8 @@ internal sealed class ResponseBody : PipeWriter, IHttpResponseBodyFeature
     /// <inheritdoc/>
     public override long UnflushedBytes => _passedBytes + _bufferedBytes;
 
+    private bool HasDeadline => _gate is not null;
+
     /// <summary>Takes the place of a response.</summary>
     /// <param name="http">The call.</param>
     /// <param name="memory">Its reservation; null within a call of the gateway, which counts what it sends.</param>
@@ -62,14 +63,14 @@ internal sealed class ResponseBody : PipeWriter, IHttpResponseBodyFeature
     public static ResponseBody Install(HttpContext http, Reservation? memory, int windowBytes)
     {
         var body = new ResponseBody(http, memory, windowBytes);
-        http.Features.Set<IHttpResponseBodyFeature>(body);
+        http.Features[typeof(IHttpResponseBodyFeature)] = body;
         return body;
     }
 
     /// <inheritdoc/>
     public Task StartAsync(CancellationToken cancellationToken = default)
     {
-        lock (_gate)
+        using (new Exclusion(_gate))
             return _hasEnded ? Task.CompletedTask : _response.StartAsync(cancellationToken);
     }
 
@@ -116,7 +117,7 @@ internal sealed class ResponseBody : PipeWriter, IHttpResponseBodyFeature
 
         if (_buffer is not null)
         {
-            lock (_gate)
+            using (new Exclusion(_gate))
                 Pass();
         }
 
@@ -142,14 +143,14 @@ internal sealed class ResponseBody : PipeWriter, IHttpResponseBodyFeature
     /// <summary>Kestrel's response is not touched from here on.</summary>
     public void End()
     {
-        lock (_gate)
+        using (new Exclusion(_gate))
             _hasEnded = true;
     }
 
     /// <inheritdoc/>
     async Task IHttpResponseBodyFeature.CompleteAsync()
     {
-        if (!_hasDeadline)
+        if (!HasDeadline)
             await FinishAsync();
 
         End();
@@ -173,7 +174,7 @@ internal sealed class ResponseBody : PipeWriter, IHttpResponseBodyFeature
     public Task SendFileAsync(string path, long offset, long? count, CancellationToken cancellationToken = default) =>
         SendFileFallback.SendFileAsync(Stream, path, offset, count, cancellationToken);
 
-    private bool IsDirect() => !_hasDeadline && _buffer is null && _passedBytes < WholeBytes;
+    private bool IsDirect() => !HasDeadline && _buffer is null && _passedBytes < WholeBytes;
 
     private Memory<byte> Lend(int sizeHint)
     {
@@ -188,7 +189,7 @@ internal sealed class ResponseBody : PipeWriter, IHttpResponseBodyFeature
 
     private ValueTask<FlushResult> SendPiece(CancellationToken cancellation)
     {
-        lock (_gate)
+        using (new Exclusion(_gate))
         {
             Pass();
             _passedBytes = 0;
@@ -236,5 +237,15 @@ internal sealed class ResponseBody : PipeWriter, IHttpResponseBodyFeature
             _memory?.ClientRead();
             _memory?.Release(Use.Unsent);
         }
+    }
+
+    /// <summary>Holds a lock, if there is one.</summary>
+    private readonly ref struct Exclusion
+    {
+        private readonly Lock? _gate;
+
+        public Exclusion(Lock? gate) => (_gate = gate)?.Enter();
+
+        public void Dispose() => _gate?.Exit();
     }
 }

@@ -34,7 +34,7 @@ internal static class CallAnswer
     /// <summary>Where the status of an ended call is stored; null if the client was gone.</summary>
     public static IHeaderDictionary? Ending(HttpContext http) =>
         http.Response.Headers.GrpcStatus.Count > 0 ? http.Response.Headers
-        : http.Features.Get<IHttpResponseTrailersFeature>()?.Trailers is { } trailers && trailers.GrpcStatus.Count > 0 ? trailers
+        : http.Feature<IHttpResponseTrailersFeature>()?.Trailers is { } trailers && trailers.GrpcStatus.Count > 0 ? trailers
         : null;
 
     /// <summary>Writes a status.</summary>

@@ -20,8 +20,7 @@ internal sealed class CallPipeline(ApiContext api)
         if (refusal is not null || CallScope.Open(http, api.Admission, route.Policy, out shortage) is not { } scope)
             return EndAsync(CallAnswer.EndAsync(http, refusal ?? shortage!.ToStatus()), http, route, began, scope: null);
 
-        scope.CountRequests(api.Options.MessageBytesMax, ShortCalls.Has);
-        scope.CountResponses();
+        scope.CountMessages(api.Options.MessageBytesMax, ShortCalls.Has);
         Task call = Invoke(http, route);
         if (!call.IsCompletedSuccessfully)
             return EndAsync(call, http, route, began, scope);

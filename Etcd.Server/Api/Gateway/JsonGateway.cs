@@ -100,7 +100,10 @@ internal sealed class JsonGateway
         scope.Reads(body);
         scope.BecomeAmbient();
         scope.Memory.ResponseCopies = InnerCall.ResponseCopies;
-        var requests = new JsonValues(body, (long)JsonOverhead * _requestBytesMax, scope.Memory) { IsStream = method is { IsClientStreaming: true, IsServerStreaming: true } };
+        var requests = new JsonValues(body, (long)JsonOverhead * _requestBytesMax, scope.Memory)
+        {
+            IsStream = method is { IsClientStreaming: true, IsServerStreaming: true },
+        };
         await using var call = new InnerCall(http, path, served, scope.Memory) { IsStream = method.IsServerStreaming };
         reply.Memory = scope.Memory;
         try

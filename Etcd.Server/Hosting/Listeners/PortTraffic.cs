@@ -11,7 +11,7 @@ internal sealed record PortTraffic(bool IsGrpc)
     /// <summary>Rejects requests on the wrong port.</summary>
     public static void Separate(IApplicationBuilder app) => app.Use(static next => http =>
     {
-        if (http.Features.Get<PortTraffic>() is not { } port || port.IsGrpc == CallAnswer.IsCall(http.Request))
+        if (http.Feature<PortTraffic>() is not { } port || port.IsGrpc == CallAnswer.IsCall(http.Request))
             return next(http);
 
         // Like Go's servers for unknown requests.

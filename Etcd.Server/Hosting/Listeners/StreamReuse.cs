@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using Etcd.Server.Api.Calls;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
 using Microsoft.Extensions.DependencyInjection;
@@ -25,7 +26,7 @@ internal static class StreamReuse
         bool isKnown = true;
         app.Use(next => http =>
         {
-            if (isKnown && http.Features.Get<IHttp2StreamIdFeature>() is { } stream)
+            if (isKnown && http.Feature<IHttp2StreamIdFeature>() is { } stream)
             {
                 try
                 {

@@ -53,7 +53,7 @@ internal sealed class SocketThreadCalls(
     public void Prepare(IApplicationBuilder app)
     {
         Try(() => KestrelInternals.SetScheduler(app.ApplicationServices.GetRequiredService<IServer>(), new StepScheduler(PipeScheduler.ThreadPool)));
-        app.Use(next => http => http.Features.Get<Switch>() is { } connection ? Begin(next, http, connection) : next(http));
+        app.Use(next => http => http.Feature<Switch>() is { } connection ? Begin(next, http, connection) : next(http));
     }
 
     private static bool CheckRuntime(Version runtime, ILogger logger)

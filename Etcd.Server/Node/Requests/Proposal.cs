@@ -26,14 +26,18 @@ internal class Proposal(ulong id, EntryType type, ReadOnlyMemory<byte> data, lon
     public ReadOnlyMemory<byte> Data { get; } = data;
 
     /// <summary>The memory that it takes in a queue, or in the index afterwards.</summary>
-    public long Weight => Math.Max(Data.Length, Command?.StateBytes ?? 0);
+    public long Weight { get; private init; } = data.Length;
 
     public long Began { get; } = began;
 
     public long Deadline { get; } = deadline;
 
     /// <summary>Its command; null for a membership change.</summary>
-    public RaftCommand? Command { get; init; }
+    public RaftCommand? Command
+    {
+        get;
+        init => (field, Weight) = (value, Math.Max(Weight, value?.StateBytes ?? 0));
+    }
 
     /// <summary>The field number of its command; zero for a membership change.</summary>
     public int Field => Command is null ? 0 : (int)Command.Kind;
