@@ -5,8 +5,13 @@ namespace Etcd.Server.Admission;
 /// <content>Takes memory back. An evicted holder counts as gone at once, though its buffers are freed a moment later.</content>
 internal sealed partial class AdmissionControl
 {
-    /// <summary>How long a holder may make no progress while others need its memory.</summary>
+    /// <summary>
+    /// How long a holder may make no progress while others need its memory. Buffers on the way can hide a slow client's progress for longer. So
+    /// while stalled holders have too little to be the cause of a shortage, they get <see cref="PatienceWithFew"/>.
+    /// </summary>
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
+
+    public static readonly TimeSpan PatienceWithFew = TimeSpan.FromSeconds(30);
 
     private static readonly TimeSpan PatienceWithFiles = TimeSpan.FromMilliseconds(Limits.ClientStallMilliseconds);
 
@@ -19,11 +24,13 @@ internal sealed partial class AdmissionControl
     private long _nextOverdraftScan;
     private long _nextFilesScan;
 
+    private long FewBytes => (LimitBytes - Volatile.Read(ref _lastingBytes)) / 4;
+
     /// <summary>Follows the size of the state, and evicts whoever is overdue. Call it regularly.</summary>
     public void Tick(long stateBytes)
     {
         LimitBytes = Budget.ClientBytes(stateBytes);
-        while (FreeBytes < 0 && EvictOldest(static _ => true, Patience, ref _nextScan))
+        while (FreeBytes < 0 && EvictOldest(static _ => true, Patience, ref _nextScan, FewBytes))
         {
         }
 
@@ -43,8 +50,8 @@ internal sealed partial class AdmissionControl
     private bool EvictFor(Reservation needy, Shortage shortage) => shortage switch
     {
         Shortage.Slots => EvictOldest(holder => holder.Slots == needy.Slots, Patience, ref needy.Slots.NextScan),
-        Shortage.Lasting => EvictOldest(holder => holder != needy && holder.LastingBytes > 0, Patience, ref _nextLastingScan),
-        _ => EvictOldest(holder => holder != needy, Patience, ref _nextScan),
+        Shortage.Lasting => EvictOldest(holder => holder != needy && holder.LastingBytes > 0, Patience, ref _nextLastingScan, FewBytes),
+        _ => EvictOldest(holder => holder != needy, Patience, ref _nextScan, FewBytes),
     };
 
     /// <summary>Unsent bytes cannot be refused. If they arrive faster than their holders prove to be stalled, there is no time to wait.</summary>
@@ -56,23 +63,31 @@ internal sealed partial class AdmissionControl
         }
     }
 
-    private bool EvictOldest(Func<Reservation, bool> helps, TimeSpan patience, ref long nextScan, TimeSpan? rest = null)
+    private bool EvictOldest(Func<Reservation, bool> helps, TimeSpan patience, ref long nextScan, long fewBytes = -1, TimeSpan? rest = null)
     {
         long now = Now;
         if (now < nextScan)
             return false;
 
         Reservation? oldest = null;
-        long since = now - Timestamps(patience);
+        long due = now - Timestamps(patience);
+        (long since, long stalledBytes) = (due, 0);
         lock (_gate)
         {
             for (Reservation? holder = _newest; holder is not null; holder = holder.Older)
             {
-                if (holder.WaitingSince is var began && began <= since && helps(holder))
+                long began = holder.WaitingSince;
+                if (began > due || !helps(holder))
+                    continue;
+
+                stalledBytes += holder.Bytes + (holder.ReleaseShared is null ? 0 : SharedBytes);
+                if (began <= since)
                     (oldest, since) = (holder, began);
             }
         }
 
+        if (stalledBytes <= fewBytes && since > now - Timestamps(PatienceWithFew))
+            oldest = null;
         if (oldest is null)
             nextScan = now + Timestamps(rest ?? ScanInterval);
         else

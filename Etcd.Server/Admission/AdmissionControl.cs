@@ -10,7 +10,7 @@ namespace Etcd.Server.Admission;
 /// <list type="number">
 /// <item>A reservation must leave as much free as it holds, up to an eighth of the limit. So large calls cannot keep out smaller ones.</item>
 /// <item>Lasting reservations leave a part to short ones (<see cref="SlotKind"/>).</item>
-/// <item>Before anything is refused, stalled holders are evicted, the oldest first.</item>
+/// <item>Before anything is refused, stalled holders are evicted, the oldest first (<see cref="Patience"/>).</item>
 /// </list>
 /// </summary>
 internal sealed partial class AdmissionControl
@@ -86,7 +86,7 @@ internal sealed partial class AdmissionControl
     /// <summary>Counts watch events that streams have begun (positive) or ceased to hold.</summary>
     public void AddShared(long bytes) => Interlocked.Add(ref _sharedBytes, bytes);
 
-    /// <summary>Reserves time for an expensive transaction, until its call ends. Several together get an eighth of the limit.</summary>
+    /// <summary>Reserves time for an expensive transaction, until its call ends. Large ones together get an eighth of the limit.</summary>
     /// <param name="reservation">The call.</param>
     /// <param name="steps">Its cost, in any unit.</param>
     /// <param name="stepsMax">The limit, in the same unit.</param>
@@ -95,7 +95,8 @@ internal sealed partial class AdmissionControl
     {
         lock (_gate)
         {
-            if (_steps + steps <= (_steps == reservation.Steps ? stepsMax : stepsMax / 8) && !reservation.HasEnded)
+            bool isLarge = reservation.Steps + steps > stepsMax / 64;
+            if (_steps + steps <= (isLarge && _steps > reservation.Steps ? stepsMax / 8 : stepsMax) && !reservation.HasEnded)
             {
                 _steps += steps;
                 reservation.Steps += steps;
@@ -231,7 +232,9 @@ internal sealed partial class AdmissionControl
 
             (long part, long total, long lasting) = (reservation[use], reservation.Bytes, reservation.LastingBytes);
             reservation[use] = part + bytes;
-            Shortage shortage = Check(reservation, reservation.Bytes - total, reservation.LastingBytes - lasting);
+            Shortage shortage = reservation.Slots.Count <= SlotsMin && reservation.Bytes <= BytesMin
+                ? Shortage.None
+                : Check(reservation, reservation.Bytes - total, reservation.LastingBytes - lasting);
             reservation[use] = part;
             if (shortage == Shortage.None)
                 Resize(reservation, use, part + bytes);
@@ -246,8 +249,6 @@ internal sealed partial class AdmissionControl
     private Shortage Check(Reservation grown, long more, long moreLasting)
     {
         long limit = LimitBytes;
-        if (grown.Slots.Count < SlotsMin && grown.Bytes <= BytesMin)
-            return Shortage.None;
         if (moreLasting > 0 && _lastingBytes + moreLasting > limit / 8 * (grown.Slots.Kind == SlotKind.Essential ? 7 : 6))
             return Shortage.Lasting;
 

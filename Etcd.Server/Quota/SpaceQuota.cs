@@ -75,7 +75,7 @@ internal sealed class SpaceQuota
     /// <exception cref="InsufficientMemoryException">It has.</exception>
     public void RequireFit()
     {
-        if (HeldBytes > _budget.UsableBytes / 8 * 7)
+        if (HeldBytes > _budget.UsableBytes)
             throw _budget.StateTooLarge(HeldBytes);
     }
 

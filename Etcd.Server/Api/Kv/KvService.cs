@@ -100,20 +100,13 @@ internal sealed class KvService(ApiContext api)
         if (RequestChecks.Txn(txn, api.Options.MaxTxnOps) is { } error)
             return Task.FromException<ApplyOutcome>(error.ToException());
 
-        bool isReadOnly = txn.IsReadOnly;
         bool readsStore = WriteEstimate.ReadsStore(txn);
-        if (Trampoline.IsRunning && (isReadOnly || readsStore))
+        if (Trampoline.IsRunning && (readsStore || txn.IsReadOnly))
             return OnPoolAsync(Txn, command, context);
 
-        // A few reads cannot take long, and they reserve their memory as they go.
-        WriteEstimate estimate = Estimate(context);
-        if (!isReadOnly || keyed > WriteEstimate.PassesMax)
-            estimate.Add(txn, readsStore);
-
-        if (isReadOnly)
-            return ReadOnlyAsync(txn, command.Payload, context);
-
-        return keyed == 0 && api.Auth.IsEnabled ? ProposeAsUserAsync(command, estimate, context) : ProposeAsync(command, estimate, context);
+        return api.Auth.IsEnabled && (txn.IsReadOnly ? keyed > WriteEstimate.PassesMax : readsStore || keyed == 0)
+            ? RunAsUserAsync(command, txn, keyed, readsStore, context)
+            : Run(command, txn, keyed, readsStore, context);
     }
 
     /// <summary>Compacts the history; with "physical" set, answers only when the work is done.</summary>
@@ -161,19 +154,41 @@ internal sealed class KvService(ApiContext api)
 
     private Task<ApplyOutcome> ProposeAsync(RaftCommand command, in WriteEstimate estimate, ServerCallContext context)
     {
-        // etcd counts only the request, so a few bytes could double the store.
+        // etcd counts only the request, so a few bytes could double the store. No alarm: smaller writes still fit.
         if (estimate.CopiedBytes > 0 && !api.Alarms.HasRoomFor(estimate.CopiedBytes))
-            return api.Alarms.RefuseAsync();
+            throw api.Admission.Refuse(Refusal.Quota, context.Memory()).ToException();
 
         estimate.Reserve(command);
         return api.ProposeAsync(command, context);
     }
 
-    // Permissions are checked by key, so anybody could fill the log with transactions that have none.
-    private async Task<ApplyOutcome> ProposeAsUserAsync(RaftCommand command, WriteEstimate estimate, ServerCallContext context)
+    private Task<ApplyOutcome> Run(RaftCommand command, TxnRequestTree txn, int keyed, bool readsStore, ServerCallContext context)
     {
-        await api.Auth.RequireUserAsync(context);
-        return await ProposeAsync(command, estimate, context);
+        // A few reads cannot take long, and they reserve their memory as they go.
+        WriteEstimate estimate = Estimate(context);
+        bool isReadOnly = txn.IsReadOnly;
+        if (!isReadOnly || keyed > WriteEstimate.PassesMax)
+            estimate.Add(txn, readsStore);
+
+        return isReadOnly ? ReadOnlyAsync(txn, command.Payload, context) : ProposeAsync(command, estimate, context);
+    }
+
+    /// <summary>
+    /// Without permission, a caller may neither spend the member's time on an estimate nor learn from it. The refusal still comes from the usual
+    /// check, because the permissions here may be outdated.
+    /// </summary>
+    private async Task<ApplyOutcome> RunAsUserAsync(RaftCommand command, TxnRequestTree txn, int keyed, bool readsStore, ServerCallContext context)
+    {
+        // Permissions are checked by key, so they would not stop this one.
+        if (keyed == 0)
+            await api.Auth.RequireUserAsync(context);
+
+        AuthInfo who = await api.Auth.IdentifyOrAnonymousAsync(context);
+        await Trampoline.LeaveAsync();
+        bool isDenied = RequestPermissions.Txn(api.Auth.Current, who, api.Local.Leases, txn) is { } error && error != EtcdErrors.AuthOldRevision;
+        return await (!isDenied ? Run(command, txn, keyed, readsStore, context)
+            : txn.IsReadOnly ? ReadOnlyAsync(txn, command.Payload, context)
+            : api.ProposeAsync(command, context));
     }
 
     private async Task<ApplyOutcome> CompactAsRootAsync(RaftCommand command, ServerCallContext context)

@@ -183,5 +183,6 @@ internal sealed class MaintenanceService(ApiContext api) : Protocol.Etcdserverpb
     /// <summary>An export copies the leases and the metadata, and reads one segment of records at a time.</summary>
     private void ReserveExport(ServerCallContext context) => context.Memory().Hold(
         Use.Work,
-        LogSegment.BlockBytes + api.Options.MaxRequestBytes + (api.Reads.Store.Records * 2) + (api.Local.Leases.Count * 64L) + api.Metadata.UserBytes);
+        LogSegment.BlockBytes + Math.Min(api.Options.MaxRequestBytes, api.Admission.Budget.CallBytesMin / 2)
+            + (api.Reads.Store.Records * 2) + (api.Local.Leases.Count * 64L) + api.Metadata.UserBytes);
 }

@@ -5,6 +5,9 @@ namespace Etcd.Server.Storage.Reads;
 /// <summary>Finds what a query would take without reading a record. The caller must have pinned the epoch.</summary>
 internal static class RangeMeasure
 {
+    // At the current revision, a read passes over deleted keys without looking up their versions.
+    private const int SkipsPerVisit = 8;
+
     /// <summary>A lower bound of the keys that it visits, in logarithmic time.</summary>
     public static long VisitsAtLeast(in StoreState state, in RangeQuery query)
     {
@@ -26,15 +29,19 @@ internal static class RangeMeasure
         var range = new KeyRange(query.Key, query.RangeEnd);
         long keysMax = VisitsMax(state, query);
         RangeSize size = default;
+        long skipped = 0;
         for (IndexWalker walker = reader.From(range.Start); walker.IsValid && size.Keys < keysMax; walker.Next())
         {
             if (!range.EndsAfter(KeyRecord.Span(index.Slabs, walker.Key)))
                 break;
 
-            size += OfKey(state, query, walker.Key, atMain);
+            if (atMain == state.Revision && !walker.IsLive)
+                skipped++;
+            else
+                size += OfKey(state, query, walker.Key, atMain);
         }
 
-        return size;
+        return size with { Visited = size.Visited + (skipped / SkipsPerVisit) };
     }
 
     // At the current revision, the tree knows the counts, so a read can stop at its limit.

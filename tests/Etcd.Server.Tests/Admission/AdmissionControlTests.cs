@@ -55,7 +55,7 @@ public sealed class AdmissionControlTests
     public void The_oldest_stalled_holder_is_evicted_before_a_call_is_refused()
     {
         List<(Reservation Memory, Client Client)> holders = Fill(_calls, Use.Request, 10 * MiB);
-        foreach (int stalls in new[] { 3, 1, 2 })
+        foreach (int stalls in new[] { 3, 1, 2, 4, 5, 6 })
         {
             holders[stalls].Memory.AwaitRead();
             _clock.Advance(TimeSpan.FromMilliseconds(100));
@@ -78,11 +78,41 @@ public sealed class AdmissionControlTests
         for (int step = 0; step < 10; step++)
         {
             sender.AwaitRequest(step * bytesPerStep);
-            _clock.Advance(AdmissionControl.Patience / 2);
+            _clock.Advance(AdmissionControl.PatienceWithFew / 2);
         }
 
         _control.Open(_calls)!.Add(Use.Request, 10 * MiB);
         Assert.Equal(isEvicted, client.IsEvicted);
+    }
+
+    [Fact]
+    public void A_slow_client_is_spared_while_busy_ones_hold_the_memory()
+    {
+        (Reservation slow, Client client) = Fill(_calls, Use.Request, 10 * MiB)[0];
+        slow.AwaitRead();
+        foreach (bool isEvicted in new[] { false, true })
+        {
+            _clock.Advance(AdmissionControl.PatienceWithFew * 0.6);
+            _control.Open(_calls)!.Add(Use.Request, 10 * MiB);
+            Assert.Equal(isEvicted, client.IsEvicted);
+        }
+    }
+
+    [Fact]
+    public void Eight_small_calls_of_a_method_are_served_whatever_others_hold()
+    {
+        _control.Open(_streams)!.Set(Use.Unsent, _control.LimitBytes);
+        Assert.Equal(8, Fill(_calls, Use.Request, 20_000).Count);
+    }
+
+    [Theory]
+    [InlineData(1, 6400)]
+    [InlineData(200, 4)]
+    [InlineData(5000, 1)]
+    public void Many_modest_transactions_run_at_once_and_few_large_ones(long steps, int admitted)
+    {
+        var slots = new Slots("txn", 10_000);
+        Assert.Equal(admitted, Enumerable.Range(0, 10_000).TakeWhile(_ => Record.Exception(() => _control.Spend(_control.Open(slots)!, steps, 6400)) is null).Count());
     }
 
     [Fact]

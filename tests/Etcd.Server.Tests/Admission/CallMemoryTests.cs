@@ -124,6 +124,33 @@ public sealed class CallMemoryTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Copying_more_than_the_quota_is_refused_without_an_alarm_and_tells_strangers_nothing()
+    {
+        await using ApiHost host = await ApiHost.StartAsync(static options => options with { QuotaBackendBytes = 8_000_000 });
+        var kv = new KV.KVClient(host.Channel);
+        for (int i = 0; i < Keys; i++)
+            await kv.PutAsync(new() { Key = Key(i), Value = Value }, Call);
+
+        var copy = new TxnRequest { Success = { Enumerable.Range(0, Keys).Select(static i => new RequestOp { RequestPut = new() { Key = Key(i), IgnoreValue = true } }) } };
+        Assert.Equal("etcdserver: mvcc: database space exceeded", await RefusalAsync(kv.TxnAsync(copy, Call)));
+        await kv.PutAsync(new() { Key = Text("small") }, Call);
+
+        var auth = new Protocol.Etcdserverpb.Auth.AuthClient(host.Channel);
+        await auth.UserAddAsync(new() { Name = "root", Password = "secret" }, Call);
+        await auth.UserGrantRoleAsync(new() { User = "root", Role = "root" }, Call);
+        await auth.AuthEnableAsync(new(), Call);
+        Assert.Equal("etcdserver: user name is empty", await RefusalAsync(kv.TxnAsync(copy, Call)));
+    }
+
+    [Fact]
+    public async Task A_snapshot_can_be_saved_however_large_requests_may_be()
+    {
+        await using ApiHost host = await ApiHost.StartAsync(static options => options with { MemoryLimitBytes = 128 << 20, MaxRequestBytes = 64 << 20 });
+        using AsyncServerStreamingCall<SnapshotResponse> snapshot = new Maintenance.MaintenanceClient(host.Channel).Snapshot(new(), Call);
+        Assert.True(await snapshot.ResponseStream.MoveNext(Cancel));
+    }
+
+    [Fact]
     public async Task Roles_stop_growing_at_their_share_and_keys_are_still_written()
     {
         var auth = new Protocol.Etcdserverpb.Auth.AuthClient(_host.Channel);
