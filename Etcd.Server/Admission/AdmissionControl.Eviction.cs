@@ -69,9 +69,8 @@ internal sealed partial class AdmissionControl
         if (now < nextScan)
             return false;
 
-        Reservation? oldest = null;
+        (Stalled small, Stalled large) = (default, default);
         long due = now - Timestamps(patience);
-        (long since, long stalledBytes) = (due, 0);
         lock (_gate)
         {
             for (Reservation? holder = _newest; holder is not null; holder = holder.Older)
@@ -80,14 +79,14 @@ internal sealed partial class AdmissionControl
                 if (began > due || !helps(holder))
                     continue;
 
-                stalledBytes += holder.Bytes + (holder.ReleaseShared is null ? 0 : SharedBytes);
-                if (began <= since)
-                    (oldest, since) = (holder, began);
+                long bytes = holder.Bytes + (holder.ReleaseShared is null ? 0 : SharedBytes);
+                (bytes <= BytesMin ? ref small : ref large).Add(holder, began, bytes);
             }
         }
 
-        if (stalledBytes <= fewBytes && since > now - Timestamps(PatienceWithFew))
-            oldest = null;
+        // A small call that is late beside large stalled ones is not the cause, and evicting it would not help.
+        Stalled cause = large.Bytes > small.Bytes ? large : small;
+        Reservation? oldest = small.Bytes + large.Bytes > fewBytes || cause.Since <= now - Timestamps(PatienceWithFew) ? cause.Oldest : null;
         if (oldest is null)
             nextScan = now + Timestamps(rest ?? ScanInterval);
         else
@@ -122,4 +121,18 @@ internal sealed partial class AdmissionControl
     }
 
     private long Timestamps(TimeSpan duration) => (long)(duration.TotalSeconds * _clock.TimestampFrequency);
+
+    private struct Stalled
+    {
+        public Reservation? Oldest;
+        public long Since;
+        public long Bytes;
+
+        public void Add(Reservation holder, long since, long bytes)
+        {
+            Bytes += bytes;
+            if (Oldest is null || since <= Since)
+                (Oldest, Since) = (holder, since);
+        }
+    }
 }

@@ -4,6 +4,7 @@ using System.Net;
 using Etcd.Protocol.Errors;
 using Etcd.Server.Admission.Estimates;
 using Google.Protobuf.Reflection;
+using Grpc.AspNetCore.Server;
 using Grpc.Core;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
@@ -33,6 +34,7 @@ internal sealed class CallScope : IClient, IDisposable
     private HttpContext? _http;
     private PipeReader? _request;
     private ResponseBody? _response;
+    private bool _isCompressed;
 
     private CallScope(HttpContext http, AdmissionControl control, MethodPolicy policy) => (_http, _control, _policy) = (http, control, policy);
 
@@ -88,7 +90,8 @@ internal sealed class CallScope : IClient, IDisposable
         HttpRequest request = _http!.Request;
         Reads(request.BodyReader);
         var body = new RequestBody(request, Memory, _policy.Type, messageBytesMax, isShortCall);
-        if (_policy.ParsesRequests || request.Headers.GrpcEncoding.Count > 0)
+        _isCompressed = request.Headers.GrpcEncoding.Count > 0;
+        if (_policy.ParsesRequests || _isCompressed)
             BecomeAmbient();
 
         // Last, because replacing a feature empties the context's caches.
@@ -132,6 +135,10 @@ internal sealed class CallScope : IClient, IDisposable
             (http, _http) = (_http, null);
 
         _response?.End();
+
+        // If a request is refused or malformed, gRPC's context keeps the decompressed message, and Kestrel keeps that context in its pool of streams.
+        if (_isCompressed)
+            http?.Features.Set<IServerCallContextFeature>(null);
         if (_control.BlockedConnections > 0)
             http?.Features.Get<ConnectionScope>()?.Inherit(Slots.CallBytes + (_response?.UnflushedBytes ?? 0));
 

@@ -162,7 +162,8 @@ public sealed class MemoryTests : IAsyncLifetime
             while (begun.Count < calls)
             {
                 begun.Add(http.SendAsync(call(), HttpCompletionOption.ResponseHeadersRead, Token));
-                await UseAsync(begun.Count);
+                if (await Record.ExceptionAsync(() => UseAsync(begun.Count)) is { } failure)
+                    Assert.Fail($"{failure}\n{string.Join('\n', _server.Process.Lines.TakeLast(15))}");
             }
         }
 

@@ -69,6 +69,21 @@ public sealed class AdmissionControlTests
         Assert.Equal(EtcdErrors.TooManyRequests, holders[3].Memory.Add(Use.Work, MiB));
     }
 
+    [Fact]
+    public void A_late_small_call_is_spared_beside_large_stalled_ones()
+    {
+        var late = new Client();
+        _control.Open(_calls, late)!.AwaitRequest(0);
+        _clock.Advance(TimeSpan.FromMilliseconds(100));
+        List<(Reservation Memory, Client Client)> holders = Fill(_calls, Use.Request, 10 * MiB);
+        holders.ForEach(static holder => holder.Memory.AwaitRead());
+        _clock.Advance(AdmissionControl.Patience);
+
+        Assert.Null(_control.Open(_calls)!.Add(Use.Request, 10 * MiB));
+        Assert.Single(holders, static holder => holder.Client.IsEvicted);
+        Assert.False(late.IsEvicted);
+    }
+
     [Theory]
     [InlineData(1, true)]
     [InlineData(20_000, false)]

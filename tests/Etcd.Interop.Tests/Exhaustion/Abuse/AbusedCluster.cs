@@ -255,7 +255,7 @@ internal sealed class AbusedCluster : IAsyncDisposable
                 RequireAlive();
                 return result;
             }
-            catch (RpcException e) when (e.Status.Detail is "etcdserver: invalid auth token" or "etcdserver: user name is empty")
+            catch (RpcException e) when (e.Status.Detail is "etcdserver: invalid auth token" or "etcdserver: user name is empty" or "etcdserver: revision of auth store is old")
             {
                 failure = await Record.ExceptionAsync(SignInAsync) ?? e;
             }
