@@ -70,7 +70,7 @@ internal sealed partial class AdmissionControl
             return false;
 
         (Stalled small, Stalled large) = (default, default);
-        long due = now - Timestamps(patience);
+        (long due, long shared) = (now - Timestamps(patience), SharedBytes);
         lock (_gate)
         {
             for (Reservation? holder = _newest; holder is not null; holder = holder.Older)
@@ -79,8 +79,10 @@ internal sealed partial class AdmissionControl
                 if (began > due || !helps(holder))
                     continue;
 
-                long bytes = holder.Bytes + (holder.ReleaseShared is null ? 0 : SharedBytes);
-                (bytes <= BytesMin ? ref small : ref large).Add(holder, began, bytes);
+                // Shared events count once.
+                bool shares = holder.ReleaseShared is not null;
+                (holder.Bytes <= holder.Slots.BytesEach + BytesMin && !shares ? ref small : ref large).Add(holder, began, holder.Bytes + (shares ? shared : 0));
+                shared = shares ? 0 : shared;
             }
         }
 

@@ -29,6 +29,7 @@ internal sealed partial class AdmissionControl
     private long _sharedBytes;
     private long _steps;
     private int _blockedConnections;
+    private int _unusedConnections;
 
     public AdmissionControl(MemoryBudget budget, TimeProvider clock, ILogger log)
     {
@@ -57,6 +58,9 @@ internal sealed partial class AdmissionControl
 
     /// <summary>Connections whose sockets take no more data. Mostly there is none, and then no call needs to ask its own.</summary>
     internal int BlockedConnections => Volatile.Read(ref _blockedConnections);
+
+    /// <summary>The same for connections that have not made a call yet.</summary>
+    internal int UnusedConnections => Volatile.Read(ref _unusedConnections);
 
     internal long Now => _clock.GetTimestamp();
 
@@ -119,6 +123,8 @@ internal sealed partial class AdmissionControl
     };
 
     internal void CountBlocked(int change) => Interlocked.Add(ref _blockedConnections, change);
+
+    internal void CountUnused(int change) => Interlocked.Add(ref _unusedConnections, change);
 
     /// <summary>Makes a holder a candidate for eviction. Most short calls never wait for their clients, and so never get here.</summary>
     internal void List(Reservation reservation)

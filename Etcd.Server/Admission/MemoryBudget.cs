@@ -83,7 +83,7 @@ internal sealed record MemoryBudget(long HeapBytes)
 
     /// <summary>The error for a state that does not fit.</summary>
     public InsufficientMemoryException StateTooLarge(long stateBytes) => new(
-        $"the key index needs about {stateBytes / MiB} MiB, which does not fit into the heap of {HeapBytes / MiB} MiB: "
+        $"the key index needs about {stateBytes / MiB} MiB, which does not fit into its share of the heap of {HeapBytes / MiB} MiB: "
         + $"raise the memory limit to {(LimitToRestart(stateBytes) + MiB - 1) / MiB} MiB");
 
     private static int Count(long count) => (int)Math.Clamp(count, 1, 1 << 28);

@@ -49,7 +49,7 @@ internal sealed class Refusals(TimeProvider clock, ILogger log)
         Refusal.TxnSize => "split the transaction",
         Refusal.WriteQueue or Refusal.ForwardedWrites => "send fewer writes at once, and check the disks",
         Refusal.Passwords => "reuse tokens instead of signing in for each call",
-        Refusal.State => "delete and compact keys, or raise the memory limit",
+        Refusal.State => "delete keys, write once more and compact, or raise the memory limit",
         Refusal.Quota => "delete, compact and defragment, or raise --quota-backend-bytes",
         Refusal.Metadata => "delete users, roles or alarms, or raise the memory limit",
         Refusal.WatchRevision => "change fewer keys at once, or raise the memory limit",

@@ -166,6 +166,9 @@ internal sealed class Reservation : IDisposable
             _control!.Refund(this);
     }
 
+    /// <summary>Counts a request that gRPC or the gateway refuses for its length, with their own error.</summary>
+    public void CountTooLong() => _control?.Refuse(Refusal.RequestSize, this);
+
     /// <summary>Notes that the request is incomplete.</summary>
     /// <param name="arrivedBytes">How much of it is here.</param>
     public void AwaitRequest(long arrivedBytes)

@@ -24,6 +24,9 @@ internal sealed class CallScope : IClient, IDisposable
     // Shorter messages cannot grow beyond what a slot covers by much, and measuring one needs its descriptor.
     private const int MeasuredBytesMin = 256;
 
+    // More than usual headers with a JWT take.
+    private const int LongHeadersBytes = 6 * 1024;
+
     // gRPC gives neither its parsers nor its decompression any context.
     private static readonly AsyncLocal<CallScope?> Ambient = new();
 
@@ -35,6 +38,7 @@ internal sealed class CallScope : IClient, IDisposable
     private PipeReader? _request;
     private ResponseBody? _response;
     private bool _isCompressed;
+    private bool _hasLongHeaders;
 
     private CallScope(HttpContext http, AdmissionControl control, MethodPolicy policy) => (_http, _control, _policy) = (http, control, policy);
 
@@ -57,6 +61,9 @@ internal sealed class CallScope : IClient, IDisposable
     /// <returns>Null if it is refused.</returns>
     public static CallScope? Open(HttpContext http, AdmissionControl control, MethodPolicy policy, out EtcdError? refusal)
     {
+        if (control.UnusedConnections > 0)
+            http.Features.Get<ConnectionScope>()?.MarkUsed();
+
         var scope = new CallScope(http, control, policy);
         refusal = control.Open(policy.Slots, scope) is { } memory ? scope.Begin(memory) : EtcdErrors.TooManyRequests;
         if (refusal is null)
@@ -136,13 +143,22 @@ internal sealed class CallScope : IClient, IDisposable
 
         _response?.End();
 
-        // If a request is refused or malformed, gRPC's context keeps the decompressed message, and Kestrel keeps that context in its pool of streams.
-        if (_isCompressed)
-            http?.Features.Set<IServerCallContextFeature>(null);
+        if (http is not null && (_isCompressed || _hasLongHeaders))
+            Forget(http);
         if (_control.BlockedConnections > 0)
             http?.Features.Get<ConnectionScope>()?.Inherit(Slots.CallBytes + (_response?.UnflushedBytes ?? 0));
 
         Memory.Dispose();
+    }
+
+    /// <summary>
+    /// Kestrel pools a stream with its headers and features. gRPC's feature keeps a decompressed message that was refused or malformed.
+    /// </summary>
+    private static void Forget(HttpContext http)
+    {
+        http.Features.Set<IServerCallContextFeature>(null);
+        foreach (string name in http.Request.Headers.Keys.ToArray())
+            http.Request.Headers.Remove(name);
     }
 
     private static long BytesOf(IHeaderDictionary headers)
@@ -162,6 +178,7 @@ internal sealed class CallScope : IClient, IDisposable
         Memory = memory;
         long headers = BytesOf(_http!.Request.Headers);
         long work = _policy.WorkBytes?.Invoke() ?? 0;
+        _hasLongHeaders = headers > LongHeadersBytes;
         return (headers > Reservation.SmallBytes ? memory.Add(Use.Kept, headers) : null)
             ?? (work > Reservation.SmallBytes ? memory.Add(Use.Work, work) : null);
     }

@@ -6,7 +6,7 @@ namespace Etcd.Server.Admission.Calls;
 
 /// <summary>
 /// Ties a <see cref="Reservation"/> to a client connection, and notices when its socket takes no more data. Kestrel then keeps the calls that
-/// end on it, so the connection counts them, and is evicted like any stalled holder.
+/// end on it, so the connection counts them, and is evicted like any stalled holder. So is one that has never made a call.
 /// </summary>
 internal sealed class ConnectionScope : PipeWriter, IDuplexPipe, IClient, IDisposable
 {
@@ -17,6 +17,7 @@ internal sealed class ConnectionScope : PipeWriter, IDuplexPipe, IClient, IDispo
     private readonly ConnectionContext _connection;
     private readonly PipeWriter _output;
     private Reservation _memory = null!;
+    private int _isUnused = 1;
 
     private ConnectionScope(ConnectionContext connection, AdmissionControl control) =>
         (_control, _connection, Input, _output) = (control, connection, connection.Transport.Input, connection.Transport.Output);
@@ -48,6 +49,8 @@ internal sealed class ConnectionScope : PipeWriter, IDuplexPipe, IClient, IDispo
                 return null;
 
             scope._memory = memory;
+            memory.AwaitRequest(0);
+            control.CountUnused(+1);
             connection.Transport = scope;
             connection.Features.Set(scope);
             return scope;
@@ -57,8 +60,24 @@ internal sealed class ConnectionScope : PipeWriter, IDuplexPipe, IClient, IDispo
     /// <summary>Counts what a call leaves behind, if the connection cannot send it now.</summary>
     public void Inherit(long bytes)
     {
-        if (_memory.AwaitsRead)
-            _memory.Set(Use.Unsent, _memory[Use.Unsent] + bytes);
+        if (!_memory.AwaitsRead)
+            return;
+
+        _memory.Set(Use.Unsent, _memory[Use.Unsent] + bytes);
+
+        // The flush may have completed meanwhile.
+        if (!_memory.AwaitsRead)
+            _memory.Release(Use.Unsent);
+    }
+
+    /// <summary>Notes that it has made a call. From then on it may be idle.</summary>
+    public void MarkUsed()
+    {
+        if (_isUnused == 0 || Interlocked.Exchange(ref _isUnused, 0) == 0)
+            return;
+
+        _memory.RequestArrived();
+        _control.CountUnused(-1);
     }
 
     /// <inheritdoc/>
@@ -72,7 +91,11 @@ internal sealed class ConnectionScope : PipeWriter, IDuplexPipe, IClient, IDispo
     public void Evict() => _connection.Abort(new ConnectionAbortedException("evicted to free memory"));
 
     /// <inheritdoc/>
-    public void Dispose() => _memory.Dispose();
+    public void Dispose()
+    {
+        MarkUsed();
+        _memory.Dispose();
+    }
 
     /// <inheritdoc/>
     public override Memory<byte> GetMemory(int sizeHint = 0) => _output.GetMemory(sizeHint);
@@ -100,8 +123,8 @@ internal sealed class ConnectionScope : PipeWriter, IDuplexPipe, IClient, IDispo
         }
         finally
         {
-            _control.CountBlocked(-1);
             _memory.ClientRead();
+            _control.CountBlocked(-1);
             _memory.Release(Use.Unsent);
         }
     }

@@ -34,6 +34,7 @@ internal sealed class RequestBody(HttpRequest request, Reservation memory, Metho
 
     // What has arrived of an incomplete message.
     private long _partBytes;
+    private bool _hasBegun;
     private bool _hasLong;
 
     /// <inheritdoc/>
@@ -84,7 +85,7 @@ internal sealed class RequestBody(HttpRequest request, Reservation memory, Metho
     private async ValueTask<ReadResult> AwaitAsync(ValueTask<ReadResult> read)
     {
         // Between two requests, a duplex stream is idle rather than stalled.
-        if (_partBytes > 0 || type != MethodType.DuplexStreaming)
+        if (_partBytes > 0 || !_hasBegun || type != MethodType.DuplexStreaming)
             memory.AwaitRequest(_partBytes);
 
         memory.IsReading = true;
@@ -112,7 +113,10 @@ internal sealed class RequestBody(HttpRequest request, Reservation memory, Metho
         long arrived = read.Buffer.Length;
         long length = arrived < PrefixBytes ? 0 : LengthOf(read.Buffer);
         _partBytes = arrived < PrefixBytes + length ? arrived : 0;
+        _hasBegun |= arrived > 0;
         _hasLong |= length > ShortBytes;
+        if (length > messageBytesMax)
+            memory.CountTooLong();
         if (_partBytes == 0 || read.IsCompleted)
             memory.RequestArrived();
 

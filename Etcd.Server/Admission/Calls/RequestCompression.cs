@@ -59,8 +59,11 @@ internal sealed class RequestCompression(int bytesMax) : ICompressionProvider
 
             _read += read;
             _memory?.Hold(Use.Request, Copies * Math.Min(_read, bytesMax));
-            return _read <= bytesMax ? read : throw new RpcException(new Status(
-                StatusCode.ResourceExhausted, $"grpc: message after decompression larger than max {bytesMax}"));
+            if (_read <= bytesMax)
+                return read;
+
+            _memory?.CountTooLong();
+            throw new RpcException(new Status(StatusCode.ResourceExhausted, $"grpc: message after decompression larger than max {bytesMax}"));
         }
 
         public override void Flush()

@@ -116,6 +116,7 @@ internal sealed class JsonGateway
         }
         catch (ValueTooLargeException)
         {
+            scope.Memory.CountTooLong();
             await FailAsync(reply, method, new Status(
                 StatusCode.ResourceExhausted, $"grpc: received message larger than max ({_requestBytesMax})"));
         }

@@ -34,6 +34,7 @@ internal sealed class JsonValues(PipeReader body, long bytesMax, Reservation? me
     private bool _inString;
     private bool _escaped;
     private bool _begun;
+    private bool _hasValue;
 
     /// <summary>Whether the client may send requests whenever it likes.</summary>
     public bool IsStream { get; init; }
@@ -73,7 +74,7 @@ internal sealed class JsonValues(PipeReader body, long bytesMax, Reservation? me
         while (true)
         {
             // Between two requests, a stream is idle rather than stalled.
-            if (_begun || !IsStream)
+            if (_begun || !_hasValue || !IsStream)
                 memory?.AwaitRequest(_seen);
 
             ReadResult result = await body.ReadAsync(cancellation);
@@ -124,7 +125,7 @@ internal sealed class JsonValues(PipeReader body, long bytesMax, Reservation? me
 
         (_seen, _tokens, _depth, _inString, _escaped, _begun) = (0, 0, 0, false, false, false);
         memory?.RequestArrived();
-        value = bytes.ToArray();
+        (value, _hasValue) = (bytes.ToArray(), true);
         consumed = bytes.End;
         return true;
     }

@@ -70,9 +70,7 @@ internal sealed class KvService(ApiContext api)
         if (!put.NeedsPrevious)
             return api.ProposeAsync(command, context);
 
-        WriteEstimate estimate = Estimate(context);
-        estimate.Add(put);
-        return ProposeAsync(command, estimate, context);
+        return api.Auth.IsEnabled ? RunAsUserAsync(command, context) : Run(command, context);
     }
 
     public Task<ApplyOutcome> DeleteRange(RaftCommand command, ServerCallContext context)
@@ -84,9 +82,7 @@ internal sealed class KvService(ApiContext api)
         if (Trampoline.IsRunning && (delete.PrevKv || api.Reads.Store.IsDiskFull))
             return OnPoolAsync(DeleteRange, command, context);
 
-        WriteEstimate estimate = Estimate(context);
-        estimate.Add(delete);
-        return ProposeAsync(command, estimate, context);
+        return api.Auth.IsEnabled && (delete.PrevKv || api.Reads.Store.IsDiskFull) ? RunAsUserAsync(command, context) : Run(command, context);
     }
 
     /// <summary>Runs a transaction: through the log if it may write, else as a read.</summary>
@@ -162,6 +158,18 @@ internal sealed class KvService(ApiContext api)
         return api.ProposeAsync(command, context);
     }
 
+    /// <summary>Runs a put or a delete.</summary>
+    private Task<ApplyOutcome> Run(RaftCommand command, ServerCallContext context)
+    {
+        WriteEstimate estimate = Estimate(context);
+        if (command.Kind == RaftCommandKind.Put)
+            estimate.Add(new PutRequestView(command.Payload.Span));
+        else
+            estimate.Add(new DeleteRangeRequestView(command.Payload.Span));
+
+        return ProposeAsync(command, estimate, context);
+    }
+
     private Task<ApplyOutcome> Run(RaftCommand command, TxnRequestTree txn, int keyed, bool readsStore, ServerCallContext context)
     {
         // A few reads cannot take long, and they reserve their memory as they go.
@@ -173,22 +181,43 @@ internal sealed class KvService(ApiContext api)
         return isReadOnly ? ReadOnlyAsync(txn, command.Payload, context) : ProposeAsync(command, estimate, context);
     }
 
-    /// <summary>
-    /// Without permission, a caller may neither spend the member's time on an estimate nor learn from it. The refusal still comes from the usual
-    /// check, because the permissions here may be outdated.
-    /// </summary>
+    private async Task<ApplyOutcome> RunAsUserAsync(RaftCommand command, ServerCallContext context)
+    {
+        await RequirePermissionAsync(context, isSerializable: false, (rights, who) => command.Kind == RaftCommandKind.Put
+            ? RequestPermissions.Put(rights, who, api.Local.Leases, new PutRequestView(command.Payload.Span))
+            : RequestPermissions.DeleteRange(rights, who, new DeleteRangeRequestView(command.Payload.Span)));
+        return await Run(command, context);
+    }
+
     private async Task<ApplyOutcome> RunAsUserAsync(RaftCommand command, TxnRequestTree txn, int keyed, bool readsStore, ServerCallContext context)
     {
         // Permissions are checked by key, so they would not stop this one.
         if (keyed == 0)
             await api.Auth.RequireUserAsync(context);
 
-        AuthInfo who = await api.Auth.IdentifyOrAnonymousAsync(context);
-        await Trampoline.LeaveAsync();
-        bool isDenied = RequestPermissions.Txn(api.Auth.Current, who, api.Local.Leases, txn) is { } error && error != EtcdErrors.AuthOldRevision;
-        return await (!isDenied ? Run(command, txn, keyed, readsStore, context)
-            : txn.IsReadOnly ? ReadOnlyAsync(txn, command.Payload, context)
-            : api.ProposeAsync(command, context));
+        await RequirePermissionAsync(context, txn.IsReadOnly && txn.IsSerializable, (rights, who) => RequestPermissions.Txn(rights, who, api.Local.Leases, txn));
+        return await Run(command, txn, keyed, readsStore, context);
+    }
+
+    /// <summary>
+    /// Without permission, a caller may neither spend the member's time on an estimate nor learn from it. Its request is not proposed either:
+    /// apply might permit it by then.
+    /// </summary>
+    private async Task RequirePermissionAsync(ServerCallContext context, bool isSerializable, Func<AuthSnapshot, AuthInfo, EtcdError?> check)
+    {
+        for (bool isCurrent = isSerializable; ; isCurrent = true)
+        {
+            await Trampoline.LeaveAsync();
+            AuthSnapshot rights = api.Auth.Current;
+            if (check(rights, await api.Auth.IdentifyOrAnonymousAsync(context)) is not { } refusal)
+                return;
+            if (isCurrent && rights == api.Auth.Current)
+                throw refusal.ToException();
+
+            // The permissions here may be outdated.
+            if (!isCurrent)
+                await api.Reads.LinearizeAsync(context.CancellationToken);
+        }
     }
 
     private async Task<ApplyOutcome> CompactAsRootAsync(RaftCommand command, ServerCallContext context)

@@ -1,6 +1,8 @@
 using Etcd.Protocol.Errors;
 using Etcd.Protocol.Oncepb;
 using Etcd.Protocol.Wire;
+using Etcd.Server.Admission;
+using Etcd.Server.Admission.Calls;
 using Etcd.Server.Api.Calls;
 using Etcd.Server.Auth;
 using Etcd.Server.Commands;
@@ -56,7 +58,14 @@ internal sealed class RetryableWrites(ApiContext api, KvService kv)
                 throw;
         }
 
-        return outcome.Error is { } error ? throw Failure(outcome, error) : outcome;
+        if (outcome.Error is { } error)
+            throw Failure(outcome, error);
+
+        // No estimate covers the remembered response of an earlier attempt. The write has run, so it waits for room and is not refused.
+        if (outcome.Body.Length > Reservation.SmallBytes / 2)
+            await call.Memory().HoldAsync(Use.Response, (long)call.Memory().ResponseCopies * outcome.Body.Length, call.CancellationToken);
+
+        return outcome;
     }
 
     private static RpcException Failure(ApplyOutcome outcome, EtcdError error)

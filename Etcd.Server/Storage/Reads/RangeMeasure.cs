@@ -35,7 +35,7 @@ internal static class RangeMeasure
             if (!range.EndsAfter(KeyRecord.Span(index.Slabs, walker.Key)))
                 break;
 
-            if (atMain == state.Revision && !walker.IsLive)
+            if (query.Revision <= 0 && !walker.IsLive)
                 skipped++;
             else
                 size += OfKey(state, query, walker.Key, atMain);
@@ -44,9 +44,9 @@ internal static class RangeMeasure
         return size with { Visited = size.Visited + (skipped / SkipsPerVisit) };
     }
 
-    // At the current revision, the tree knows the counts, so a read can stop at its limit.
+    // At the current revision, the tree knows the counts, so a read can stop at its limit. A named revision is past after the next write.
     private static long VisitsMax(in StoreState state, in RangeQuery query) =>
-        query.Revision > 0 && query.Revision != state.Revision ? long.MaxValue
+        query.Revision > 0 ? long.MaxValue
         : query.CountOnly ? 0
         : RangeExecutor.FetchLimit(query) is > 0 and var limit ? limit
         : long.MaxValue;

@@ -139,7 +139,81 @@ public sealed class CallMemoryTests : IAsyncLifetime
         await auth.UserAddAsync(new() { Name = "root", Password = "secret" }, Call);
         await auth.UserGrantRoleAsync(new() { User = "root", Role = "root" }, Call);
         await auth.AuthEnableAsync(new(), Call);
+        LogIndex applied = host.Member.Applied;
         Assert.Equal("etcdserver: user name is empty", await RefusalAsync(kv.TxnAsync(copy, Call)));
+        Assert.Equal("etcdserver: user name is empty", await RefusalAsync(kv.DeleteRangeAsync(new() { Key = All.Key, RangeEnd = All.RangeEnd, PrevKv = true }, Call)));
+        Assert.Equal(applied, host.Member.Applied);
+    }
+
+    [Fact]
+    public async Task Connections_that_never_call_give_way()
+    {
+        List<TcpClient> idle = [];
+        try
+        {
+            for (int i = 0; i <= Admission.Budget.Connections; i++)
+            {
+                idle.Add(new TcpClient());
+                await idle[^1].ConnectAsync(_host.Http.BaseAddress!.Host, _host.Http.BaseAddress.Port, Cancel);
+                await idle[^1].Client.SendAsync("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\u0004\0\0\0\0\0"u8.ToArray(), Cancel);
+            }
+
+            using var http = new HttpClient { BaseAddress = _host.Http.BaseAddress };
+            await UntilServedAsync(() => http.GetStringAsync("/livez", Cancel));
+            await Kv.PutAsync(new() { Key = Text("small") }, Call);
+        }
+        finally
+        {
+            idle.ForEach(static client => client.Dispose());
+        }
+    }
+
+    [Fact]
+    public async Task Streams_that_never_send_give_way()
+    {
+        using var channel = GrpcChannel.ForAddress(_host.Http.BaseAddress!);
+        var leases = new Protocol.Etcdserverpb.Lease.LeaseClient(channel);
+        Task<bool>[] silent = [.. Enumerable.Range(0, Admission.Budget.CallsPerMethod + 1).Select(_ => leases.LeaseKeepAlive(Call).ResponseStream.MoveNext(Cancel))];
+        await Task.WhenAny(silent);
+
+        await UntilServedAsync(async () =>
+        {
+            using AsyncDuplexStreamingCall<LeaseKeepAliveRequest, LeaseKeepAliveResponse> renewals = leases.LeaseKeepAlive(Call);
+            await renewals.RequestStream.WriteAsync(new() { ID = 1 }, Cancel);
+            Assert.True(await renewals.ResponseStream.MoveNext(Cancel));
+        });
+    }
+
+    [Fact]
+    public async Task A_message_beyond_the_limit_of_grpc_is_counted()
+    {
+        await RefusalAsync(Kv.PutAsync(new() { Key = Text("large"), Value = ByteString.CopyFrom(new byte[5_000_000]) }, Call));
+        Assert.Equal(1, Admission.Refusals[Refusal.RequestSize]);
+    }
+
+    [Fact]
+    public async Task The_remembered_response_of_a_repeated_write_waits_for_room()
+    {
+        var once = new Protocol.Oncepb.KV.KVClient(_host.Channel);
+        var delete = new Protocol.Oncepb.WriteRequest
+        {
+            Id = Text("0123456789abcdef"),
+            Since = (await once.PositionAsync(new(), Call)).Position,
+            DeleteRange = new() { Key = Key(0), PrevKv = true },
+        };
+        await once.DeleteRangeAsync(delete, Call);
+
+        Task<Protocol.Oncepb.WriteResponse> repeated;
+        using (TakeAll())
+        {
+            repeated = once.DeleteRangeAsync(delete, Call).ResponseAsync;
+            for (int i = 0; i < 20; i++)
+                await Kv.PutAsync(new() { Key = Text("small") }, Call);
+
+            Assert.False(repeated.IsCompleted);
+        }
+
+        Assert.Equal(Value, Assert.Single((await repeated).DeleteRange.PrevKvs).Value);
     }
 
     [Fact]
@@ -236,6 +310,16 @@ public sealed class CallMemoryTests : IAsyncLifetime
     private static ByteString Key(int number) => Text($"k{number:D2}");
 
     private static async Task<string> RefusalAsync<T>(AsyncUnaryCall<T> call) => (await Assert.ThrowsAsync<RpcException>(() => call.ResponseAsync)).Status.Detail;
+
+    private static async Task UntilServedAsync(Func<Task> call)
+    {
+        using var limit = new CancellationTokenSource(TimeSpan.FromSeconds(20));
+        while (await Record.ExceptionAsync(call) is { } refusal)
+        {
+            Assert.False(limit.IsCancellationRequested, refusal.ToString());
+            await Task.Delay(TimeSpan.FromMilliseconds(20), Cancel);
+        }
+    }
 
     private static HttpRequestMessage Stalling(string stops)
     {

@@ -1,5 +1,6 @@
 using Etcd.Protocol.Errors;
 using Etcd.Protocol.Etcdserverpb;
+using Google.Protobuf;
 
 namespace Etcd.Simulation.Checkers;
 
@@ -57,6 +58,14 @@ internal sealed class ApiChecker(HistoryChecker history)
     /// <summary>Checks whether a request that only administrators may send was let through, or why not.</summary>
     public void OnAdminRequest(ApiCall call, string request, EtcdError? error) =>
         Expect(call, error, state => state.Rights.RefuseAdmin(At(call.User, state)), request);
+
+    /// <summary>Checks the refusal of a write before it was proposed. Past keys of leases are not modelled, so any lease may have a foreign one.</summary>
+    public void OnWriteRefused(ApiCall call, IMessage write, EtcdError error) => Expect(
+        call,
+        error,
+        state => state.Rights.Refuse(At(call.User, state), write, lease => lease == 0 ? null : state.Rights.RefuseAdmin(At(call.User, state)))
+            ?? (state.Rights.IsEnabled && call.User is null ? EtcdErrors.UserEmpty : null),
+        $"{write}");
 
     /// <summary>Checks the refusal of a request that any signed-in user may send.</summary>
     public void OnUserRequestRefused(ApiCall call, string request, EtcdError error)

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Etcd.Protocol.Errors;
 using Etcd.Protocol.Etcdserverpb;
+using Google.Protobuf;
 
 namespace Etcd.Simulation.Checkers;
 
@@ -76,37 +77,12 @@ internal sealed class ClusterModel
         var caller = new ModelCaller(command.Header?.Username ?? "", command.Header?.AuthRevision ?? 0);
         return command switch
         {
-            { Put: { } put } => Refuse(caller, put),
-            { DeleteRange: { } delete } => Refuse(caller, delete),
-            { Txn: { } txn } => Refuse(caller, txn),
+            _ when (command.Put ?? command.DeleteRange ?? (IMessage)command.Txn) is { } write => Rights.Refuse(caller, write, lease => RefuseLease(caller, lease)),
             { LeaseRevoke: { } revoke } => RefuseLease(caller, revoke.ID),
             { Authenticate: not null } => null,
             _ => Rights.Apply(command, out _) is null ? null : Rights.RefuseAdmin(caller),
         };
     }
-
-    private EtcdError? Refuse(ModelCaller caller, PutRequest put)
-    {
-        string key = put.Key.ToStringUtf8();
-        return Rights.Refuse(caller, writes: true, key, "")
-            ?? RefuseLease(caller, put.Lease)
-            ?? (put.PrevKv ? Rights.Refuse(caller, writes: false, key, "") : null);
-    }
-
-    private EtcdError? Refuse(ModelCaller caller, DeleteRangeRequest delete)
-    {
-        (string first, string end) = (delete.Key.ToStringUtf8(), delete.RangeEnd.ToStringUtf8());
-        return Rights.Refuse(caller, writes: true, first, end) ?? (delete.PrevKv ? Rights.Refuse(caller, writes: false, first, end) : null);
-    }
-
-    /// <summary>Checks both branches, whichever is taken.</summary>
-    private EtcdError? Refuse(ModelCaller caller, TxnRequest txn) =>
-        txn.Compare.Select(compare => Rights.Refuse(caller, writes: false, compare.Key.ToStringUtf8(), compare.RangeEnd.ToStringUtf8()))
-            .Concat(txn.Success.Concat(txn.Failure).Select(op =>
-                op.RequestPut is { } put ? Refuse(caller, put)
-                : op.RequestDeleteRange is { } delete ? Refuse(caller, delete)
-                : Rights.Refuse(caller, writes: false, op.RequestRange.Key.ToStringUtf8(), op.RequestRange.RangeEnd.ToStringUtf8())))
-            .FirstOrDefault(static refusal => refusal is not null);
 
     /// <summary>A user who may attach keys to a lease can also end it, and with it all its keys.</summary>
     private EtcdError? RefuseLease(ModelCaller caller, long lease) =>

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Etcd.Protocol.Authpb;
 using Etcd.Protocol.Errors;
 using Etcd.Protocol.Etcdserverpb;
+using Google.Protobuf;
 
 namespace Etcd.Simulation.Checkers;
 
@@ -103,6 +104,23 @@ internal sealed record RightsModel
         return Users.TryGetValue(caller.Name, out ImmutableSortedSet<string>? roles) && (roles.Contains(Root) || Cover(roles, writes, first, end))
             ? null
             : EtcdErrors.PermissionDenied;
+    }
+
+    /// <summary>The same for a put, a delete, a range, or both branches of a transaction.</summary>
+    public EtcdError? Refuse(ModelCaller caller, IMessage request, Func<long, EtcdError?> refuseLease)
+    {
+        return request switch
+        {
+            PutRequest put => Keys(true, put.Key) ?? refuseLease(put.Lease) ?? (put.PrevKv ? Keys(false, put.Key) : null),
+            DeleteRangeRequest delete => Keys(true, delete.Key, delete.RangeEnd) ?? (delete.PrevKv ? Keys(false, delete.Key, delete.RangeEnd) : null),
+            RangeRequest range => Keys(false, range.Key, range.RangeEnd),
+            TxnRequest txn => txn.Compare.Select(compare => Keys(false, compare.Key, compare.RangeEnd))
+                .Concat(txn.Success.Concat(txn.Failure).Select(op => Refuse(caller, op.RequestPut ?? op.RequestDeleteRange ?? (IMessage)op.RequestRange, refuseLease)))
+                .FirstOrDefault(static refusal => refusal is not null),
+            _ => throw new ArgumentOutOfRangeException(nameof(request)),
+        };
+
+        EtcdError? Keys(bool writes, ByteString first, ByteString? end = null) => Refuse(caller, writes, first.ToStringUtf8(), end?.ToStringUtf8() ?? "");
     }
 
     /// <summary>Why a caller may not do what only administrators may; null if it may.</summary>

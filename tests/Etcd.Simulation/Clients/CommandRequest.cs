@@ -128,6 +128,10 @@ internal sealed class CommandRequest(Requester client, Life life, RaftCommandKin
         {
             Cluster.Api.OnAdminRequest(Where(), Kind.ToString(), error);
         }
+        else if (Kind is RaftCommandKind.Put or RaftCommandKind.DeleteRange or RaftCommandKind.Txn)
+        {
+            Cluster.Api.OnWriteRefused(Where(), What, error);
+        }
         else
         {
             Cluster.Api.OnUserRequestRefused(Where(), Kind.ToString(), error);

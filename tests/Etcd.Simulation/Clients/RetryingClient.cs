@@ -115,7 +115,7 @@ internal sealed class RetryingClient : Requester
             // An older position stays valid, and brings the next write closer to what members have forgotten.
             (_write, _position) = (null, Random.Chance(0.7) ? attempt.Life.Api.Position : _position);
         }
-        else if (_open == 0 && attempt.Trailer == WriteTrailer.Stale)
+        else if (attempt.Error == EtcdErrors.PermissionDenied || (_open == 0 && attempt.Trailer == WriteTrailer.Stale))
         {
             (_write, _position) = (null, null);
         }
