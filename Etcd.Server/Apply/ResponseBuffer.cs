@@ -125,7 +125,11 @@ internal sealed class ResponseBuffer(int bytesMax = Limits.WholeResponseBytesMax
         if (_memory is { } memory && size > KeptBytesMax)
         {
             long reserved = memory[Use.Response] / memory.ResponseCopies;
-            size = needed <= reserved ? Math.Min(size, reserved) : memory.TryHold(Use.Response, size * memory.ResponseCopies) ? size : needed;
+
+            // Growing only by what is needed would copy a huge array for every further key.
+            size = needed <= reserved ? Math.Min(size, reserved)
+                : memory.TryHold(Use.Response, size * memory.ResponseCopies) ? size
+                : Math.Max(needed, Math.Min(size, _bytes.Length + (_bytes.Length / 8L)));
             long missing = (size * memory.ResponseCopies) - memory[Use.Response];
             Refusal = missing > 0 ? memory.Add(Use.Response, missing) : null;
         }

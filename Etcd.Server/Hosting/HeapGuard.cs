@@ -30,22 +30,12 @@ internal sealed class HeapGuard(long heapBytes) : Heap
 
     protected override byte[] Allocate(int length)
     {
-        MakeRoom();
-        try
-        {
-            s_willRetry = true;
-            return GC.AllocateUninitializedArray<byte>(length);
-        }
-        catch (OutOfMemoryException)
-        {
-            Collect();
-        }
-        finally
-        {
-            s_willRetry = false;
-        }
+        // Huge arrays take turns, so that one that has made room gets it.
+        if (length < heapBytes / 32)
+            return AllocateOrCollect(length);
 
-        return GC.AllocateUninitializedArray<byte>(length);
+        lock (_gate)
+            return AllocateOrCollect(length);
     }
 
     protected override void MakeRoom()
@@ -68,6 +58,26 @@ internal sealed class HeapGuard(long heapBytes) : Heap
             // A heap that is really full must not be collected all the time.
             Volatile.Write(ref _nextCheck, GC.GetTotalAllocatedBytes() + (isTight ? heapBytes / 16 : MiB));
         }
+    }
+
+    private byte[] AllocateOrCollect(int length)
+    {
+        MakeRoom();
+        try
+        {
+            s_willRetry = true;
+            return GC.AllocateUninitializedArray<byte>(length);
+        }
+        catch (OutOfMemoryException)
+        {
+            Collect();
+        }
+        finally
+        {
+            s_willRetry = false;
+        }
+
+        return GC.AllocateUninitializedArray<byte>(length);
     }
 
     private void Collect()

@@ -225,6 +225,10 @@ internal sealed class ResponseBody : PipeWriter, IHttpResponseBodyFeature
                 _memory?.AwaitRead();
                 _memory?.Set(Use.Unsent, unsent + (_memory.IsReading ? 0 : _windowBytes));
                 FlushResult result = await flush;
+
+                // The client is gone. Its call may be cancelled much later, and until then a stream would pile up its messages here.
+                if (result.IsCompleted)
+                    End();
                 if (_bufferedBytes == 0 || result.IsCompleted)
                     return result;
 

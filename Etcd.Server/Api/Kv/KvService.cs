@@ -178,7 +178,11 @@ internal sealed class KvService(ApiContext api)
         if (!isReadOnly || keyed > WriteEstimate.PassesMax)
             estimate.Add(txn, readsStore);
 
-        return isReadOnly ? ReadOnlyAsync(txn, command.Payload, context) : ProposeAsync(command, estimate, context);
+        if (!isReadOnly)
+            return ProposeAsync(command, estimate, context);
+
+        estimate.Reserve(command);
+        return ReadOnlyAsync(txn, command.Payload, context);
     }
 
     private async Task<ApplyOutcome> RunAsUserAsync(RaftCommand command, ServerCallContext context)

@@ -142,6 +142,8 @@ internal sealed class RangeStreamer(ApiContext api)
             Throw(cursor.Next((int)limit, result));
             if (result.Pinned is null)
                 return (cursor, result);
+
+            result.Clear();
         }
     }
 

@@ -151,11 +151,18 @@ public sealed class CallMemoryTests : IAsyncLifetime
         List<TcpClient> idle = [];
         try
         {
-            for (int i = 0; i <= Admission.Budget.Connections; i++)
+            while (Admission.Refusals[Refusal.Connections] + Admission.Refusals[Refusal.Stalled] == 0)
             {
                 idle.Add(new TcpClient());
-                await idle[^1].ConnectAsync(_host.Http.BaseAddress!.Host, _host.Http.BaseAddress.Port, Cancel);
-                await idle[^1].Client.SendAsync("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\u0004\0\0\0\0\0"u8.ToArray(), Cancel);
+
+                // The last ones are closed.
+                await Record.ExceptionAsync(async () =>
+                {
+                    await idle[^1].ConnectAsync(_host.Http.BaseAddress!.Host, _host.Http.BaseAddress.Port, Cancel);
+                    await idle[^1].Client.SendAsync("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\u0004\0\0\0\0\0"u8.ToArray(), Cancel);
+                    await idle[^1].Client.ReceiveAsync(new byte[1], Cancel);
+                });
+                Assert.InRange(idle.Count, 1, 2 * Admission.Budget.Connections);
             }
 
             using var http = new HttpClient { BaseAddress = _host.Http.BaseAddress };

@@ -116,12 +116,15 @@ internal sealed class AbusedCluster : IAsyncDisposable
     public async Task RequireEqualAndRestartAsync()
     {
         Doing = $"{Doing}, then a restart";
-        uint before = await RequireEqualAsync();
+        HashKVResponse before = await RequireEqualAsync(revision: 0);
         foreach (ClusterMember member in _cluster.Members)
             await member.KillAsync(Cancel);
 
         await _cluster.StartAsync(Cancel);
-        Assert.Equal(before, await RequireEqualAsync());
+
+        // A write whose client has left may still have been under way.
+        HashKVResponse after = await RequireEqualAsync(before.HashRevision);
+        Assert.Equal((before.HashRevision, before.CompactRevision, before.Hash), (after.HashRevision, after.CompactRevision, after.Hash));
         await RequireServingAsync(alsoLarge: true);
     }
 
@@ -134,16 +137,20 @@ internal sealed class AbusedCluster : IAsyncDisposable
     private static bool IsRepeat(RpcException e) => e.Status.Detail.Contains("already exists", StringComparison.Ordinal)
         || e.Status.Detail.EndsWith("not found", StringComparison.Ordinal) || e.Status.Detail.EndsWith("has been compacted", StringComparison.Ordinal);
 
-    private async Task<uint> RequireEqualAsync() => await RetryAsync("equal hashes", async () =>
+    private async Task<HashKVResponse> RequireEqualAsync(long revision) => await RetryAsync("equal hashes", async () =>
     {
         // Without leases no key expires, so the history stands still.
         await EndShortLeasesAsync();
-        HashKVResponse[] hashes = await Task.WhenAll(
-            _cluster.Members.Select(member => new Maintenance.MaintenanceClient(member.Channel).HashKVAsync(new(), Options).ResponseAsync));
+        HashKVResponse[] hashes = await Task.WhenAll(_cluster.Members.Select(async member =>
+        {
+            // A hash is local, and a member that has just started may lack the last writes.
+            await new KV.KVClient(member.Channel).RangeAsync(new() { Key = Probe, CountOnly = true }, Options);
+            return await new Maintenance.MaintenanceClient(member.Channel).HashKVAsync(new() { Revision = revision }, Options);
+        }));
         if (hashes.DistinctBy(static h => (h.HashRevision, h.CompactRevision)).Count() > 1)
             throw new TimeoutException();
 
-        return Assert.Single(hashes.Select(static h => h.Hash).Distinct());
+        return Assert.Single(hashes.DistinctBy(static h => h.Hash));
     });
 
     // Locks grant leases of a minute to clients that bring none.
