@@ -14,6 +14,7 @@ using Etcd.Server.LiveRestore;
 using Etcd.Server.Membership;
 using Etcd.Server.Membership.Bootstrap;
 using Etcd.Server.Membership.Changes;
+using Etcd.Server.Membership.History;
 using Etcd.Server.Membership.Versions;
 using Etcd.Server.Node;
 using Etcd.Server.Peers;
@@ -46,12 +47,28 @@ internal sealed partial class EtcdMember
         _slow = new SlowRequestLog(_log, _clock, _options.WarningApplyDuration);
         Admission = new AdmissionControl(settings.Memory, _clock, _log);
         var wal = new WalMetrics(_clock, _slow.Synced);
+        string[] peerUrls = [.. _options.InitialAdvertisePeerUrls.Select(static u => u.Text)];
         RecoveredMember recovered = MemberRecovery.Open(
-            host.Files, settings.Folders, bootstrap.Self, settings.Wal with { Metrics = wal }, _options.ForceNewCluster, settings.Memory);
+            host.Files,
+            settings.Folders,
+            bootstrap.Self with { ForcedUrls = _options.AutoBootstrap ? peerUrls : null },
+            settings.Wal with { Metrics = wal },
+            _options.ForceNewCluster && !bootstrap.IsForceRefused,
+            settings.Memory);
         _recovered = recovered;
         _starts = bootstrap.Starts ?? new FirstStarts(host.Files, settings.Folders.Member, !_options.UnsafeNoFsync);
         _starts.TakePart();
+        if (recovered.Forced is not null)
+        {
+            _starts.Acquit();
+            _starts.SpendForce();
+        }
+
         NameNewHistory(bootstrap.Self);
+        _termsFile = new TermsFile(host.Files, settings.Folders.Member, !_options.UnsafeNoFsync);
+
+        // A long log's entries lack their data until they are replayed.
+        _terms = _termsFile.Load(recovered.HasLongLog ? recovered.Log with { Entries = [] } : recovered.Log);
         _cluster = new ClusterState(recovered.ClusterId);
         Ids = new RequestIds(recovered.Id, _clock.GetUtcNow());
         Leases = new LeaseManager(_clock, settings.Leases);
@@ -72,24 +89,24 @@ internal sealed partial class EtcdMember
             Events = this,
             Prepared = _prepared,
         };
-        _peers = host.Connect(
-            new PeerIdentity(recovered.Id, recovered.ClusterId, [.. _options.InitialAdvertisePeerUrls.Select(u => u.Text)], _options.ClaimedVersion)
-            {
-                Incarnations = new Incarnations(
-                    recovered.Id, _starts, _cluster, [.. bootstrap.KnownPeers.Select(static p => p.Member)], StopAsOutsider, _log),
-            },
-            () => _removed.TrySetResult());
+        var identity = new PeerIdentity(recovered.Id, recovered.ClusterId, peerUrls, _options.ClaimedVersion)
+        {
+            Incarnations = new Incarnations(recovered.Id, _starts, _cluster, [.. bootstrap.KnownPeers.Select(static p => p.Member)], StopAsOutsider, _log),
+            History = new HistoryCheck(recovered.Id, _terms, _cluster, StopAsOutsider, _log),
+        };
+        _peers = host.Connect(identity, () => _removed.TrySetResult());
         StoreException? damage = recovered.InstallInto(_machine);
         LogTakeOver(recovered);
         _prepared.Recover(recovered.Log.Applied, _machine.PreparedState);
         if (recovered.HasLongLog)
             recovered = recovered with { Log = LongLog.Replay(host.Files, settings.Folders.Wal, recovered.Log, _machine, Store, ref damage) };
 
+        _copyCheck = new CopyCheck(_options, identity, CopyCheck.UrlsAfter(_cluster.Current.Members, recovered.Log.Entries), _peers.Calls, _clock, _log);
         _metadata = new MetadataSize(auth, _cluster, _machine.Alarms, Admission);
         _release = new LogRelease(host.Files, recovered.Wal, _options.MaxWals);
         var parts = new MemberParts
         {
-            Raft = new RaftNode(settings.Raft(recovered.Id), recovered.Log),
+            Raft = new RaftNode(settings.Raft(recovered.Id) with { Terms = _terms }, recovered.Log),
             AppliedTerm = recovered.Log.Snapshot?.Term ?? default,
             Damage = damage,
             Log = new WalLogStore(recovered.Wal),

@@ -31,6 +31,7 @@ internal sealed partial class EtcdMember : IMemberEvents
         if (_node is null)
             return;
 
+        _termsFile.Save(_terms);
         _release.OnCheckpoint(mark.Index, _node);
         _stateLog.Saved(mark.Index);
     }

@@ -15,6 +15,9 @@ namespace Etcd.Server;
 /// <content>Start and stop, and the work of the step threads and the timer.</content>
 internal sealed partial class EtcdMember
 {
+    /// <summary>Refuses a copy of another deployment's data. Call it before <see cref="Start"/>.</summary>
+    public Task RequireOriginalAsync(CancellationToken cancellation) => _copyCheck.RequireOriginalAsync(cancellation);
+
     /// <summary>Starts the threads, connects to the other members and publishes this member's attributes.</summary>
     public void Start()
     {
@@ -91,6 +94,7 @@ internal sealed partial class EtcdMember
         _node.Stop();
         await _host.StopAsync();
         SaveCommitIndex();
+        SaveProof();
         await _peers.DisposeAsync();
         Fail(_started);
         Fail(_serving);
@@ -145,6 +149,9 @@ internal sealed partial class EtcdMember
             // The version of an unreachable member was unknown, so the cluster version may be lower than necessary.
             _versions.Wake();
         }
+
+        if (reached > _peersReached)
+            _upkeep.OnPeerReached();
 
         _keptLeases = keepsLeases;
         _peersReached = reached;
@@ -206,6 +213,19 @@ internal sealed partial class EtcdMember
         catch (IOException e)
         {
             _node.Fail(e);
+        }
+    }
+
+    private void SaveProof()
+    {
+        try
+        {
+            if (Failed.Exception?.GetBaseException() is WrongHistoryException proof)
+                _starts.Condemn(proof);
+        }
+        catch (IOException)
+        {
+            // The proof itself is the error to report.
         }
     }
 
@@ -291,7 +311,7 @@ internal sealed partial class EtcdMember
         }
     }
 
-    private void StopAsOutsider(ClusterStartException why)
+    private void StopAsOutsider(Exception why)
     {
         // Until the log is replayed, the membership may still have voters that --force-new-cluster has removed.
         if (_node.Applied >= _recovered.Log.HardState.Commit)

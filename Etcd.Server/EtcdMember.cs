@@ -16,6 +16,7 @@ using Etcd.Server.LiveRestore;
 using Etcd.Server.Membership;
 using Etcd.Server.Membership.Bootstrap;
 using Etcd.Server.Membership.Changes;
+using Etcd.Server.Membership.History;
 using Etcd.Server.Membership.Versions;
 using Etcd.Server.Node;
 using Etcd.Server.Peers;
@@ -76,6 +77,9 @@ internal sealed partial class EtcdMember : IMemberStatus, IReads, IWatchesAndLea
     private readonly MemberMeter _meter;
     private readonly CallerAuth _auth;
     private readonly FirstStarts _starts;
+    private readonly TermsFile _termsFile;
+    private readonly CommittedTerms _terms;
+    private readonly CopyCheck _copyCheck;
     private readonly MemberReplacement _replacement;
     private readonly PreparedStates _prepared;
     private readonly Restores _restores;

@@ -69,7 +69,11 @@ internal sealed class LastKnownGoodFile(string path, string selection, TimeProvi
     {
         try
         {
-            return File.Exists(_path) ? Parse(File.ReadAllBytes(_path)) : null;
+            return Parse(File.ReadAllBytes(_path));
+        }
+        catch (Exception e) when (e is FileNotFoundException or DirectoryNotFoundException)
+        {
+            return null;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or JsonException or FormatException
             or KeyNotFoundException or InvalidOperationException)

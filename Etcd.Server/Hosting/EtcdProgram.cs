@@ -6,8 +6,10 @@ using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Hosting.Listeners;
 using Etcd.Server.Io.Os;
 using Etcd.Server.Membership.Bootstrap;
+using Etcd.Server.Membership.History;
 using Etcd.Server.Peers.Http;
 using Etcd.Server.Primitives;
+using Etcd.Server.Raft;
 using Etcd.Server.Snapshots.Restore;
 using Etcd.Server.Tls;
 using Etcd.Server.Tls.Trust;
@@ -149,22 +151,46 @@ internal static class EtcdProgram
         using var signals = new StopSignals(stop.TrySetResult);
         while (true)
         {
-            (int exitCode, RemovedMember? removed) = await RunMemberAsync(options, stop.Task, logging, log);
-            if (removed is null)
-                return exitCode;
+            Task<bool> reset;
+            HistoryFault? fault = null;
+            try
+            {
+                (int exitCode, RemovedMember? removed) = await RunMemberAsync(options, stop.Task, logging, log);
+                if (removed is null)
+                    return exitCode;
+
+                reset = removed.TryResetAsync(options, OsFileSystem.Instance, log, CancellationToken.None);
+            }
+            catch (WrongHistoryException proof)
+            {
+                HistoryLog.Withdrawn(log, options.EffectiveDataDir, proof.Message);
+                if (!options.AutoBootstrap)
+                    return 1;
+
+                fault = proof.Fault;
+                reset = TryResetAsync(proof.Fault, options, log);
+            }
 
             // An orchestrator would restart a process that exits.
-            Task<bool> returning = WaitToReturnAsync(removed, options, stop.Task, log);
-            await ServeWaitingAsync(options, returning, logging, log);
+            Task<bool> returning = WaitToReturnAsync(reset, stop.Task, log);
+            await ServeWaitingAsync(options, returning, logging, log, fault);
             if (!await returning)
                 return 0;
         }
     }
 
-    /// <summary>Returns true once a removed member can start without data, or false at a stop signal.</summary>
-    private static async Task<bool> WaitToReturnAsync(RemovedMember removed, ServerOptions options, Task<string> stop, ILogger log)
+    /// <summary>Diverged data may be the newest copy, so only an operator gives it up.</summary>
+    private static async Task<bool> TryResetAsync(HistoryFault fault, ServerOptions options, ILogger log)
     {
-        Task<bool> reset = removed.TryResetAsync(options, OsFileSystem.Instance, log, CancellationToken.None);
+        if (fault == HistoryFault.RolledBack)
+            await RolledBackMember.ResetAsync(options, OsFileSystem.Instance, log, CancellationToken.None);
+
+        return fault == HistoryFault.RolledBack;
+    }
+
+    /// <summary>Returns true once an idle member can start without data, or false at a stop signal.</summary>
+    private static async Task<bool> WaitToReturnAsync(Task<bool> reset, Task<string> stop, ILogger log)
+    {
         if (await Task.WhenAny(stop, reset) == reset && await reset)
             return true;
 
@@ -173,6 +199,7 @@ internal static class EtcdProgram
     }
 
     /// <summary>Runs a member until it stops. Also returns its identity if it was removed under --auto-bootstrap.</summary>
+    /// <exception cref="WrongHistoryException">It has stopped, or not started, because of its data.</exception>
     private static async Task<(int ExitCode, RemovedMember? Removed)> RunMemberAsync(
         ServerOptions options, Task<string> stop, ILoggerFactory logging, ILogger log)
     {
@@ -231,12 +258,13 @@ internal static class EtcdProgram
             Exception cause = (member.Failed.Exception ?? ended.Exception!).GetBaseException();
             if (cause is ClusterStartException)
                 HostingLog.FailedToStart(log, cause);
-            else
+            else if (cause is not WrongHistoryException)
                 HostingLog.MemberFailed(log, cause);
         }
 
         RemovedMember? removed = ended == member.Removed && options.AutoBootstrap ? new(member.MemberId, member.ClusterId) : null;
-        if (removed is null)
+        var proof = member.Failed.Exception?.GetBaseException() as WrongHistoryException;
+        if (removed is null && (proof is null || !options.AutoBootstrap))
             ServiceManager.Notify(ServiceState.Stopping, log);
 
         member.BeginStop();
@@ -254,6 +282,9 @@ internal static class EtcdProgram
         await member.DisposeAsync();
         // The peer streams are closed by now, so this has nothing to wait for.
         await StopAsync(peers.StopAsync);
+        if (proof is not null)
+            throw proof;
+
         if (ended != stop && ended != member.Removed)
             return (1, null);
 
@@ -272,7 +303,17 @@ internal static class EtcdProgram
     {
         options = PeerTls.NamePeers(options, OsFileSystem.Instance);
         ClusterBootstrap bootstrap = await ClusterBootstrap.FindAsync(options, OsFileSystem.Instance, peers, log, CancellationToken.None);
-        return MemberThreads.Open(options, OsFileSystem.Instance, TimeProvider.System, log, bootstrap);
+        EtcdMember member = MemberThreads.Open(options, OsFileSystem.Instance, TimeProvider.System, log, bootstrap);
+        try
+        {
+            await member.RequireOriginalAsync(CancellationToken.None);
+            return member;
+        }
+        catch
+        {
+            await member.DisposeAsync();
+            throw;
+        }
     }
 
     /// <summary>Completes if a member without data has asked the others for some time.</summary>
@@ -286,9 +327,9 @@ internal static class EtcdProgram
     /// To clients and systemd, a new member that waits for the others has started, as one without a quorum has. Otherwise nobody could start the members
     /// of a new cluster one after the other.
     /// </summary>
-    private static async Task ServeWaitingAsync(ServerOptions options, Task waited, ILoggerFactory logging, ILogger log)
+    private static async Task ServeWaitingAsync(ServerOptions options, Task waited, ILoggerFactory logging, ILogger log, HistoryFault? fault = null)
     {
-        await using WebApplication server = WaitingServer.Build(options, logging);
+        await using WebApplication server = WaitingServer.Build(options, logging, fault);
         await server.StartAsync();
         ServiceManager.Notify(ServiceState.Ready, log);
         await waited;

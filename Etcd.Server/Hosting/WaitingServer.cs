@@ -3,6 +3,7 @@ using Etcd.Server.Api.Calls;
 using Etcd.Server.Api.Http;
 using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Primitives;
+using Etcd.Server.Raft;
 using Etcd.Server.Tls;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
@@ -11,20 +12,20 @@ using Microsoft.Extensions.Logging;
 namespace Etcd.Server.Hosting;
 
 /// <summary>
-/// Serves the ports for clients and metrics while a new member waits for the others, or a removed one is idle. It answers as a member
+/// Serves the ports for clients and metrics while a new member waits for the others, or an old one is idle. It answers as a member
 /// without a leader does, because scripts and orchestrators start the next member only when this one is alive.
 /// </summary>
 internal static class WaitingServer
 {
-    public static WebApplication Build(ServerOptions options, ILoggerFactory logging)
+    public static WebApplication Build(ServerOptions options, ILoggerFactory logging, HistoryFault? fault)
     {
         EtcdUrl[] urls = [.. options.ListenClientUrls, .. options.ListenClientHttpUrls, .. options.ListenMetricsUrls];
         WebApplication app = ClientServer.NewBuilder(logging, urls, options, ClientTls.For(options, urls)).Build();
-        app.Run(http => AnswerAsync(http, options.ClaimedVersion.Server));
+        app.Run(http => AnswerAsync(http, options.ClaimedVersion.Server, fault));
         return app;
     }
 
-    private static Task AnswerAsync(HttpContext http, string version)
+    private static Task AnswerAsync(HttpContext http, string version, HistoryFault? fault)
     {
         if (CallAnswer.IsCall(http.Request))
             return CallAnswer.EndAsync(http, EtcdErrors.NoLeader.ToStatus());
@@ -34,7 +35,11 @@ internal static class WaitingServer
             "/version" => VersionEndpoint.Handle(http, version, clusterVersion: null),
             "/health" => HealthEndpoint.ReplyAsync(http, http.Request.Query["serializable"] == "true" ? "" : HealthEndpoint.NoLeader),
             "/livez" or "/livez/serializable_read" => Reply.TextAsync(http, "ok\n"),
+            "/metrics" when fault is not null => Reply.TextAsync(http, MetricsOf(fault.Value)),
             _ => Reply.ErrorAsync(http, StatusCodes.Status503ServiceUnavailable, EtcdErrors.NoLeader.Text),
         };
     }
+
+    private static string MetricsOf(HistoryFault fault) =>
+        $"# TYPE etcd_server_unavailable gauge\netcd_server_unavailable{{cause=\"{(fault == HistoryFault.RolledBack ? "rolled_back" : "diverged")}\"}} 1\n";
 }

@@ -17,6 +17,9 @@ internal interface IHashSource
     /// <returns>The hash, and the store's revision.</returns>
     Task<(HistoryHash Hash, long Revision)> HashAsync(CancellationToken cancellation);
 
+    /// <summary>The same up to an earlier revision; null if it is compacted or in the future.</summary>
+    Task<HistoryHash?> HashAtAsync(long revision, CancellationToken cancellation);
+
     /// <summary>The hashes of the other members' history up to a revision, in the order of their ids.</summary>
     Task<IReadOnlyList<PeerHashAnswer>> AskPeersAsync(long revision, CancellationToken cancellation);
 

@@ -18,6 +18,11 @@ internal sealed class IntegrityMonitor(
     // A timer cannot wait for more than 49 days, but a flag may ask for it.
     private static readonly TimeSpan WaitMax = TimeSpan.FromDays(1);
 
+    // Time for a returning member to catch up, and the least between two checks if a link flaps.
+    private static readonly TimeSpan ReturnInterval = TimeSpan.FromSeconds(20);
+
+    private int _hasReturned;
+
     /// <summary>Compares this member's data with the others' at startup.</summary>
     /// <exception cref="DataInconsistencyException">They differ: this member must not serve.</exception>
     public async Task CheckAtStartAsync(CancellationToken stop)
@@ -34,6 +39,11 @@ internal sealed class IntegrityMonitor(
         IntegrityLog.InitialCheckPassed(log, self);
     }
 
+    /// <summary>
+    /// Brings the next full comparison forward. A member that returns may have another history, which the exchange of terms can miss. Any thread.
+    /// </summary>
+    public void OnPeerReached() => Volatile.Write(ref _hasReturned, 1);
+
     /// <summary>Runs the periodic checks until cancelled.</summary>
     public Task RunAsync(CancellationToken stop) => Task.WhenAll(CheckPeriodicallyAsync(stop), CheckCompactionsAsync(stop));
 
@@ -43,7 +53,24 @@ internal sealed class IntegrityMonitor(
             return Task.CompletedTask;
 
         IntegrityLog.PeriodicCheckEnabled(log, hashes.Self.ToString(), options.CheckInterval.ToString());
-        return RunPeriodicallyAsync(options.CheckInterval, new PeriodicCheck(hashes, log).RunAsync, stop);
+        var check = new PeriodicCheck(hashes, log);
+        return Task.WhenAll(
+            RunPeriodicallyAsync(options.CheckInterval, check.RunAsync, stop),
+            RunPeriodicallyAsync(ReturnInterval, token => CheckReturnedAsync(check, token), stop));
+    }
+
+    private async Task CheckReturnedAsync(PeriodicCheck check, CancellationToken stop)
+    {
+        try
+        {
+            if (Interlocked.Exchange(ref _hasReturned, 0) != 0)
+                await check.RunAsync(stop);
+        }
+        catch (EtcdErrorException)
+        {
+            OnPeerReached();
+            throw;
+        }
     }
 
     private Task CheckCompactionsAsync(CancellationToken stop) => options.ChecksCompactions

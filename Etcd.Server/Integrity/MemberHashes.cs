@@ -40,6 +40,10 @@ internal sealed class MemberHashes(RepairParts parts) : IHashSource
     }
 
     /// <inheritdoc/>
+    public async Task<HistoryHash?> HashAtAsync(long revision, CancellationToken cancellation) =>
+        await parts.Store.HashKvAsync(revision, readsValues: false, cancellation) is { Status: ReadStatus.Ok } found ? found.Hash : null;
+
+    /// <inheritdoc/>
     public async Task<IReadOnlyList<PeerHashAnswer>> AskPeersAsync(long revision, CancellationToken cancellation) =>
         await Task.WhenAll(parts.Cluster.Current.Members
             .Where(m => m.Id != parts.Self && m.PeerUrls.Count > 0)

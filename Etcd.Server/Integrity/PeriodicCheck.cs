@@ -1,3 +1,4 @@
+using Etcd.Protocol.Errors;
 using Etcd.Server.Peers;
 using Etcd.Server.Primitives;
 using Etcd.Server.Storage;
@@ -47,7 +48,31 @@ internal sealed class PeriodicCheck(IHashSource hashes, ILogger log)
                 suspects.Add(peer.Member);
         }
 
+        MemberId[] behind = [.. peers.Where(static p => p.Refusal == EtcdErrors.FutureRevision).Select(static p => p.Member)];
+        if (behind.Length > 0)
+            suspects.AddRange(await FindBehindAsync(behind, cancellation));
+
         IntegrityLog.PeriodicCheckFinished(log, peers.Count(p => p.Hash is not null));
+        return suspects;
+    }
+
+    /// <summary>Compares members at their own revisions. One whose history has fewer writes stays behind forever.</summary>
+    private async Task<List<MemberId>> FindBehindAsync(MemberId[] behind, CancellationToken cancellation)
+    {
+        List<MemberId> suspects = [];
+        foreach (PeerHashAnswer peer in await hashes.AskPeersAsync(0, cancellation))
+        {
+            // At the revision of a compaction, a member returns that compaction's hash.
+            if (behind.Contains(peer.Member) && peer.Hash is { Revision: > 0 } theirs
+                && await hashes.HashAtAsync(theirs.Revision, cancellation) is { } own
+                && own.CompactRevision == theirs.CompactRevision && own.Hash != theirs.Hash
+                && hashes.CompactionHashes.All(compaction => compaction.Revision != theirs.Revision))
+            {
+                IntegrityLog.HashDiffers(log, own.CompactRevision, own.Hash, theirs.CompactRevision, theirs.Hash, peer.Member.ToString());
+                suspects.Add(peer.Member);
+            }
+        }
+
         return suspects;
     }
 

@@ -22,6 +22,15 @@ internal static class FileSystemExtensions
         files.SyncDirectory(string.IsNullOrEmpty(parent) ? "." : parent);
     }
 
+    /// <summary>Creates a directory if it is missing, and proves that files can be created in it.</summary>
+    public static void RequireWritable(this IFileSystem files, string directory)
+    {
+        files.CreateDirectoryDurably(directory);
+        string probe = Path.Combine(directory, ".touch");
+        files.Open(probe, FileOpenMode.CreateOrTruncate).Dispose();
+        files.DeleteFile(probe);
+    }
+
     /// <summary>Deletes a directory and its contents, if it exists. Not atomic.</summary>
     public static void DeleteTree(this IFileSystem files, string path)
     {

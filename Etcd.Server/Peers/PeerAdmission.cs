@@ -30,6 +30,12 @@ internal static class PeerAdmission
     /// <summary>The text for a member of another cluster with the same IDs. Not etcd's.</summary>
     public const string IncarnationMismatch = "the peer belongs to another cluster with the same IDs";
 
+    /// <summary>The text for a member that has committed other entries. Not etcd's.</summary>
+    public const string HistoryMismatch = "the peer has another history of this cluster";
+
+    /// <summary>The text for a second process with a member's ID. Not etcd's.</summary>
+    public const string SecondProcess = "another process with this ID runs at the member's peer URL";
+
     /// <summary>The text for a sender that is not a known member.</summary>
     public const string SenderNotFound = "error sender not found";
 

@@ -16,6 +16,9 @@ internal sealed record PeerIdentity(MemberId Self, ulong ClusterId, IReadOnlyLis
     /// <summary>Recognizes peers of another cluster with the same IDs; null while this member has no data.</summary>
     public IIncarnations? Incarnations { get; init; }
 
+    /// <summary>Recognizes peers with another history of this cluster; null while this member has no data.</summary>
+    public IHistoryCheck? History { get; init; }
+
     /// <summary>Parses an id from a header or path: hexadecimal, without a prefix.</summary>
     public static bool TryParseId(string? text, out MemberId id)
     {
@@ -48,6 +51,12 @@ internal static class PeerHeaders
 
     /// <summary>The incarnations that the sender knows, its own first: <c>ID=NAME,ID=NAME</c>. Not etcd's.</summary>
     public const string Incarnations = "X-Etcd-Incarnations";
+
+    /// <summary>The sender's newest committed terms: <c>ID;TERM:FIRST:LAST:FINGERPRINT,...</c>, and <c>;refused</c> in a refusal. Not etcd's.</summary>
+    public const string Terms = "X-Etcd-Terms";
+
+    /// <summary>A random name of the sender's process. Not etcd's.</summary>
+    public const string Process = "X-Etcd-Process";
 
     /// <summary>The last entry in a transferred state, decimal. Not etcd's.</summary>
     public const string StateIndex = "X-Etcd-State-Index";

@@ -26,7 +26,7 @@ internal sealed partial class RaftNode
             // Committed changes that are not applied may alter who votes, so campaign once they are applied.
             _campaignWhenApplied = true;
         }
-        else if (IsPromotable)
+        else if (IsPromotable && !YieldsCampaign())
         {
             Campaign(_options.PreVote ? CampaignKind.PreElection : CampaignKind.Election);
         }

@@ -179,7 +179,8 @@ internal sealed partial class RaftNode
 
             // Do not exceed the follower's known match index: its log may differ after that.
             LogIndex commit = to.Match < _log.Committed ? to.Match : _log.Committed;
-            Send(new Message { Type = MessageType.Heartbeat, To = to.Id, Commit = commit, Context = mark, RejectHint = Announcement });
+            Term term = _options.Extensions ? _log.TermOrZero(commit) : default;
+            Send(new Message { Type = MessageType.Heartbeat, To = to.Id, Commit = commit, LogTerm = term, Context = mark, RejectHint = Announcement });
             to.SentCommit = commit;
         }
     }

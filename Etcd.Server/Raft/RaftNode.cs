@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using Etcd.Server.Primitives;
 using Etcd.Server.Raft.Tracker;
 
@@ -132,6 +133,7 @@ internal sealed partial class RaftNode : IRaft
         into.Clear();
         _log.TakeAppends(into);
         _log.TakeCommitted(into.CommittedEntries);
+        _options.Terms?.Add(CollectionsMarshal.AsSpan(into.CommittedEntries));
         bool changesMembers = false;
         foreach (Entry entry in into.CommittedEntries)
         {
@@ -219,11 +221,8 @@ internal sealed partial class RaftNode : IRaft
         if (message.Type.HasNoTerm())
             return StepWithoutTerm(message);
 
-        if (IsOfUnknown(message) || (message.Type == MessageType.Heartbeat && message.Commit > _log.Last))
-        {
-            // A leader never sends a commit index beyond what this member has acknowledged.
+        if (IsOfUnknown(message) || (message.Type.IsFromLeader() && !(message.Term < Term) && !FitsHistory(message)))
             return StepResult.Ignored;
-        }
 
         if (message.Term > Term)
         {

@@ -63,6 +63,9 @@ internal sealed record RaftOptions
     /// votes would split forever.
     /// </summary>
     public required Func<int, int> Random { get; init; }
+
+    /// <summary>Gets the committed entries. If it is null, a message that proves this log wrong is only ignored.</summary>
+    public ICommittedTerms? Terms { get; init; }
 }
 
 /// <summary>State recovered from disk.</summary>

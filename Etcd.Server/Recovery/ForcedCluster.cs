@@ -21,9 +21,10 @@ internal sealed record ForcedCluster(int Unconfirmed, IReadOnlyList<MemberId> Re
     /// <param name="log">The log, open for appending.</param>
     /// <param name="self">The remaining member.</param>
     /// <param name="found">The contents of the log and of the snapshot before it.</param>
+    /// <param name="peerUrls">The member's peer URLs from now on; null to keep them.</param>
     /// <returns>The new contents, and what was changed.</returns>
     /// <exception cref="NotSupportedException">The member does not belong to a cluster.</exception>
-    public static (RecoveredLog Log, ForcedCluster What) Rewrite(WriteAheadLog log, MemberId self, RecoveredLog found)
+    public static (RecoveredLog Log, ForcedCluster What) Rewrite(WriteAheadLog log, MemberId self, RecoveredLog found, IReadOnlyList<string>? peerUrls = null)
     {
         LogIndex confirmed = found.HardState.Commit > found.Applied ? found.HardState.Commit : found.Applied;
         // Stop before an uncommitted removal of this member.
@@ -45,6 +46,9 @@ internal sealed record ForcedCluster(int Unconfirmed, IReadOnlyList<MemberId> Re
 
         MemberId[] others = [.. learners.Keys.Where(id => id != self).OrderBy(id => id.Value)];
         changes.AddRange(others.Select(ConfChangeCommand.Remove));
+        if (peerUrls is not null)
+            changes.Add(ConfChangeCommand.Update(new Membership.Member(self, peerUrls, IsLearner: false, Name: "", ClientUrls: [])));
+
         HardState before = found.HardState;
         if (kept.Length > 0 && kept[^1].Term > before.Term)
         {

@@ -30,7 +30,11 @@ internal sealed record MemberFolders(string Wal, string Snapshots)
 /// <param name="InitialMembers">
 /// The initial members of a new cluster, including this one; empty if the cluster already exists and the leader will send everything.
 /// </param>
-internal sealed record MemberBootstrap(MemberId Id, ulong ClusterId, IReadOnlyList<Member> InitialMembers);
+internal sealed record MemberBootstrap(MemberId Id, ulong ClusterId, IReadOnlyList<Member> InitialMembers)
+{
+    /// <summary>The peer URLs that a forced start gives the member; null to keep those in its log.</summary>
+    public IReadOnlyList<string>? ForcedUrls { get; init; }
+}
 
 /// <summary>A member recovered from its folders: its identity, and all that it has durably agreed to.</summary>
 /// <param name="Id">This member.</param>
@@ -187,7 +191,7 @@ internal static class MemberRecovery
 
             note = LogEnd.Open(files, folders.Store);
             RecoveredMember member = Read(found, start, snapshots, store, bootstrap, database, note) with { Etcd = etcd, HasLongLog = isLong };
-            return forceNewCluster && !member.IsNew ? Force(member) : member;
+            return forceNewCluster && !member.IsNew ? Force(member, bootstrap) : member;
         }
         catch
         {
@@ -231,11 +235,11 @@ internal static class MemberRecovery
         }
     }
 
-    private static RecoveredMember Force(RecoveredMember member)
+    private static RecoveredMember Force(RecoveredMember member, MemberBootstrap bootstrap)
     {
         // The log may now end earlier than before.
         member.End.Clear();
-        (RecoveredLog log, ForcedCluster what) = ForcedCluster.Rewrite(member.Wal, member.Id, member.Log);
+        (RecoveredLog log, ForcedCluster what) = ForcedCluster.Rewrite(member.Wal, member.Id, member.Log, bootstrap.ForcedUrls);
         return member with { Log = log, Forced = what };
     }
 

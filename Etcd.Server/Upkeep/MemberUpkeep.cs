@@ -86,6 +86,9 @@ internal sealed class MemberUpkeep
         ? _integrity.CheckAtStartAsync(stop)
         : Task.CompletedTask;
 
+    /// <inheritdoc cref="IntegrityMonitor.OnPeerReached"/>
+    public void OnPeerReached() => _integrity.OnPeerReached();
+
     /// <summary>Called by the timer once per heartbeat interval, even while the last call is still running; see <see cref="TickGate"/>.</summary>
     public void Tick() => _gate.Run(_tick);
 

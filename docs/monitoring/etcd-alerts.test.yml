@@ -260,3 +260,20 @@ tests:
               description: The audit log has a gap. Check whether the output of --audit-log is full or slow.
       - alertname: EtcdAuditRecordsDropped
         eval_time: 25m
+
+  - name: a wrong history
+    interval: 1m
+    input_series:
+      - series: etcd_server_unavailable{job="etcd", instance="a", cause="diverged"}
+        values: 1x10
+    alert_rule_test:
+      - alertname: EtcdWrongHistory
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: etcd, instance: a, cause: diverged}
+            exp_annotations:
+              summary: The data of a does not fit its cluster (diverged)
+              description: >-
+                Volumes were restored from older copies. The member does not serve, and may have the newest data. Keep its volume, and read its log.
+      - alertname: EtcdMemberStalled
+        eval_time: 5m

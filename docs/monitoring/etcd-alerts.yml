@@ -15,7 +15,7 @@ groups:
 
       # The original etcd lacks this metric. A stall that comes and goes keeps the alert firing.
       - alert: EtcdMemberStalled
-        expr: max_over_time(etcd_server_unavailable{cause!="no_leader"}[1m]) == 1
+        expr: max_over_time(etcd_server_unavailable{cause!~"no_leader|diverged|rolled_back"}[1m]) == 1
         for: 2m
         labels:
           severity: warning
@@ -24,6 +24,17 @@ groups:
           description: >-
             The member refuses writes and linearizable reads. Check its disk if the cause is disk or apply, and its link to the leader
             if the cause is behind.
+
+      # Only with --auto-bootstrap; otherwise the process exits. A rolled-back member usually replaces itself within seconds.
+      - alert: EtcdWrongHistory
+        expr: etcd_server_unavailable{cause=~"diverged|rolled_back"} == 1
+        for: 30s
+        labels:
+          severity: critical
+        annotations:
+          summary: "The data of {{ $labels.instance }} does not fit its cluster ({{ $labels.cause }})"
+          description: >-
+            Volumes were restored from older copies. The member does not serve, and may have the newest data. Keep its volume, and read its log.
 
       # A leader that stops properly hands over, which is one change. Three members can be restarted in turn without an alert.
       - alert: EtcdLeaderChanges

@@ -1,6 +1,8 @@
 using System.Security.Authentication;
 using Etcd.Server.Diagnostics;
 using Etcd.Server.Hosting.Listeners;
+using Etcd.Server.Io;
+using Etcd.Server.Io.Os;
 using Etcd.Server.Primitives;
 
 namespace Etcd.Server.Hosting.Flags;
@@ -179,7 +181,17 @@ internal static class FlagChecks
     private static void RequirePair(string cert, string key) =>
         Require((cert.Length == 0) == (key.Length == 0), $"KeyFile and CertFile must both be present[key: {key}, cert: {cert}]");
 
-    private static void RequireFile(string flag, string path) => Require(path.Length == 0 || File.Exists(path), $"--{flag}: no such file: {path}");
+    private static void RequireFile(string flag, string path)
+    {
+        try
+        {
+            Require(path.Length == 0 || Existence.IsFile(path), $"--{flag}: no such file: {path}");
+        }
+        catch (FileSystemException e)
+        {
+            Require(false, $"--{flag}: {e.Message}");
+        }
+    }
 
     internal static void Require(bool holds, string otherwise)
     {

@@ -16,19 +16,19 @@ internal sealed class OsFileSystem(LockKind locks) : IFileSystem
     public IDataFile? TryOpenLocked(string path, FileOpenMode mode) => OsDataFile.TryOpenLocked(path, mode, locks);
 
     /// <inheritdoc/>
-    public bool FileExists(string path) => File.Exists(path);
+    public bool FileExists(string path) => Existence.IsFile(path);
 
     /// <inheritdoc/>
-    public bool DirectoryExists(string path) => Directory.Exists(path);
+    public bool DirectoryExists(string path) => Existence.IsDirectory(path);
 
     /// <inheritdoc/>
     public void CreateDirectory(string path)
     {
-        if (File.Exists(path) || Directory.Exists(path))
+        if (FileExists(path) || DirectoryExists(path))
             throw new FileSystemException(FileSystemError.AlreadyExists, "create directory", path, "file exists");
 
         string parent = Path.GetDirectoryName(Path.GetFullPath(path)) ?? path;
-        if (!Directory.Exists(parent))
+        if (!DirectoryExists(parent))
             throw new FileSystemException(FileSystemError.NotFound, "create directory", path, "no such directory: " + parent);
 
         OsErrors.Run("create directory", path, static p =>
@@ -60,11 +60,11 @@ internal sealed class OsFileSystem(LockKind locks) : IFileSystem
     /// <inheritdoc/>
     public void Rename(string from, string to) => ChangeName("rename", from, path =>
     {
-        if (!Directory.Exists(path))
+        if (!DirectoryExists(path))
         {
             File.Move(path, to, overwrite: true);
         }
-        else if (Directory.Exists(to) || File.Exists(to))
+        else if (DirectoryExists(to) || FileExists(to))
         {
             throw new FileSystemException(FileSystemError.AlreadyExists, "rename", path, "the new name exists: " + to);
         }
@@ -77,7 +77,7 @@ internal sealed class OsFileSystem(LockKind locks) : IFileSystem
     /// <inheritdoc/>
     public void DeleteFile(string path)
     {
-        if (!File.Exists(path))
+        if (!FileExists(path))
             throw new FileSystemException(FileSystemError.NotFound, "delete", path, "no such file");
 
         if (OperatingSystem.IsWindows())
@@ -89,7 +89,7 @@ internal sealed class OsFileSystem(LockKind locks) : IFileSystem
     /// <inheritdoc/>
     public void DeleteDirectory(string path)
     {
-        if (Directory.Exists(path) && Directory.EnumerateFileSystemEntries(path).Any())
+        if (DirectoryExists(path) && Directory.EnumerateFileSystemEntries(path).Any())
             throw new FileSystemException(FileSystemError.NotEmpty, "delete directory", path, "directory not empty");
 
         ChangeName("delete directory", path, Directory.Delete);

@@ -2,9 +2,11 @@ using System.Security.Cryptography;
 using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Io;
 using Etcd.Server.Membership.Discovery;
+using Etcd.Server.Membership.History;
 using Etcd.Server.Peers;
 using Etcd.Server.Peers.Http;
 using Etcd.Server.Primitives;
+using Etcd.Server.Raft;
 using Etcd.Server.Recovery;
 using Etcd.Server.Tls;
 using Etcd.Server.Wal;
@@ -21,6 +23,9 @@ internal sealed record ClusterBootstrap(MemberBootstrap Self, IReadOnlyList<Peer
 {
     /// <summary>The first starts that this member remembers; null for those in its folder.</summary>
     public FirstStarts? Starts { get; init; }
+
+    /// <summary>Whether --force-new-cluster must be ignored; see <see cref="ForcedStart"/>.</summary>
+    public bool IsForceRefused { get; init; }
 
     /// <summary>
     /// The bootstrap of an initial member of a new cluster, from the flags alone. Does not check that the member is listed under its advertised URLs;
@@ -46,11 +51,12 @@ internal sealed record ClusterBootstrap(MemberBootstrap Self, IReadOnlyList<Peer
     /// <param name="log">The log.</param>
     /// <param name="cancellation">Cancels the wait.</param>
     /// <exception cref="ClusterStartException">The member cannot start this way.</exception>
+    /// <exception cref="WrongHistoryException">An earlier process has found its data to be wrong.</exception>
     public static async Task<ClusterBootstrap> FindAsync(
         ServerOptions options, IFileSystem files, IFirstStartPort port, ILogger log, CancellationToken cancellation)
     {
         if (WriteAheadLog.Exists(files, options.EffectiveWalDir))
-            return ForMemberWithData(options);
+            return await ResumeAsync(options, files, port, log, cancellation);
 
         options = await FirstMembers.FindAsync(options, log, cancellation);
         using PeerHttp http = Connect(options);
@@ -59,6 +65,11 @@ internal sealed record ClusterBootstrap(MemberBootstrap Self, IReadOnlyList<Peer
         {
             if (InitialCluster.Of(options).Members.ContainsKey(options.Name))
                 await RequireListedAsync(options, UrlComparison.OfSystem(log), cancellation);
+
+            // The others would remove this member's old ID, and then wait for a learner that cannot start.
+            files.RequireWritable(options.EffectiveDataDir);
+            if (options.ForceNewCluster)
+                parts.Starts.SpendForce();
 
             return await new AutoBootstrap(parts, options).RunAsync(port, cancellation) with { Starts = parts.Starts };
         }
@@ -122,7 +133,7 @@ internal sealed record ClusterBootstrap(MemberBootstrap Self, IReadOnlyList<Peer
     internal static FirstStartParts Parts(ServerOptions options, IFileSystem files, PeerHttp http, ILogger log) => new()
     {
         Calls = Calls(options, http),
-        Starts = new FirstStarts(files, new MemberSettings(options).Folders.Member, !options.UnsafeNoFsync),
+        Starts = StartsOf(options, files),
         NewStart = static () => RandomNumberGenerator.GetHexString(16, lowercase: true),
         Rejoins = options.RejoinAfterDataLoss,
         Clock = TimeProvider.System,
@@ -185,6 +196,41 @@ internal sealed record ClusterBootstrap(MemberBootstrap Self, IReadOnlyList<Peer
 
         return (null, last);
     }
+
+    /// <summary>Renames the folder of a stopped member, and replaces an earlier one with that suffix.</summary>
+    /// <returns>The new path.</returns>
+    internal static string SetAside(ServerOptions options, IFileSystem files, string suffix)
+    {
+        string directory = new MemberSettings(options).Folders.Member;
+        WriteAheadLog.RequireFree(files, options.EffectiveWalDir);
+        files.DeleteTree(directory + suffix);
+        files.Rename(directory, directory + suffix);
+        files.SyncDirectory(Path.GetDirectoryName(directory)!);
+        return directory + suffix;
+    }
+
+    private static async Task<ClusterBootstrap> ResumeAsync(
+        ServerOptions options, IFileSystem files, IFirstStartPort port, ILogger log, CancellationToken cancellation)
+    {
+        FirstStarts starts = StartsOf(options, files);
+        bool forces = options.ForceNewCluster;
+        if (forces && options.AutoBootstrap)
+        {
+            using PeerHttp http = Connect(options);
+            forces = await ForcedStart.IsAllowedAsync(Parts(options, files, http, log) with { Starts = starts }, options, port, cancellation);
+        }
+        else if (!forces)
+        {
+            starts.RenewForce();
+        }
+
+        return !forces && starts.WrongHistory is { } proof
+            ? throw proof
+            : ForMemberWithData(options) with { Starts = starts, IsForceRefused = !forces };
+    }
+
+    private static FirstStarts StartsOf(ServerOptions options, IFileSystem files) =>
+        new(files, new MemberSettings(options).Folders.Member, !options.UnsafeNoFsync);
 
     private static ClusterBootstrap ForMemberWithData(ServerOptions options)
     {

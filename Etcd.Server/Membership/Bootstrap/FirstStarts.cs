@@ -2,6 +2,7 @@ using System.Text;
 using Etcd.Server.Io;
 using Etcd.Server.Peers;
 using Etcd.Server.Primitives;
+using Etcd.Server.Raft;
 using Etcd.Server.Storage.Disk;
 
 namespace Etcd.Server.Membership.Bootstrap;
@@ -21,6 +22,8 @@ internal sealed class FirstStarts(IFileSystem files, string folder, bool syncs)
     private const string IncarnationPrefix = "incarnation-";
     private const string Replaced = "replaced";
     private const string RetiredPrefix = "retired-";
+    private const string Forced = "forced";
+    private const string History = "history";
     private const string Voter = "voter";
     private const string Learner = "learner";
 
@@ -33,6 +36,13 @@ internal sealed class FirstStarts(IFileSystem files, string folder, bool syncs)
 
     /// <summary>Whether it was a voter before.</summary>
     public bool WasVoter => Value(Replaced) == Voter;
+
+    /// <summary>Whether --force-new-cluster was set at the last start.</summary>
+    public bool HasSpentForce => Value(Forced) is not null;
+
+    /// <summary>Why this member's data must not be served; usually null.</summary>
+    public WrongHistoryException? WrongHistory =>
+        Value(History)?.Split(' ', 2) is [var name, var evidence] && Enum.TryParse(name, out HistoryFault fault) ? new(fault, evidence) : null;
 
     /// <summary>The member whose first start has begun here, and that has not taken part yet; usually none.</summary>
     public MemberId PendingMember => Value(Own)?.Split(' ') is [var id, _] && PeerIdentity.TryParseId(id, out MemberId member) ? member : MemberId.None;
@@ -81,6 +91,20 @@ internal sealed class FirstStarts(IFileSystem files, string folder, bool syncs)
 
     public void EndReplacement() => Forget(Replaced);
 
+    public void SpendForce()
+    {
+        if (!HasSpentForce)
+            UnlessDiskIsFull(() => Change(static records => records[Forced] = "yes"));
+    }
+
+    public void RenewForce() => UnlessDiskIsFull(() => Forget(Forced));
+
+    /// <summary>Records proof against this member's data. It may not come again: a new leader does not know what was acknowledged to the last.</summary>
+    public void Condemn(WrongHistoryException proof) => Change(records => records[History] = $"{proof.Fault} {proof.Evidence}");
+
+    /// <summary>An operator has chosen this member's data.</summary>
+    public void Acquit() => Forget(History);
+
     /// <summary>Records that the deployment has dropped these removed members; see <see cref="RemovedMember"/>.</summary>
     /// <exception cref="FileSystemException">They could not be recorded.</exception>
     public void Retire(IReadOnlyList<MemberId> removed)
@@ -116,6 +140,18 @@ internal sealed class FirstStarts(IFileSystem files, string folder, bool syncs)
                 Change(records => records[member] = question.Start);
 
             return new FirstStartAnswer(isEmpty, hasTakenPart);
+        }
+    }
+
+    // A full disk must not stop a start. The next one tries again.
+    private static void UnlessDiskIsFull(Action change)
+    {
+        try
+        {
+            change();
+        }
+        catch (FileSystemException e) when (e.Error == FileSystemError.NoSpace)
+        {
         }
     }
 

@@ -3,7 +3,6 @@ using Etcd.Server.Io;
 using Etcd.Server.Peers;
 using Etcd.Server.Peers.Http;
 using Etcd.Server.Primitives;
-using Etcd.Server.Wal;
 using Microsoft.Extensions.Logging;
 
 namespace Etcd.Server.Membership.Bootstrap;
@@ -46,13 +45,7 @@ internal sealed record RemovedMember(MemberId Id, ulong ClusterId)
             return false;
         }
 
-        string directory = new MemberSettings(options).Folders.Member;
-        string aside = directory + ".removed";
-        WriteAheadLog.RequireFree(files, options.EffectiveWalDir);
-        files.DeleteTree(aside);
-        files.Rename(directory, aside);
-        files.SyncDirectory(Path.GetDirectoryName(directory)!);
-        MembershipLog.SetAside(logger, Id.ToString(), aside);
+        MembershipLog.SetAside(logger, Id.ToString(), ClusterBootstrap.SetAside(options, files, ".removed"));
         return true;
     }
 

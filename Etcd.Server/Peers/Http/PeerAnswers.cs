@@ -63,8 +63,8 @@ internal static class PeerAnswers
         throw PostFailure(context, member, context.Identity.Self, answer, Text(text.AsSpan(0, body.ReadAtLeast(text, text.Length, throwOnEndOfStream: false))));
     }
 
-    /// <summary>Checks the peer's incarnations. Call it before acting on the status: another cluster's "removed" means nothing here.</summary>
-    /// <exception cref="HttpRequestException">The peer belongs to another cluster with the same IDs.</exception>
+    /// <summary>Checks the peer's incarnations and terms. Call it before acting on the status: another cluster's "removed" means nothing here.</summary>
+    /// <exception cref="HttpRequestException">The peer has the same IDs, but another history.</exception>
     public static void RequireSameHistory(PeerContext context, HttpResponseMessage answer)
     {
         if (answer.Headers.TryGetValues(PeerHeaders.Incarnations, out IEnumerable<string>? values)
@@ -72,6 +72,9 @@ internal static class PeerAnswers
         {
             throw new HttpRequestException(PeerAdmission.IncarnationMismatch);
         }
+
+        if (answer.Headers.TryGetValues(PeerHeaders.Terms, out values) && context.Identity.History?.AdmitsResponse(values.First()) == false)
+            throw new HttpRequestException(PeerAdmission.HistoryMismatch);
     }
 
     private static bool IsTaken(HttpResponseMessage answer) => answer.StatusCode == HttpStatusCode.NoContent;
@@ -93,7 +96,7 @@ internal static class PeerAnswers
                 string theirs = answer.Headers.TryGetValues(PeerHeaders.ClusterId, out IEnumerable<string>? values) ? values.First() : "";
                 PeerLog.OtherCluster(context.Log, member.ToString(), theirs, context.Identity.Self.ToString(), context.Identity.ClusterText, text);
                 return text;
-            case PeerAdmission.IncarnationMismatch:
+            case PeerAdmission.IncarnationMismatch or PeerAdmission.HistoryMismatch or PeerAdmission.SecondProcess:
                 return text;
             default:
                 return $"unhandled error \"{text}\" when precondition failed";

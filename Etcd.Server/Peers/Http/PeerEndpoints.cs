@@ -195,7 +195,7 @@ internal static class PeerEndpoints
         }
     }
 
-    /// <summary>Checks the versions, the cluster id and the incarnations. Returns null if the request was rejected.</summary>
+    /// <summary>Checks the versions, the cluster id, the process and the history. Returns null if the request was rejected.</summary>
     private static async ValueTask<(PeerContext Context, PeerRequestHead Head)?> AdmitAsync(HttpContext http, PeerTransport transport)
     {
         PeerIdentity self = transport.Identity;
@@ -213,7 +213,11 @@ internal static class PeerEndpoints
         }
 
         PeerRequestHead head = PeerReply.Head(http.Request);
-        if ((PeerAdmission.CheckCluster(self, head) ?? PeerReply.ExchangeIncarnations(http, self)) is not { } refusal)
+        http.Response.Headers[PeerHeaders.Process] = context.Http.Process;
+        PeerRefusal? found = PeerAdmission.CheckCluster(self, head)
+            ?? PeerReply.RefuseSecondProcess(http, transport, head)
+            ?? PeerReply.CompareHistories(http, self);
+        if (found is not { } refusal)
         {
             return (context, head);
         }
@@ -221,6 +225,10 @@ internal static class PeerEndpoints
         if (refusal.Text == PeerAdmission.ClusterMismatch)
         {
             PeerLog.ClusterMismatch(context.Log, self.Self.ToString(), self.ClusterText, head.From ?? "", head.ClusterId ?? "");
+        }
+        else if (refusal.Text == PeerAdmission.SecondProcess && transport.SecondProcessLine.IsDue())
+        {
+            PeerLog.SecondProcess(context.Log, self.Self.ToString(), head.From ?? "", http.Connection.RemoteIpAddress?.ToString() ?? "", head.Urls ?? "");
         }
         else if (refusal.Text == PeerAdmission.IncompatibleVersion)
         {

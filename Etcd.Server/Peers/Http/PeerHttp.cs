@@ -46,6 +46,9 @@ internal sealed class PeerHttp : IDisposable
     /// <summary>Marks a request on <see cref="Streams"/> that must see a refused connection at once, on Windows too.</summary>
     public static HttpRequestOptionsKey<bool> FailsFast { get; } = new(nameof(FailsFast));
 
+    /// <summary>The value of <see cref="PeerHeaders.Process"/>.</summary>
+    public string Process { get; } = RandomNumberGenerator.GetHexString(16, lowercase: true);
+
     /// <summary>Called for each new connection, before anything is sent on it.</summary>
     public Action<Socket>? OnDialed { get; init; }
 
@@ -73,6 +76,10 @@ internal sealed class PeerHttp : IDisposable
         if (self.Incarnations is { } incarnations)
             request.Headers.TryAddWithoutValidation(PeerHeaders.Incarnations, incarnations.Header);
 
+        if (self.History is { } history)
+            request.Headers.TryAddWithoutValidation(PeerHeaders.Terms, history.Header);
+
+        request.Headers.TryAddWithoutValidation(PeerHeaders.Process, Process);
         if (self.Urls.Count > 0)
             request.Headers.TryAddWithoutValidation(PeerHeaders.PeerUrls, string.Join(',', self.Urls));
 

@@ -104,4 +104,7 @@ internal static partial class PeerLog
 
     [LoggerMessage(1230, LogLevel.Warning, "failed to get hashKV")]
     public static partial void HashFailed(ILogger log, long requestedRevision, string error);
+
+    [LoggerMessage(1176, LogLevel.Warning, "refused a second process with a member's ID; unless that member has just restarted, stop the copy")]
+    public static partial void SecondProcess(ILogger log, string localMemberId, string remotePeerId, string remoteAddress, string remotePeerUrls);
 }

@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Json;
+using Etcd.Server.Primitives;
 using Microsoft.AspNetCore.Http;
 
 namespace Etcd.Server.Peers.Http;
@@ -18,15 +19,33 @@ internal static class PeerReply
         Text(request, PeerHeaders.RaftTo),
         Text(request, PeerHeaders.PeerUrls));
 
-    /// <summary>Sends this member's incarnations and checks the sender's. Call it once the cluster IDs are known to match.</summary>
-    public static PeerRefusal? ExchangeIncarnations(HttpContext http, PeerIdentity self)
+    /// <summary>Sends this member's incarnations and terms, and checks the sender's. Call it once the cluster IDs are known to match.</summary>
+    public static PeerRefusal? CompareHistories(HttpContext http, PeerIdentity self)
     {
-        if (self.Incarnations is not { } incarnations || Text(http.Request, PeerHeaders.Incarnations) is not { } theirs)
+        if (self.Incarnations is { } incarnations && Text(http.Request, PeerHeaders.Incarnations) is { } theirs)
+        {
+            http.Response.Headers[PeerHeaders.Incarnations] = incarnations.Header;
+            if (!incarnations.Admits(theirs))
+                return new PeerRefusal(StatusCodes.Status412PreconditionFailed, PeerAdmission.IncarnationMismatch);
+        }
+
+        if (self.History is not { } history || Text(http.Request, PeerHeaders.Terms) is not { } terms)
             return null;
 
-        http.Response.Headers[PeerHeaders.Incarnations] = incarnations.Header;
-        return incarnations.Admits(theirs) ? null : new PeerRefusal(StatusCodes.Status412PreconditionFailed, PeerAdmission.IncarnationMismatch);
+        bool agrees = history.AdmitsRequest(terms, out string? response);
+        http.Response.Headers[PeerHeaders.Terms] = response;
+        return agrees ? null : new PeerRefusal(StatusCodes.Status412PreconditionFailed, PeerAdmission.HistoryMismatch);
     }
+
+    /// <summary>
+    /// Refuses a sender while this member receives from another process at that sender's peer URL. After a member's machine has failed, that
+    /// lasts until the old stream times out.
+    /// </summary>
+    public static PeerRefusal? RefuseSecondProcess(HttpContext http, PeerTransport transport, in PeerRequestHead head) =>
+        PeerIdentity.TryParseId(head.From, out MemberId from) && transport.Peer(from)?.ProcessAtUrl is { } process
+        && process != Text(http.Request, PeerHeaders.Process)
+            ? new PeerRefusal(StatusCodes.Status412PreconditionFailed, PeerAdmission.SecondProcess)
+            : null;
 
     /// <summary>Rejects a request with another method. Returns whether it was rejected.</summary>
     /// <param name="http">The request.</param>

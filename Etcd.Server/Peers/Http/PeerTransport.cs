@@ -44,6 +44,7 @@ internal sealed class PeerTransport : IPeerConnections, IPeerDirectory
         _http = new PeerHttp(options.DialTimeout, options.Tls, options.LocalAddress, options.LookUp) { OnDialed = options.OnDialed };
         Snapshots = new SnapshotFolder(files, options.SnapshotFolder);
         Calls = new PeerCalls(_http, options.Identity);
+        SecondProcessLine = new LogThrottle(clock, TimeSpan.FromSeconds(10));
     }
 
     /// <summary>This member's identity.</summary>
@@ -51,6 +52,9 @@ internal sealed class PeerTransport : IPeerConnections, IPeerDirectory
 
     /// <summary>Sends requests to other members; usable before <see cref="Start"/>.</summary>
     public IPeerCalls Calls { get; }
+
+    /// <summary>Limits the log lines about refused copies, which dial continuously.</summary>
+    public LogThrottle SecondProcessLine { get; }
 
     /// <summary>The metrics.</summary>
     public PeerMetrics Metrics { get; } = new();

@@ -87,7 +87,7 @@ internal sealed class StateEndpoint(PeerTransport transport, IPeerServices servi
     internal static PeerRefusal? RefuseStranger(PeerTransport transport, HttpContext http)
     {
         PeerRequestHead head = PeerReply.Head(http.Request);
-        if ((PeerAdmission.CheckCluster(transport.Identity, head) ?? PeerReply.ExchangeIncarnations(http, transport.Identity)) is { } refusal)
+        if ((PeerAdmission.CheckCluster(transport.Identity, head) ?? PeerReply.CompareHistories(http, transport.Identity)) is { } refusal)
             return refusal;
 
         bool isMember = transport.Context is { } context && PeerIdentity.TryParseId(head.From, out MemberId from) && context.Directory.IsMember(from);

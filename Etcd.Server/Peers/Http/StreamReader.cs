@@ -17,7 +17,12 @@ internal sealed class StreamReader(PeerContext context, PeerLink link, StreamKin
 
     private volatile CancellationTokenSource? _reading;
     private volatile TaskCompletionSource _reached = TaskSource.New();
+    private volatile string? _process;
     private long _lastRead;
+    private long _secondSince;
+
+    /// <summary>The process that serves the open stream, if it has named itself.</summary>
+    public string? Process => _process;
 
     /// <summary>Runs until stopped.</summary>
     public async Task RunAsync(CancellationToken stopping)
@@ -69,14 +74,16 @@ internal sealed class StreamReader(PeerContext context, PeerLink link, StreamKin
     {
         string url = link.Urls.Pick();
         string action = "dial";
+        (long secondSince, _secondSince) = (_secondSince, 0);
         using var reading = CancellationTokenSource.CreateLinkedTokenSource(stopping);
         try
         {
             reading.CancelAfter(context.Options.DialTimeout + context.Options.StreamTimeout);
-            using HttpResponseMessage answer = await DialAsync(url, reading.Token);
+            using HttpResponseMessage answer = await DialAsync(url, secondSince, reading.Token);
             reading.CancelAfter(Timeout.InfiniteTimeSpan);
             action = "read";
             _reading = reading;
+            _process = answer.Headers.TryGetValues(PeerHeaders.Process, out IEnumerable<string>? names) ? names.First() : null;
             link.Activate();
             PeerLog.StreamOpened(context.Log, AttachedStream.Name(kind), context.Identity.Self.ToString(), link.Member.ToString());
             Stream body = await answer.Content.ReadAsStreamAsync(reading.Token);
@@ -104,6 +111,7 @@ internal sealed class StreamReader(PeerContext context, PeerLink link, StreamKin
         finally
         {
             _reading = null;
+            _process = null;
             Volatile.Write(ref _lastRead, 0);
         }
 
@@ -113,7 +121,7 @@ internal sealed class StreamReader(PeerContext context, PeerLink link, StreamKin
     private void Lost(string reason) => PeerLog.StreamLost(
         context.Log, AttachedStream.Name(kind), context.Identity.Self.ToString(), link.Member.ToString(), reason);
 
-    private async Task<HttpResponseMessage> DialAsync(string url, CancellationToken cancellation)
+    private async Task<HttpResponseMessage> DialAsync(string url, long secondSince, CancellationToken cancellation)
     {
         string path = (kind == StreamKind.MsgApp ? PeerPaths.MsgAppStream : PeerPaths.MessageStream) + "/" + context.Identity.Self;
         using HttpRequestMessage request = context.Http.NewRequest(HttpMethod.Get, url, path, context.Identity);
@@ -121,7 +129,7 @@ internal sealed class StreamReader(PeerContext context, PeerLink link, StreamKin
         HttpResponseMessage answer = await context.Http.Streams.SendAsync(request, cancellation);
         try
         {
-            await CheckAsync(answer, cancellation);
+            await CheckAsync(answer, secondSince, cancellation);
             return answer;
         }
         catch
@@ -131,7 +139,7 @@ internal sealed class StreamReader(PeerContext context, PeerLink link, StreamKin
         }
     }
 
-    private async Task CheckAsync(HttpResponseMessage answer, CancellationToken cancellation)
+    private async Task CheckAsync(HttpResponseMessage answer, long secondSince, CancellationToken cancellation)
     {
         if (ServerVersion(answer) < OldestWithStreams)
             throw new HttpRequestException("unsupported stream type");
@@ -147,10 +155,22 @@ internal sealed class StreamReader(PeerContext context, PeerLink link, StreamKin
             case HttpStatusCode.NotFound:
                 throw new HttpRequestException($"peer {link.Member} failed to find local node {context.Identity.Self}");
             case HttpStatusCode.PreconditionFailed:
-                throw new HttpRequestException(await PeerAnswers.RefusalAsync(context, link.Member, answer, cancellation));
+                string refusal = await PeerAnswers.RefusalAsync(context, link.Member, answer, cancellation);
+                if (refusal == PeerAdmission.SecondProcess)
+                    OnSecondProcess(secondSince);
+
+                throw new HttpRequestException(refusal);
             default:
                 throw new HttpRequestException($"unhandled http status {(int)answer.StatusCode}");
         }
+    }
+
+    /// <summary>The peer's stream from this member's last process ends within its timeout. Refusals that last much longer prove a live one.</summary>
+    private void OnSecondProcess(long since)
+    {
+        _secondSince = since != 0 ? since : context.Clock.GetTimestamp();
+        if (context.IsOver(since, 3 * context.Options.ReadTimeout))
+            context.Identity.History?.OnSecondProcess(link.Member);
     }
 
     private static Version ServerVersion(HttpResponseMessage answer) =>

@@ -102,7 +102,9 @@ internal sealed class ClusterFolder : IDisposable
         }
     }
 
-    // The folder may also hold what is not ours. etcd keeps a member's data below "member".
-    private IEnumerable<string> Members() =>
-        Directory.EnumerateDirectories(Path).Where(static d => Directory.Exists(System.IO.Path.Combine(d, "member")));
+    // The folder may also hold what is not ours. etcd keeps a member's data below "member". Data that cannot be read must not pass for none,
+    // so this asks for the attributes, which throws then. Only root may read a volume's lost+found.
+    private IEnumerable<string> Members() => Directory.EnumerateDirectories(Path).Where(static d =>
+        System.IO.Path.GetFileName(d) != "lost+found" && new DirectoryInfo(System.IO.Path.Combine(d, "member")) is var member
+        && (int)member.Attributes != -1 && member.Exists);
 }

@@ -69,7 +69,7 @@ internal sealed class ArchiveFlags(bool isPointRequired = false)
         if (!place.IsS3 && place.S3Endpoint.Length > 0)
             throw new CommandFailedException(ExitCodes.BadArguments, "--s3-endpoint needs an archive at s3://bucket/prefix");
 
-        if (!place.IsS3 && !Directory.Exists(place.Name))
+        if (!place.IsS3 && !Existence.IsDirectory(place.Name))
             throw new DirectoryNotFoundException($"open {place.Name}: no such file or directory");
 
         return new ArchiveReader(place.Open(OsFileSystem.Instance, "reader", cancellation), OsFileSystem.Instance, TimeProvider.System, static work => Task.Run(work));

@@ -36,7 +36,7 @@ internal sealed class FolderFlags
     public IDatabase OpenDatabase(Invocation call, string path)
     {
         bool includes = IncludesUncommitted(call) ?? false;
-        if (!Directory.Exists(path))
+        if (!Existence.IsDirectory(path))
             return EtcdDatabase.OpenVerified(path, UtlCommand.WaitOf(call));
 
         var state = MemberState.Load(Open(call, path), Progress.Of(call), ownsFolder: true, includesUncommitted: includes);

@@ -38,7 +38,7 @@ internal sealed class EtcdDatabase : IDatabase
     /// <exception cref="InvalidDataException">It is no database of bbolt.</exception>
     public static EtcdDatabase Open(string path, LockWait wait)
     {
-        if (!File.Exists(path))
+        if (!Existence.IsFile(path))
             throw new FileNotFoundException(Directory.Exists(path) ? $"read {path}: is a directory" : $"stat {path}: no such file or directory");
 
         FileStream file = wait.Open(path, () => TryOpen(path));

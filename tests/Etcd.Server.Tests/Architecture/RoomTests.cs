@@ -56,7 +56,7 @@ public sealed class RoomTests
 
     /// <summary>The way in and out: these stand on the core, on each other, and on flags and listeners.</summary>
     private static readonly string[] Connections =
-        ["Diagnostics.Causes", "Tls", "Peers.Http", "Snapshots.Transfer", "Snapshots.Restore", "Archive.Reading", "Membership.Bootstrap", "Membership.Discovery"];
+        ["Diagnostics.Causes", "Tls", "Peers.Http", "Snapshots.Transfer", "Snapshots.Restore", "Archive.Reading", "Membership.Bootstrap", "Membership.Discovery", "Membership.History"];
 
     /// <summary>What puts the others together.</summary>
     private static readonly string[] Top = ["Hosting", "Hosting.Flags", "Hosting.Listeners", "Hosting.SocketThread", "Diagnostics", "Upkeep", "Peers.Services"];

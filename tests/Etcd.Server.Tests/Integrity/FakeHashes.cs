@@ -17,6 +17,9 @@ internal sealed class FakeHashes : IHashSource
     /// <summary>Its own hash, as often as it is asked for.</summary>
     public Queue<(HistoryHash Hash, long Revision)> Own { get; } = new();
 
+    /// <summary>Its own hashes at earlier revisions.</summary>
+    public Dictionary<long, HistoryHash> Earlier { get; } = [];
+
     /// <summary>What each other member answers for a revision.</summary>
     public SortedDictionary<ulong, Func<long, object>> Peers { get; } = [];
 
@@ -31,6 +34,9 @@ internal sealed class FakeHashes : IHashSource
 
     public Task<(HistoryHash Hash, long Revision)> HashAsync(CancellationToken cancellation) =>
         Task.FromResult(Own.Count > 1 ? Own.Dequeue() : Own.Peek());
+
+    public Task<HistoryHash?> HashAtAsync(long revision, CancellationToken cancellation) =>
+        Task.FromResult(Earlier.TryGetValue(revision, out HistoryHash hash) ? hash : (HistoryHash?)null);
 
     public Task<IReadOnlyList<PeerHashAnswer>> AskPeersAsync(long revision, CancellationToken cancellation)
     {

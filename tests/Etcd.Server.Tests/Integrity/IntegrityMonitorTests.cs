@@ -49,6 +49,19 @@ public sealed class IntegrityMonitorTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_member_that_returns_with_other_data_is_reported_without_waiting_for_the_interval()
+    {
+        _hashes.Peers[2] = revision => new PeerHash(10, 8, 4, revision);
+        IntegrityMonitor monitor = New(_cluster.Leader!, new IntegrityOptions(Interval, ChecksCompactions: false, OfCompactions));
+        _running = monitor.RunAsync(_stop.Token);
+        monitor.OnPeerReached();
+        _cluster.Clock.Advance(TimeSpan.FromSeconds(30));
+
+        await InProcessCluster.UntilAsync("an alarm", () => _hashes.Corrupt.Count > 0);
+        Assert.Equal([new MemberId(2)], _hashes.Corrupt);
+    }
+
+    [Fact]
     public void A_follower_asks_nobody()
     {
         TestMember follower = _cluster.Members.Values.First(m => m != _cluster.Leader);

@@ -87,6 +87,18 @@ public sealed class IntegrityTests
         Assert.Equal(corrupt, _hashes.Corrupt.Select(m => m.Value));
     }
 
+    [Theory]
+    [InlineData(5, false)]
+    [InlineData(6, true)]
+    public async Task A_member_with_fewer_revisions_is_compared_at_its_own(uint hash, bool isCorrupt)
+    {
+        _hashes.Own.Enqueue((Own(7), 10));
+        _hashes.Earlier[8] = new HistoryHash(5, 4, 8);
+        Others(revision => revision == 0 ? new PeerHash(8, hash, 4, 8) : EtcdErrors.FutureRevision);
+        await new PeriodicCheck(_hashes, _log).RunAsync(Cancel);
+        Assert.Equal(isCorrupt ? [new MemberId(2)] : [], _hashes.Corrupt);
+    }
+
     [Fact]
     public async Task A_leader_whose_own_hash_changes_by_itself_names_itself()
     {

@@ -21,6 +21,9 @@ internal static class FinalChecker
 
             CheckMembers(cluster, machine, life);
             CheckKeys(machine, life.Store, model);
+            if (cluster.Machines.SelectMany(static m => m.RecoveredTerms).FirstOrDefault(terms => !life.History.AdmitsRequest(terms, out _)) is { } refused)
+                throw new SimulationFailure("one history", $"{machine.Name} has {life.History.Header}, and takes {refused} for another history");
+
             CheckRights(machine, life.Api.Member.State.Auth.Current, cluster.History.Cluster.Rights);
             CheckAlarms(machine, life.Api.Member.State, cluster.History.Cluster);
             if (life.Api.Member.State.PreparedState.Value != cluster.History.Restores.Prepared)

@@ -117,6 +117,8 @@ internal sealed class Life : SimProcess, IMemberHost, ICompletions
     /// <summary>Whether it has compared its data with the others' and serves clients.</summary>
     public bool IsServing => _member.Serving.IsCompletedSuccessfully;
 
+    public IHistoryCheck History { get; private set; } = null!;
+
     /// <summary>Called when another member says that this one was removed.</summary>
     public Action Removed { get; private set; } = static () => { };
 
@@ -128,6 +130,8 @@ internal sealed class Life : SimProcess, IMemberHost, ICompletions
     IPeerConnections IMemberHost.Connect(PeerIdentity self, Action removed)
     {
         Removed = removed;
+        History = self.History!;
+        Machine.RecoveredTerms.Add(History.Header);
         return _peers;
     }
 

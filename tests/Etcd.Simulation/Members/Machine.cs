@@ -92,6 +92,9 @@ internal sealed class Machine : INetworkMember
     /// <summary>Whether it was removed from the cluster for good.</summary>
     public bool IsGone { get; private set; }
 
+    /// <summary>The committed terms that each of its processes has started with.</summary>
+    public List<string> RecoveredTerms { get; } = [];
+
     public bool IsPaused => _cluster.Scheduler.Now < _pausedUntil;
 
     /// <summary>The call that does not return until <see cref="Release"/>; null for none.</summary>

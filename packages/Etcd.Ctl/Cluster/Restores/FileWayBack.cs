@@ -42,7 +42,8 @@ internal sealed class FileWayBack : IWayBack
     /// <inheritdoc/>
     public Task CheckAsync(long revision, CancellationToken cancellation)
     {
-        if (Path.Exists(_path))
+        // Unlike Exists, this throws if the path may not be looked at.
+        if ((int)new FileInfo(_path).Attributes != -1)
             throw new IOException($"open {_path}: file exists");
         if (!Directory.Exists(Path.GetDirectoryName(Path.GetFullPath(_path))))
             throw new IOException($"open {_path}: no such file or directory");

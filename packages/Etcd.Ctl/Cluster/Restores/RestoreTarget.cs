@@ -23,6 +23,8 @@ internal sealed class RestoreTarget : IDisposable
     /// <exception cref="IOException">There is no such file.</exception>
     public static RestoreTarget OfFile(string path)
     {
+        // Unlike Exists, this throws if the path may not be looked at.
+        _ = new FileInfo(path.Length > 0 ? path : ".").Attributes;
         if (!File.Exists(path) || FileKind.IsSpecial(path))
             throw new IOException($"open {path}: {(Path.Exists(path) ? "not a regular file" : "no such file or directory")}");
 

@@ -1,0 +1,19 @@
+using Etcd.Server.Primitives;
+
+namespace Etcd.Server.Membership.History;
+
+/// <summary>Committed entries of one term. The term may have more of them before and after.</summary>
+/// <param name="Term">The term.</param>
+/// <param name="First">The first entry.</param>
+/// <param name="Last">The last entry.</param>
+/// <param name="Fingerprint">
+/// A hash of the entry after <paramref name="First"/>; zero if unknown. A term begins with an empty entry, and the next has a unique request ID.
+/// </param>
+internal readonly record struct TermSpan(Term Term, LogIndex First, LogIndex Last, uint Fingerprint)
+{
+    /// <summary>Whether no log can contain both.</summary>
+    public bool Contradicts(in TermSpan other) =>
+        Term < other.Term ? Last >= other.First
+        : Term > other.Term ? other.Last >= First
+        : First == other.First && Fingerprint != 0 && other.Fingerprint != 0 && Fingerprint != other.Fingerprint;
+}

@@ -1,0 +1,24 @@
+using Etcd.Server.Primitives;
+
+namespace Etcd.Server.Peers;
+
+/// <summary>
+/// Tells this history from another one of the same cluster (docs/internals/raft.md, A rolled-back volume). Members exchange
+/// <see cref="PeerHeaders.Terms"/> before any raft message. etcd and older releases send none, and are always admitted. Any thread; never blocks.
+/// </summary>
+internal interface IHistoryCheck
+{
+    /// <summary>The header of a request.</summary>
+    string Header { get; }
+
+    /// <summary>Whether the sender of a request shares this member's history.</summary>
+    /// <param name="header">Its header.</param>
+    /// <param name="response">The header of the response; null for none.</param>
+    bool AdmitsRequest(string header, out string? response);
+
+    /// <summary>Whether a peer that has responded shares this member's history, in the judgement of both.</summary>
+    bool AdmitsResponse(string header);
+
+    /// <summary>A peer has long been connected to another process with this member's ID, at its peer URL.</summary>
+    void OnSecondProcess(MemberId peer);
+}

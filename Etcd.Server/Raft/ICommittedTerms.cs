@@ -1,0 +1,13 @@
+using Etcd.Server.Primitives;
+
+namespace Etcd.Server.Raft;
+
+/// <summary>The summary of the committed log that a member compares with its peers'.</summary>
+internal interface ICommittedTerms
+{
+    /// <summary>Adds consecutive committed entries. Known ones are skipped.</summary>
+    void Add(ReadOnlySpan<Entry> entries);
+
+    /// <summary>How far a peer with the same history had committed when it last connected; zero if unknown.</summary>
+    LogIndex CommittedAt(MemberId peer);
+}

@@ -1,0 +1,149 @@
+using Etcd.Protocol.Etcdserverpb;
+using Etcd.TestKit.Processes;
+using Google.Protobuf;
+using Grpc.Core;
+using Grpc.Net.Client;
+
+namespace Etcd.Interop.Tests.Clusters;
+
+/// <summary>Three members with the chart's kind of command line, and an operator who copies and restores their volumes.</summary>
+internal sealed class Deployment : IAsyncDisposable
+{
+    public static readonly int[] All = [0, 1, 2];
+
+    private readonly TempFolder _folder = new();
+    private readonly HttpClient _http = new();
+    private readonly Dictionary<int, CapturedProcess> _running = [];
+    private readonly (int Client, int Peer, int Metrics)[] _ports = [.. All.Select(static _ => (FreePorts.Take(), FreePorts.Take(), FreePorts.Take()))];
+
+    public IReadOnlyList<string> Flags { get; set; } = ["--auto-bootstrap"];
+
+    /// <summary>A program that starts the server, with its arguments.</summary>
+    public IReadOnlyList<string> Launcher { get; set; } = [];
+
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    public CapturedProcess this[int member] => _running[member];
+
+    public static void Copy(string from, string to)
+    {
+        if (Directory.Exists(to))
+            Directory.Delete(to, recursive: true);
+
+        Directory.CreateDirectory(to);
+        foreach (string directory in Directory.GetDirectories(from))
+            Copy(directory, Path.Combine(to, Path.GetFileName(directory)));
+
+        foreach (string file in Directory.GetFiles(from))
+            File.Copy(file, Path.Combine(to, Path.GetFileName(file)));
+    }
+
+    public string Volume(int member) => _folder.File($"m{member}");
+
+    public string PeerUrl(int member) => $"https://127.0.0.1:{_ports[member].Peer}";
+
+    /// <summary>Gives a member a new peer port.</summary>
+    public void Move(int member) => _ports[member].Peer = FreePorts.Take();
+
+    public void SaveVolumes(params int[] members) => Array.ForEach(members, i => Copy(Volume(i), Volume(i) + ".saved"));
+
+    public void RestoreVolumes(params int[] members) => Array.ForEach(members, i => Copy(Volume(i) + ".saved", Volume(i)));
+
+    /// <summary>Starts a member. Later flags override the usual ones.</summary>
+    public CapturedProcess Launch(int i, params string[] flags)
+    {
+        string[] command =
+        [
+            .. Launcher, ServerProgram.Ours.Executable, $"--name=m{i}", $"--data-dir={Volume(i)}", "--unsafe-no-fsync", "--join-secret=hush-hush-hush-hush",
+            "--heartbeat-interval=50", "--election-timeout=500", "--strict-reconfig-check=false", "--bcrypt-cost=4",
+            $"--initial-cluster={string.Join(',', All.Select(m => $"m{m}={PeerUrl(m)}"))}",
+            $"--listen-peer-urls={PeerUrl(i)}", $"--initial-advertise-peer-urls={PeerUrl(i)}",
+            $"--listen-client-urls={ClientUrl(i)}", $"--advertise-client-urls={ClientUrl(i)}",
+            $"--listen-metrics-urls=http://127.0.0.1:{_ports[i].Metrics}", .. Flags, .. flags,
+        ];
+        return _running[i] = CapturedProcess.Start(command[0], command[1..]);
+    }
+
+    public Task StartAsync(params int[] members)
+    {
+        Array.ForEach(members, i => Launch(i));
+        return UntilReadyAsync(members);
+    }
+
+    public Task UntilReadyAsync(params int[] members) => Task.WhenAll(members.Select(async i =>
+    {
+        await this[i].WaitForLineAsync("serving client traffic", Cancel);
+        await this[i].WaitUntilAsync("readiness", async () => await PageAsync(i, "readyz") is not null, Cancel);
+    }));
+
+    /// <summary>Kills members at once.</summary>
+    public Task KillAsync(params int[] members) => Task.WhenAll(members.Select(async i =>
+    {
+        _running.Remove(i, out CapturedProcess? process);
+        await process!.DisposeAsync();
+    }));
+
+    /// <summary>A page of the metrics port; null unless its status is OK.</summary>
+    public async Task<string?> PageAsync(int member, string path)
+    {
+        try
+        {
+            return await _http.GetStringAsync(new Uri($"http://127.0.0.1:{_ports[member].Metrics}/{path}"), Cancel);
+        }
+        catch (HttpRequestException)
+        {
+            return null;
+        }
+    }
+
+    public async Task PutAsync(int member, string prefix, int count)
+    {
+        for (int i = 0; i < count; i++)
+        {
+            var put = new PutRequest { Key = ByteString.CopyFromUtf8($"{prefix}/{i}") };
+            await CallAsync(member, (channel, call) => new KV.KVClient(channel).PutAsync(put, call));
+        }
+    }
+
+    /// <summary>Counts keys with a linearizable read.</summary>
+    public async Task<long> CountAsync(int member, string prefix)
+    {
+        var range = new RangeRequest { Key = ByteString.CopyFromUtf8(prefix + "/"), RangeEnd = ByteString.CopyFromUtf8(prefix + "0"), CountOnly = true };
+        return (await CallAsync(member, (channel, call) => new KV.KVClient(channel).RangeAsync(range, call))).Count;
+    }
+
+    public Task<MemberListResponse> MembersAsync(int member) =>
+        CallAsync(member, static (channel, call) => new Cluster.ClusterClient(channel).MemberListAsync(new() { Linearizable = true }, call));
+
+    public Task<StatusResponse> StatusAsync(int member) =>
+        CallAsync(member, static (channel, call) => new Maintenance.MaintenanceClient(channel).StatusAsync(new(), call));
+
+    /// <summary>Repeats a call while the member is unavailable.</summary>
+    public async Task<T> CallAsync<T>(int member, Func<ChannelBase, CallOptions, AsyncUnaryCall<T>> call)
+    {
+        T response = default!;
+        await this[member].WaitUntilAsync("a response", async () =>
+        {
+            using var channel = GrpcChannel.ForAddress(ClientUrl(member));
+            try
+            {
+                response = await call(channel, new CallOptions(cancellationToken: Cancel));
+                return true;
+            }
+            catch (RpcException e) when (e.StatusCode == StatusCode.Unavailable)
+            {
+                return false;
+            }
+        }, Cancel);
+        return response;
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await KillAsync([.. _running.Keys]);
+        _http.Dispose();
+        _folder.Dispose();
+    }
+
+    private string ClientUrl(int member) => $"http://127.0.0.1:{_ports[member].Client}";
+}

@@ -1,0 +1,59 @@
+using Etcd.Server.Membership.History;
+using Etcd.Server.Primitives;
+using Etcd.Server.Raft;
+
+namespace Etcd.Raft.Tests;
+
+/// <summary>Member 1 has entries of the terms 1, 1, 2 and 2, and knows that the first three are committed. Member 2 leads in term 5.</summary>
+public sealed class WrongHistoryTests
+{
+    private readonly CommittedTerms _terms = new([]);
+    private readonly RaftNode _raft;
+
+    public WrongHistoryTests() => _raft = new RaftNode(
+        Group.Options(1) with { Terms = _terms },
+        new RecoveredLog(
+            new HardState(new Term(2), MemberId.None, new LogIndex(3)), null, [.. Group.Entries(1, 1, 1, 2, 2)], default,
+            new ConfState([Group.Id(1), Group.Id(2), Group.Id(3)], [])));
+
+    [Theory]
+    [InlineData(4, 2, null)]
+    [InlineData(4, 0, null)]
+    [InlineData(5, 0, "RolledBack")]
+    [InlineData(4, 3, "RolledBack")]
+    [InlineData(3, 3, "Diverged")]
+    public void A_heartbeat_commits_only_what_was_acknowledged(ulong commit, ulong term, string? fault) =>
+        Assert.Equal(fault, FaultOf(new Message { Type = MessageType.Heartbeat, Commit = new LogIndex(commit), LogTerm = new Term(term) }));
+
+    [Theory]
+    [InlineData(2, 1, 2, null)]
+    [InlineData(3, 2, 5, null)]
+    [InlineData(4, 3, 5, null)]
+    [InlineData(2, 1, 5, "Diverged")]
+    [InlineData(3, 4, 5, "Diverged")]
+    public void A_leader_replaces_only_uncommitted_entries(ulong previous, ulong previousTerm, ulong nextTerm, string? fault) => Assert.Equal(
+        fault,
+        FaultOf(new Message
+        {
+            Type = MessageType.App,
+            Index = new LogIndex(previous),
+            LogTerm = new Term(previousTerm),
+            Entries = Group.Entries(previous + 1, nextTerm).ToArray(),
+        }));
+
+    [Theory]
+    [InlineData(4, 1)]
+    [InlineData(5, 11)]
+    public void A_member_yields_ten_campaigns_to_a_peer_that_has_committed_more(ulong committedByPeer, int timeouts)
+    {
+        _terms.NoteCommitted(Group.Id(3), new LogIndex(committedByPeer));
+        int found = 0;
+        for (; _raft.Role == RaftRole.Follower; found++)
+            _raft.Step(new Message { Type = MessageType.Hup });
+
+        Assert.Equal(timeouts, found);
+    }
+
+    private string? FaultOf(Message message) =>
+        (Record.Exception(() => _raft.Step(message with { From = Group.Id(2), To = Group.Id(1), Term = new Term(5) })) is { } e ? (WrongHistoryException)e : null)?.Fault.ToString();
+}
