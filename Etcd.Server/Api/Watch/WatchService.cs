@@ -94,11 +94,12 @@ internal sealed class WatchService(ApiContext api)
             if (stream.PendingAnswers > WatchStream.PendingAnswersMax)
                 stream.Submit();
 
-            // Stop reading from a client that does not read its answers. Its further requests fill the call's window.
+            // Stop reading from a client that does not read its answers. Its further requests fill the call's window, and gRPC keeps the last one.
+            long held = stream.PendingAnswers > WatchStream.PendingAnswersMax ? context.Memory()[Use.Request] : 0;
             while (stream.PendingAnswers > WatchStream.PendingAnswersMax)
             {
                 if (context.Memory() is { AwaitsRead: true } memory)
-                    memory.Set(Use.Request, api.Admission.Budget.WindowBytes);
+                    memory.Set(Use.Request, held + api.Admission.Budget.WindowBytes);
 
                 await Task.Delay(TimeSpan.FromMilliseconds(10), cancellation);
             }
