@@ -26,6 +26,7 @@ internal sealed partial class AdmissionControl
     private Reservation? _newest;
     private long _reservedBytes;
     private long _lastingBytes;
+    private long _smallBytes;
     private long _sharedBytes;
     private long _steps;
     private int _blockedConnections;
@@ -192,6 +193,8 @@ internal sealed partial class AdmissionControl
         }
     }
 
+    private static bool IsSmall(Reservation reservation) => reservation.Slots.Kind == SlotKind.Short && reservation.Bytes <= BytesMin;
+
     private Shortage TryOpen(Reservation reservation)
     {
         Slots slots = reservation.Slots;
@@ -262,6 +265,10 @@ internal sealed partial class AdmissionControl
         if (passing > LargestBytes)
             return Shortage.Size;
 
+        // Unsent bytes cannot be refused, so large calls can use up what they were meant to leave.
+        if (IsSmall(grown) && _smallBytes + more <= limit / 32)
+            return Shortage.None;
+
         // A large call that is nearly alone may overdraw: a small heap has no room for the largest request otherwise.
         bool isAlone = passing > limit / 8 && UsedBytes + more - (_lastingBytes + moreLasting) - passing <= limit / 4;
         return more == 0 || isAlone || UsedBytes + more + Math.Min(grown.Bytes, limit / 8) <= limit ? Shortage.None : Shortage.Memory;
@@ -278,6 +285,7 @@ internal sealed partial class AdmissionControl
     {
         _reservedBytes += sign * reservation.Bytes;
         _lastingBytes += sign * reservation.LastingBytes;
+        _smallBytes += IsSmall(reservation) ? sign * reservation.Bytes : 0;
     }
 
     private enum Shortage

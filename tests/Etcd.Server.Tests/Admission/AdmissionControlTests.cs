@@ -70,6 +70,15 @@ public sealed class AdmissionControlTests
     }
 
     [Fact]
+    public void Small_calls_get_through_while_unsent_responses_of_their_method_overdraw_the_limit()
+    {
+        List<(Reservation Memory, Client Client)> holders = Fill(_calls, Use.Response, 10 * MiB);
+        holders[0].Memory.Set(Use.Unsent, (10 * MiB) + _control.FreeBytes + MiB);
+
+        Assert.Equal(_control.LimitBytes / 32 / Slots.CallBytes, Fill(_calls, Use.Request, 0).Count);
+    }
+
+    [Fact]
     public void A_late_small_call_is_spared_beside_large_stalled_ones()
     {
         var late = new Client();
@@ -117,6 +126,7 @@ public sealed class AdmissionControlTests
     public void Eight_small_calls_of_a_method_are_served_whatever_others_hold()
     {
         _control.Open(_streams)!.Set(Use.Unsent, _control.LimitBytes);
+        Fill(new Slots("other", 10_000), Use.Request, 0);
         Assert.Equal(8, Fill(_calls, Use.Request, 20_000).Count);
     }
 
@@ -217,7 +227,7 @@ public sealed class AdmissionControlTests
                 any.Rest, () => any.AwaitRead(), any.ClientRead, any.Dispose, () => _clock.Advance(TimeSpan.FromMilliseconds(50)),
             ];
             actions[random.Next(actions.Length)]();
-            Assert.InRange(_control.UsedBytes, 0, _control.LimitBytes + MiB);
+            Assert.InRange(_control.UsedBytes, 0, _control.LimitBytes + (_control.LimitBytes / 32) + MiB);
         }
 
         open.ForEach(static reservation => reservation.Dispose());
