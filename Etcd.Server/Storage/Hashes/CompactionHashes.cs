@@ -12,6 +12,10 @@ internal sealed class CompactionHashes
 
     public void Add(HistoryHash hash)
     {
+        // A new store accepts a compaction to revision 0, but a request for that revision means the current one.
+        if (hash.Revision == 0)
+            return;
+
         // Compactions come in ascending order, so the list stays sorted.
         HistoryHash[] all = [.. _hashes, hash];
         Volatile.Write(ref _hashes, all.Length > CountMax ? all[^CountMax..] : all);

@@ -30,6 +30,17 @@ public class HistoryHashTests
     }
 
     [Fact]
+    public void A_compaction_to_revision_zero_does_not_replace_the_current_hash()
+    {
+        var store = new MvccStore();
+        store.CompactNow(0);
+        store.Put("a", "b");
+
+        Assert.Equal(ReadStatus.Ok, store.HashKv(0, out HistoryHash hash, out _));
+        Assert.Equal((0, 2), (hash.CompactRevision, hash.Revision));
+    }
+
+    [Fact]
     public void Crc_is_castagnolis() => Assert.Equal(0xE3069283, BucketModel.Crc("123456789"u8));
 
     [Fact]
