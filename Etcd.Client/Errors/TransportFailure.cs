@@ -12,8 +12,14 @@ internal static class TransportFailure
     private const long RefusedStream = 0x7;
 
     /// <summary>Whether the connection failed.</summary>
-    public static bool Is(Exception exception) => Any(
+    public static bool Is(Exception exception) => IsDisposedResponse(exception) || Any(
         exception, static e => e is HttpRequestException or HttpProtocolException or IOException or SocketException or TimeoutException);
+
+    /// <summary>
+    /// Whether the response was disposed of just as gRPC began to read it. gRPC does that on another thread when a call is cancelled, times out or
+    /// loses its channel, and then reports the handler's complaint as an internal error.
+    /// </summary>
+    public static bool IsDisposedResponse(Exception exception) => exception is InvalidOperationException { Source: "System.Net.Http" };
 
     /// <summary>
     /// Whether the server has certainly not seen the request. The handler itself resends requests that a GOAWAY returns; if it fails after several

@@ -205,9 +205,9 @@ internal sealed class Caller
     /// </summary>
     public static Exception? Translate(Exception exception, Endpoint? endpoint, bool changes, CancellationToken cancellation) => exception switch
     {
-        RpcException { StatusCode: StatusCode.Cancelled } when cancellation.IsCancellationRequested =>
+        RpcException rpc when IsCancellation(rpc) && cancellation.IsCancellationRequested =>
             new OperationCanceledException(exception.Message, exception, cancellation),
-        RpcException { StatusCode: StatusCode.Cancelled } when endpoint is { IsHung: true } =>
+        RpcException rpc when IsCancellation(rpc) && endpoint is { IsHung: true } =>
             ErrorMapper.Hung(endpoint.Address.Text, changes && !endpoint.TryWithdrawRequests()),
         RpcException rpc => Map(rpc, endpoint, changes),
         ObjectDisposedException when endpoint is not null => ErrorMapper.EndpointGone(endpoint.Address.Text, exception),
@@ -218,6 +218,9 @@ internal sealed class Caller
         _ when TransportFailure.Is(exception) => Translate(AsStatus(exception), endpoint, changes, cancellation),
         _ => null,
     };
+
+    private static bool IsCancellation(RpcException rpc) =>
+        rpc.StatusCode == StatusCode.Cancelled || (rpc.Status.DebugException is { } cause && TransportFailure.IsDisposedResponse(cause));
 
     private static EtcdException Map(RpcException rpc, Endpoint? endpoint, bool changes)
     {
