@@ -1,4 +1,5 @@
 using Etcd.Server.Archive.Writing;
+using Etcd.Server.Membership.Bootstrap;
 using Etcd.Server.Primitives;
 using Etcd.Server.Wal;
 
@@ -25,6 +26,7 @@ internal sealed partial class EtcdMember
             Node = _node,
             Store = Store,
             Owner = new MemberMetadata(MemberId, ClusterId),
+            Founders = _options.AutoBootstrap ? [.. ClusterBootstrap.Listed(_options).Select(static m => m.Id)] : [],
             Others = () => Members.Where(m => m.Id != MemberId).Select(m => (m.Id, _peers.ActiveFor(m.Id))),
             Files = _host.Files,
             LogFolder = _recovered.Wal.Directory,

@@ -153,6 +153,7 @@ internal static class TagNames
     private const string PredecessorPrefix = "after-";
     private const string LineagePrefix = "lineage-";
     private const string ConflictPrefix = "conflict-";
+    private const string RecoveryPrefix = "recovery-";
 
     /// <summary>The timeline belongs to this <see cref="Archive.Lineage"/>.</summary>
     public static string Lineage(TimelineName id) => LineagePrefix + id;
@@ -162,6 +163,14 @@ internal static class TagNames
 
     /// <summary>This member reaches the timeline and can write to it.</summary>
     public static string Member(MemberId id) => string.Create(CultureInfo.InvariantCulture, $"member-{id.Value:x16}");
+
+    /// <summary>A listed member of the cluster has this ID when it is empty, and finds the timeline by it.</summary>
+    public static string Founder(MemberId id) => string.Create(CultureInfo.InvariantCulture, $"founder-{id.Value:x16}");
+
+    /// <summary>A cluster was recovered at this member while the timeline was the newest.</summary>
+    public static string Recovery(MemberId id) => string.Create(CultureInfo.InvariantCulture, $"{RecoveryPrefix}{id.Value:x16}");
+
+    public static bool IsRecovery(string tag) => tag.StartsWith(RecoveryPrefix, StringComparison.Ordinal);
 
     /// <summary>From this entry on, two clusters wrote to the timeline.</summary>
     public static string Conflict(LogIndex from) => string.Create(CultureInfo.InvariantCulture, $"{ConflictPrefix}{from.Value:x16}");

@@ -85,7 +85,7 @@ internal static partial class MembershipLog
     [LoggerMessage(1163, LogLevel.Warning, "this member was removed and stays idle; to add it again, restart it without its data")]
     public static partial void StaysRemoved(ILogger log, string removedMemberId, string dataDir);
 
-    [LoggerMessage(1164, LogLevel.Warning, "this removed member was deployed again; moved its old data aside")]
+    [LoggerMessage(1164, LogLevel.Warning, "this removed member may join again; moved its old data aside")]
     public static partial void SetAside(ILogger log, string removedMemberId, string path);
 
     [LoggerMessage(1006, LogLevel.Information, "published local member to cluster through raft")]

@@ -21,6 +21,9 @@ internal sealed record FirstStartAnswer(bool IsEmpty, bool HasTakenPart)
     /// <summary>Its cluster or, if it is empty, the one that it agrees to found with --auto-bootstrap; zero for none.</summary>
     public ulong ClusterId { get; init; }
 
+    /// <summary>The cluster that it would agree to found if its archive allowed that; zero for none.</summary>
+    public ulong HeldClusterId { get; init; }
+
     /// <summary>Whether the asking member was removed and may join again; null if the answering one cannot tell.</summary>
     public bool? IsRetired { get; init; }
 }

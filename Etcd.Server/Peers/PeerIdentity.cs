@@ -131,6 +131,9 @@ internal static class PeerPaths
     /// <summary>POST, followed by a decimal id: make a learner that has replaced a voter one. Not etcd's.</summary>
     public const string ReplacementPromote = "/members/replacement/promote/";
 
+    /// <summary>GET: what the member has. POST: recover the cluster there. Not etcd's.</summary>
+    public const string Recovery = "/members/recovery";
+
     /// <summary>GET: whether a downgrade is in progress.</summary>
     public const string DowngradeEnabled = "/downgrade/enabled";
 }

@@ -10,10 +10,14 @@ ctl_at() { etcdctl --endpoints "$1" --user root --password "$password" ${ca:+--c
 ctl() { ctl_at "$(IFS=,; echo "${endpoints[*]}")" "$@"; }
 
 write_keys() {
-  local n=0
+  local n=0 response
   until [[ -e $work/stop ]]; do
     n=$((n + 1))
-    if ctl put "written/$n" "$n" &>/dev/null; then echo "written/$n $n" >>"$work/acknowledged"; else sleep 0.1; fi
+    if response=$(ctl put "written/$n" "$n" -w json 2>/dev/null) && [[ $response =~ \"revision\":([0-9]+) ]]; then
+      echo "written/$n $n ${BASH_REMATCH[1]}" >>"$work/acknowledged"
+    else
+      sleep 0.1
+    fi
   done
 }
 
@@ -31,6 +35,7 @@ start_clients() {
   rm -f "$work/stop"
   : >"$work/acknowledged"
   : >"$work/anonymous"
+  : >"$work/given-up"
   write_keys &
   clients=($!)
   for endpoint in "${endpoints[@]}" "$@"; do
@@ -52,9 +57,15 @@ is_replaced() { member_id "$1" | grep -qvx "$2"; }
 
 read_keys() { ctl_at "$1" get --prefix written/ | paste -d ' ' - - | sort >"$work/stored"; }
 
+# give_up_after REVISION: the later writes so far had reached only volumes that are lost.
+give_up_after() { awk -v last="$1" '$3 > last' "$work/acknowledged" >>"$work/given-up"; }
+
+# was_recovered TIMES: each recovery adds a billion to the revision.
+was_recovered() { ctl get key -w json | jq -e --argjson n "$1" '(.header.revision / 1e9 | floor) == $n'; }
+
 check_history() {
   local endpoint lost
-  sort "$work/acknowledged" >"$work/expected"
+  grep -vxFf "$work/given-up" "$work/acknowledged" | cut -d ' ' -f 1,2 | sort >"$work/expected"
   for endpoint in "${endpoints[@]}"; do
     eventually read_keys "$endpoint"
     lost=$(comm -23 "$work/expected" "$work/stored")
@@ -76,7 +87,7 @@ stop_clients() {
   wait "${clients[@]}"
   check_history
   refused=$(grep -c 'user name is empty' "$work/anonymous") || fail "no anonymous call reached a member"
-  step "$(acknowledged) acknowledged writes, none lost; $refused anonymous calls refused, none served"
+  step "$(acknowledged) acknowledged writes, $(wc -l <"$work/given-up") only on lost volumes, no other lost; $refused anonymous calls refused, none served"
 }
 
 # refuses_peer HOST [CURL_OPTION...]: the peer port is open, but ends the connection during or right after the TLS handshake.

@@ -15,9 +15,12 @@ public sealed class ClustersInTurn
 
     /// <summary>A third queue, for tests that mostly wait for members to stop and start.</summary>
     public const string Restarts = "cluster restarts";
+
+    /// <summary>A fourth queue, for tests that mostly wait for an archive to stay unchanged.</summary>
+    public const string Recoveries = "cluster recoveries";
 }
 
 /// <summary>See <see cref="LongestFirst"/>.</summary>
 public sealed class ClustersFirst() : LongestFirst(
-    ClustersInTurn.Name, ClustersInTurn.Restarts, ClustersInTurn.Transcripts,
+    ClustersInTurn.Name, ClustersInTurn.Restarts, ClustersInTurn.Recoveries, ClustersInTurn.Transcripts,
     nameof(Comparison.OwnEtcdctlTranscriptTests), nameof(Comparison.OwnTranscriptTests), nameof(Comparison.OwnDocumentedTranscriptTests));

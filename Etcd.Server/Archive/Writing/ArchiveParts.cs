@@ -25,6 +25,9 @@ internal sealed record ArchiveParts
     /// <summary>The member and its cluster.</summary>
     public required MemberMetadata Owner { get; init; }
 
+    /// <summary>The IDs that the listed members would have in a new cluster; none without --auto-bootstrap.</summary>
+    public IReadOnlyList<MemberId> Founders { get; init; } = [];
+
     /// <summary>The other members, and for how long each has been connected.</summary>
     public required Func<IEnumerable<(MemberId Id, TimeSpan? ActiveFor)>> Others { get; init; }
 

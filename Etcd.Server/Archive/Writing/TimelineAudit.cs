@@ -47,6 +47,9 @@ internal sealed class TimelineAudit(ArchiveParts parts, ArchiveView view, LogCop
         if (TagNames.LineageIn(timeline.Tags) is null)
             parts.Target.Write($"{timeline.Name}/{TagNames.Lineage(lineage)}", default);
 
+        foreach (string tag in parts.Founders.Select(TagNames.Founder).Except(timeline.Tags))
+            parts.Target.Write($"{timeline.Name}/{tag}", default);
+
         // A deposed leader may have finished a newer one.
         if (timeline.States is [.., var newest] && newest.Index > state.Index)
             state = newest;

@@ -26,6 +26,7 @@ internal static class BootstrapFlags
         if (options.AutoBootstrap)
             CheckAutoBootstrap(options);
 
+        Require(!options.AutoRestore || (options.AutoBootstrap && options.Archive.Name.Length > 0), "--auto-restore needs --auto-bootstrap and --archive");
         return options;
     }
 

@@ -55,6 +55,9 @@ internal static class ServerFlags
               {program} probe URL
                 Exit with 0 if a health endpoint, such as http://127.0.0.1:2379/readyz, reports success.
 
+              {program} recover
+                Recover a cluster with --auto-bootstrap that has lost its quorum. See recover --help.
+
               {program} snapshot restore FILE --data-dir DIR
                 Create a data directory from a snapshot.
 

@@ -134,6 +134,8 @@ internal static class SupportedFlags
             (o, v) => o with { RejoinAfterDataLoss = Bool(v) }, IsBool: true),
         new("auto-bootstrap", "false", "If this member has no data, join --initial-cluster, or create the cluster if all members are empty.",
             (o, v) => o with { AutoBootstrap = Bool(v) }, IsBool: true),
+        new("auto-restore", "false", "If all members are empty, restore this cluster from --archive instead of waiting. Needs --auto-bootstrap.",
+            (o, v) => o with { AutoRestore = Bool(v) }, IsBool: true),
         new("join-secret", "", "Shared secret that protects the peer port instead of certificate files. Prefer the environment variable or a file.",
             (o, v) => o with { JoinSecret = new Secret(v) }),
         new("join-secret-file", "", "File with the join secret.",

@@ -45,8 +45,15 @@ internal sealed class AutoBootstrap
         _self = _planned?.Self.Id ?? ClusterIds.ForMember(InitialCluster.Advertised(options), options.InitialClusterToken);
     }
 
+    /// <summary>Null if nothing but members can forbid a new cluster.</summary>
+    public IFoundingGuard? Guard { private get; init; }
+
     /// <summary>The cluster that this member agrees to found now; null for none.</summary>
-    private ClusterBootstrap? Agreed => _hasListened && _unlisted.IsEmpty ? _planned : null;
+    private ClusterBootstrap? Agreed => IsHeld ? null : Willing;
+
+    private ClusterBootstrap? Willing => _hasListened && _unlisted.IsEmpty ? _planned : null;
+
+    private bool IsHeld => Guard is { Allows: false };
 
     /// <summary>Waits until this member may take part, and returns how.</summary>
     public async Task<ClusterBootstrap> RunAsync(IFirstStartPort port, CancellationToken cancellation)
@@ -55,11 +62,15 @@ internal sealed class AutoBootstrap
         long began = _parts.Clock.GetTimestamp();
         var listening = TimeSpan.FromMilliseconds(ElectionTimeoutsToListen * _options.ElectionMilliseconds);
         string[] logged = [];
+        string advised = "";
         while (true)
         {
             _hasListened = _parts.Clock.GetElapsedTime(began) >= listening;
             string? start = _parts.Starts.Pending(_self);
             FirstStartReply[] replies = await AskAllAsync(start, cancellation);
+            if (_planned is not null && replies.All(r => r.Given is { IsEmpty: true } || (r.Given is not null && _parts.Starts.Knows(r.From.Id))))
+                Guard?.Check(Leads(replies));
+
             List<string> obstacles = [.. replies.Where(r => Objection(r) is not null).Select(r => $"{r.From.Name}: {Objection(r)}")];
             if (obstacles.Count == 0 && Agreed is { } agreed)
             {
@@ -77,10 +88,10 @@ internal sealed class AutoBootstrap
             if (await TryJoinAsync(replies, obstacles, cancellation) is { } joined)
                 return joined;
 
-            if (_hasListened && !obstacles.SequenceEqual(logged))
+            if (_hasListened && Advice(replies) is var advice && (advice != advised || !obstacles.SequenceEqual(logged)))
             {
-                logged = [.. obstacles];
-                MembershipLog.WaitsToFoundOrJoin(_parts.Log, logged, Advice(replies));
+                (logged, advised) = ([.. obstacles], advice);
+                MembershipLog.WaitsToFoundOrJoin(_parts.Log, logged, advice);
             }
 
             await Task.Delay(Pause, _parts.Clock, cancellation);
@@ -88,7 +99,17 @@ internal sealed class AutoBootstrap
     }
 
     private FirstStartAnswer Answer(FirstStartQuestion question) =>
-        _parts.Starts.Answer(question, isEmpty: true, isKnown: false) with { Member = _self, ClusterId = Agreed?.Self.ClusterId ?? 0 };
+        _parts.Starts.Answer(question, isEmpty: true, isKnown: false) with
+        {
+            Member = _self,
+            ClusterId = Agreed?.Self.ClusterId ?? 0,
+            HeldClusterId = IsHeld ? Willing?.Self.ClusterId ?? 0 : 0,
+        };
+
+    /// <summary>All members have the same list, so only one of them is the first.</summary>
+    private bool Leads(FirstStartReply[] replies) => Willing?.Self.ClusterId is { } cluster && replies.All(r =>
+        r.Given is { IsEmpty: true } given && given.Member == r.From.Id && (given.ClusterId == cluster || given.HeldClusterId == cluster)
+        && string.CompareOrdinal(_options.Name, r.From.Name) < 0);
 
     private void OnDialed(PeerAddress peer)
     {
@@ -115,6 +136,7 @@ internal sealed class AutoBootstrap
         // A member whose first start is recorded here is a faster founder: it was empty while this one was.
         { IsEmpty: false } when !_parts.Starts.Knows(reply.From.Id) => "it has data",
         { IsEmpty: true } when _planned is null => reply.Error,
+        { HeldClusterId: not 0 } => "it is empty, and its archive does not allow a new cluster",
         { ClusterId: 0 } => "it has not agreed to a new cluster",
         var given when given.ClusterId != _planned?.Self.ClusterId => "it has another --initial-cluster or --initial-cluster-token",
         // With stale DNS records, two names can lead to one member.
@@ -123,8 +145,9 @@ internal sealed class AutoBootstrap
     };
 
     private string Advice(FirstStartReply[] replies) => replies.Any(static r => r.Given is { IsEmpty: false })
-        ? "joining needs a quorum; if most members have lost their data, start one that has data once with --force-new-cluster"
+        ? $"joining needs a quorum; if most members have lost their data, run \"{ProgramName.Server} recover\""
         : _planned is null ? "this member only joins a running cluster"
+        : IsHeld && replies.All(static r => r.Given is not null) ? Guard!.Advice
         : "a new cluster needs every member to answer that it has no data";
 
     private async Task<ClusterBootstrap?> TryJoinAsync(FirstStartReply[] replies, List<string> obstacles, CancellationToken cancellation)

@@ -50,10 +50,11 @@ internal sealed record ClusterBootstrap(MemberBootstrap Self, IReadOnlyList<Peer
     /// <param name="port">Answers the other members meanwhile, which may wait for this one.</param>
     /// <param name="log">The log.</param>
     /// <param name="cancellation">Cancels the wait.</param>
+    /// <param name="guard">Can forbid a new cluster under --auto-bootstrap.</param>
     /// <exception cref="ClusterStartException">The member cannot start this way.</exception>
     /// <exception cref="WrongHistoryException">An earlier process has found its data to be wrong.</exception>
     public static async Task<ClusterBootstrap> FindAsync(
-        ServerOptions options, IFileSystem files, IFirstStartPort port, ILogger log, CancellationToken cancellation)
+        ServerOptions options, IFileSystem files, IFirstStartPort port, ILogger log, CancellationToken cancellation, IFoundingGuard? guard = null)
     {
         if (WriteAheadLog.Exists(files, options.EffectiveWalDir))
             return await ResumeAsync(options, files, port, log, cancellation);
@@ -71,7 +72,7 @@ internal sealed record ClusterBootstrap(MemberBootstrap Self, IReadOnlyList<Peer
             if (options.ForceNewCluster)
                 parts.Starts.SpendForce();
 
-            return await new AutoBootstrap(parts, options).RunAsync(port, cancellation) with { Starts = parts.Starts };
+            return await new AutoBootstrap(parts, options) { Guard = guard }.RunAsync(port, cancellation) with { Starts = parts.Starts };
         }
 
         ClusterBootstrap planned;

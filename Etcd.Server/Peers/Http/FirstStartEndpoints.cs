@@ -18,8 +18,10 @@ internal static class FirstStartEndpoints
         if (PeerReply.Head(http.Request) is { Urls: { Length: > 0 } urls } head && PeerIdentity.TryParseId(head.From, out MemberId from))
             dialed?.Invoke(new PeerAddress(from, urls.Split(',')));
 
-        return PeerReply.ErrorAsync(http, StatusCodes.Status503ServiceUnavailable, "the member has not started yet");
+        return NotStartedAsync(http);
     }
+
+    public static Task NotStartedAsync(HttpContext http) => PeerReply.ErrorAsync(http, StatusCodes.Status503ServiceUnavailable, "the member has not started yet");
 
     /// <summary>Answers a member that asks whether it has taken part before.</summary>
     public static async Task AnswerAsync(HttpContext http, Func<FirstStartQuestion, FirstStartAnswer> answer)
@@ -63,7 +65,7 @@ internal static class FirstStartEndpoints
     }
 
     /// <summary>Reads a request; null if it was refused.</summary>
-    private static async Task<T?> ReadAsync<T>(HttpContext http, Func<ReadOnlyMemory<byte>, T> read)
+    public static async Task<T?> ReadAsync<T>(HttpContext http, Func<ReadOnlyMemory<byte>, T> read)
         where T : class
     {
         if (PeerReply.IsOtherMethod(http, HttpMethods.Post))

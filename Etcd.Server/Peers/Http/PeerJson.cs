@@ -121,6 +121,9 @@ internal static class PeerJson
         json.WriteBoolean("has-taken-part", answer.HasTakenPart);
         json.WriteString("member", answer.Member.ToString());
         json.WriteString("cluster", answer.ClusterId.ToString("x", CultureInfo.InvariantCulture));
+        if (answer.HeldClusterId != 0)
+            json.WriteString("held-cluster", answer.HeldClusterId.ToString("x", CultureInfo.InvariantCulture));
+
         if (answer.IsRetired is { } isRetired)
             json.WriteBoolean("retired", isRetired);
     });
@@ -135,6 +138,7 @@ internal static class PeerJson
         {
             Member = IdOrNone(root, "member"),
             ClusterId = IdOrNone(root, "cluster").Value,
+            HeldClusterId = IdOrNone(root, "held-cluster").Value,
             IsRetired = root.TryGetProperty("retired", out _) ? Bool(root, "retired") : null,
         };
     }

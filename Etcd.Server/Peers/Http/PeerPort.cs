@@ -12,7 +12,8 @@ namespace Etcd.Server.Peers.Http;
 /// </summary>
 /// <param name="options">The listen URLs and the certificate.</param>
 /// <param name="logging">Creates the loggers.</param>
-internal sealed class PeerPort(ServerOptions options, ILoggerFactory logging) : IFirstStartPort, IAsyncDisposable
+/// <param name="recovery">Serves <see cref="PeerPaths.Recovery"/> whenever the port is open; null for nobody.</param>
+internal sealed class PeerPort(ServerOptions options, ILoggerFactory logging, RequestDelegate? recovery = null) : IFirstStartPort, IAsyncDisposable
 {
     private readonly WebApplication _server = PeerServer.Build(options, logging);
     private readonly TaskCompletionSource _asking = TaskSource.New();
@@ -44,6 +45,9 @@ internal sealed class PeerPort(ServerOptions options, ILoggerFactory logging) : 
         return OpenAsync(member.Build(), cancellation);
     }
 
+    /// <summary>Opens the port without a member, which is idle or not yet open.</summary>
+    public Task OpenForRecoveryAsync() => recovery is null ? Task.CompletedTask : OpenAsync(FirstStartEndpoints.NotStartedAsync, CancellationToken.None);
+
     public Task StopAsync(CancellationToken cancellation) => _server.StopAsync(cancellation);
 
     /// <inheritdoc/>
@@ -56,7 +60,7 @@ internal sealed class PeerPort(ServerOptions options, ILoggerFactory logging) : 
             return;
 
         _isOpen = true;
-        _server.Run(http => Volatile.Read(ref _serve)!(http));
+        _server.Run(http => recovery is not null && http.Request.Path.Value == PeerPaths.Recovery ? recovery(http) : Volatile.Read(ref _serve)!(http));
         await _server.StartAsync(cancellation);
     }
 }

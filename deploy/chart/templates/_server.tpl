@@ -60,6 +60,11 @@
   valueFrom:
     secretKeyRef: {name: {{ include "etcd.joinSecret" . | quote }}, key: secret}
 {{- end }}
+{{- /* With --reuse-values, a release of an older chart lacks the value. */}}
+{{- if and (or .Values.archive.s3.url .Values.archive.existingClaim) (ne (toString .Values.archive.autoRestore) "false") }}
+- name: ETCD_AUTO_RESTORE
+  value: "true"
+{{- end }}
 {{- with .Values.archive.s3.region }}
 - name: AWS_REGION
   value: {{ quote . }}

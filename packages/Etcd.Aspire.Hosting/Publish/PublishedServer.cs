@@ -56,6 +56,9 @@ internal sealed record PublishedServer(string? Image, ParameterResource JoinSecr
         member.WithEnvironment(context =>
         {
             context.EnvironmentVariables.TryAdd("ETCD_JOIN_SECRET", JoinSecret);
+            if (member.Resource.Parent.Archive is not null)
+                context.EnvironmentVariables.TryAdd("ETCD_AUTO_RESTORE", "true");
+
             if (member.Resource.Parent.PasswordParameter is not { } password)
                 return;
 

@@ -1,3 +1,4 @@
+using Etcd.Client;
 using Etcd.Protocol.Etcdserverpb;
 using Etcd.TestKit.Processes;
 using Google.Protobuf;
@@ -49,20 +50,20 @@ internal sealed class Deployment : IAsyncDisposable
 
     public void RestoreVolumes(params int[] members) => Array.ForEach(members, i => Copy(Volume(i) + ".saved", Volume(i)));
 
+    public void DeleteVolumes(params int[] members) => Array.ForEach(members, i => Directory.Delete(Volume(i), recursive: true));
+
     /// <summary>Starts a member. Later flags override the usual ones.</summary>
     public CapturedProcess Launch(int i, params string[] flags)
     {
-        string[] command =
-        [
-            .. Launcher, ServerProgram.Ours.Executable, $"--name=m{i}", $"--data-dir={Volume(i)}", "--unsafe-no-fsync", "--join-secret=hush-hush-hush-hush",
-            "--heartbeat-interval=50", "--election-timeout=500", "--strict-reconfig-check=false", "--bcrypt-cost=4",
-            $"--initial-cluster={string.Join(',', All.Select(m => $"m{m}={PeerUrl(m)}"))}",
-            $"--listen-peer-urls={PeerUrl(i)}", $"--initial-advertise-peer-urls={PeerUrl(i)}",
-            $"--listen-client-urls={ClientUrl(i)}", $"--advertise-client-urls={ClientUrl(i)}",
-            $"--listen-metrics-urls=http://127.0.0.1:{_ports[i].Metrics}", .. Flags, .. flags,
-        ];
+        string[] command = [.. Launcher, ServerProgram.Ours.Executable, .. FlagsOf(i), .. flags];
         return _running[i] = CapturedProcess.Start(command[0], command[1..]);
     }
+
+    public Task<CommandResult> RecoverAsync(params string[] flags) =>
+        CapturedProcess.RunAsync(ServerProgram.Ours.Executable, ["recover", .. flags, "--", .. FlagsOf(0)], cancellation: Cancel);
+
+    public EtcdClient Connect(int member, string? rootPassword = null) =>
+        new(new EtcdClientOptions { Endpoints = { ClientUrl(member) }, Username = rootPassword is null ? null : "root", Password = rootPassword });
 
     public Task StartAsync(params int[] members)
     {
@@ -75,6 +76,14 @@ internal sealed class Deployment : IAsyncDisposable
         await this[i].WaitForLineAsync("serving client traffic", Cancel);
         await this[i].WaitUntilAsync("readiness", async () => await PageAsync(i, "readyz") is not null, Cancel);
     }));
+
+    /// <summary>Stops members cleanly, all at once.</summary>
+    public async Task StopAsync(params int[] members)
+    {
+        Array.ForEach(members, i => this[i].Send(Signal.Terminate));
+        await Task.WhenAll(members.Select(i => this[i].WaitForExitAsync(Cancel)));
+        await KillAsync(members);
+    }
 
     /// <summary>Kills members at once.</summary>
     public Task KillAsync(params int[] members) => Task.WhenAll(members.Select(async i =>
@@ -144,6 +153,16 @@ internal sealed class Deployment : IAsyncDisposable
         _http.Dispose();
         _folder.Dispose();
     }
+
+    private string[] FlagsOf(int i) =>
+    [
+        $"--name=m{i}", $"--data-dir={Volume(i)}", "--unsafe-no-fsync", "--join-secret=hush-hush-hush-hush",
+        "--heartbeat-interval=50", "--election-timeout=500", "--strict-reconfig-check=false", "--bcrypt-cost=4",
+        $"--initial-cluster={string.Join(',', All.Select(m => $"m{m}={PeerUrl(m)}"))}",
+        $"--listen-peer-urls={PeerUrl(i)}", $"--initial-advertise-peer-urls={PeerUrl(i)}",
+        $"--listen-client-urls={ClientUrl(i)}", $"--advertise-client-urls={ClientUrl(i)}",
+        $"--listen-metrics-urls=http://127.0.0.1:{_ports[i].Metrics}", .. Flags,
+    ];
 
     private string ClientUrl(int member) => $"http://127.0.0.1:{_ports[member].Client}";
 }

@@ -59,7 +59,7 @@ public sealed class RoomTests
         ["Diagnostics.Causes", "Tls", "Peers.Http", "Snapshots.Transfer", "Snapshots.Restore", "Archive.Reading", "Membership.Bootstrap", "Membership.Discovery", "Membership.History"];
 
     /// <summary>What puts the others together.</summary>
-    private static readonly string[] Top = ["Hosting", "Hosting.Flags", "Hosting.Listeners", "Hosting.SocketThread", "Diagnostics", "Upkeep", "Peers.Services"];
+    private static readonly string[] Top = ["Hosting", "Hosting.Flags", "Hosting.Listeners", "Hosting.SocketThread", "Diagnostics", "Upkeep", "Peers.Services", "ClusterRecovery"];
 
     private static readonly Dictionary<string, string[]> Arrows = new(
         [

@@ -1,0 +1,210 @@
+using Etcd.Client;
+using Etcd.TestKit.Processes;
+
+namespace Etcd.Interop.Tests.Clusters;
+
+/// <summary>
+/// Goal: a cluster that has lost its quorum, or all volumes, returns with its users and the newest data that is left, and never starts over
+/// data that it could have had. Method: processes with an archive, whose volumes an operator deletes.
+/// </summary>
+[Collection(ClustersInTurn.Recoveries)]
+[Trait("Category", "CI")]
+public sealed class RecoveryTests : IAsyncLifetime
+{
+    private const long Margin = 1_000_000_000;
+    private const string AutoRestore = "--auto-restore";
+
+    private readonly Deployment _cluster = new();
+
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    private string Archive => _cluster.Volume(0) + ".archive";
+
+    public async ValueTask InitializeAsync()
+    {
+        _cluster.Flags = ["--auto-bootstrap", $"--archive={Archive}"];
+        await _cluster.StartAsync(Deployment.All);
+        await _cluster.PutAsync(0, "early", 3);
+    }
+
+    public ValueTask DisposeAsync() => _cluster.DisposeAsync();
+
+    [Fact]
+    public async Task Empty_members_wait_over_their_archive_and_restore_it_with_the_flag()
+    {
+        await using EtcdClient anonymous = _cluster.Connect(0);
+        await anonymous.Auth.AddUserAsync("root", "secret", cancellationToken: Cancel);
+        await anonymous.Auth.GrantRoleAsync("root", "root", cancellationToken: Cancel);
+        await anonymous.Auth.EnableAsync(cancellationToken: Cancel);
+        await using EtcdClient client = _cluster.Connect(0, "secret");
+        EtcdLeaseId lease = (await client.Leases.GrantAsync(TimeSpan.FromHours(1), cancellationToken: Cancel)).Id;
+        await client.Kv.PutAsync("held", "before", cancellationToken: Cancel);
+        await client.Kv.PutAsync("held", "lock", new EtcdPutOptions { Lease = lease }, Cancel);
+        await client.Kv.PutAsync("released", "lock", new EtcdPutOptions { Lease = lease }, Cancel);
+        long last = (await client.Kv.PutAsync("released", "free", cancellationToken: Cancel)).Revision;
+        await LoseAllAsync();
+
+        Array.ForEach(Deployment.All, i => _cluster.Launch(i));
+        await _cluster[2].WaitForLineAsync("or set --auto-restore for all members. To start empty", Cancel);
+        await _cluster.KillAsync(Deployment.All);
+        _cluster.Flags = [.. _cluster.Flags, AutoRestore];
+        await _cluster.StartAsync(Deployment.All);
+
+        await Assert.ThrowsAsync<EtcdAuthException>(async () => await anonymous.Kv.GetAsync("held", cancellationToken: Cancel));
+        Assert.Null(await ValueAsync(client, "held"));
+        Assert.Equal("free", await ValueAsync(client, "released"));
+        Assert.Empty(await client.Leases.ListAsync(cancellationToken: Cancel));
+        await Assert.ThrowsAsync<EtcdCompactedException>(async () => await client.Kv.GetAsync("held", new EtcdGetOptions { Revision = last }, Cancel));
+        Assert.Equal(last + Margin + 1, (await client.Kv.PutAsync("late", "1", cancellationToken: Cancel)).Revision);
+
+        // The recovered cluster continues the lineage, so the archive stays unambiguous.
+        await LoseAllAsync();
+        await _cluster.StartAsync(Deployment.All);
+        Assert.Equal("1", await ValueAsync(client, "late"));
+        Assert.Equal(last + (2 * Margin) + 2, (await client.Kv.PutAsync("late", "2", cancellationToken: Cancel)).Revision);
+    }
+
+    [Fact]
+    public async Task An_archive_that_is_unreadable_or_ambiguous_is_never_restored_unasked()
+    {
+        await LoseAllAsync();
+        string loop = Archive + ".loop";
+        File.CreateSymbolicLink(loop, loop);
+        Array.ForEach(Deployment.All, i => _cluster.Launch(i, $"--archive={loop}", AutoRestore));
+        await _cluster[0].WaitForLineAsync("may have this cluster's data, but cannot be read", Cancel);
+        await _cluster.KillAsync(Deployment.All);
+
+        // Without --auto-bootstrap the members start empty, as all members of earlier releases did.
+        _cluster.Flags = [$"--archive={Archive}"];
+        await _cluster.StartAsync(Deployment.All);
+        await _cluster.PutAsync(0, "accident", 1);
+        await LoseAllAsync();
+        _cluster.Flags = ["--auto-bootstrap", $"--archive={Archive}", AutoRestore];
+        Array.ForEach(Deployment.All, i => _cluster.Launch(i));
+        await _cluster[0].WaitForLineAsync("has several histories of this cluster", Cancel);
+        await RefusesAsync("several histories", "--yes");
+        await RefusesAsync("has no timeline", "--yes", "--timeline=none");
+
+        await RecoversAsync("--timeline", Path.GetFileName(Directory.GetDirectories(Archive).Min())!);
+
+        Assert.Equal((3, 0), (await _cluster.CountAsync(2, "early"), await _cluster.CountAsync(2, "accident")));
+    }
+
+    [Fact]
+    public async Task A_resized_list_finds_its_archive_and_another_token_starts_empty()
+    {
+        await LoseAllAsync();
+
+        await _cluster.Launch(1, $"--initial-cluster=m1={_cluster.PeerUrl(1)}").WaitForLineAsync("has this cluster's data", Cancel);
+        await _cluster.KillAsync(1);
+        _cluster.Flags = [.. _cluster.Flags, AutoRestore, "--initial-cluster-token=second"];
+        await _cluster.StartAsync(Deployment.All);
+
+        Assert.Equal(0, await _cluster.CountAsync(0, "early"));
+    }
+
+    [Fact]
+    public async Task Nothing_is_recovered_while_a_cluster_that_cannot_be_reached_writes_the_archive()
+    {
+        await using var elsewhere = new Deployment { Flags = _cluster.Flags };
+        await _cluster.StopAsync(Deployment.All);
+        Deployment.Copy(_cluster.Volume(0), elsewhere.Volume(0));
+        _cluster.DeleteVolumes(Deployment.All);
+        elsewhere.Launch(0, "--force-new-cluster");
+        await elsewhere.UntilReadyAsync(0);
+
+        Array.ForEach(Deployment.All, i => _cluster.Launch(i, AutoRestore));
+        await _cluster[0].WaitForLineAsync("a running cluster is writing", Cancel);
+        await RefusesAsync("still writing to the archive", "--yes");
+        await elsewhere.PutAsync(0, "late", 2);
+        await elsewhere.StopAsync(0);
+
+        await _cluster.UntilReadyAsync(Deployment.All);
+        Assert.Equal(2, await _cluster.CountAsync(1, "late"));
+    }
+
+    [Fact]
+    public async Task The_archive_is_taken_if_it_is_newer_than_the_survivor()
+    {
+        await RefusesAsync("has a quorum", "--gone=m0,m2", "--yes");
+        await _cluster.KillAsync(1);
+        await _cluster.PutAsync(0, "late", 88);
+        await _cluster.StopAsync(0, 2);
+        _cluster.DeleteVolumes(0, 2);
+        _cluster.Launch(1);
+        await _cluster.Launch(0).WaitForLineAsync("if most members have lost their data, run", Cancel);
+
+        await RefusesAsync("add --gone m2", "--yes", "--without-archive");
+        await RefusesAsync("m1 responds with data", "--gone=m1,m2", "--yes");
+        await RefusesAsync("Nothing was changed", "--gone=m2", "--without-archive");
+        CommandResult result = await RecoversAsync("--gone=m2");
+
+        Assert.Contains("Source:  the archive", result.Stdout, StringComparison.Ordinal);
+        await _cluster.StartAsync(2);
+        foreach (int member in Deployment.All)
+            Assert.Equal((3, 88), (await _cluster.CountAsync(member, "early"), await _cluster.CountAsync(member, "late")));
+
+        Assert.True(Directory.Exists(Path.Combine(_cluster.Volume(1), "member.removed", "wal")));
+    }
+
+    [Fact]
+    public async Task A_survivor_continues_and_rejects_the_majority_that_returns()
+    {
+        await _cluster.PutAsync(1, "late", 5);
+        await _cluster.KillAsync(0, 2);
+
+        CommandResult result = await RecoversAsync("--gone=m0,m2");
+        Assert.Contains("Source:  m1", result.Stdout, StringComparison.Ordinal);
+        await Task.WhenAll(_cluster.Launch(0).WaitForLineAsync("stays idle", Cancel), _cluster.Launch(2).WaitForLineAsync("stays idle", Cancel));
+
+        Assert.Null(await _cluster.PageAsync(0, "readyz"));
+        Assert.Single((await _cluster.MembersAsync(1)).Members);
+        Assert.True(Directory.Exists(Path.Combine(_cluster.Volume(1), "member.before-recovery", "wal")));
+        await _cluster.KillAsync(Deployment.All);
+        _cluster.DeleteVolumes(0, 2);
+        await _cluster.StartAsync(Deployment.All);
+        Assert.Equal((3, 5), (await _cluster.CountAsync(2, "early"), await _cluster.CountAsync(2, "late")));
+    }
+
+    [Fact]
+    public async Task A_damaged_end_fails_without_a_change_and_an_earlier_revision_is_restored()
+    {
+        await _cluster[0].WaitUntilAsync("the archive", () => new(Pieces().Any(static piece => Path.GetFileName(piece).Split('-')[2] == "4")), Cancel);
+        await _cluster.PutAsync(0, "late", 1);
+        await LoseAllAsync();
+        foreach (string piece in Pieces().Where(static piece => Path.GetFileName(piece).Split('-')[2] == "5"))
+            await File.WriteAllTextAsync(piece, "damaged", Cancel);
+
+        Array.ForEach(Deployment.All, i => _cluster.Launch(i));
+        await _cluster[0].WaitForLineAsync("has this cluster's data", Cancel);
+        await RefusesAsync("has failed at m0, and has changed nothing", "--yes");
+        await RecoversAsync("--to=4");
+
+        Assert.Equal((3, 0), (await _cluster.CountAsync(0, "early"), await _cluster.CountAsync(0, "late")));
+        Assert.Equal(5 + Margin, (await _cluster.StatusAsync(0)).Header.Revision);
+    }
+
+    private static async Task<string?> ValueAsync(EtcdClient client, string key) => (await client.Kv.GetAsync(key, cancellationToken: Cancel))?.Value.ToString();
+
+    private string[] Pieces() => Directory.Exists(Archive) ? Directory.GetFiles(Archive, "*.wal.gz", SearchOption.AllDirectories) : [];
+
+    /// <summary>Members that stop cleanly archive their last writes.</summary>
+    private async Task LoseAllAsync()
+    {
+        await _cluster.StopAsync(Deployment.All);
+        _cluster.DeleteVolumes(Deployment.All);
+    }
+
+    private async Task RefusesAsync(string why, params string[] flags)
+    {
+        CommandResult result = await _cluster.RecoverAsync(flags);
+        Assert.True(result.ExitCode == 1 && result.Output.Contains(why, StringComparison.Ordinal), result.ToString());
+    }
+
+    private async Task<CommandResult> RecoversAsync(params string[] flags)
+    {
+        CommandResult result = await _cluster.RecoverAsync([.. flags, "--yes"]);
+        Assert.True(result.ExitCode == 0 && !result.Stdout.Contains("Still joining", StringComparison.Ordinal), result.ToString());
+        return result;
+    }
+}
