@@ -28,6 +28,7 @@ internal sealed partial class EtcdMember
         _ticksToAdvance = alone || !_options.InitialElectionTickAdvance ? 0 : AdvanceMilliseconds / _options.HeartbeatMilliseconds;
         _host.Start(this);
         _node.Start();
+        _ = WakeLogOnFailureAsync();
         _ = PublishAsync();
         _ = ServeAsync();
         _ = LeaveIfRemovedAsync();
@@ -122,7 +123,7 @@ internal sealed partial class EtcdMember
     /// </summary>
     public TimeSpan Run(MemberStep step) => step switch
     {
-        MemberStep.Log => _node.RunLogOnce() ? TimeSpan.Zero : Timeout.InfiniteTimeSpan,
+        MemberStep.Log => RunLog(),
         MemberStep.Apply => _node.RunApplyOnce(),
         MemberStep.Store => RunStore(),
         MemberStep.Archive => _archive?.RunOnce() ?? Timeout.InfiniteTimeSpan,
@@ -216,11 +217,19 @@ internal sealed partial class EtcdMember
         }
     }
 
+    /// <summary>The thread that finds proof against the data must not block, and the shutdown first waits for clients.</summary>
+    private async Task WakeLogOnFailureAsync()
+    {
+        await Failed.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        _host.Wake(MemberStep.Log);
+    }
+
+    /// <summary>Call it on the log thread, or after that has ended.</summary>
     private void SaveProof()
     {
         try
         {
-            if (Failed.Exception?.GetBaseException() is WrongHistoryException proof)
+            if (Failed.Exception?.GetBaseException() is WrongHistoryException proof && _starts.WrongHistory is null)
                 _starts.Condemn(proof);
         }
         catch (IOException)
@@ -450,6 +459,15 @@ internal sealed partial class EtcdMember
         {
             MembershipLog.ClusterVersionFailed(_log, e.Error.Text);
         }
+    }
+
+    private TimeSpan RunLog()
+    {
+        if (_node.RunLogOnce())
+            return TimeSpan.Zero;
+
+        SaveProof();
+        return Timeout.InfiniteTimeSpan;
     }
 
     private TimeSpan RunStore()
