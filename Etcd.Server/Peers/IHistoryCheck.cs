@@ -1,4 +1,5 @@
 using Etcd.Server.Primitives;
+using Etcd.Server.Raft;
 
 namespace Etcd.Server.Peers;
 
@@ -18,6 +19,9 @@ internal interface IHistoryCheck
 
     /// <summary>Whether a peer that has responded shares this member's history, in the judgement of both.</summary>
     bool AdmitsResponse(string header);
+
+    /// <summary>Whether to send a message as a request, which compares the terms again, even if a stream is open.</summary>
+    bool NeedsRequest(MessageType type);
 
     /// <summary>A peer has long been connected to another process with this member's ID, at its peer URL.</summary>
     void OnSecondProcess(MemberId peer);

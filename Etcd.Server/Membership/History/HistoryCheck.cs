@@ -36,6 +36,17 @@ internal sealed class HistoryCheck(MemberId self, CommittedTerms terms, ClusterS
     public bool AdmitsResponse(string header) => Judge(header, isResponse: true) ?? true;
 
     /// <inheritdoc/>
+    public bool NeedsRequest(MessageType type)
+    {
+        if (type is not (MessageType.PreVote or MessageType.Vote))
+            return false;
+
+        // A stream may be older than the divergence. If only the leader were refused, this member would campaign forever.
+        lock (_gate)
+            return _refused.Any(peer => cluster.Current.Find(peer) is not null);
+    }
+
+    /// <inheritdoc/>
     public void OnSecondProcess(MemberId peer) =>
         stop(new ClusterStartException($"member {peer} is connected to another process with the ID {self}, at this member's peer URL. {CopyCheck.Advice}"));
 

@@ -73,7 +73,8 @@ internal sealed class PeerLink : IAsyncDisposable
         if (IsPaused)
             return;
 
-        if (Outbox.Add(message) != PeerChannel.Dropped)
+        bool needsRequest = _context.Identity.History?.NeedsRequest(message.Type) == true;
+        if (needsRequest ? Outbox.Pipeline.Add(message) : Outbox.Add(message) != PeerChannel.Dropped)
             return;
 
         if (_droppedLine.IsDue())
