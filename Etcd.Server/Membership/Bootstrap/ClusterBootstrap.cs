@@ -51,10 +51,12 @@ internal sealed record ClusterBootstrap(MemberBootstrap Self, IReadOnlyList<Peer
     /// <param name="log">The log.</param>
     /// <param name="cancellation">Cancels the wait.</param>
     /// <param name="guard">Can forbid a new cluster under --auto-bootstrap.</param>
+    /// <param name="substitute">Lets the simulator replace the network, the clock and the random names of a member without data.</param>
     /// <exception cref="ClusterStartException">The member cannot start this way.</exception>
     /// <exception cref="WrongHistoryException">An earlier process has found its data to be wrong.</exception>
     public static async Task<ClusterBootstrap> FindAsync(
-        ServerOptions options, IFileSystem files, IFirstStartPort port, ILogger log, CancellationToken cancellation, IFoundingGuard? guard = null)
+        ServerOptions options, IFileSystem files, IFirstStartPort port, ILogger log, CancellationToken cancellation,
+        IFoundingGuard? guard = null, Func<FirstStartParts, FirstStartParts>? substitute = null)
     {
         if (WriteAheadLog.Exists(files, options.EffectiveWalDir))
             return await ResumeAsync(options, files, port, log, cancellation);
@@ -62,6 +64,7 @@ internal sealed record ClusterBootstrap(MemberBootstrap Self, IReadOnlyList<Peer
         options = await FirstMembers.FindAsync(options, log, cancellation);
         using PeerHttp http = Connect(options);
         FirstStartParts parts = Parts(options, files, http, log);
+        parts = substitute?.Invoke(parts) ?? parts;
         if (options.AutoBootstrap)
         {
             if (InitialCluster.Of(options).Members.ContainsKey(options.Name))

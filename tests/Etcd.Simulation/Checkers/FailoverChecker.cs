@@ -10,7 +10,7 @@ internal sealed class FailoverChecker
     private readonly Dictionary<ulong, (ulong First, ulong Last)> _forwardedIn = [];
     private readonly Dictionary<ulong, ulong> _cancelledIn = [];
 
-    public FailoverCounts Counts { get; private set; }
+    public PathCounts<FailoverPath> Counts { get; private set; }
 
     public void Count(FailoverPath path) => Counts = Counts.With(path);
 

@@ -1,9 +1,6 @@
-using Etcd.Protocol.Errors;
 using Etcd.Server.Io;
-using Etcd.Server.Membership;
 using Etcd.Server.Membership.Bootstrap;
 using Etcd.Server.Peers;
-using Etcd.Server.Primitives;
 using Etcd.Server.Recovery;
 using Etcd.TestKit.Disk;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -14,7 +11,7 @@ namespace Etcd.Simulation.Members;
 /// A process whose machine has no data. As the product's program does before it creates a member, it asks the others whether it ever had any, and answers
 /// them meanwhile.
 /// </summary>
-internal sealed class FirstLife : SimProcess, IPeerServices
+internal sealed class FirstLife : SimProcess
 {
     private readonly FirstStartParts _parts;
     private readonly ClusterBootstrap _planned;
@@ -36,15 +33,12 @@ internal sealed class FirstLife : SimProcess, IPeerServices
             Clock = new ProcessClock(this, machine.Clock),
             Log = NullLogger.Instance,
         };
+        Services = new FirstStartServices(question => _parts.Starts.Answer(question, isEmpty: true, isKnown: false));
     }
 
-    public override IPeerServices Services => this;
+    public override IPeerServices Services { get; }
 
     public override Exception? Failure => _failure;
-
-    IReadOnlyList<Member> IPeerServices.Members => [];
-
-    string? IPeerServices.ClusterVersion => null;
 
     /// <summary>Asks until the machine's member may start.</summary>
     public void Start() => _ = RunAsync();
@@ -70,27 +64,4 @@ internal sealed class FirstLife : SimProcess, IPeerServices
             _failure = e;
         }
     }
-
-    FirstStartAnswer IPeerServices.AnswerFirstStart(FirstStartQuestion question) => _parts.Starts.Answer(question, isEmpty: true, isKnown: false);
-
-    ValueTask<Replacement> IPeerServices.ReplaceAsync(ReplacementRequest request, CancellationToken cancellation) => NotStarted<Replacement>();
-
-    ValueTask<IReadOnlyList<Member>> IPeerServices.PromoteReplacementAsync(MemberId learner, CancellationToken cancellation) => NotStarted<IReadOnlyList<Member>>();
-
-    ValueTask<IReadOnlyList<Member>> IPeerServices.PromoteAsync(MemberId learner, string? token, CancellationToken cancellation) => NotStarted<IReadOnlyList<Member>>();
-
-    ValueTask<PeerHash> IPeerServices.HashKvAsync(long revision, CancellationToken cancellation) => NotStarted<PeerHash>();
-
-    ValueTask<long> IPeerServices.RenewAsync(LeaseId lease, CancellationToken cancellation) => NotStarted<long>();
-
-    ValueTask<PeerLease> IPeerServices.LeaseTimeToLiveAsync(LeaseId lease, bool withKeys, CancellationToken cancellation) => NotStarted<PeerLease>();
-
-    ValueTask<bool> IPeerServices.IsDowngradeEnabledAsync(CancellationToken cancellation) => NotStarted<bool>();
-
-    ValueTask<PeerStateSource> IPeerServices.StateAsync(CancellationToken cancellation) => NotStarted<PeerStateSource>();
-
-    Task IPeerServices.HoldStateAsync(PreparedName name, long bytes, IAsyncEnumerable<ReadOnlyMemory<byte>> content, CancellationToken cancellation) =>
-        NotStarted<bool>().AsTask();
-
-    private static ValueTask<T> NotStarted<T>() => ValueTask.FromException<T>(EtcdErrors.Stopped.ToException());
 }

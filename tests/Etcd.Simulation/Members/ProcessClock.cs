@@ -3,7 +3,7 @@ using Etcd.Simulation.Engine;
 namespace Etcd.Simulation.Members;
 
 /// <summary>A machine's clock as one process sees it: its timers run in that process, and end with it.</summary>
-internal sealed class ProcessClock(SimProcess life, SimClock clock) : TimeProvider
+internal sealed class ProcessClock(IProcess life, SimClock clock) : TimeProvider
 {
     public override long TimestampFrequency => clock.TimestampFrequency;
 
@@ -14,5 +14,5 @@ internal sealed class ProcessClock(SimProcess life, SimClock clock) : TimeProvid
     public override DateTimeOffset GetUtcNow() => clock.GetUtcNow();
 
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
-        clock.CreateTimer(_ => life.Machine.Do(life, () => callback(state)), null, dueTime, period);
+        clock.CreateTimer(_ => life.Do(() => callback(state)), null, dueTime, period);
 }

@@ -53,7 +53,7 @@ internal sealed class SimPeers(Machine machine, Life life, SimCluster cluster) :
     }
 
     /// <summary>The snapshot's bytes; null if the sender finds its store damaged.</summary>
-    private static byte[]? Written(ISnapshotContent content)
+    public static byte[]? Written(ISnapshotContent content)
     {
         using (content)
         {

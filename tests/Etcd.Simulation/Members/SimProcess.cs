@@ -3,14 +3,15 @@ using Etcd.Server.Peers;
 namespace Etcd.Simulation.Members;
 
 /// <summary>A process on a machine: a member (<see cref="Life"/>), or what asks the others before there is one (<see cref="FirstLife"/>).</summary>
-internal abstract class SimProcess(Machine machine)
+internal abstract class SimProcess(Machine machine) : IProcess
 {
     public Machine Machine { get; } = machine;
 
-    /// <summary>Answers the requests of other members.</summary>
     public abstract IPeerServices Services { get; }
 
     public virtual string Version => "";
+
+    public ulong ClusterId => SimCluster.ClusterId;
 
     /// <summary>The error that stopped the process; null while it works.</summary>
     public virtual Exception? Failure => null;
@@ -20,6 +21,10 @@ internal abstract class SimProcess(Machine machine)
 
     /// <summary>Called when the process ends.</summary>
     public List<Action> WhenEnded { get; } = [];
+
+    public void Do(Action work) => Machine.Do(this, work);
+
+    public void DoAfter(long delay, Action work) => Machine.DoAfter(this, delay, work);
 
     /// <summary>Called after each step.</summary>
     public virtual void LookAfterStep()

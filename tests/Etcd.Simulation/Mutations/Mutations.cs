@@ -26,6 +26,12 @@ internal static class AllMutations
         ["depose-alone"] = static () => new DeposeAlone(),
         ["keep-leading"] = static () => new KeepLeading(),
         ["trim-during-snapshot"] = static () => new TrimDuringSnapshot(),
+        ["forget-proof"] = static () => new ForgetProof(),
+        ["overlook-rollback"] = static () => new OverlookRollback(),
+        ["condemn-healthy"] = static () => new CondemnHealthy(),
+        ["admit-any-history"] = static () => new AdmitAnyHistory(),
+        ["start-copy"] = static () => new StartCopy(),
+        ["unreadable-as-empty"] = static () => new UnreadableAsEmpty(),
     };
 }
 

@@ -236,7 +236,7 @@ internal sealed class SimNetwork(Scheduler scheduler, SimRandom random, Trace tr
     /// Serializes and parses the message, as a real connection would: nothing is shared with the sender, and fields that are not transmitted are
     /// lost.
     /// </summary>
-    private static Message Copied(in Message message)
+    public static Message Copied(in Message message)
     {
         byte[] wire = ArrayPool<byte>.Shared.Rent(MessageCodec.Size(message));
         int length = MessageCodec.Write(wire, message);

@@ -1,5 +1,6 @@
 using Etcd.Simulation.Checkers;
 using Etcd.Simulation.Faults;
+using Etcd.Simulation.Volumes;
 
 namespace Etcd.Simulation.Runs;
 
@@ -40,7 +41,9 @@ internal readonly record struct RunCounts(
     /// <summary>Saved states that the running cluster went back to.</summary>
     public int Restores { get; init; }
 
-    public FailoverCounts Failover { get; init; }
+    public PathCounts<FailoverPath> Failover { get; init; }
+
+    public PathCounts<VolumePath> Volumes { get; init; }
 
     public static RunCounts operator +(RunCounts a, RunCounts b) => new(
         a.Events + b.Events,
@@ -62,11 +65,12 @@ internal readonly record struct RunCounts(
         Replacements = a.Replacements + b.Replacements,
         Restores = a.Restores + b.Restores,
         Failover = a.Failover + b.Failover,
+        Volumes = a.Volumes + b.Volumes,
     };
 
     public override string ToString() =>
         $"{Events} events, {Messages} messages, {Entries} entries, {Answers} commands answered, {Reads} reads, {Elections} elections, {Faults} faults, {Snapshots} snapshots, {MembershipChanges} changes of the members, "
         + $"{WatchEvents} events watched, {WatchCompactions} watches too late, {Denials} denials, {NoSpace} times no space, "
         + $"{MemoryStops} stops for memory,  {LostDisks} disks lost, {Replacements} members replaced, {Restores} restores"
-        + $"; {Failover}";
+        + $"; {Failover}; {Volumes}";
 }

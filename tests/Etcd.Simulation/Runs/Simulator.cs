@@ -6,12 +6,14 @@ using Etcd.Simulation.Liveness;
 using Etcd.Simulation.Members;
 using Etcd.Simulation.Mutations;
 using Etcd.Simulation.Network;
+using Etcd.Simulation.Volumes;
 
 namespace Etcd.Simulation.Runs;
 
 /// <summary>
 /// One run from one seed. In the first phase, everything fails that the options allow. In the second, nothing fails any more and the cluster must
 /// make progress: first a majority alone, if the options say so, then all members. Some runs then have a <see cref="LivenessPhase"/>.
+/// The <see cref="VolumePhase"/> comes last, with a cluster of its own.
 /// </summary>
 internal sealed class Simulator
 {
@@ -26,6 +28,7 @@ internal sealed class Simulator
     private readonly SimRandom _random;
     private readonly List<SimWatcher> _watchers = [];
     private readonly SimRestorer _restorer;
+    private readonly VolumeCluster? _volumes;
 
     public Simulator(ulong seed, TextWriter? trace = null, Mutation? mutation = null, Func<SwarmOptions, SwarmOptions>? change = null)
     {
@@ -41,6 +44,8 @@ internal sealed class Simulator
         _faults = new FaultInjector(_cluster, _random.Fork());
         // A separate generator, so that the other draws of older seeds stay.
         _restorer = new SimRestorer(_cluster, new SimRandom(~_seed + 2));
+        if (mutation is VolumeMutation || (change is null && mutation is null))
+            _volumes = new VolumeCluster(new SimRandom(~_seed + 3), trace, mutation as VolumeMutation ?? new VolumeMutation());
     }
 
     public SimCluster Cluster => _cluster;
@@ -51,12 +56,17 @@ internal sealed class Simulator
     public static bool HasLastingFault(ulong seed) => seed % 4 == 0;
 
     /// <summary>Executes the run. Violations are returned in the result, not thrown.</summary>
-    public RunResult Run()
+    /// <param name="onlyVolumes">Skips the phases before the <see cref="VolumePhase"/>, which does not depend on them.</param>
+    public RunResult Run(bool onlyVolumes = false)
     {
         SimulationFailure? failure = null;
         try
         {
-            ThreadPoolChecker.Check(RunPhases);
+            if (!onlyVolumes && _cluster.Mutation is not VolumeMutation)
+                ThreadPoolChecker.Check(RunPhases);
+
+            if (_volumes is not null)
+                ThreadPoolChecker.Check(new VolumePhase(_volumes).Run);
         }
         catch (SimulationFailure found)
         {
@@ -72,7 +82,9 @@ internal sealed class Simulator
             _cluster.Machines.ForEach(static machine => machine.Destroy());
         }
 
-        var result = new RunResult(_seed, _cluster.Options, _cluster.Trace.Hash, TimeSpan.FromTicks(Scheduler.Now), failure, new RunCounts(
+        ulong hash = _cluster.Trace.Hash ^ (_volumes?.Trace.Hash ?? 0);
+        var simulated = TimeSpan.FromTicks(Scheduler.Now + (_volumes?.Scheduler.Now ?? 0));
+        var result = new RunResult(_seed, _cluster.Options, hash, simulated, failure, new RunCounts(
             Scheduler.Happened,
             _cluster.Network.Sent,
             (long)_cluster.Consensus.Committed,
@@ -92,6 +104,7 @@ internal sealed class Simulator
             Replacements = _cluster.Replacements,
             Restores = _cluster.History.Restores.Count,
             Failover = _cluster.History.Failover.Counts,
+            Volumes = _volumes?.Counts ?? default,
         });
 
         // The runtime keeps a reference to each member's metrics, and so to the whole member.

@@ -16,6 +16,7 @@ internal static class SimulatorCommands
                  [--first-load]                    only the requests that the oldest regression seeds were found with
         --from A --count N [--jobs J]              N runs; each failure is a line with the command that repeats it
                  [--lasting]                       only those of the N seeds that have a lasting fault
+        --volumes                                  with --seed or --from: only the phase with rolled-back, copied and unreadable volumes
         --mutations [--mutation NAME]              runs the simulator against members that are wrong, until it notices
         --help-simulation                          this
         Anything else goes to xunit.
@@ -37,7 +38,7 @@ internal static class SimulatorCommands
 
         if (Value(args, "--seed") is { } seed)
         {
-            return RunOne(Number(seed), args.Contains("--trace"), mutation, args.Contains("--first-load"));
+            return RunOne(Number(seed), args.Contains("--trace"), mutation, args.Contains("--first-load"), args.Contains("--volumes"));
         }
 
         if (args.Contains("--mutations"))
@@ -49,7 +50,8 @@ internal static class SimulatorCommands
             Number(Value(args, "--from") ?? "1"),
             (int)Number(Value(args, "--count") ?? "100"),
             (int)Number(Value(args, "--jobs") ?? "1"),
-            args.Contains("--lasting"));
+            args.Contains("--lasting"),
+            args.Contains("--volumes"));
     }
 
     /// <summary>Searches for the first seed that finds a mutation, among the seeds that are made for its kind.</summary>
@@ -75,13 +77,14 @@ internal static class SimulatorCommands
         return (null, count);
     }
 
-    private static int RunOne(ulong seed, bool trace, string? mutation, bool firstLoad)
+    private static int RunOne(ulong seed, bool trace, string? mutation, bool firstLoad, bool onlyVolumes)
     {
-        RunResult result = new Simulator(
+        var simulator = new Simulator(
             seed,
             trace ? Console.Out : null,
             mutation is null ? null : AllMutations.ByName[mutation](),
-            firstLoad ? static options => options.WithFirstLoad : null).Run();
+            firstLoad ? static options => options.WithFirstLoad : null);
+        RunResult result = simulator.Run(onlyVolumes);
         Console.WriteLine(string.Create(
             CultureInfo.InvariantCulture, $"seed {seed} hash {result.TraceHash:x16} simulated {result.Simulated.TotalSeconds:F1} s {result.Counts}"));
         Console.WriteLine(result.Options);
@@ -99,7 +102,7 @@ internal static class SimulatorCommands
         return 1;
     }
 
-    private static int RunRange(ulong from, int count, int jobs, bool onlyLasting)
+    private static int RunRange(ulong from, int count, int jobs, bool onlyLasting, bool onlyVolumes)
     {
         ulong[] seeds = [.. Enumerable.Range(0, count).Select(i => from + (ulong)i).Where(s => !onlyLasting || Simulator.HasLastingFault(s))];
         count = seeds.Length;
@@ -110,7 +113,7 @@ internal static class SimulatorCommands
         Lock gate = new();
         Parallel.For(0, count, new ParallelOptions { MaxDegreeOfParallelism = jobs }, i =>
         {
-            RunResult result = new Simulator(seeds[i]).Run();
+            RunResult result = new Simulator(seeds[i]).Run(onlyVolumes);
             lock (gate)
             {
                 simulated += result.Simulated;

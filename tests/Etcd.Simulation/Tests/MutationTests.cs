@@ -24,6 +24,12 @@ public sealed class MutationTests
     [InlineData("trim-during-snapshot")]
     [InlineData("vote-after-loss")]
     [InlineData("vote-twice")]
+    [InlineData("admit-any-history")]
+    [InlineData("condemn-healthy")]
+    [InlineData("forget-proof")]
+    [InlineData("overlook-rollback")]
+    [InlineData("start-copy")]
+    [InlineData("unreadable-as-empty")]
     public void A_mutation_is_found(string name)
     {
         (RunResult? found, int seeds) = SimulatorCommands.Find(name, 1, SimulatorCommands.MutationSeeds);

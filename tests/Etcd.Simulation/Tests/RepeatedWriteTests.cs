@@ -41,7 +41,7 @@ public sealed class RepeatedWriteTests
     [Fact]
     public void A_write_that_exceeds_one_members_quota_has_the_same_result_on_all()
     {
-        FailoverCounts sum = default;
+        PathCounts<FailoverPath> sum = default;
         for (ulong seed = 1; sum.Of(FailoverPath.BeyondQuota) == 0; seed++)
         {
             Assert.True(seed <= 20, sum.ToString());
@@ -88,7 +88,7 @@ public sealed class RepeatedWriteTests
         List<FailoverPath> missing = [.. Enum.GetValues<FailoverPath>().Where(static path => path != FailoverPath.BeyondQuota)];
         for (ulong seed = 1; seed <= 500 && missing.Count > 0; seed++)
         {
-            FailoverCounts counts = new Simulator(seed).Run().Counts.Failover;
+            PathCounts<FailoverPath> counts = new Simulator(seed).Run().Counts.Failover;
             missing.RemoveAll(path => counts.Of(path) > 0);
         }
 

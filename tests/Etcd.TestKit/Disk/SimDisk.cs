@@ -53,6 +53,12 @@ internal sealed class SimDisk : IFileSystem
     /// <inheritdoc cref="SimDiskOptions.CapacityBytes"/>
     public long CapacityBytes { get; set; }
 
+    /// <summary>A directory without permissions: it exists, but cannot be listed or entered. Null for none.</summary>
+    public string? Unreadable { get; set; }
+
+    /// <summary>Whether what is in <see cref="Unreadable"/> passes for missing, as it does with <see cref="File.Exists"/>.</summary>
+    public bool HidesUnreadable { get; set; }
+
     /// <summary>The size of all files, as processes see them.</summary>
     public long UsedBytes => Used(_root);
 
@@ -68,6 +74,12 @@ internal sealed class SimDisk : IFileSystem
     public SimDisk Crash(CrashKind kind, SimDiskOptions? options = null)
     {
         HasCrashed = true;
+        return Image(kind, options);
+    }
+
+    /// <summary>Takes a volume snapshot: what a power failure would leave now. This disk keeps running.</summary>
+    public SimDisk Image(CrashKind kind, SimDiskOptions? options = null)
+    {
         Dictionary<NameChange, bool> survives = new(ReferenceEqualityComparer.Instance);
         SimDirectory survivor = _root.Survivor(Random, kind, change =>
         {
@@ -279,6 +291,9 @@ internal sealed class SimDisk : IFileSystem
 
     private object? Find(string path)
     {
+        if (IsInUnreadable(path))
+            return HidesUnreadable ? null : throw Error(FileSystemError.AccessDenied, "stat", path);
+
         object? node = _root;
         foreach (string part in Parts(path))
             node = node is SimDirectory directory && directory.Names.TryGetValue(part, out object? next) ? next : null;
@@ -289,8 +304,12 @@ internal sealed class SimDisk : IFileSystem
     private SimInode FindFile(string path) =>
         Find(path) as SimInode ?? throw Error(FileSystemError.NotFound, "find", path);
 
-    private SimDirectory FindDirectory(string path, string operation) =>
-        Find(path) as SimDirectory ?? throw Error(FileSystemError.NotFound, operation, path);
+    private SimDirectory FindDirectory(string path, string operation) => IsInUnreadable(path + "/.")
+        ? throw Error(FileSystemError.AccessDenied, operation, path)
+        : Find(path) as SimDirectory ?? throw Error(FileSystemError.NotFound, operation, path);
+
+    private bool IsInUnreadable(string path) =>
+        Unreadable is not null && Parts(path) is [.. var parents, _] && parents.AsSpan().StartsWith(Parts(Unreadable));
 
     private (SimDirectory Parent, string Name) ParentOf(string path)
     {

@@ -39,24 +39,3 @@ internal enum FailoverPath
     /// <summary>A client gave up without knowing the outcome.</summary>
     Unknown,
 }
-
-/// <summary>How often each <see cref="FailoverPath"/> was taken. Immutable.</summary>
-internal readonly record struct FailoverCounts
-{
-    private static readonly FailoverPath[] Paths = Enum.GetValues<FailoverPath>();
-    private readonly long[]? _counts;
-
-    private FailoverCounts(Func<FailoverPath, long> count) => _counts = [.. Paths.Select(count)];
-
-    public static FailoverCounts operator +(FailoverCounts a, FailoverCounts b) => new(path => a.Of(path) + b.Of(path));
-
-    public long Of(FailoverPath path) => _counts?[(int)path] ?? 0;
-
-    public FailoverCounts With(FailoverPath taken) => this + new FailoverCounts(path => path == taken ? 1 : 0);
-
-    public bool Equals(FailoverCounts other) => Paths.Select(Of).SequenceEqual(Paths.Select(other.Of));
-
-    public override int GetHashCode() => Paths.Sum(Of).GetHashCode();
-
-    public override string ToString() => string.Join(' ', Paths.Zip(Paths.Select(Of), static (path, count) => $"{path}={count}"));
-}

@@ -1,0 +1,37 @@
+using Etcd.Protocol.Errors;
+using Etcd.Server.Membership;
+using Etcd.Server.Peers;
+using Etcd.Server.Primitives;
+
+namespace Etcd.Simulation.Members;
+
+/// <summary>The peer port of a process without data. It answers questions about first starts, and nothing else.</summary>
+internal sealed class FirstStartServices(Func<FirstStartQuestion, FirstStartAnswer> answer) : IPeerServices
+{
+    IReadOnlyList<Member> IPeerServices.Members => [];
+
+    string? IPeerServices.ClusterVersion => null;
+
+    FirstStartAnswer IPeerServices.AnswerFirstStart(FirstStartQuestion question) => answer(question);
+
+    ValueTask<Replacement> IPeerServices.ReplaceAsync(ReplacementRequest request, CancellationToken cancellation) => NotStarted<Replacement>();
+
+    ValueTask<IReadOnlyList<Member>> IPeerServices.PromoteReplacementAsync(MemberId learner, CancellationToken cancellation) => NotStarted<IReadOnlyList<Member>>();
+
+    ValueTask<IReadOnlyList<Member>> IPeerServices.PromoteAsync(MemberId learner, string? token, CancellationToken cancellation) => NotStarted<IReadOnlyList<Member>>();
+
+    ValueTask<PeerHash> IPeerServices.HashKvAsync(long revision, CancellationToken cancellation) => NotStarted<PeerHash>();
+
+    ValueTask<long> IPeerServices.RenewAsync(LeaseId lease, CancellationToken cancellation) => NotStarted<long>();
+
+    ValueTask<PeerLease> IPeerServices.LeaseTimeToLiveAsync(LeaseId lease, bool withKeys, CancellationToken cancellation) => NotStarted<PeerLease>();
+
+    ValueTask<bool> IPeerServices.IsDowngradeEnabledAsync(CancellationToken cancellation) => NotStarted<bool>();
+
+    ValueTask<PeerStateSource> IPeerServices.StateAsync(CancellationToken cancellation) => NotStarted<PeerStateSource>();
+
+    Task IPeerServices.HoldStateAsync(PreparedName name, long bytes, IAsyncEnumerable<ReadOnlyMemory<byte>> content, CancellationToken cancellation) =>
+        NotStarted<bool>().AsTask();
+
+    private static ValueTask<T> NotStarted<T>() => ValueTask.FromException<T>(EtcdErrors.Stopped.ToException());
+}
