@@ -92,7 +92,7 @@ internal sealed partial class EtcdMember
         var identity = new PeerIdentity(recovered.Id, recovered.ClusterId, peerUrls, _options.ClaimedVersion)
         {
             Incarnations = new Incarnations(recovered.Id, _starts, _cluster, [.. bootstrap.KnownPeers.Select(static p => p.Member)], StopAsOutsider, _log),
-            History = new HistoryCheck(recovered.Id, _terms, _cluster, StopAsOutsider, _log),
+            History = _history = new HistoryCheck(recovered.Id, _terms, _cluster, StopAsOutsider, _log),
         };
         _peers = host.Connect(identity, () => _removed.TrySetResult());
         StoreException? damage = recovered.InstallInto(_machine);

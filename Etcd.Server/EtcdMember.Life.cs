@@ -15,6 +15,8 @@ namespace Etcd.Server;
 /// <content>Start and stop, and the work of the step threads and the timer.</content>
 internal sealed partial class EtcdMember
 {
+    private static readonly TimeSpan RedialTimeMax = TimeSpan.FromSeconds(3);
+
     /// <summary>Refuses a copy of another deployment's data. Call it before <see cref="Start"/>.</summary>
     public Task RequireOriginalAsync(CancellationToken cancellation) => _copyCheck.RequireOriginalAsync(cancellation);
 
@@ -333,6 +335,14 @@ internal sealed partial class EtcdMember
         {
             CancellationToken stopping = _stopping.Token;
             await _started.Task.WaitAtMostAsync(_options.WaitClusterReadyTimeout, _clock, stopping);
+            // A member without a quorum serves what it has, but not while its peers take it for a copy.
+            for (int refusals = 0; !_started.Task.IsCompleted && refusals != _history.SecondProcessRefusals;)
+            {
+                stopping.ThrowIfCancellationRequested();
+                refusals = _history.SecondProcessRefusals;
+                await _started.Task.WaitAtMostAsync(RedialTimeMax, _clock, stopping);
+            }
+
             if (!_started.Task.IsCompleted)
             {
                 stopping.ThrowIfCancellationRequested();

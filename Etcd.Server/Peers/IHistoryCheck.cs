@@ -23,6 +23,8 @@ internal interface IHistoryCheck
     /// <summary>Whether to send a message as a request, which compares the terms again, even if a stream is open.</summary>
     bool NeedsRequest(MessageType type);
 
-    /// <summary>A peer has long been connected to another process with this member's ID, at its peer URL.</summary>
-    void OnSecondProcess(MemberId peer);
+    /// <summary>A peer is connected to another process with this member's ID, at its peer URL.</summary>
+    /// <param name="peer">The peer.</param>
+    /// <param name="isProven">Whether that has lasted too long to be this member's previous process.</param>
+    void OnSecondProcess(MemberId peer, bool isProven);
 }

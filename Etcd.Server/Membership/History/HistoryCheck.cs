@@ -20,6 +20,10 @@ internal sealed class HistoryCheck(MemberId self, CommittedTerms terms, ClusterS
 
     private readonly HashSet<MemberId> _refused = [];
     private readonly Lock _gate = new();
+    private int _secondProcessRefusals;
+
+    /// <summary>How often peers have refused this process as a second one with its ID.</summary>
+    public int SecondProcessRefusals => Volatile.Read(ref _secondProcessRefusals);
 
     /// <inheritdoc/>
     public string Header => $"{self};{TermsFile.Format(terms.Newest(SpansSent))}";
@@ -47,8 +51,12 @@ internal sealed class HistoryCheck(MemberId self, CommittedTerms terms, ClusterS
     }
 
     /// <inheritdoc/>
-    public void OnSecondProcess(MemberId peer) =>
-        stop(new ClusterStartException($"member {peer} is connected to another process with the ID {self}, at this member's peer URL. {CopyCheck.Advice}"));
+    public void OnSecondProcess(MemberId peer, bool isProven)
+    {
+        Interlocked.Increment(ref _secondProcessRefusals);
+        if (isProven)
+            stop(new ClusterStartException($"member {peer} is connected to another process with the ID {self}, at this member's peer URL. {CopyCheck.Advice}"));
+    }
 
     /// <returns>Null if the header is malformed, or its sender was removed: after --force-new-cluster it differs, but must learn of its removal.</returns>
     private bool? Judge(string header, bool isResponse)

@@ -169,8 +169,7 @@ internal sealed class StreamReader(PeerContext context, PeerLink link, StreamKin
     private void OnSecondProcess(long since)
     {
         _secondSince = since != 0 ? since : context.Clock.GetTimestamp();
-        if (context.IsOver(since, 3 * context.Options.ReadTimeout))
-            context.Identity.History?.OnSecondProcess(link.Member);
+        context.Identity.History?.OnSecondProcess(link.Member, isProven: context.IsOver(since, 3 * context.Options.ReadTimeout));
     }
 
     private static Version ServerVersion(HttpResponseMessage answer) =>

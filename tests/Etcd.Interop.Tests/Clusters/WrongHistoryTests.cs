@@ -68,7 +68,7 @@ public sealed class WrongHistoryTests : IAsyncLifetime
             $"--initial-cluster={string.Join(',', Deployment.All.Select(i => $"m{i}={_cluster.PeerUrl(i)}"))}");
         await RequireFailureAsync(copy, "another process with the ID");
 
-        Assert.DoesNotContain(copy.Lines, static line => line.Contains("published local member", StringComparison.Ordinal));
+        Assert.DoesNotContain(copy.Lines, static line => line.Contains("serving client traffic", StringComparison.Ordinal));
         await _cluster.PutAsync(member, "late", 1);
     }
 

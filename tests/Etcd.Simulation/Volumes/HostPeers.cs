@@ -228,8 +228,8 @@ internal sealed class HostPeers(VolumeCluster cluster, HostProcess process, Peer
         (link.Source, link.OpenSince) = (status == Status.Accepted ? other : null, now);
         link.NextDial = now + cluster.Random.LogUniform(50 * Scheduler.Millisecond, Scheduler.Second);
         link.SecondSince = status == Status.SecondProcess ? link.SecondSince ?? now : null;
-        if (now - link.SecondSince > SecondProcessTime)
-            self.History!.OnSecondProcess(link.Member);
+        if (link.SecondSince is not null)
+            self.History!.OnSecondProcess(link.Member, isProven: now - link.SecondSince > SecondProcessTime);
     }
 
     /// <summary>The headers of a request or response. <paramref name="Log"/> is for the checker alone.</summary>

@@ -53,9 +53,6 @@ internal enum VolumePath
     /// <summary>A copy stopped, or refused to start.</summary>
     CopyRefused,
 
-    /// <summary>A copy with the original's flags opened its client port before it stopped, as a partitioned member does.</summary>
-    CopyServedStale,
-
     /// <summary>A member with an unreadable directory refused to start.</summary>
     StartDenied,
 }

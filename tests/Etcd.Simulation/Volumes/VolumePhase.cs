@@ -156,7 +156,7 @@ internal sealed class VolumePhase(VolumeCluster cluster)
         HostProcess process = copy.Process!;
         RunUntil("copy", () => process.Failure is not null);
         if (process.Member is { Serving.IsCompletedSuccessfully: true })
-            Count(VolumePath.CopyServedStale);
+            throw new SimulationFailure("copy", "a copy has served clients before it stopped");
 
         copy.HoldDown();
         original.Start();
