@@ -93,7 +93,7 @@ internal sealed class Simulator
             _cluster.Consensus.Elections,
             _faults.Count,
             _cluster.Network.SnapshotsDelivered,
-            _cluster.Membership.Changes - _cluster.Options.Members)
+            Math.Max(0, _cluster.Membership.Changes - _cluster.Options.Members))
         {
             WatchEvents = _watchers.Sum(static watcher => watcher.Events),
             WatchCompactions = _watchers.Sum(static watcher => watcher.Compactions),
