@@ -67,7 +67,7 @@ internal sealed class ArchiveGuard(ServerOptions options, IFileSystem files, Rec
                     + $"To restore one, run \"{ProgramName.Server} recover --timeline TIMELINE\". {ToStartEmpty}");
             }
 
-            string activity = ClusterArchive.ActivityOf(only);
+            string activity = ClusterArchive.ActivityOf(own);
             bool isSame = activity == before.Activity;
             long since = isSame ? before.Since : _clock.GetTimestamp();
             bool isQuiet = _clock.GetElapsedTime(since) >= ClusterArchive.QuietTime(options);

@@ -14,17 +14,20 @@ namespace Etcd.Server.ClusterRecovery;
 /// <param name="Term">The term of its last entry; zero if it has no log.</param>
 internal sealed record ArchiveEnd(Lineage Lineage, Timeline Timeline, Term Term)
 {
+    /// <summary>The cluster's other lineages. Clients may have seen their revisions too.</summary>
+    public IReadOnlyList<Lineage> Others { get; init; } = [];
+
     /// <summary>Makes an order take this state, or the one at a revision.</summary>
     public RecoveryOrder AsSource(RecoveryOrder order, long to = 0) => AsFloor(order) with { Timeline = Timeline.Name.ToString(), To = to };
 
-    /// <summary>Makes an order continue this lineage, above everything that it has.</summary>
+    /// <summary>Makes an order continue this lineage, above everything in the archive.</summary>
     public RecoveryOrder AsFloor(RecoveryOrder order) => order with
     {
         UsesArchive = true,
         Lineage = Lineage.Id.ToString(),
         Term = Math.Max(order.Term, Term.Value),
-        Index = Math.Max(order.Index, Lineage.Newest.LastIndex.Value),
-        Revision = Math.Max(order.Revision, Lineage.Timelines.Max(static t => t.LastRevision)),
+        Index = Math.Max(order.Index, Others.Append(Lineage).Max(static l => l.Newest.LastIndex.Value)),
+        Revision = Math.Max(order.Revision, Others.Append(Lineage).SelectMany(static l => l.Timelines).Max(static t => t.LastRevision)),
     };
 }
 
@@ -55,8 +58,8 @@ internal sealed class ClusterArchive : IDisposable
     public static TimeSpan QuietTime(ServerOptions options) => (options.ArchivePace.Interval * (options.Archive.IsS3 ? 20 : 3))
         + TimeSpan.FromMilliseconds(5 * options.ElectionMilliseconds);
 
-    /// <summary>A text that changes whenever a cluster writes to the lineage.</summary>
-    public static string ActivityOf(Lineage lineage) => string.Join(' ', lineage.Timelines.Select(
+    /// <summary>A text that changes whenever a cluster writes to one of the lineages.</summary>
+    public static string ActivityOf(IEnumerable<Lineage> lineages) => string.Join(' ', lineages.SelectMany(static l => l.Timelines).Select(
         static t => $"{t.Name}/{t.LastIndex}/{t.States.Count}/{(t.Marks is [.., var mark] ? mark.ToString() : "")}"));
 
     public static string Describe(Timeline timeline) => string.Create(
@@ -80,12 +83,12 @@ internal sealed class ClusterArchive : IDisposable
     /// The lineages that this deployment may have written. A cluster's ID comes from its first member list, which may have changed since, so the
     /// members count too.
     /// </summary>
-    public Lineage[] Own(IReadOnlyList<Lineage> all, ulong clusterId = 0)
+    public Lineage[] Own(IReadOnlyList<Lineage> all, ulong clusterId = 0, string? known = null)
     {
         MemberId[] founders = [.. ClusterBootstrap.Listed(_options).Select(static m => m.Id)];
         ulong planned = Membership.ClusterIds.ForCluster(founders);
         HashSet<string> tags = [.. founders.Select(TagNames.Founder), .. founders.Select(TagNames.Member)];
-        return [.. all.Where(l => l.Id.ClusterId == planned || l.Id.ClusterId == clusterId || founders.Contains(l.Id.Member)
+        return [.. all.Where(l => l.Id.ClusterId == planned || l.Id.ClusterId == clusterId || l.Id.ToString() == known || founders.Contains(l.Id.Member)
             || l.Timelines.Any(t => founders.Contains(t.Name.Member) || t.Tags.Any(tags.Contains)))];
     }
 

@@ -92,7 +92,12 @@ internal sealed class RecoverCommand(RecoverOptions own, ServerOptions member, I
         try
         {
             using var archive = new ClusterArchive(member, files, CancellationToken.None);
-            if (Choose(archive, members) is not var (lineage, timeline))
+            MemberReport[] survivors = [.. RecoveryPlan.Survivors(members).Select(static s => s.Report!)];
+            string? known = survivors.Select(static r => r.Lineage).FirstOrDefault(static lineage => lineage is not null);
+            IReadOnlyList<Lineage> all = archive.Lineages();
+            (Lineage Lineage, Timeline Timeline)? named = Named(all);
+            Lineage[] ours = Ours(all);
+            if (Choose(ours, named, survivors.Length > 0, known) is not var (lineage, timeline))
             {
                 await output.WriteLineAsync("The archive has nothing of this cluster.");
                 return null;
@@ -102,9 +107,12 @@ internal sealed class RecoverCommand(RecoverOptions own, ServerOptions member, I
             await output.WriteLineAsync($"The archive has {ClusterArchive.Describe(timeline)}, log index {timeline.LastIndex}.");
             await output.WriteLineAsync($"Watching it for {quiet.TotalSeconds:F0} s, to see that nobody is writing it.");
             await Task.Delay(quiet, _clock);
-            return archive.Lineages().Any(l => ClusterArchive.ActivityOf(l) == ClusterArchive.ActivityOf(lineage))
-                ? archive.EndOf(lineage, timeline)
-                : throw new RecoveryException("a cluster is still writing to the archive, so the silent members may have a quorum. Stop them, or repair the network");
+            return ClusterArchive.ActivityOf(Ours(archive.Lineages())) == ClusterArchive.ActivityOf(ours)
+                ? archive.EndOf(lineage, timeline) with { Others = [.. ours.Where(l => l.Id != lineage.Id)] }
+                : throw new RecoveryException("a cluster is still writing to the archive: the silent members, or a copy. Stop it, or repair the network");
+
+            Lineage[] Ours(IReadOnlyList<Lineage> lineages) =>
+                archive.Own(lineages, survivors.FirstOrDefault()?.Cluster ?? named?.Lineage.Id.ClusterId ?? 0, known);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException && e is not RecoveryException)
         {
@@ -112,26 +120,31 @@ internal sealed class RecoverCommand(RecoverOptions own, ServerOptions member, I
         }
     }
 
-    private (Lineage, Timeline)? Choose(ClusterArchive archive, Sighting[] members)
+    /// <param name="ours">The cluster's lineages.</param>
+    /// <param name="named">What --timeline names.</param>
+    /// <param name="hasSurvivor">Whether a member has data.</param>
+    /// <param name="known">The lineage that the survivors remember; null for none.</param>
+    private (Lineage, Timeline)? Choose(Lineage[] ours, (Lineage Lineage, Timeline Timeline)? named, bool hasSurvivor, string? known)
     {
-        IReadOnlyList<Lineage> all = archive.Lineages();
-        MemberReport[] survivors = [.. RecoveryPlan.Survivors(members).Select(static s => s.Report!)];
-        string? known = survivors.Select(static r => r.Lineage).FirstOrDefault(static lineage => lineage is not null);
-        Lineage[] own = known is not null ? [.. all.Where(l => l.Id.ToString() == known)] : archive.Own(all, survivors.FirstOrDefault()?.Cluster ?? 0);
-        if (Named(all) is var (lineage, timeline))
+        Lineage? theirs = ours.FirstOrDefault(l => l.Id.ToString() == known);
+        if (known is not null && theirs is null)
+            throw new IOException($"{member.Archive.Name} lacks the lineage {known}, which the members have written");
+
+        if (named is var (lineage, timeline))
         {
             // Log positions compare only within a lineage.
-            return survivors.Length == 0 || own.Any(l => l.Id == lineage.Id) ? (lineage, timeline) : throw new RecoveryException(
+            return !hasSurvivor || (theirs is null ? ours.Contains(lineage) : theirs.Id == lineage.Id) ? named : throw new RecoveryException(
                 $"timeline {timeline.Name} is not of the history that the members have. To restore it, delete their volumes first");
         }
 
-        return own switch
+        // A history that ended before the survivors' began was given up long ago.
+        Lineage[] choices = [.. ours.Where(l => theirs is null || l.Id == theirs.Id || l.Current.LastSecond >= theirs.Id.Began.ToUnixTimeSeconds())];
+        return choices switch
         {
+            [] => null,
             [var only] => (only, only.Current),
-            [] when known is null => null,
-            [] => throw new IOException($"{member.Archive.Name} lacks the lineage {known}, which the members have written"),
-            _ => throw new RecoveryException("the archive has several histories of this cluster. Choose one:"
-                + string.Concat(own.Select(static l => "\n  " + ClusterArchive.Describe(l.Current)))),
+            _ => throw new RecoveryException("the archive has several histories of this cluster. Choose one:" + string.Concat(choices.Select(
+                l => $"\n  {ClusterArchive.Describe(l.Current)}{(l.Id == theirs?.Id ? ", which the members have" : "")}"))),
         };
     }
 

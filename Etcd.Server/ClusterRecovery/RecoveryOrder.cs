@@ -22,7 +22,7 @@ internal sealed record RecoveryOrder(ulong Member, ulong Cluster)
     /// <summary>The lineage that the recovered cluster continues; null for none.</summary>
     public string? Lineage { get; init; }
 
-    /// <summary>Whether the archive was compared with the survivors.</summary>
+    /// <summary>Whether the archive was compared. If not, <see cref="Lineage"/> is only what the survivor remembers.</summary>
     public bool UsesArchive { get; init; }
 
     /// <summary>The highest term that any survivor or the archive has.</summary>

@@ -66,9 +66,22 @@ internal sealed record RecoveryPlan(Sighting First, RecoveryOrder Order)
     /// <exception cref="RecoveryException">There is no data.</exception>
     public static RecoveryPlan Of(IReadOnlyList<Sighting> members, ArchiveEnd? archive, long to, ulong newMember)
     {
-        Sighting? newest = Survivors(members).FirstOrDefault();
-        if (to != 0 && (newest is not null || archive is null))
-            throw new RecoveryException("--to applies only if the archive has the only data. Recover first, and then go back with \"etcdctl restore\"");
+        Sighting[] survivors = Survivors(members);
+        Sighting? newest = survivors.FirstOrDefault();
+        // Terms and indexes do not rank two histories.
+        if (archive is not null || survivors.Any(static s => s.Report!.Condition != MemberCondition.Diverged))
+        {
+            Refuse(
+                survivors.Where(static s => s.Report!.Condition == MemberCondition.Diverged),
+                "{0} has another history than the other members, and maybe than the archive. To keep its data, stop the other members that have data, "
+                + "and add --without-archive. To give it up, stop it and name it in --gone");
+        }
+
+        if (to != 0 && archive is null)
+            throw new RecoveryException("--to needs an archive of this cluster");
+
+        if (to != 0 && newest?.Report is { } data && to < data.Revision + (long)data.Unapplied)
+            throw new RecoveryException($"{newest.Name} may have more than revision {to}. Recover without --to, or with --without-archive; then go back with \"etcdctl restore\"");
 
         if (newest is null && archive is null)
             throw new RecoveryException("no member has intact data, and there is no archive of this cluster to restore");
@@ -83,7 +96,7 @@ internal sealed record RecoveryPlan(Sighting First, RecoveryOrder Order)
             Survivors = [.. reports.Where(static r => r.Condition != MemberCondition.Removed).Select(static r => r.Member)],
             Known = [.. reports.SelectMany(static r => (r.Members ?? []).Select(static m => m.Id).Concat(r.Removed ?? []).Append(r.Member)).Distinct()],
         };
-        if (newest is not null && (archive is null || !IsNewer(archive, newest.Report!)))
+        if (newest is not null && to == 0 && (archive is null || !IsNewer(archive, newest.Report!)))
             return new RecoveryPlan(newest, archive?.AsFloor(order) ?? order);
 
         // An empty volume has the most room.

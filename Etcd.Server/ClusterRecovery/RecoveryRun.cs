@@ -43,7 +43,7 @@ internal sealed class RecoveryRun(ServerOptions options, IFileSystem files, Reco
     private RecoveredStart Build(ClusterArchive? archive, CancellationToken cancellation)
     {
         // An earlier recovery from the same point may have served, and been lost before it archived anything.
-        int earlier = archive is null ? 0 : FindLineage(archive).Current.Tags.Count(TagNames.IsRecovery);
+        int earlier = archive is null ? 0 : archive.Own(archive.Lineages(), order.Cluster).Sum(static l => l.Current.Tags.Count(TagNames.IsRecovery));
         string snapshot = _folder.Begin();
         if (order.Timeline is { } timeline && archive is not null)
             archive.Reader.Save(ArchivePoint.AtRevision(order.To) with { Timeline = timeline }, snapshot, cancellation);
@@ -81,7 +81,7 @@ internal sealed class RecoveryRun(ServerOptions options, IFileSystem files, Reco
                 null => other.IsUnable ? "has returned" : null,
                 { HasQuorum: true } => "has a quorum",
                 { Condition: MemberCondition.Recovering } => "is recovering too",
-                { Condition: MemberCondition.Empty or MemberCondition.Removed } => null,
+                { Condition: MemberCondition.Empty or MemberCondition.Removed or MemberCondition.Damaged } => null,
                 { Condition: MemberCondition.Starting } => "is starting with data",
                 var report => order.Survivors?.Contains(report.Member) == true && report.Index <= order.Index ? null : "has data that was not compared",
             };
@@ -92,8 +92,10 @@ internal sealed class RecoveryRun(ServerOptions options, IFileSystem files, Reco
 
     private void Announce(ClusterArchive archive)
     {
-        Lineage lineage = FindLineage(archive);
-        if (lineage.Newest.LastIndex.Value > order.Index)
+        Lineage[] own = archive.Own(archive.Lineages(), order.Cluster, order.Lineage);
+        Lineage lineage = own.FirstOrDefault(l => l.Id.ToString() == order.Lineage)
+            ?? throw new RecoveryException($"this member's archive {options.Archive.Name} does not have the lineage {order.Lineage}");
+        if (own.Any(l => l.Newest.LastIndex.Value > order.Index))
             throw new RecoveryException("the archive has grown meanwhile, so a cluster is still running");
 
         try
@@ -106,7 +108,4 @@ internal sealed class RecoveryRun(ServerOptions options, IFileSystem files, Reco
             RecoveryLog.NotAnnounced(log, e.Message);
         }
     }
-
-    private Lineage FindLineage(ClusterArchive archive) => archive.Lineages().FirstOrDefault(l => l.Id.ToString() == order.Lineage)
-        ?? throw new RecoveryException($"this member's archive {options.Archive.Name} does not have the lineage {order.Lineage}");
 }

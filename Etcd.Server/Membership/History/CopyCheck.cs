@@ -45,7 +45,7 @@ internal sealed class CopyCheck(
         return urls;
     }
 
-    /// <summary>Call it before the peer port opens: whatever answers at the member's URL is then another process.</summary>
+    /// <summary>Call it before the member serves its peers: whatever answers at the member's URL is then another process.</summary>
     /// <exception cref="ClusterStartException">The data belongs to another deployment.</exception>
     public async Task RequireOriginalAsync(CancellationToken cancellation)
     {

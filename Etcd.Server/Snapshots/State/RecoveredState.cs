@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.Globalization;
 using System.Text;
 using Etcd.Protocol.Mvccpb;
+using Etcd.Server.Alarms;
 using Etcd.Server.Bolt;
 using Etcd.Server.Membership;
 using Etcd.Server.Primitives;
@@ -75,6 +76,14 @@ internal sealed class RecoveredState
         replaced.Add(StateBuckets.MembersRemoved);
         foreach (MemberId id in removed)
             replaced.Set(StateBuckets.MembersRemoved, StateBuckets.MemberKey(id), "removed"u8.ToArray());
+
+        // Only a member lowers its own CORRUPT alarm, and all writes are refused until then. Its data is not the source.
+        replaced.Add(StateBuckets.Alarm);
+        for (BoltCursor? alarms = _snapshot.Open(StateBuckets.Alarm); alarms?.MoveNext() == true;)
+        {
+            if (AlarmMessages.Read(alarms.Key) is not { Kind: AlarmKind.Corrupt, Member.IsNone: false })
+                replaced.Set(StateBuckets.Alarm, alarms.Key.ToArray(), alarms.Value.ToArray());
+        }
 
         // Everything before the new revision is compacted, so dropping a key's records equals deleting it.
         return RestoredState.Buckets(_snapshot, [member], position, revision - _lastRecord, out _)

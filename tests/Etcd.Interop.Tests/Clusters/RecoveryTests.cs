@@ -1,4 +1,5 @@
 using Etcd.Client;
+using Etcd.Protocol.Etcdserverpb;
 using Etcd.TestKit.Processes;
 
 namespace Etcd.Interop.Tests.Clusters;
@@ -77,7 +78,7 @@ public sealed class RecoveryTests : IAsyncLifetime
         // Without --auto-bootstrap the members start empty, as all members of earlier releases did.
         _cluster.Flags = [$"--archive={Archive}"];
         await _cluster.StartAsync(Deployment.All);
-        await _cluster.PutAsync(0, "accident", 1);
+        await _cluster.PutAsync(0, "accident", 9);
         await LoseAllAsync();
         _cluster.Flags = ["--auto-bootstrap", $"--archive={Archive}", AutoRestore];
         Array.ForEach(Deployment.All, i => _cluster.Launch(i));
@@ -88,6 +89,8 @@ public sealed class RecoveryTests : IAsyncLifetime
         await RecoversAsync("--timeline", Path.GetFileName(Directory.GetDirectories(Archive).Min())!);
 
         Assert.Equal((3, 0), (await _cluster.CountAsync(2, "early"), await _cluster.CountAsync(2, "accident")));
+        // Clients have seen the other history's revisions too.
+        Assert.Equal(10 + Margin, (await _cluster.StatusAsync(0)).Header.Revision);
     }
 
     [Fact]
@@ -151,6 +154,8 @@ public sealed class RecoveryTests : IAsyncLifetime
     public async Task A_survivor_continues_and_rejects_the_majority_that_returns()
     {
         await _cluster.PutAsync(1, "late", 5);
+        var corrupt = new AlarmRequest { Action = AlarmRequest.Types.AlarmAction.Activate, Alarm = AlarmType.Corrupt, MemberID = (await _cluster.StatusAsync(0)).Header.MemberId };
+        await _cluster.CallAsync(1, (channel, call) => new Maintenance.MaintenanceClient(channel).AlarmAsync(corrupt, call));
         await _cluster.KillAsync(0, 2);
 
         CommandResult result = await RecoversAsync("--gone=m0,m2");
@@ -159,6 +164,7 @@ public sealed class RecoveryTests : IAsyncLifetime
 
         Assert.Null(await _cluster.PageAsync(0, "readyz"));
         Assert.Single((await _cluster.MembersAsync(1)).Members);
+        await _cluster.PutAsync(1, "recovered", 1);
         Assert.True(Directory.Exists(Path.Combine(_cluster.Volume(1), "member.before-recovery", "wal")));
         await _cluster.KillAsync(Deployment.All);
         _cluster.DeleteVolumes(0, 2);

@@ -60,7 +60,27 @@ public sealed class RecoveryPlanTests
         Refuses("no member \"m7\"", () => RecoveryPlan.RequireLost([Running(1, 2, 5), Silent(2)], ["m7"]));
         Refuses("no member responds", () => RecoveryPlan.RequireLost([Silent(1)], ["m1"]));
         Refuses("no response from m3", () => RecoveryPlan.RequireNamed([Running(1, 2, 5), Silent(2), Silent(3)], ["m2"]));
-        Refuses("--to applies only", () => RecoveryPlan.Of([Running(1, 2, 5)], Archive(2, 9), to: 3, newMember: 9));
+    }
+
+    [Fact]
+    public void An_earlier_revision_is_taken_only_if_no_survivor_has_more()
+    {
+        Sighting survivor = Running(1, 2, 5);
+        survivor = survivor with { Report = survivor.Report! with { Revision = 3, Unapplied = 1 } };
+
+        Refuses("may have more than revision 3", () => RecoveryPlan.Of([survivor], Archive(2, 9), to: 3, newMember: 9));
+        Assert.Equal(4, RecoveryPlan.Of([survivor], Archive(2, 9), to: 4, newMember: 9).Order.To);
+    }
+
+    [Fact]
+    public void A_diverged_member_is_never_ranked_against_the_other_history()
+    {
+        Sighting diverged = Running(1, 2, 60);
+        diverged = diverged with { Report = diverged.Report! with { Condition = MemberCondition.Diverged } };
+
+        Refuses("m1 has another history", () => RecoveryPlan.Of([diverged, Empty(2)], Archive(3, 50), to: 0, newMember: 9));
+        Refuses("m1 has another history", () => RecoveryPlan.Of([diverged, Running(2, 3, 50)], null, to: 0, newMember: 9));
+        Assert.Equal("m1", RecoveryPlan.Of([diverged, Empty(2)], null, to: 0, newMember: 9).First.Name);
     }
 
     private static void Refuses(string why, Action plan) => Assert.Contains(why, Assert.Throws<RecoveryException>(plan).Message, StringComparison.Ordinal);
