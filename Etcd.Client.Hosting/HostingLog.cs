@@ -35,6 +35,12 @@ internal static partial class HostingLog
     [LoggerMessage(109, LogLevel.Debug, "Another attempt to take part in the election '{Election}' failed: {Reason}")]
     public static partial void FailedAgain(ILogger log, string election, string reason);
 
+    [LoggerMessage(110, LogLevel.Error, "Services of '{Election}' have not stopped within {Timeout}: {Services}. While this instance waits for them, no instance may do the leader's work.")]
+    public static partial void StopsSlowly(ILogger log, string election, TimeSpan timeout, string services);
+
+    [LoggerMessage(111, LogLevel.Warning, "Service {Service} of '{Election}' has not started within {Time}, and the services after it are waiting.")]
+    public static partial void StartsSlowly(ILogger log, string service, string election, TimeSpan time);
+
     [LoggerMessage(120, LogLevel.Warning, "Failed to watch the endpoints of '{Service}'; keeping the known ones and retrying: {Reason}")]
     public static partial void DiscoveryFailed(ILogger log, EtcdKey service, string reason);
 
@@ -52,4 +58,13 @@ internal static partial class HostingLog
 
     [LoggerMessage(125, LogLevel.Warning, "Cannot register '{Service}': no web server listens on a TCP port. Set Addresses in its options.")]
     public static partial void NothingToRegister(ILogger log, string service);
+
+    [LoggerMessage(126, LogLevel.Warning, "Cannot watch this instance's registration of '{Service}', so it would not return after a delete: {Reason}")]
+    public static partial void RegistrationNotWatched(ILogger log, EtcdKey service, string reason);
+
+    [LoggerMessage(127, LogLevel.Warning, "etcd did not return the endpoints of '{Service}' within {Timeout}; continuing without them.")]
+    public static partial void DiscoveryTimedOut(ILogger log, EtcdKey service, TimeSpan timeout);
+
+    [LoggerMessage(128, LogLevel.Warning, "'{Service}' has endpoints, but none with the name and scheme of {Query}.")]
+    public static partial void NoSuitableEndpoint(ILogger log, EtcdKey service, string query);
 }

@@ -16,11 +16,23 @@ internal sealed class EndpointSelector(ServiceEndpointQuery query, ServiceDiscov
             .Where(scheme => options.AllowAllSchemes || options.AllowedSchemes.Contains(scheme, StringComparer.OrdinalIgnoreCase)),
     ];
 
-    public ServiceEndpoint[] Select(EtcdEndpointSet set)
+    public ServiceEndpoint[] Select(IReadOnlyList<EtcdServiceEndpoint> endpoints)
     {
-        EndPoint[] all = [.. set.Endpoints.Values.Select(static endpoint => Parse(endpoint.Address)).OfType<EndPoint>()];
+        EndPoint[] all = [.. ByName(endpoints).Select(static endpoint => Parse(endpoint.Address)).OfType<EndPoint>()];
         string? preferred = _schemes.FirstOrDefault(scheme => all.Any(e => HasScheme(e, scheme)));
         return [.. all.Where(e => e is not UriEndPoint || HasScheme(e, preferred)).Select(static e => ServiceEndpoint.Create(e))];
+    }
+
+    /// <summary>The query.</summary>
+    public override string ToString() => query.ToString() ?? "";
+
+    /// <summary>As in .NET's configuration, the usual endpoints are named after their schemes, and serve queries without a name.</summary>
+    private IEnumerable<EtcdServiceEndpoint> ByName(IReadOnlyList<EtcdServiceEndpoint> all)
+    {
+        if (query.EndpointName is { Length: > 0 } wanted)
+            return all.Where(e => wanted.Equals(EndpointNames.Of(e) ?? (Parse(e.Address) as UriEndPoint)?.Uri.Scheme, StringComparison.OrdinalIgnoreCase));
+        EtcdServiceEndpoint[] usual = [.. all.Where(static e => EndpointNames.Of(e)?.ToUpperInvariant() is null or "DEFAULT" or "HTTP" or "HTTPS")];
+        return usual.Length > 0 ? usual : all;
     }
 
     private static bool HasScheme(EndPoint endpoint, string? scheme) =>

@@ -9,8 +9,9 @@ public sealed class EtcdServiceDiscoveryOptions
     /// </summary>
     public string Prefix { get; set; } = "services/";
 
-    /// <summary>Selects the service names to look up in etcd. The default is names without a dot, since a name with dots belongs to DNS.</summary>
-    public Func<string, bool> Handles { get; set; } = static name => !name.Contains('.', StringComparison.Ordinal);
+    /// <summary>Selects the service names to look up in etcd. By default, names with a dot, IP addresses and <c>localhost</c> are left to DNS.</summary>
+    public Func<string, bool> Handles { get; set; } =
+        static name => name.AsSpan().IndexOfAny('.', ':') < 0 && !name.Equals("localhost", StringComparison.OrdinalIgnoreCase);
 
     /// <summary>
     /// How long the first request to a service waits for its endpoints from etcd. After that it proceeds without endpoints until etcd answers. The

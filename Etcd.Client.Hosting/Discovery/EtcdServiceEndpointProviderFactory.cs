@@ -5,20 +5,58 @@ using Microsoft.Extensions.ServiceDiscovery;
 
 namespace Etcd.Client.Hosting;
 
-/// <summary>Creates a provider for each service that is resolved.</summary>
+/// <summary>
+/// Creates a provider for each query. .NET disposes of idle providers within seconds, and makes new ones for each HTTP handler. So the watches
+/// belong to this factory: a service with endpoints is followed until the application ends, and is still known in an outage.
+/// </summary>
 internal sealed class EtcdServiceEndpointProviderFactory(
     IEtcdClient client, IOptions<EtcdServiceDiscoveryOptions> options, IOptions<ServiceDiscoveryOptions> discovery, ILoggerFactory loggers)
-    : IServiceEndpointProviderFactory
+    : IServiceEndpointProviderFactory, IDisposable
 {
     private readonly ILogger _log = loggers.CreateLogger("Etcd.Client.Hosting");
+    private readonly Dictionary<string, (FollowedService Service, int Providers)> _followed = [];
+    private readonly Lock _gate = new();
 
     public bool TryCreateProvider(ServiceEndpointQuery query, [NotNullWhen(true)] out IServiceEndpointProvider? provider)
     {
         EtcdServiceDiscoveryOptions how = options.Value;
+        string target = how.Prefix + query.ServiceName;
         provider = query.ServiceName.Length != 0 && how.Handles(query.ServiceName)
-            ? new EtcdServiceEndpointProvider(
-                new EtcdEndpointManager(client, how.Prefix + query.ServiceName), new EndpointSelector(query, discovery.Value), how.Timeout, _log)
+            ? new EtcdServiceEndpointProvider(Follow(target), new EndpointSelector(query, discovery.Value), how.Timeout, () => Release(target), _log)
             : null;
         return provider is not null;
+    }
+
+    public void Dispose()
+    {
+        lock (_gate)
+        {
+            foreach ((FollowedService service, _) in _followed.Values)
+                service.Dispose();
+        }
+    }
+
+    private FollowedService Follow(string target)
+    {
+        lock (_gate)
+        {
+            (FollowedService service, int providers) = _followed.TryGetValue(target, out (FollowedService, int) known)
+                ? known
+                : (new FollowedService(new EtcdEndpointManager(client, target), _log), 0);
+            _followed[target] = (service, providers + 1);
+            return service;
+        }
+    }
+
+    // Any host name may be asked for, so those that etcd does not have must not pile up.
+    private void Release(string target)
+    {
+        lock (_gate)
+        {
+            (FollowedService service, int providers) = _followed[target];
+            _followed[target] = (service, providers - 1);
+            if (providers == 1 && service.Endpoints.Count == 0 && _followed.Remove(target))
+                service.Dispose();
+        }
     }
 }

@@ -1,3 +1,5 @@
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+
 namespace Etcd.Client.Hosting;
 
 /// <summary>Options for registering an instance of a service. The options are named after the service.</summary>
@@ -5,6 +7,21 @@ public sealed class EtcdServiceRegistrationOptions
 {
     /// <summary>The addresses to register, as URLs or host:port. If empty (the default), those on which the web server listens.</summary>
     public IList<string> Addresses { get; } = [];
+
+    /// <summary>
+    /// Further addresses, by endpoint name: <c>grpc</c> serves <c>http://_grpc.orders</c>. The web server's addresses get their names from
+    /// <c>Kestrel:Endpoints</c>.
+    /// </summary>
+    public IDictionary<string, string> NamedAddresses { get; } = new Dictionary<string, string>(StringComparer.OrdinalIgnoreCase);
+
+    /// <summary>
+    /// Selects the health checks to follow: the instance is not registered while one of them is unhealthy. Null (the default) follows none. Leave out
+    /// checks of what all instances share, or its failure removes them all.
+    /// </summary>
+    public Func<HealthCheckRegistration, bool>? HealthChecks { get; set; }
+
+    /// <summary>The time between runs of <see cref="HealthChecks"/>. The default is 5 seconds.</summary>
+    public TimeSpan HealthCheckInterval { get; set; } = TimeSpan.FromSeconds(5);
 
     /// <summary>
     /// Replaces the host in the web server's addresses, for example with the name in its certificate. If null (the default), only a

@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -19,15 +20,26 @@ internal sealed class ServiceRegistration(string name, IServiceProvider services
 
     private readonly IEtcdClient _client = services.GetRequiredService<IEtcdClient>();
     private readonly ILogger _logger = services.GetRequiredService<ILoggerFactory>().CreateLogger("Etcd.Client.Hosting");
-    private readonly TaskCompletionSource<string[]> _addresses = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource<EtcdServiceEndpoint[]> _addresses = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly EtcdServiceRegistrationOptions _options =
         services.GetRequiredService<IOptionsMonitor<EtcdServiceRegistrationOptions>>().Get(name);
 
-    public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+    // Every attempt uses the same keys, so that it replaces those of a lease that has yet to expire.
+    private readonly string _instance = $"{Environment.MachineName}-{RandomNumberGenerator.GetHexString(8, lowercase: true)}-";
+    private InstanceHealth? _health;
+
+    // Only the first failure after a success is a warning.
+    private LogLevel _level = LogLevel.Warning;
+
+    public Task StartingAsync(CancellationToken cancellationToken)
+    {
+        _health = _options.HealthChecks is null ? null : new InstanceHealth(_options, services);
+        return Task.CompletedTask;
+    }
 
     public Task StartedAsync(CancellationToken cancellationToken)
     {
-        _addresses.TrySetResult([.. (_options.Addresses.Count > 0 ? _options.Addresses : ServerAddresses.Find(services, _options.Host)).Distinct()]);
+        _addresses.TrySetResult(FindEndpoints());
         return Task.CompletedTask;
     }
 
@@ -39,7 +51,7 @@ internal sealed class ServiceRegistration(string name, IServiceProvider services
     {
         try
         {
-            string[] addresses = await _addresses.Task.WaitAsync(stoppingToken).ConfigureAwait(false);
+            EtcdServiceEndpoint[] addresses = await _addresses.Task.WaitAsync(stoppingToken).ConfigureAwait(false);
             // Not an error: the server of WebApplicationFactory has no address.
             if (addresses.Length == 0)
                 HostingLog.NothingToRegister(_logger, name);
@@ -52,28 +64,33 @@ internal sealed class ServiceRegistration(string name, IServiceProvider services
         }
     }
 
-    private async Task StayRegisteredAsync(string[] addresses, CancellationToken stopping)
+    private EtcdServiceEndpoint[] FindEndpoints()
     {
-        var service = new EtcdEndpointManager(_client, _options.Prefix + name.ToLowerInvariant());
-        // Every attempt uses the same keys, so that it replaces those of a lease that has yet to expire.
-        string instance = $"{Environment.MachineName}-{RandomNumberGenerator.GetHexString(8, lowercase: true)}";
+        IConfiguration? configuration = services.GetService<IConfiguration>();
+        EtcdServiceEndpoint[] named = [.. _options.NamedAddresses.Select(static pair => EndpointNames.With(pair.Value, pair.Key))];
+        IEnumerable<EtcdServiceEndpoint> usual = _options.Addresses.Count > 0
+            ? _options.Addresses.Select(static address => new EtcdServiceEndpoint(address))
+            : ServerAddresses.Find(services, _options.Host)
+                .Where(url => named.All(n => n.Address.TrimEnd('/') != url))
+                .Select(url => EndpointNames.With(url, EndpointNames.InKestrel(configuration, url)));
+        return [.. usual.DistinctBy(static endpoint => endpoint.Address), .. named];
+    }
+
+    private async Task StayRegisteredAsync(EtcdServiceEndpoint[] addresses, CancellationToken stopping)
+    {
         KeyValuePair<EtcdKey, EtcdServiceEndpoint?>[] endpoints =
-            [.. addresses.Select((address, i) => new KeyValuePair<EtcdKey, EtcdServiceEndpoint?>($"{instance}-{i}", new(address)))];
-        LogLevel level = LogLevel.Warning;
+            [.. addresses.Select((address, i) => new KeyValuePair<EtcdKey, EtcdServiceEndpoint?>($"{_instance}{i}", address))];
+        var service = new EtcdEndpointManager(_client, _options.Prefix + name.ToLowerInvariant());
         while (true)
         {
+            if (_health is not null)
+                await _health.UntilHealthyAsync(reason => Report(service, reason), stopping).ConfigureAwait(false);
             try
             {
                 EtcdSession session = await _client.Leases.CreateSessionAsync(_options.TimeToLive, stopping).ConfigureAwait(false);
                 try
                 {
-                    await service.UpdateAsync(endpoints, session.LeaseId, stopping).ConfigureAwait(false);
-                    HostingLog.Registered(_logger, service.Target, addresses);
-                    level = LogLevel.Warning;
-                    using var ended = CancellationTokenSource.CreateLinkedTokenSource(stopping, session.LostToken);
-                    await Task.Delay(Timeout.Infinite, ended.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-                    stopping.ThrowIfCancellationRequested();
-                    HostingLog.NotRegistered(_logger, level, service.Target, "The lease was lost.");
+                    Report(service, await HoldAsync(service, endpoints, session, stopping).ConfigureAwait(false));
                 }
                 finally
                 {
@@ -83,10 +100,70 @@ internal sealed class ServiceRegistration(string name, IServiceProvider services
             }
             catch (EtcdException e)
             {
-                HostingLog.NotRegistered(_logger, level, service.Target, e.Message);
-                level = LogLevel.Debug;
+                Report(service, e.Message);
                 await Task.Delay(RetryDelay, stopping).ConfigureAwait(false);
             }
         }
+    }
+
+    /// <summary>Keeps the keys while the session lasts and the instance is healthy. Returns why that has ended.</summary>
+    private async Task<string> HoldAsync(
+        EtcdEndpointManager service, KeyValuePair<EtcdKey, EtcdServiceEndpoint?>[] endpoints, EtcdSession session, CancellationToken stopping)
+    {
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(stopping, session.LostToken);
+        Task writing = KeepWritingAsync(service, endpoints, session.LeaseId, ended.Token);
+        Task<string>? unhealthy = _health?.UntilUnhealthyAsync(ended.Token);
+        await Task.WhenAny(writing, unhealthy ?? writing).ConfigureAwait(false);
+        await ended.CancelAsync().ConfigureAwait(false);
+        await Task.WhenAll(writing, unhealthy ?? writing).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        stopping.ThrowIfCancellationRequested();
+        if (writing.IsFaulted)
+            await writing.ConfigureAwait(false);
+        return unhealthy is { IsCompletedSuccessfully: true } ? await unhealthy.ConfigureAwait(false) : "The lease was lost.";
+    }
+
+    private async Task KeepWritingAsync(
+        EtcdEndpointManager service, KeyValuePair<EtcdKey, EtcdServiceEndpoint?>[] endpoints, EtcdLeaseId lease, CancellationToken ended)
+    {
+        while (true)
+        {
+            long revision = await service.UpdateAsync(endpoints, lease, ended).ConfigureAwait(false);
+            HostingLog.Registered(_logger, service.Target, [.. endpoints.Select(static endpoint => endpoint.Value!.Address)]);
+            _level = LogLevel.Warning;
+            Report(service, await UntilChangedAsync(service, revision, ended).ConfigureAwait(false));
+            // Whoever removes the keys may do so again at once.
+            await Task.Delay(RetryDelay, ended).ConfigureAwait(false);
+        }
+    }
+
+    private async Task<string> UntilChangedAsync(EtcdEndpointManager service, long revision, CancellationToken ended)
+    {
+        try
+        {
+            await foreach (EtcdWatchBatch batch in _client.Watch.WatchAsync(
+                EtcdRange.Prefix(service.Target.Append("/" + _instance)), new EtcdWatchOptions { StartRevision = revision + 1 }, ended).ConfigureAwait(false))
+            {
+                if (batch.Events.Count != 0)
+                    break;
+            }
+        }
+        catch (EtcdAuthException e)
+        {
+            HostingLog.RegistrationNotWatched(_logger, service.Target, e.Message);
+            await Task.Delay(Timeout.Infinite, ended).ConfigureAwait(false);
+        }
+        catch (EtcdException e)
+        {
+            // A compaction or a restore may hide a change. Ending the session would remove keys that are still there.
+            return e.Message;
+        }
+
+        return "Its key was deleted or replaced.";
+    }
+
+    private void Report(EtcdEndpointManager service, string reason)
+    {
+        HostingLog.NotRegistered(_logger, _level, service.Target, reason);
+        _level = LogLevel.Debug;
     }
 }

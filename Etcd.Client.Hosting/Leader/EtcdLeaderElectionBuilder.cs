@@ -33,7 +33,7 @@ public sealed class EtcdLeaderElectionBuilder
         where TService : class, IHostedService
     {
         Services.TryAddScoped<TService>();
-        Services.AddKeyedSingleton(Name, new LeaderServiceFactory(scope => new HostedLeaderService(scope.GetRequiredService<TService>())));
+        Services.AddKeyedSingleton(Name, new LeaderServiceFactory(typeof(TService).Name, scope => new HostedLeaderService(scope.GetRequiredService<TService>())));
         return this;
     }
 
@@ -44,7 +44,7 @@ public sealed class EtcdLeaderElectionBuilder
         where TService : class, ILeaderService
     {
         Services.TryAddScoped<TService>();
-        Services.AddKeyedSingleton(Name, new LeaderServiceFactory(scope => new RunningLeaderService(scope.GetRequiredService<TService>())));
+        Services.AddKeyedSingleton(Name, new LeaderServiceFactory(typeof(TService).Name, scope => new RunningLeaderService(scope.GetRequiredService<TService>())));
         return this;
     }
 }

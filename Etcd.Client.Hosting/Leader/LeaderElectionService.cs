@@ -95,32 +95,22 @@ internal sealed class LeaderElectionService(
         // Set before the services start: they may ask whether this instance leads.
         state.Leadership = leadership;
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(stopping, leadership.LostToken);
+        using var term = new LeaderTerm(state, leadership, scopes.CreateAsyncScope(), time, log, ending.Token);
         var watching = Task.WhenAll(EndInTimeAsync(leadership, ending), RenewAsync(session, ending));
-        AsyncServiceScope scope = scopes.CreateAsyncScope();
-        await using (scope.ConfigureAwait(false))
+        try
         {
-            var running = new List<LeaderService>();
-            bool well = false;
-            try
-            {
-                well = await RunAsync(scope.ServiceProvider, running, leadership, ending.Token).ConfigureAwait(false);
-            }
-            finally
-            {
-                state.Leadership = null;
-                await CancelAsync(ending).ConfigureAwait(false);
-                await StopAsync(running, leadership).ConfigureAwait(false);
-                await watching.ConfigureAwait(false);
-                HostingLog.HasLed(log, state.Name);
-            }
-
-            return well;
+            return await term.RunAsync(factories).ConfigureAwait(false);
+        }
+        finally
+        {
+            state.Leadership = null;
+            Task cancelling = ending.CancelAsync();
+            // Not on the cancelling thread, which has yet to tell the services.
+            await Task.Run(term.StopAsync, CancellationToken.None).ConfigureAwait(false);
+            await Task.WhenAll(cancelling, watching).ConfigureAwait(false);
+            HostingLog.HasLed(log, state.Name);
         }
     }
-
-    // Suppress exceptions from the services' callbacks: the services must still be stopped.
-    private static async Task CancelAsync(CancellationTokenSource ending) =>
-        await ending.CancelAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
     // A renewal may extend the time meanwhile, so check again after each wait.
     private async Task EndInTimeAsync(EtcdLeadership leadership, CancellationTokenSource ending)
@@ -132,7 +122,7 @@ internal sealed class LeaderElectionService(
             if (left <= TimeSpan.Zero)
             {
                 _candidacy.CutOff(remaining);
-                await CancelAsync(ending).ConfigureAwait(false);
+                await ending.CancelAsync().ConfigureAwait(false);
                 return;
             }
 
@@ -152,7 +142,7 @@ internal sealed class LeaderElectionService(
             if (ending.IsCancellationRequested)
                 return;
             if (!await TryRenewAsync(session, ending.Token).ConfigureAwait(false))
-                await CancelAsync(ending).ConfigureAwait(false);
+                await ending.CancelAsync().ConfigureAwait(false);
         }
     }
 
@@ -177,77 +167,6 @@ internal sealed class LeaderElectionService(
         {
             // The next renewal follows soon, and EndInTimeAsync stops the services before it is too late.
             return true;
-        }
-    }
-
-    private async Task<bool> RunAsync(
-        IServiceProvider services, List<LeaderService> running, EtcdLeadership leadership, CancellationToken ending)
-    {
-        string starting = "";
-        try
-        {
-            foreach (LeaderServiceFactory factory in factories)
-            {
-                LeaderService service = factory.Create(services);
-                starting = service.Name;
-                running.Add(service);
-                await service.StartAsync(leadership, ending).ConfigureAwait(false);
-            }
-        }
-        catch (OperationCanceledException) when (ending.IsCancellationRequested)
-        {
-            return true;
-        }
-        catch (Exception e)
-        {
-            HostingLog.ServiceFailed(log, starting, state.Name, e);
-            return false;
-        }
-
-        return await UntilEndAsync(running, ending).ConfigureAwait(false);
-    }
-
-    // A service that has finished its work does not end the leadership, because the next leader would repeat the work.
-    private async Task<bool> UntilEndAsync(List<LeaderService> running, CancellationToken ending)
-    {
-        var end = Task.Delay(Timeout.InfiniteTimeSpan, ending);
-        List<LeaderService> open = [.. running.Where(service => service.Completion is not null)];
-        while (!ending.IsCancellationRequested)
-        {
-            Task ended = await Task.WhenAny([end, .. open.Select(service => service.Completion!)]).ConfigureAwait(false);
-            if (ended == end || ending.IsCancellationRequested)
-                break;
-            LeaderService service = open.First(service => service.Completion == ended);
-            if (ended.Exception?.InnerException is { } failure)
-            {
-                HostingLog.ServiceFailed(log, service.Name, state.Name, failure);
-                return false;
-            }
-
-            open.Remove(service);
-        }
-
-        return true;
-    }
-
-    private async Task StopAsync(List<LeaderService> running, EtcdLeadership leadership)
-    {
-        var stopping = Task.WhenAll(Enumerable.Reverse(running).Select(service => StopAsync(service, leadership.LostToken)));
-        await stopping.WaitAsync(leadership.LostToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (!stopping.IsCompleted)
-            HostingLog.StoppedTooLate(log, state.Name);
-        await stopping.ConfigureAwait(false);
-    }
-
-    private async Task StopAsync(LeaderService service, CancellationToken limit)
-    {
-        try
-        {
-            await service.StopAsync(limit).ConfigureAwait(false);
-        }
-        catch (Exception e)
-        {
-            HostingLog.StopFailed(log, service.Name, state.Name, e);
         }
     }
 }

@@ -53,9 +53,18 @@ internal static partial class ClientLog
     [LoggerMessage(42, LogLevel.Warning, "Failed to revoke lease {Lease} of a session; it will expire: {Reason}")]
     public static partial void RevokeFailed(ILogger log, EtcdLeaseId lease, string reason);
 
+    [LoggerMessage(43, LogLevel.Error, "A callback of a LostToken failed.")]
+    public static partial void LossCallbackFailed(ILogger log, Exception error);
+
     [LoggerMessage(60, LogLevel.Warning, "Failed to release what lease {Lease} holds; retrying until that succeeds or the lease ends.")]
     public static partial void ReleaseFailed(ILogger log, EtcdLeaseId lease);
 
     [LoggerMessage(61, LogLevel.Warning, "Lease {Lease} lost the lock or candidacy that it created at revision {Revision}: {Reason}")]
     public static partial void KeyLost(ILogger log, EtcdLeaseId lease, long revision, string reason);
+
+    [LoggerMessage(62, LogLevel.Warning, "A lock was not acquired within {Timeout} because etcd is unavailable, not because it is held: {Reason}")]
+    public static partial void LockUnavailable(ILogger log, TimeSpan timeout, string reason);
+
+    [LoggerMessage(EventId = 80, Message = "Failed to watch the endpoints of '{Service}'; keeping the known ones and retrying: {Reason}")]
+    public static partial void ResolverFailed(ILogger log, LogLevel level, EtcdKey service, string reason);
 }

@@ -48,6 +48,13 @@ internal sealed class ClientCallStream<TRequest, TResponse> : IAsyncStreamReader
                 return false;
 
             Current = call.Reader.Current;
+            // A watch is refused in a message, not with a status. The next stream must sign in again.
+            if (Current is Protocol.Etcdserverpb.WatchResponse { Canceled: true, CancelReason.Length: > 0 } refusal
+                && ErrorMapper.FromReason(refusal.CancelReason, null) is { Advice: RetryAdvice.WithNewToken } failure)
+            {
+                _connection.Caller.NoteFailure(failure, _endpoint, _headers);
+            }
+
             return true;
         },
         cancellationToken);

@@ -9,6 +9,8 @@ namespace Etcd.Client;
 /// <summary>The state that a client and its namespaces share: endpoints, token, calls, the watch stream and the keep-alive stream.</summary>
 internal sealed class EtcdConnection : IAsyncDisposable
 {
+    private static readonly TimeSpan LongestTokenWait = TimeSpan.FromDays(1);
+
     private readonly CancellationTokenSource _ending = new();
     private readonly TokenSource _tokens;
     private readonly Caller _anonymous;
@@ -89,17 +91,25 @@ internal sealed class EtcdConnection : IAsyncDisposable
         return new TokenSource(new CallHeaders(Options.Token), null);
     }
 
-    private static async ValueTask<string?> AskAsync(Func<CancellationToken, ValueTask<string>> provider, CancellationToken cancellation)
+    // All calls wait for the provider, so it must not take longer than a call. Its own cancellations must not pass for the caller's.
+    private async ValueTask<string?> AskAsync(Func<CancellationToken, ValueTask<string>> provider, CancellationToken cancellation)
     {
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        limit.CancelAfter(Options.Timeout < LongestTokenWait ? Options.Timeout : LongestTokenWait);
+        CancellationToken ending = limit.Token;
         try
         {
-            return await provider(cancellation).ConfigureAwait(false);
+            return await Task.Run(() => provider(ending).AsTask(), ending).WaitAsync(ending).ConfigureAwait(false);
         }
-        catch (Exception e) when (e is not OperationCanceledException)
+        catch (OperationCanceledException e) when (cancellation.IsCancellationRequested)
+        {
+            throw new OperationCanceledException(e.Message, e, cancellation);
+        }
+        catch (Exception e)
         {
             throw ErrorMapper.Make(new Failure
             {
-                Message = "The token provider failed: " + e.Message,
+                Message = "The token provider failed: " + (ending.IsCancellationRequested ? $"it did not return within {Options.Timeout}." : e.Message),
                 Code = StatusCode.Unauthenticated,
                 Cause = e,
             });

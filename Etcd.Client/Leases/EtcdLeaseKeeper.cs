@@ -25,6 +25,7 @@ public sealed class EtcdLeaseKeeper : IAsyncDisposable
     {
         _hub = hub;
         Lease = lease;
+        Loss = new LossSignal(hub.Log);
     }
 
     /// <summary>The lease.</summary>
@@ -42,7 +43,7 @@ public sealed class EtcdLeaseKeeper : IAsyncDisposable
     /// <summary>Fires once, when the lease may have ended. Disposal does not trigger it.</summary>
     public CancellationToken LostToken => Loss.Token;
 
-    internal LossSignal Loss { get; } = new();
+    internal LossSignal Loss { get; }
 
     internal KeptLease Lease { get; }
 

@@ -2,6 +2,7 @@ using System.Threading.Channels;
 using Etcd.Protocol.Errors;
 using Etcd.Protocol.Etcdserverpb;
 using Grpc.Core;
+using Microsoft.Extensions.Logging;
 
 namespace Etcd.Client;
 
@@ -46,6 +47,8 @@ internal sealed class KeepAliveHub : IAsyncDisposable
             ? new LeaseTimer(Work)
             : _time.CreateTimer(static hub => ((KeepAliveHub)hub!).Work(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
+
+    public ILogger Log => _connection.Log;
 
     public Moment Now => Moment.Now(_time);
 

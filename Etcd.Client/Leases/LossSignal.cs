@@ -1,3 +1,5 @@
+using Microsoft.Extensions.Logging;
+
 namespace Etcd.Client;
 
 /// <summary>
@@ -8,6 +10,7 @@ internal sealed class LossSignal : IDisposable
 {
     private readonly CancellationTokenSource _source = new();
     private readonly LossSignal? _parent;
+    private readonly ILogger _log;
 
     // Shared with the parent.
     private readonly Lock _gate;
@@ -15,8 +18,14 @@ internal sealed class LossSignal : IDisposable
     private bool _isSet;
     private bool _isDisposed;
 
-    public LossSignal(LossSignal? parent = null)
+    public LossSignal(LossSignal parent)
+        : this(parent._log, parent)
     {
+    }
+
+    public LossSignal(ILogger log, LossSignal? parent = null)
+    {
+        _log = log;
         _parent = parent;
         _gate = parent?._gate ?? new Lock();
         lock (_gate)
@@ -58,9 +67,9 @@ internal sealed class LossSignal : IDisposable
             _isSet = true;
             _parent?._children?.Remove(this);
             if (avoidsPool)
-                LossThreads.Cancel(_source);
+                LossThreads.Cancel(_source, _log);
             else
-                _ = _source.CancelAsync();
+                _ = CancelAsync();
             (HashSet<LossSignal>? children, _children) = (_children, null);
             foreach (LossSignal child in children ?? [])
                 child.Set(avoidsPool);
@@ -75,6 +84,18 @@ internal sealed class LossSignal : IDisposable
         {
             _isDisposed = true;
             _parent?._children?.Remove(this);
+        }
+    }
+
+    private async Task CancelAsync()
+    {
+        try
+        {
+            await _source.CancelAsync().ConfigureAwait(false);
+        }
+        catch (Exception e)
+        {
+            ClientLog.LossCallbackFailed(_log, e.GetBaseException());
         }
     }
 }

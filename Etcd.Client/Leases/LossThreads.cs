@@ -1,3 +1,5 @@
+using Microsoft.Extensions.Logging;
+
 namespace Etcd.Client;
 
 /// <summary>
@@ -7,16 +9,16 @@ namespace Etcd.Client;
 internal static class LossThreads
 {
     private static readonly Lock Gate = new();
-    private static readonly Queue<CancellationTokenSource> Pending = new();
+    private static readonly Queue<Loss> Pending = new();
 
     // Invariant: while anything is pending, a thread is starting. The running ones may all be stuck in callbacks.
     private static bool _isStarting;
 
-    public static void Cancel(CancellationTokenSource source)
+    public static void Cancel(CancellationTokenSource source, ILogger log)
     {
         lock (Gate)
         {
-            Pending.Enqueue(source);
+            Pending.Enqueue(new Loss(source, log));
             StartIfNeeded();
         }
     }
@@ -31,29 +33,30 @@ internal static class LossThreads
 
     private static void Run()
     {
-        for (CancellationTokenSource? source = Take(isFirst: true); source is not null; source = Take(isFirst: false))
+        for (Loss? loss = Take(isFirst: true); loss is not null; loss = Take(isFirst: false))
         {
             try
             {
-                source.Cancel();
+                loss.Source.Cancel();
             }
             catch (AggregateException e)
             {
-                // As with CancelAsync, a callback's failure surfaces as an unobserved task exception and does not end the process.
-                _ = Task.FromException(e);
+                ClientLog.LossCallbackFailed(loss.Log, e.GetBaseException());
             }
         }
     }
 
-    private static CancellationTokenSource? Take(bool isFirst)
+    private static Loss? Take(bool isFirst)
     {
         lock (Gate)
         {
             if (isFirst)
                 _isStarting = false;
-            Pending.TryDequeue(out CancellationTokenSource? next);
+            Pending.TryDequeue(out Loss? next);
             StartIfNeeded();
             return next;
         }
     }
+
+    private sealed record Loss(CancellationTokenSource Source, ILogger Log);
 }

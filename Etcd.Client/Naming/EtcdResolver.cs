@@ -1,5 +1,6 @@
 using Grpc.Core;
 using Grpc.Net.Client.Balancer;
+using Microsoft.Extensions.Logging;
 
 namespace Etcd.Client;
 
@@ -7,7 +8,7 @@ namespace Etcd.Client;
 /// Resolves a service's addresses for one channel. While etcd cannot be reached, the channel keeps the last addresses: the watch waits, and a failure
 /// is reported only if no address is known yet.
 /// </summary>
-internal sealed class EtcdResolver(EtcdEndpointManager service, int defaultPort) : Resolver
+internal sealed class EtcdResolver(EtcdEndpointManager service, int defaultPort, ILogger log) : Resolver
 {
     private static readonly TimeSpan PauseAfterFailure = TimeSpan.FromSeconds(5);
 
@@ -25,6 +26,7 @@ internal sealed class EtcdResolver(EtcdEndpointManager service, int defaultPort)
     private async Task FollowAsync(Action<ResolverResult> listener, CancellationToken ending)
     {
         bool known = false;
+        LogLevel level = LogLevel.Warning;
         while (!ending.IsCancellationRequested)
         {
             try
@@ -32,15 +34,17 @@ internal sealed class EtcdResolver(EtcdEndpointManager service, int defaultPort)
                 await foreach (EtcdEndpointSet set in service.FollowAsync(ending).ConfigureAwait(false))
                 {
                     listener(ResolverResult.ForResult(Read(set)));
-                    known = true;
+                    (known, level) = (true, LogLevel.Warning);
                 }
             }
-            catch (Exception e) when (e is OperationCanceledException or ObjectDisposedException)
+            catch (Exception e) when (e is ObjectDisposedException || ending.IsCancellationRequested)
             {
                 return;
             }
-            catch (EtcdException e)
+            catch (Exception e)
             {
+                ClientLog.ResolverFailed(log, level, service.Target, e.Message);
+                level = LogLevel.Debug;
                 if (!known)
                     listener(ResolverResult.ForFailure(new Status(StatusCode.Unavailable, $"{service.Target} cannot be found in etcd: {e.Message}", e)));
                 await Task.Delay(PauseAfterFailure, ending).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

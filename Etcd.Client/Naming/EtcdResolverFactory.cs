@@ -30,6 +30,6 @@ public sealed class EtcdResolverFactory(IEtcdClient client) : ResolverFactory
     {
         ArgumentNullException.ThrowIfNull(options);
         string service = Uri.UnescapeDataString(options.Address.AbsolutePath).Trim('/');
-        return new EtcdResolver(new EtcdEndpointManager(_client, service), options.DefaultPort);
+        return new EtcdResolver(new EtcdEndpointManager(_client, service), options.DefaultPort, options.LoggerFactory.CreateLogger("Etcd.Client"));
     }
 }

@@ -35,6 +35,7 @@ public sealed class EtcdClientOptions
 
     /// <summary>
     /// Returns a token; use it instead of <see cref="Token"/>. Called before the first call, and again after a member refuses the last token.
+    /// If it throws or exceeds <see cref="Timeout"/>, the call fails with <see cref="EtcdAuthException"/>.
     /// </summary>
     public Func<CancellationToken, ValueTask<string>>? TokenProvider { get; set; }
 

@@ -4,33 +4,35 @@ namespace Etcd.Client.Tests;
 
 /// <summary>
 /// Goal: a call whose response gRPC disposes of while it opens it ends like any cancelled or interrupted call. Method: the race lasts a few
-/// instructions, so the tests get the exception from a disposed response, and wrap it as gRPC does.
+/// instructions, so the tests get the exception from a response whose stream is gone, and wrap it as gRPC does.
 /// </summary>
-public sealed class DisposedResponseTests
+public sealed class DisposedResponseTests(OurMember member) : IClassFixture<OurMember>
 {
     [Fact]
-    public void It_is_a_cancellation_if_the_caller_has_cancelled()
+    public async Task It_is_a_cancellation_if_the_caller_has_cancelled()
     {
         var cancelled = new CancellationToken(canceled: true);
 
-        Exception? seen = Caller.Translate(Race(), null, changes: true, cancelled);
+        Exception? seen = Caller.Translate(await RaceAsync(), null, changes: true, cancelled);
 
         Assert.Equal(cancelled, Assert.IsType<OperationCanceledException>(seen).CancellationToken);
     }
 
     [Fact]
-    public void Otherwise_it_is_transient_and_a_write_may_have_applied()
+    public async Task Otherwise_it_is_transient_and_a_write_may_have_applied()
     {
-        EtcdUnavailableException seen = Assert.IsType<EtcdUnavailableException>(Caller.Translate(Race(), null, changes: true, CancellationToken.None));
+        EtcdUnavailableException seen = Assert.IsType<EtcdUnavailableException>(Caller.Translate(await RaceAsync(), null, changes: true, CancellationToken.None));
 
         Assert.True(seen.IsTransient && seen.OutcomeUnknown);
     }
 
-    private static RpcException Race()
+    private async Task<RpcException> RaceAsync()
     {
-        var content = new StringContent("");
-        content.Dispose();
-        InvalidOperationException cause = Assert.ThrowsAny<InvalidOperationException>(() => content.ReadAsStream());
+        CancellationToken token = TestContext.Current.CancellationToken;
+        using var http = new HttpClient();
+        using HttpResponseMessage response = await http.GetAsync(new Uri(member.Url + "/version"), HttpCompletionOption.ResponseHeadersRead, token);
+        await response.Content.CopyToAsync(Stream.Null, token);
+        InvalidOperationException cause = await Assert.ThrowsAsync<InvalidOperationException>(() => response.Content.ReadAsStreamAsync(token));
         return new RpcException(new Status(StatusCode.Internal, "Error starting gRPC call.", cause));
     }
 }

@@ -1,3 +1,7 @@
+using Grpc.Core;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
+
 namespace Etcd.Client;
 
 /// <summary>
@@ -16,6 +20,9 @@ public sealed class EtcdLocks : IEtcdLocks, IAsyncDisposable
     private readonly SharedSession _sessions;
     private readonly EtcdRetryOptions _retry;
     private readonly TimeProvider _time;
+    private readonly IEtcdClient _client;
+    private readonly ILogger _log;
+    private readonly bool _throwsIfUnavailable;
 
     /// <summary>Creates the locks of a client. Sends no request.</summary>
     /// <param name="client">The client, whose namespace the locks are in. It is not disposed of with the locks.</param>
@@ -29,6 +36,9 @@ public sealed class EtcdLocks : IEtcdLocks, IAsyncDisposable
         EtcdConnection? connection = (client.Leases as LeaseClient)?.Connection;
         _retry = connection?.Options.Retry ?? new EtcdRetryOptions();
         _time = connection?.Time ?? TimeProvider.System;
+        _client = client;
+        _log = connection?.Log ?? NullLogger.Instance;
+        _throwsIfUnavailable = options?.ThrowIfUnavailable ?? false;
         _sessions = new SharedSession(client.Leases, timeToLive);
     }
 
@@ -42,7 +52,7 @@ public sealed class EtcdLocks : IEtcdLocks, IAsyncDisposable
     public ValueTask<EtcdLock?> TryAcquireAsync(string name, TimeSpan timeout = default, CancellationToken cancellationToken = default)
     {
         EtcdKey key = KeyOf("locks/", name);
-        return TakeAsync((session, wait, token) => new EtcdMutex(session, key).TryLockAsync(wait, token), timeout, cancellationToken);
+        return TakeAsync(key, (session, wait, token) => new EtcdMutex(session, key).TryLockAsync(wait, token), timeout, cancellationToken);
     }
 
     /// <inheritdoc/>
@@ -53,7 +63,7 @@ public sealed class EtcdLocks : IEtcdLocks, IAsyncDisposable
     public ValueTask<EtcdLock?> TryAcquireReadAsync(string name, TimeSpan timeout = default, CancellationToken cancellationToken = default)
     {
         EtcdKey key = KeyOf("rwlocks/", OneLevel(name));
-        return TakeAsync((session, wait, token) => new EtcdReadWriteLock(session, key).TryReadLockAsync(wait, token), timeout, cancellationToken);
+        return TakeAsync(key, (session, wait, token) => new EtcdReadWriteLock(session, key).TryReadLockAsync(wait, token), timeout, cancellationToken);
     }
 
     /// <inheritdoc/>
@@ -64,7 +74,7 @@ public sealed class EtcdLocks : IEtcdLocks, IAsyncDisposable
     public ValueTask<EtcdLock?> TryAcquireWriteAsync(string name, TimeSpan timeout = default, CancellationToken cancellationToken = default)
     {
         EtcdKey key = KeyOf("rwlocks/", OneLevel(name));
-        return TakeAsync((session, wait, token) => new EtcdReadWriteLock(session, key).TryWriteLockAsync(wait, token), timeout, cancellationToken);
+        return TakeAsync(key, (session, wait, token) => new EtcdReadWriteLock(session, key).TryWriteLockAsync(wait, token), timeout, cancellationToken);
     }
 
     /// <inheritdoc/>
@@ -77,7 +87,7 @@ public sealed class EtcdLocks : IEtcdLocks, IAsyncDisposable
     {
         EtcdKey key = KeyOf("semaphores/", OneLevel(name));
         ArgumentOutOfRangeException.ThrowIfLessThan(places, 1);
-        return TakeAsync((session, wait, token) => new EtcdSemaphore(session, key, places).TryAcquireAsync(wait, token), timeout, cancellationToken);
+        return TakeAsync(key, (session, wait, token) => new EtcdSemaphore(session, key, places).TryAcquireAsync(wait, token), timeout, cancellationToken);
     }
 
     /// <summary>Releases all locks and ends the session. Never throws: if the cluster cannot be reached, the locks expire.</summary>
@@ -96,10 +106,10 @@ public sealed class EtcdLocks : IEtcdLocks, IAsyncDisposable
         return name.Replace("%", "%25", StringComparison.Ordinal).Replace("/", "%2F", StringComparison.Ordinal);
     }
 
-    private ValueTask<EtcdLock?> TakeAsync(Take take, TimeSpan timeout, CancellationToken cancellation) =>
-        LockCalls.MeasureAsync(() => TakeInAnySessionAsync(take, timeout, cancellation));
+    private ValueTask<EtcdLock?> TakeAsync(EtcdKey key, Take take, TimeSpan timeout, CancellationToken cancellation) =>
+        LockCalls.MeasureAsync(() => TakeInAnySessionAsync(key, take, timeout, cancellation));
 
-    private async ValueTask<EtcdLock?> TakeInAnySessionAsync(Take take, TimeSpan timeout, CancellationToken cancellation)
+    private async ValueTask<EtcdLock?> TakeInAnySessionAsync(EtcdKey key, Take take, TimeSpan timeout, CancellationToken cancellation)
     {
         if (timeout < TimeSpan.Zero && timeout != Timeout.InfiniteTimeSpan)
             throw new ArgumentOutOfRangeException(nameof(timeout), timeout, "The timeout must not be negative, unless it is infinite.");
@@ -109,6 +119,7 @@ public sealed class EtcdLocks : IEtcdLocks, IAsyncDisposable
         using var limit = new CancellationTokenSource(asksOnce ? Timeout.InfiniteTimeSpan : timeout, _time);
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellation, limit.Token);
         var backoff = new Backoff(_retry, _time);
+        EtcdException? outage = null;
         try
         {
             while (true)
@@ -128,7 +139,9 @@ public sealed class EtcdLocks : IEtcdLocks, IAsyncDisposable
                 }
                 catch (EtcdException e) when (e.IsTransient && !asksOnce)
                 {
+                    outage = e;
                     await backoff.WaitAsync(ending.Token).ConfigureAwait(false);
+                    outage = null;
                 }
             }
         }
@@ -136,8 +149,15 @@ public sealed class EtcdLocks : IEtcdLocks, IAsyncDisposable
         {
             if (cancellation.IsCancellationRequested)
                 throw new OperationCanceledException(e.Message, e, cancellation);
-            return null;
         }
+
+        outage ??= await LockCalls.FindOutageAsync(_client, key.Append("/"), cancellation).ConfigureAwait(false);
+        if (outage is null)
+            return null;
+        if (_throwsIfUnavailable)
+            throw ErrorMapper.Make(Failure.Of(outage) with { Code = StatusCode.Unavailable, Message = $"The lock was not acquired within {timeout}: {outage.Message}" });
+        ClientLog.LockUnavailable(_log, timeout, outage.Message);
+        return null;
     }
 
     private async ValueTask<EtcdLock?> TakeAsync(Take take, EtcdSession session, TimeSpan timeout, CancellationToken cancellation)

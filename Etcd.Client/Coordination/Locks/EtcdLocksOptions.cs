@@ -8,4 +8,10 @@ public sealed class EtcdLocksOptions
     /// time, less a second. Rounded up to whole seconds; the default is 15 seconds.
     /// </summary>
     public TimeSpan TimeToLive { get; set; } = TimeSpan.FromSeconds(15);
+
+    /// <summary>
+    /// Whether a timeout during an outage throws <see cref="EtcdUnavailableException"/>, so that null always means that the lock is held. By default,
+    /// it returns null and logs a warning.
+    /// </summary>
+    public bool ThrowIfUnavailable { get; set; }
 }

@@ -48,7 +48,7 @@ public sealed class EtcdMutex
     /// <returns>The lock; null if another holder kept it.</returns>
     /// <exception cref="EtcdSessionLostException">The session was lost before the lock was taken.</exception>
     public ValueTask<EtcdLock?> TryLockAsync(TimeSpan timeout = default, CancellationToken cancellationToken = default) =>
-        LockCalls.TakeAsync(_session, timeout, timeout == TimeSpan.Zero ? TakeAsync : WaitAsync, cancellationToken);
+        LockCalls.TakeAsync(_session, _key, timeout, timeout == TimeSpan.Zero ? TakeAsync : WaitAsync, cancellationToken);
 
     internal static EtcdKey KeyOf(EtcdSession session, EtcdKey name) =>
         name.Append("/" + session.LeaseId.Value.ToString("x", CultureInfo.InvariantCulture));

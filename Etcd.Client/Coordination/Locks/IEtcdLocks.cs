@@ -27,7 +27,7 @@ public interface IEtcdLocks
     /// <param name="name">The lock's name.</param>
     /// <param name="timeout">How long to wait. The default is to ask once, which throws in an outage.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
-    /// <returns>The lock; null if it did not become free in time.</returns>
+    /// <returns>The lock; null if it did not become free in time, or in an outage (see <see cref="EtcdLocksOptions.ThrowIfUnavailable"/>).</returns>
     ValueTask<EtcdLock?> TryAcquireAsync(string name, TimeSpan timeout = default, CancellationToken cancellationToken = default);
 
     /// <summary>Takes a lock that many readers or one writer can hold, for reading. Waits for the writers that came before.</summary>

@@ -8,7 +8,7 @@ internal sealed class SharedLine(EtcdSession session, EtcdKey folder, Line line)
 {
     /// <summary>Takes the lock; null if the timeout elapsed.</summary>
     public ValueTask<EtcdLock?> TakeAsync(TimeSpan timeout, CancellationToken cancellation) =>
-        LockCalls.TakeAsync(session, timeout, token => TakeAsync(wait: timeout != TimeSpan.Zero, token), cancellation);
+        LockCalls.TakeAsync(session, folder.Append("/"), timeout, token => TakeAsync(wait: timeout != TimeSpan.Zero, token), cancellation);
 
     private async ValueTask<EtcdLock?> TakeAsync(bool wait, CancellationToken cancellation)
     {

@@ -3,6 +3,7 @@ using Etcd.CommandLine;
 using Etcd.CommandLine.Commands;
 using Etcd.CommandLine.Output;
 using Etcd.Ctl.Output;
+using Etcd.Protocol.Errors;
 using Etcd.Protocol.Etcdserverpb;
 using Grpc.Core;
 using Grpc.Core.Interceptors;
@@ -88,6 +89,10 @@ internal sealed class ServerConnection : IAsyncDisposable
             throw;
         }
     }
+
+    /// <summary>Whether a stream has failed only for its token, as after a restart. The client signs in again for the next one.</summary>
+    public bool CanSignInAfter(string error) => Settings.Options.Username is not null
+        && new[] { EtcdErrors.InvalidAuthToken, EtcdErrors.AuthOldRevision, EtcdErrors.UserEmpty }.Any(e => error.EndsWith(e.Text, StringComparison.Ordinal));
 
     /// <summary>Runs an idempotent streaming call at one endpoint after another, until one is available.</summary>
     public async Task FailOverAsync(Func<Task> stream)

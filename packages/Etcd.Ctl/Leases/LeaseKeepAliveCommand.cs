@@ -68,7 +68,7 @@ internal sealed class LeaseKeepAliveCommand : ClientCommand
                 if (isGone)
                     return;
             }
-            catch (EtcdException e) when (e.IsTransient && Stopwatch.GetElapsedTime(renewed) < left)
+            catch (EtcdException e) when ((e.IsTransient || server.CanSignInAfter(e.Message)) && Stopwatch.GetElapsedTime(renewed) < left)
             {
                 // Another connection may work.
             }

@@ -14,10 +14,13 @@ namespace Etcd.Ctl.Watches;
 /// <param name="request">What to watch. Its start moves along with what was read.</param>
 internal sealed class KeyWatch(ServerConnection server, WatchCreateRequest request)
 {
+    private const int RefusedTokensMax = 3;
+
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
 
     // Known once the member has accepted the watch; null if it has ended it.
     private TaskCompletionSource<IClientStreamWriter<WatchRequest>?> _requests = NewRequests();
+    private int _refusedTokens;
 
     /// <summary>Why the member has not accepted the watch; null if it has.</summary>
     public string? Refusal { get; private set; }
@@ -32,6 +35,9 @@ internal sealed class KeyWatch(ServerConnection server, WatchCreateRequest reque
             while (isOpen && await TryAsync(async () => isOpen = await stream.ResponseStream.MoveNext(cancellation)) && isOpen)
             {
                 WatchResponse response = stream.ResponseStream.Current;
+                if (response.Canceled && MaySignInAfter(response.CancelReason))
+                    break;
+
                 if (response.Canceled)
                 {
                     Refusal = response.Created ? response.CancelReason : null;
@@ -68,8 +74,11 @@ internal sealed class KeyWatch(ServerConnection server, WatchCreateRequest reque
         if (request.StartRevision == 0)
             request.StartRevision = response.Header.Revision + 1;
 
+        _refusedTokens = 0;
         _requests.TrySetResult(requests);
     }
+
+    private bool MaySignInAfter(string error) => server.CanSignInAfter(error) && ++_refusedTokens <= RefusedTokensMax;
 
     private WatchResponse Seen(WatchResponse response)
     {
@@ -78,14 +87,14 @@ internal sealed class KeyWatch(ServerConnection server, WatchCreateRequest reque
         return response;
     }
 
-    private static async Task<bool> TryAsync(Func<Task> act)
+    private async Task<bool> TryAsync(Func<Task> act)
     {
         try
         {
             await act();
             return true;
         }
-        catch (EtcdException e) when (e.IsTransient)
+        catch (EtcdException e) when (e.IsTransient || MaySignInAfter(e.Message))
         {
             return false;
         }

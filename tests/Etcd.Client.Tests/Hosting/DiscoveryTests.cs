@@ -1,3 +1,4 @@
+using Etcd.Client.Hosting;
 using Etcd.Client.Tests.Suites;
 using Etcd.TestKit.Members;
 using Etcd.TestKit.Network;
@@ -9,6 +10,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
@@ -90,6 +92,82 @@ public sealed class DiscoveryTests(OurMember member) : ClientSuite, IClassFixtur
 
         proxy.Accept();
         await UntilAsync(async () => (await ResolveAsync(resolver)).Length == 2);
+    }
+
+    [Fact]
+    public async Task What_is_known_outlasts_the_providers_that_discovery_disposes_of()
+    {
+        FaultProxy proxy = NewProxy();
+        await Manager.AddAsync("1", new EtcdServiceEndpoint("127.0.0.1:81"), cancellationToken: Token);
+        using IHost host = Build(proxy.Url);
+        await using (ServiceEndpointResolver first = NewResolver())
+            Assert.Equal(["127.0.0.1:81"], await ResolveAsync(first));
+
+        await proxy.RefuseAsync();
+        proxy.Reset();
+
+        await using ServiceEndpointResolver second = NewResolver();
+        Assert.Equal(["127.0.0.1:81"], await ResolveAsync(second));
+
+        // Each HTTP handler gets one of its own in this way.
+        ServiceEndpointResolver NewResolver() => new ServiceCollection().AddLogging().AddServiceDiscoveryCore()
+            .AddSingleton(host.Services.GetServices<IServiceEndpointProviderFactory>().Single(static f => f is IDisposable))
+            .BuildServiceProvider().GetRequiredService<ServiceEndpointResolver>();
+    }
+
+    [Theory]
+    [InlineData("localhost")]
+    [InlineData("LOCALHOST")]
+    [InlineData("[::1]")]
+    public void This_machine_is_not_looked_for(string host) => Assert.False(new EtcdServiceDiscoveryOptions().Handles(host));
+
+    [Fact]
+    public async Task An_endpoint_name_selects_its_address()
+    {
+        using var server = new IdleServer();
+        server.Features.Set<IServerAddressesFeature>(new ServerAddressesFeature { Addresses = { "http://a:81", "http://a:82" } });
+        await StartRegisteredAsync(Url, services => services
+            .AddSingleton<IServer>(server)
+            .AddSingleton<IConfiguration>(new ConfigurationBuilder().AddInMemoryCollection([new("Kestrel:Endpoints:Grpc:Url", "http://*:82")]).Build())
+            .AddEtcdServiceRegistration(_service, static o => o.NamedAddresses["admin"] = "http://a:83"));
+        await UntilAsync(async () => (await Manager.ListAsync(Token)).Endpoints.Count == 3);
+        using IHost host = Build(Url);
+
+        foreach ((string name, string address) in new[] { ("", "http://a:81/"), ("_http.", "http://a:81/"), ("_grpc.", "http://a:82/"), ("_admin.", "http://a:83/") })
+        {
+            ServiceEndpointSource found = await host.Services.GetRequiredService<ServiceEndpointResolver>().GetEndpointsAsync($"http://{name}{_service}", Token);
+            Assert.Equal(address, Assert.Single(found.Endpoints).EndPoint.ToString());
+        }
+    }
+
+    [Fact]
+    public async Task A_deleted_registration_returns()
+    {
+        await StartRegisteredAsync(Url, static _ => { });
+        string address = await RegisteredAsync();
+
+        Assert.True(await NewClient().Kv.DeleteAsync((await Manager.ListAsync(Token)).Endpoints.Keys.Single(), Token));
+
+        Assert.Equal(address, await RegisteredAsync());
+    }
+
+    [Fact]
+    public async Task A_registration_follows_the_chosen_health_checks()
+    {
+        using var healthy = new ManualResetEventSlim(initialState: true);
+        await StartRegisteredAsync(Url, services => services
+            .AddEtcdServiceRegistration(_service, static o => (o.HealthChecks, o.HealthCheckInterval) = (check => check.Name == "own", TimeSpan.FromMilliseconds(10)))
+            .AddHealthChecks()
+            .AddCheck("own", () => healthy.IsSet ? HealthCheckResult.Degraded() : HealthCheckResult.Unhealthy())
+            .AddCheck("shared", static () => HealthCheckResult.Unhealthy()));
+        string address = await RegisteredAsync();
+        EtcdEndpointManager manager = Manager;
+
+        healthy.Reset();
+        await UntilAsync(async () => (await manager.ListAsync(Token)).Endpoints.Count == 0);
+        healthy.Set();
+
+        Assert.Equal(address, await RegisteredAsync());
     }
 
     [Theory]

@@ -1,0 +1,178 @@
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+
+namespace Etcd.Client.Hosting;
+
+/// <summary>
+/// The services of one leadership. All user code runs on other threads, and each of its failures, foreign cancellations and delays is logged: the
+/// work has stopped on all instances then. Not safe for concurrent use.
+/// </summary>
+internal sealed class LeaderTerm : IDisposable
+{
+    private readonly LeaderElectionState _state;
+    private readonly EtcdLeadership _leadership;
+    private readonly AsyncServiceScope _scope;
+    private readonly TimeProvider _time;
+    private readonly ILogger _log;
+    private readonly CancellationToken _ending;
+    private readonly List<Running> _running = [];
+    private readonly CancellationTokenSource _stopping = new();
+    private readonly CancellationTokenRegistration _link;
+    private readonly TaskCompletionSource _callbacks = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    /// <summary>Create it before anything else waits for <paramref name="ending"/>: callbacks run last to first, and those of services may block.</summary>
+    public LeaderTerm(LeaderElectionState state, EtcdLeadership leadership, AsyncServiceScope scope, TimeProvider time, ILogger log, CancellationToken ending)
+    {
+        (_state, _leadership, _scope, _time, _log, _ending) = (state, leadership, scope, time, log, ending);
+        // On the cancelling thread, which needs no thread pool when the lease is lost.
+        _link = ending.Register(CancelServices);
+    }
+
+    /// <summary>Starts the services in order, and waits until the term ends or one of them fails.</summary>
+    /// <returns>Whether no service has failed.</returns>
+    public async Task<bool> RunAsync(IEnumerable<LeaderServiceFactory> factories)
+    {
+        var end = Task.Delay(Timeout.InfiniteTimeSpan, _ending);
+        List<Running> open = [];
+        foreach (LeaderServiceFactory factory in factories)
+        {
+            var service = new Running(factory, _scope.ServiceProvider, _leadership, _stopping.Token);
+            _running.Add(service);
+            open.Add(service);
+            using ITimer slow = After(_state.Options.TimeToLive, () => HostingLog.StartsSlowly(_log, service.Name, _state.Name, _state.Options.TimeToLive));
+            if (await WatchAsync(open, end, until: service.Started).ConfigureAwait(false) is { } well)
+                return well;
+        }
+
+        return await WatchAsync(open, end, until: end).ConfigureAwait(false) ?? true;
+    }
+
+    /// <summary>Returns only once all services have stopped and are disposed of. The term must have ended.</summary>
+    public async Task StopAsync()
+    {
+        (string Name, Task Task)[] stops = [("callbacks of their token", _callbacks.Task), .. Enumerable.Reverse(_running).Select(s => (s.Name, StopAsync(s)))];
+        using ITimer slow = After(_state.Options.StopTimeout, () => HostingLog.StopsSlowly(
+            _log, _state.Name, _state.Options.StopTimeout, string.Join(", ", stops.Where(static s => !s.Task.IsCompleted).Select(static s => s.Name).DefaultIfEmpty("their disposal"))));
+        var stopping = Task.WhenAll(stops.Select(static s => s.Task));
+        await stopping.WaitAsync(_leadership.LostToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!stopping.IsCompleted)
+            HostingLog.StoppedTooLate(_log, _state.Name);
+        await stopping.ConfigureAwait(false);
+        await ReportStopAsync("disposal", () => _scope.DisposeAsync().AsTask()).ConfigureAwait(false);
+    }
+
+    public void Dispose()
+    {
+        _link.Dispose();
+        _stopping.Dispose();
+    }
+
+    private ITimer After(TimeSpan time, Action report) =>
+        _time.CreateTimer(_ => report(), null, TimeSpan.FromTicks(Math.Min(time.Ticks, TimeSpan.TicksPerDay)), Timeout.InfiniteTimeSpan);
+
+    private void CancelServices()
+    {
+        try
+        {
+            _stopping.Cancel();
+        }
+        catch (AggregateException e)
+        {
+            HostingLog.StopFailed(_log, "callback", _state.Name, e.GetBaseException());
+        }
+
+        _callbacks.SetResult();
+    }
+
+    /// <returns>False if a service has failed, true if the term has ended, and null if <paramref name="until"/> has succeeded first.</returns>
+    private async Task<bool?> WatchAsync(List<Running> open, Task end, Task until)
+    {
+        while (!until.IsCompletedSuccessfully)
+        {
+            await Task.WhenAny([end, until, .. open.Select(static service => service.Ended)]).ConfigureAwait(false);
+            if (_ending.IsCancellationRequested)
+                return true;
+            // A start that has failed shows in the service's end.
+            if (until is { IsCompleted: true, IsCompletedSuccessfully: false })
+                await open[^1].Ended.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            foreach (Running service in open.Where(static service => service.Ended.IsCompleted).ToArray())
+            {
+                try
+                {
+                    // A service that has finished its work does not end the leadership, because the next leader would repeat the work.
+                    await service.Ended.ConfigureAwait(false);
+                    open.Remove(service);
+                }
+                catch (Exception e) when (e is not OperationCanceledException || !IsEnding)
+                {
+                    // This includes a cancellation that the term did not ask for, such as the timeout of an HttpClient.
+                    service.IsReported = true;
+                    HostingLog.ServiceFailed(_log, service.Name, _state.Name, e);
+                    return false;
+                }
+                catch (OperationCanceledException)
+                {
+                    return true;
+                }
+            }
+        }
+
+        return null;
+    }
+
+    // A service may see the leadership's token fire before the term does.
+    private bool IsEnding => _ending.IsCancellationRequested || _leadership.IsLost;
+
+    private async Task StopAsync(Running service)
+    {
+        await service.Started.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (service.Work is { } work)
+            await ReportStopAsync(service.Name, () => Task.Run(() => work.StopAsync(_leadership.LostToken))).ConfigureAwait(false);
+        if (!service.IsReported)
+            await ReportStopAsync(service.Name, () => service.Ended).ConfigureAwait(false);
+    }
+
+    private async Task ReportStopAsync(string name, Func<Task> stop)
+    {
+        try
+        {
+            await stop().ConfigureAwait(false);
+        }
+        catch (OperationCanceledException)
+        {
+            // It was asked to stop.
+        }
+        catch (Exception e)
+        {
+            HostingLog.StopFailed(_log, name, _state.Name, e);
+        }
+    }
+
+    private sealed class Running
+    {
+        public Running(LeaderServiceFactory factory, IServiceProvider services, EtcdLeadership leadership, CancellationToken stopping)
+        {
+            Name = factory.Name;
+            Started = Task.Run(() => (Work = factory.Create(services)).StartAsync(leadership, stopping), CancellationToken.None);
+            Ended = EndAsync();
+        }
+
+        public string Name { get; }
+
+        /// <summary>Null if it could not be created. Valid once <see cref="Started"/> has completed.</summary>
+        public ILeaderWork? Work { get; private set; }
+
+        public Task Started { get; }
+
+        /// <summary>Completes with the start's failure, or else with the work.</summary>
+        public Task Ended { get; }
+
+        public bool IsReported { get; set; }
+
+        private async Task EndAsync()
+        {
+            await Started.ConfigureAwait(false);
+            await (Work!.Completion ?? Task.CompletedTask).ConfigureAwait(false);
+        }
+    }
+}
