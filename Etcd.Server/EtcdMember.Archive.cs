@@ -27,6 +27,7 @@ internal sealed partial class EtcdMember
             Store = Store,
             Owner = new MemberMetadata(MemberId, ClusterId),
             Founders = _options.AutoBootstrap ? [.. ClusterBootstrap.Listed(_options).Select(static m => m.Id)] : [],
+            Knows = id => _cluster.Current.Find(id) is not null || _cluster.Current.Removed.Contains(id),
             Others = () => Members.Where(m => m.Id != MemberId).Select(m => (m.Id, _peers.ActiveFor(m.Id))),
             Files = _host.Files,
             LogFolder = _recovered.Wal.Directory,

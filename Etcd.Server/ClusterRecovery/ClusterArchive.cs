@@ -21,14 +21,8 @@ internal sealed record ArchiveEnd(Lineage Lineage, Timeline Timeline, Term Term)
     public RecoveryOrder AsSource(RecoveryOrder order, long to = 0) => AsFloor(order) with { Timeline = Timeline.Name.ToString(), To = to };
 
     /// <summary>Makes an order continue this lineage, above everything in the archive.</summary>
-    public RecoveryOrder AsFloor(RecoveryOrder order) => order with
-    {
-        UsesArchive = true,
-        Lineage = Lineage.Id.ToString(),
-        Term = Math.Max(order.Term, Term.Value),
-        Index = Math.Max(order.Index, Others.Append(Lineage).Max(static l => l.Newest.LastIndex.Value)),
-        Revision = Math.Max(order.Revision, Others.Append(Lineage).SelectMany(static l => l.Timelines).Max(static t => t.LastRevision)),
-    };
+    public RecoveryOrder AsFloor(RecoveryOrder order) =>
+        ClusterArchive.Above([.. Others, Lineage], order) with { UsesArchive = true, Lineage = Lineage.Id.ToString(), Term = Math.Max(order.Term, Term.Value) };
 }
 
 /// <summary>The archive of --archive, as members without a quorum see it. Its methods block. One thread at a time.</summary>
@@ -61,6 +55,20 @@ internal sealed class ClusterArchive : IDisposable
     /// <summary>A text that changes whenever a cluster writes to one of the lineages.</summary>
     public static string ActivityOf(IEnumerable<Lineage> lineages) => string.Join(' ', lineages.SelectMany(static l => l.Timelines).Select(
         static t => $"{t.Name}/{t.LastIndex}/{t.States.Count}/{(t.Marks is [.., var mark] ? mark.ToString() : "")}"));
+
+    /// <summary>Makes an order start above everything in these lineages.</summary>
+    public static RecoveryOrder Above(IReadOnlyList<Lineage> lineages, RecoveryOrder order) => order with
+    {
+        Index = lineages.Select(static l => l.Newest.LastIndex.Value).Append(order.Index).Max(),
+        Revision = lineages.SelectMany(static l => l.Timelines).Select(static t => t.LastRevision).Append(order.Revision).Max(),
+    };
+
+    /// <summary>Describes a log that the cluster wrote before its first full copy was complete; null if the lineage does not end with one.</summary>
+    public static string? DescribeUnrestorable(Lineage lineage) => lineage.Newest.LastRevision > lineage.Current.LastRevision
+        ? string.Create(
+            CultureInfo.InvariantCulture,
+            $"timeline {lineage.Newest.Name} reaches revision {lineage.Newest.LastRevision}, but its full copy was never completed, so its writes cannot be restored")
+        : null;
 
     public static string Describe(Timeline timeline) => string.Create(
         CultureInfo.InvariantCulture, $"revision {timeline.LastRevision} of {ArchivePoint.TimeText(timeline.LastSecond)} (--timeline {timeline.Name})");

@@ -49,6 +49,9 @@ internal sealed class RecoverCommand(RecoverOptions own, ServerOptions member, I
         RecoveryPlan.RequireLost(members, own.Gone);
         ArchiveEnd? archive = own.WithoutArchive || member.Archive.Name.Length == 0 ? null : await FindArchiveEndAsync(members);
         var plan = RecoveryPlan.Of(members, archive, own.To, RecoveryOrder.NewMember());
+        if (own.WithoutArchive && member.Archive.Name.Length > 0)
+            plan = plan with { Order = await StayAboveArchiveAsync(plan.Order) };
+
         await output.WriteAsync(RecoveryText.Plan(plan, members));
         RecoveryPlan.RequireNamed(members, own.Gone);
         if (!own.IsConfirmed)
@@ -86,6 +89,21 @@ internal sealed class RecoverCommand(RecoverOptions own, ServerOptions member, I
         }
     }
 
+    /// <summary>Clients may have seen the archive's revisions, even if its data is not wanted.</summary>
+    private async Task<RecoveryOrder> StayAboveArchiveAsync(RecoveryOrder order)
+    {
+        try
+        {
+            using var archive = new ClusterArchive(member, files, CancellationToken.None);
+            return ClusterArchive.Above(archive.Own(archive.Lineages(), order.Cluster, order.Lineage), order);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            await output.WriteLineAsync($"The archive cannot be read, so only the members' revisions count: {e.Message}");
+            return order;
+        }
+    }
+
     /// <summary>Finds the cluster's lineage, and waits to see that nobody writes it. Null if the archive has none.</summary>
     private async Task<ArchiveEnd?> FindArchiveEndAsync(Sighting[] members)
     {
@@ -105,6 +123,12 @@ internal sealed class RecoverCommand(RecoverOptions own, ServerOptions member, I
 
             TimeSpan quiet = ClusterArchive.QuietTime(member);
             await output.WriteLineAsync($"The archive has {ClusterArchive.Describe(timeline)}, log index {timeline.LastIndex}.");
+            if (ClusterArchive.DescribeUnrestorable(lineage) is { } unrestorable)
+                await output.WriteLineAsync($"Warning: {unrestorable}.");
+
+            if (ours.Length > 1)
+                await output.WriteLineAsync("It also has other histories of this cluster. Until they expire or you delete them, --auto-restore waits for a choice.");
+
             await output.WriteLineAsync($"Watching it for {quiet.TotalSeconds:F0} s, to see that nobody is writing it.");
             await Task.Delay(quiet, _clock);
             return ClusterArchive.ActivityOf(Ours(archive.Lineages())) == ClusterArchive.ActivityOf(ours)
@@ -163,9 +187,11 @@ internal sealed class RecoverCommand(RecoverOptions own, ServerOptions member, I
                     continue;
                 case { HasQuorum: true } report when report.Member == plan.Order.Member:
                     return report;
+                case { HasQuorum: true }:
+                    throw new RecoveryException($"{plan.First.Name} has a quorum again, through another recovery or because members have returned. This command has changed nothing");
                 case { Failure: { } failure }:
                     throw new RecoveryException($"the recovery has failed at {plan.First.Name}, and has changed nothing: {failure}");
-                case { Condition: not (MemberCondition.Recovering or MemberCondition.Starting) } report when report.Member != plan.Order.Member:
+                case { Condition: not (MemberCondition.Recovering or MemberCondition.Starting) } report when report.Member == plan.First.Report!.Member:
                     throw new RecoveryException($"the recovery was interrupted at {plan.First.Name}, and has changed nothing. Run it again");
                 default:
                     seen = _clock.GetTimestamp();

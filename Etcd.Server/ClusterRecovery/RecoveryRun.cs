@@ -25,6 +25,7 @@ internal sealed class RecoveryRun(ServerOptions options, IFileSystem files, Reco
             : throw new RecoveryException("this member has no --archive");
         try
         {
+            await RequireNoOtherClusterAsync(cancellation);
             RecoveredStart start = await LongWork.RunAsync(() => Build(archive, cancellation), cancellation);
             // Building may have taken minutes.
             await RequireNoOtherClusterAsync(cancellation);
@@ -78,7 +79,7 @@ internal sealed class RecoveryRun(ServerOptions options, IFileSystem files, Reco
         {
             string? change = other.Report switch
             {
-                null => other.IsUnable ? "has returned" : null,
+                null => other.IsUnable ? "responds, but cannot report its data. It needs this release and --auto-bootstrap" : null,
                 { HasQuorum: true } => "has a quorum",
                 { Condition: MemberCondition.Recovering } => "is recovering too",
                 { Condition: MemberCondition.Empty or MemberCondition.Removed or MemberCondition.Damaged } => null,
@@ -97,6 +98,9 @@ internal sealed class RecoveryRun(ServerOptions options, IFileSystem files, Reco
             ?? throw new RecoveryException($"this member's archive {options.Archive.Name} does not have the lineage {order.Lineage}");
         if (own.Any(l => l.Newest.LastIndex.Value > order.Index))
             throw new RecoveryException("the archive has grown meanwhile, so a cluster is still running");
+
+        if (order.Timeline is not null && ClusterArchive.DescribeUnrestorable(lineage) is { } unrestorable)
+            RecoveryLog.Unrestorable(log, unrestorable);
 
         try
         {

@@ -27,7 +27,7 @@ internal static class StoredLog
             var owner = MemberMetadata.Decode(log.Metadata.Span);
             CheckpointMark end = log.Entries is [.., Entry last] ? new(last.Index, last.Term) : start;
             // A running member has reported its revision, and the index at which it had it.
-            (long revision, ulong applied) = report.Index > 0 ? (report.Revision, report.Index) : (store.Revision, store.Mark?.Index.Value ?? 0);
+            (long revision, ulong applied) = report.Index > 0 ? (report.Revision, report.Index) : (Math.Max(1, store.Revision), store.Mark?.Index.Value ?? 0);
             return report with
             {
                 Member = owner.Member.Value,

@@ -22,7 +22,8 @@ internal sealed class WrongHistoryException(HistoryFault fault, string evidence)
     private static string AdviceFor(HistoryFault fault) => fault == HistoryFault.RolledBack
         ? "The data directory was replaced by an older copy, or has lost writes, so this member must not vote again. Remove it from the cluster, "
             + "and add it with an empty data directory. With --auto-bootstrap it does that itself, once the others have a quorum"
-        : "Most members were restored from older copies, and have continued from there. This member has taken nothing from them, and may have "
-            + "the newest data: back it up. To continue with its data, stop all other members, start this one once with --force-new-cluster, and "
-            + "add the others with empty data directories. To continue with their data, replace this member with an empty one";
+        : "The cluster has continued without this member's newest data, for example after most members were restored from older copies. This member "
+            + "has taken nothing from them: back it up. To continue with their data, replace this member with an empty one. To continue with its data, "
+            + "stop all other members and delete theirs. Then, with --auto-bootstrap, run the server's \"recover --without-archive\"; without it, "
+            + "start this member once with --force-new-cluster";
 }

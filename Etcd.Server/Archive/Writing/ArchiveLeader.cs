@@ -1,5 +1,6 @@
 using Etcd.Protocol.Errors;
 using Etcd.Server.Primitives;
+using Etcd.Server.Raft;
 using Etcd.Server.Snapshots.State;
 using Etcd.Server.Wal;
 
@@ -102,6 +103,14 @@ internal sealed class ArchiveLeader(ArchiveParts parts, ArchiveView view, Retent
 
         _confirmed.GetAwaiter().GetResult();
         var own = OwnLineage.Find(parts, _listed);
+        // Only a leader looks: members that were given up have returned as a quorum, and no member of the recovered cluster has told them.
+        if (own?.FindSuccessor(parts) is { } successor)
+        {
+            parts.Node.Fail(new WrongHistoryException(
+                HistoryFault.Diverged, $"this cluster was recovered without member {parts.Owner.Member}, and has continued in timeline {successor.Name} of the archive"));
+            return parts.Options.Interval;
+        }
+
         sweep.DeleteOwnAttempts(_listed, own);
         if (!TryContinue(own) && !TryBeginAtRestore())
             _export = parts.Export();

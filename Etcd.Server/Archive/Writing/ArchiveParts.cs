@@ -28,6 +28,9 @@ internal sealed record ArchiveParts
     /// <summary>The IDs that the listed members would have in a new cluster; none without --auto-bootstrap.</summary>
     public IReadOnlyList<MemberId> Founders { get; init; } = [];
 
+    /// <summary>Whether an ID is or was that of a member of this cluster.</summary>
+    public Func<MemberId, bool> Knows { get; init; } = static _ => true;
+
     /// <summary>The other members, and for how long each has been connected.</summary>
     public required Func<IEnumerable<(MemberId Id, TimeSpan? ActiveFor)>> Others { get; init; }
 

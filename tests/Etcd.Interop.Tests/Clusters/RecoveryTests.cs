@@ -160,7 +160,8 @@ public sealed class RecoveryTests : IAsyncLifetime
 
         CommandResult result = await RecoversAsync("--gone=m0,m2");
         Assert.Contains("Source:  m1", result.Stdout, StringComparison.Ordinal);
-        await Task.WhenAll(_cluster.Launch(0).WaitForLineAsync("stays idle", Cancel), _cluster.Launch(2).WaitForLineAsync("stays idle", Cancel));
+        await _cluster.Launch(0).WaitForLineAsync("stays idle", Cancel);
+        await _cluster.Launch(2).WaitForLineAsync("stays idle", Cancel);
 
         Assert.Null(await _cluster.PageAsync(0, "readyz"));
         Assert.Single((await _cluster.MembersAsync(1)).Members);
@@ -170,6 +171,29 @@ public sealed class RecoveryTests : IAsyncLifetime
         _cluster.DeleteVolumes(0, 2);
         await _cluster.StartAsync(Deployment.All);
         Assert.Equal((3, 5), (await _cluster.CountAsync(2, "early"), await _cluster.CountAsync(2, "late")));
+    }
+
+    [Fact]
+    public async Task A_majority_that_returns_alone_learns_of_the_recovery_from_the_archive()
+    {
+        await _cluster.StopAsync(0, 2);
+        await RecoversAsync("--gone=m0,m2");
+        await _cluster.PutAsync(1, "recovered", 2);
+        await _cluster.StopAsync(1);
+
+        Array.ForEach([0, 2], i => _cluster.Launch(i));
+        int withdrawn = 0;
+        await _cluster[0].WaitUntilAsync("a withdrawal", () => new(HasWithdrawn(withdrawn = 0) || HasWithdrawn(withdrawn = 2)), Cancel);
+
+        // The operator keeps the old data after all. It must neither repeat revisions, nor withdraw again.
+        await _cluster.KillAsync(2 - withdrawn);
+        await RefusesAsync("has another history", $"--gone=m1,m{2 - withdrawn}", "--yes");
+        await RecoversAsync($"--gone=m1,m{2 - withdrawn}", "--without-archive");
+        await _cluster[withdrawn].WaitForLineAsync("a new one begins", Cancel);
+        Assert.Equal((3, 0), (await _cluster.CountAsync(withdrawn, "early"), await _cluster.CountAsync(withdrawn, "recovered")));
+        Assert.Equal(6 + (2 * Margin), (await _cluster.StatusAsync(withdrawn)).Header.Revision);
+
+        bool HasWithdrawn(int member) => _cluster[member].Lines.Any(static line => line.Contains("was recovered without member", StringComparison.Ordinal));
     }
 
     [Fact]
