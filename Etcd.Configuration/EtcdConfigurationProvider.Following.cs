@@ -17,6 +17,7 @@ public sealed partial class EtcdConfigurationProvider
 
     // The revision at which a new watch last confirmed the store, and the watches that have relied on that.
     private (long Revision, HashSet<int> Roots)? _confirmed;
+    private volatile int _failures;
 
     private async Task FollowAsync(CancellationToken cancellation)
     {
@@ -162,8 +163,8 @@ public sealed partial class EtcdConfigurationProvider
     // Clears the problem of a load that could not reach etcd, since etcd has answered again.
     private void ForgetAbsence()
     {
-        if (_status is { Origin: EtcdConfigurationOrigin.Etcd, Problem: { } problem } status && IsAbsence(problem))
-            _status = status with { Problem = _rejection ?? _optionsFailure };
+        if (_state is { IsFromEtcd: true, Problem: { } problem } && IsAbsence(problem))
+            _state = _state.Reach();
     }
 
     // With several ranges, the others may still have changes to deliver.
@@ -173,8 +174,7 @@ public sealed partial class EtcdConfigurationProvider
             return;
         _view = view.At(revision);
         ForgetAbsence();
-        if (_status is { Origin: EtcdConfigurationOrigin.Etcd, Problem: null })
-            _status = _status with { Revision = revision };
+        _state = _state.Confirm(revision);
     }
 
     private async Task ForgetViewAsync(CancellationToken cancellation)
@@ -196,7 +196,7 @@ public sealed partial class EtcdConfigurationProvider
     private async Task PauseAsync(Exception failure, CancellationToken cancellation)
     {
         int failures = ++_failures;
-        TimeSpan pause = AskForPause(failure, failures);
+        TimeSpan pause = await AskForPauseAsync(failure, failures, cancellation).ConfigureAwait(false);
         // A replaced store was logged when it was found.
         if (!IsReplacement(failure) && _outage.Begin(ReasonOf(failure)))
             ConfigurationLog.WatchFailed(_log, await DescribeAsync(failure, cancellation).ConfigureAwait(false));
@@ -204,15 +204,17 @@ public sealed partial class EtcdConfigurationProvider
         await Task.Delay(pause, _source.TimeProvider, cancellation).ConfigureAwait(false);
     }
 
-    private TimeSpan AskForPause(Exception failure, int failures)
+    private async Task<TimeSpan> AskForPauseAsync(Exception failure, int failures, CancellationToken cancellation)
     {
         TimeSpan usual = Backoff.After(failures);
         try
         {
-            TimeSpan pause = _source.OnWatchException?.Invoke(new EtcdWatchExceptionContext(this, failure, failures)) ?? usual;
+            // On another thread, so that a callback that does not return cannot end the watch.
+            TimeSpan pause = _source.OnWatchException is not { } ask ? usual : await Task.Run(() => ask(new EtcdWatchExceptionContext(this, failure, failures)), cancellation)
+                .WaitAsync(TimeSpan.FromMinutes(1), cancellation).ConfigureAwait(false);
             return pause < TimeSpan.Zero ? TimeSpan.Zero : pause > LongestPauseAskedFor ? LongestPauseAskedFor : pause;
         }
-        catch (Exception e)
+        catch (Exception e) when (!cancellation.IsCancellationRequested)
         {
             // The application's callback failed; the watch must continue.
             ConfigurationLog.ListenerFailed(_log, e);

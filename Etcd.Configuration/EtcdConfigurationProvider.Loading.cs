@@ -4,8 +4,10 @@ using Etcd.Configuration.Diagnostics;
 using Etcd.Configuration.Flags;
 using Etcd.Configuration.Mapping;
 using Etcd.Configuration.Reading;
+using Etcd.Configuration.Reloading;
 using Etcd.Configuration.Validation;
 using Etcd.Protocol.Errors;
+using Microsoft.Extensions.Configuration;
 
 namespace Etcd.Configuration;
 
@@ -28,7 +30,10 @@ public sealed partial class EtcdConfigurationProvider
             }
 
             if (_source.ReloadOnChange)
-                _following ??= Task.Run(() => FollowAsync(_stopping.Token), CancellationToken.None);
+            {
+                _following ??= Task.Run(
+                    () => Task.WhenAll(FollowAsync(_stopping.Token), _parsers.Any ? RefreshAsync(_stopping.Token) : Task.CompletedTask), CancellationToken.None);
+            }
         }
         finally
         {
@@ -45,7 +50,7 @@ public sealed partial class EtcdConfigurationProvider
             try
             {
                 await ReadAsync(activity, cancellation).ConfigureAwait(false);
-                return true;
+                return _refreshFailure is null;
             }
             catch (Exception e) when (IsFailure(e))
             {
@@ -71,14 +76,20 @@ public sealed partial class EtcdConfigurationProvider
 
     private static string? KeyOf(Exception e) => (e as EtcdConfigurationException)?.Key;
 
-    private async Task ReadAsync(Activity? activity, CancellationToken cancellation) =>
-        await AdoptAsync(await _reader.ReadAsync(cancellation).ConfigureAwait(false), activity, cancellation).ConfigureAwait(false);
+    // Whoever asks for a reload may have rotated a secret.
+    private async Task ReadAsync(Activity? activity, CancellationToken cancellation)
+    {
+        StoreView view = await _reader.ReadAsync(cancellation).ConfigureAwait(false);
+        if (_state.IsLoaded && _parsers.Any)
+            NoteRefresh(await _parsers.ParseAsync(view, refreshes: true, cancellation).ConfigureAwait(false));
+        await AdoptAsync(view, activity, cancellation).ConfigureAwait(false);
+    }
 
     private async Task AdoptAsync(StoreView view, Activity? activity, CancellationToken cancellation)
     {
         _feed.Heard();
         _view = view;
-        if (view.IsEmpty && (!_loaded || _status.Origin == EtcdConfigurationOrigin.LastKnownGoodFile))
+        if (view.IsEmpty && (!_state.IsLoaded || _state.Settings.Origin == EtcdConfigurationOrigin.LastKnownGoodFile))
             await AcceptEmptyAsync(cancellation).ConfigureAwait(false);
         await UseAsync(view, activity, cancellation).ConfigureAwait(false);
     }
@@ -92,7 +103,7 @@ public sealed partial class EtcdConfigurationProvider
     {
         string keys = string.Join(", ", _source.Selections);
         string? other = await FindOtherSpellingAsync(cancellation).ConfigureAwait(false);
-        if (!_source.Optional && (!_source.ReloadOnChange || _file?.Read() is { Values.Count: not 0 }))
+        if (!_source.Optional && (!_source.ReloadOnChange || _file?.Read() is { IsEmpty: false }))
         {
             throw new EtcdConfigurationException(
                 $"There is no key in etcd for {keys}. Put one, or make the source optional (optional: true, or Optional), or let it follow changes "
@@ -116,55 +127,57 @@ public sealed partial class EtcdConfigurationProvider
 
     private async Task<SettingsSnapshot> BuildAsync(StoreView view, CancellationToken cancellation)
     {
-        ParsedValues parsed = await ParsedValues.ParseAsync(view, _selections, _source, cancellation).ConfigureAwait(false);
-        return CallOut(() => _builder.Build(view, parsed, FlagOverrides.For(this, _configuration)));
+        ParsedValues parsed = await _parsers.ParseAsync(view, refreshes: false, cancellation).ConfigureAwait(false);
+        return _callOuts.Run("A parser or MapName", () => _builder.Build(view, parsed, FlagOverrides.For(this, _configuration)));
     }
 
     /// <summary>Replaces the settings with those of a view.</summary>
     /// <exception cref="EtcdConfigurationException">A value is invalid; the settings are unchanged.</exception>
     private async Task UseAsync(StoreView view, Activity? activity, CancellationToken cancellation)
     {
-        SettingsSnapshot previous = _settings;
+        SettingsSnapshot previous = _state.Settings;
         SettingsSnapshot next = await BuildAsync(view, cancellation).ConfigureAwait(false);
         RequireComplete(view, next.Values);
-        bool isNew = previous.Origin != EtcdConfigurationOrigin.Etcd || next.ChangedSince(previous).Any();
-        if (isNew && _checkBeforeUse is { } check && Blame(CallOut(() => check(this, next)), previous) is { } invalid)
+        bool isNew = !_state.IsFromEtcd || next.ChangedSince(previous).Any();
+        if (isNew && _host.BeforeUse is { } check && Blame(_callOuts.Run(Validator, () => check(this, next)), previous) is { } invalid)
             throw invalid;
-        if (_replacement is not null)
+        if (_state.Replacement is not null)
             ConfigurationLog.ReplacementUsed(_log, view.Revision);
-        _loaded = true;
-        _replacement = _rejection = null;
-        _clusterId = view.ClusterId;
         _outage.End(isLogged: isNew);
         if (isNew)
         {
             ConfigurationLog.Loaded(_log, view.Revision, next.Values.Count, Name);
-            Replace(next);
+            Replace(_state.Show(next).Use(view));
+            if ((_whole ?? _configuration as IConfiguration) is { } whole)
+                CheckMerges(whole);
             Notify();
         }
+        else
+        {
+            _state = _state.Use(view);
+        }
 
-        _status = _status with { Revision = view.Revision, Problem = _optionsFailure };
-        Telemetry.Loaded(activity, isNew, _status);
+        Telemetry.Loaded(activity, isNew, Status);
         Save();
         Report();
     }
 
     private void Save()
     {
-        if (_file is null || _file.Holds(_settings) || _awaitsHost || _optionsFailure is not null || _settings.Origin != EtcdConfigurationOrigin.Etcd)
+        SettingsSnapshot settings = _state.Settings;
+        if (_file is null || _file.Holds(settings) || _host.IsAwaited || _state.OptionsFailure is not null || !_state.IsFromEtcd)
             return;
-        if (_checkBeforeSave is { } check && WhyNotSave(check, _file.Read) is { } reason)
-            ConfigurationLog.NotSaved(_log, _settings.Revision, reason);
+        if (_host.BeforeSave is { } check && WhyNotSave(check, () => _file.Saved ?? ReadOriginal()) is { } reason)
+            ConfigurationLog.NotSaved(_log, settings.Revision, reason);
         else
-            _file.Save(_settings);
+            _file.Save(settings);
     }
 
     private void Report()
     {
-        // Settings that make the options throw do not count as applied.
-        long applied = _optionsFailure is null ? _status.Revision : _lastAccepted.Revision;
-        if (!_awaitsHost)
-            _reporter?.Report(applied, _view?.ContentRevision ?? 0, (_rejection ?? _optionsFailure)?.Message);
+        ReloadState state = _state;
+        if (!_host.IsAwaited)
+            _reporter?.Report(state.Revision, _view?.ContentRevision ?? 0, state.Rejection?.Message, state.OptionsFailure?.Message);
     }
 
     /// <summary>
@@ -174,9 +187,9 @@ public sealed partial class EtcdConfigurationProvider
     /// <exception cref="EtcdConfigurationException">A setting is missing.</exception>
     private void RequireComplete(StoreView view, IDictionary<string, string?> settings)
     {
-        if (_clusterId != 0 && view.ClusterId != 0 && view.ClusterId != _clusterId && _replacement is null)
-            Suspect(StoreReplacedException.ByAnotherCluster(_clusterId, view.ClusterId));
-        if (_replacement is not { } replacement)
+        if (_state.ClusterId != 0 && view.ClusterId != 0 && view.ClusterId != _state.ClusterId && _state.Replacement is null)
+            Suspect(StoreReplacedException.ByAnotherCluster(_state.ClusterId, view.ClusterId));
+        if (_state.Replacement is not { } replacement)
             return;
         if (Data.Keys.FirstOrDefault(name => !settings.ContainsKey(name)) is { } missing)
             throw new EtcdConfigurationException($"{replacement.Message} The new data has no '{missing}', so the settings stay as they were.", replacement);
@@ -185,12 +198,11 @@ public sealed partial class EtcdConfigurationProvider
     private void Suspect(Exception replacement)
     {
         // Settings from a file do not tell which cluster they came from.
-        if (_status.Origin != EtcdConfigurationOrigin.Etcd)
+        if (!_state.IsFromEtcd)
             return;
-        if (_replacement?.Message != replacement.Message)
+        if (_state.Replacement?.Message != replacement.Message)
             ConfigurationLog.StoreReplaced(_log, replacement);
-        _replacement = replacement;
-        _status = _status with { Problem = replacement };
+        _state = _state.Suspect(replacement);
     }
 
     /// <summary>Handles a failed load: reports it, then keeps the current settings or starts with the last good ones.</summary>
@@ -201,33 +213,31 @@ public sealed partial class EtcdConfigurationProvider
         string reason = await DescribeAsync(failure, cancellation).ConfigureAwait(false);
         // History helps only against a malformed value. If nothing was ever readable, the format is wrong, and the start should fail.
         StoreView? malformed = failure is EtcdConfigurationException { Key: not null, IsRetryable: false } ? _view : null;
-        SettingsSnapshot? good = _loaded
+        SettingsSnapshot? good = _state.IsLoaded
             ? null
             : await FallbacksAsync(malformed, mayBeEmpty: false, cancellation).FirstOrDefaultAsync(cancellation).ConfigureAwait(false);
-        var context = new EtcdLoadExceptionContext(this, failure, _loaded)
+        var context = new EtcdLoadExceptionContext(this, failure, _state.IsLoaded)
         {
-            Ignore = _loaded || good is not null || (_source.Optional && IsAbsence(failure)),
+            Ignore = _state.IsLoaded || good is not null || (_source.Optional && IsAbsence(failure)),
         };
-        CallOut(() => _source.OnLoadException?.Invoke(context));
-        if (!_loaded && !context.Ignore)
+        _callOuts.Run("OnLoadException", () => _source.OnLoadException?.Invoke(context));
+        if (!_state.IsLoaded && !context.Ignore)
             throw new EtcdConfigurationException($"The configuration could not be loaded from etcd: {reason}", failure) { Key = KeyOf(failure) };
         if (good is not null)
-            Replace(good);
-        _loaded = true;
+            Replace(_state.Show(good));
         SetProblem(reason == failure.Message ? failure : new EtcdConfigurationException(reason, failure));
     }
 
     private void SetProblem(Exception failure)
     {
         // While a value is invalid, every revision fails for the same reason.
-        bool isNews = IsAbsence(failure) ? _outage.Begin(ReasonOf(failure)) : _status.Problem?.Message != failure.Message;
+        bool isNews = IsAbsence(failure) ? _outage.Begin(ReasonOf(failure)) : _state.Problem?.Message != failure.Message;
         if (isNews)
-            ConfigurationLog.LoadFailed(_log, _status.Count, _status.Origin, _status.Revision, failure.Message);
+            ConfigurationLog.LoadFailed(_log, _state.Settings.Values.Count, _state.Settings.Origin, _state.Revision, failure.Message);
         ConfigurationLog.LoadAttemptFailed(_log, failure);
-        _rejection = failure as EtcdConfigurationException ?? _rejection;
-        if (_rejection is { IsRetryable: true } && _source.ReloadOnChange)
+        _state = _state.Fail(failure);
+        if (_state.Rejection is { IsRetryable: true } && _source.ReloadOnChange)
             _retrying ??= RetryAsync(_stopping.Token);
-        _status = _status with { Problem = failure };
         Report();
     }
 
@@ -247,13 +257,11 @@ public sealed partial class EtcdConfigurationProvider
         return $"{failure.Message}: {_source.User} may not read '{layers}'. Grant read permission with 'etcdctl role grant-permission'.";
     }
 
-    private void Replace(SettingsSnapshot settings)
+    private void Replace(ReloadState state)
     {
-        _status = new EtcdConfigurationStatus { Origin = settings.Origin, Revision = settings.Revision, Count = settings.Values.Count };
-        _optionsFailure = null;
-        _settings = settings;
+        _state = state;
         Interlocked.Increment(ref _version);
-        Data = settings.Values;
+        Data = state.Settings.Values;
         Interlocked.Increment(ref _version);
     }
 
@@ -264,7 +272,7 @@ public sealed partial class EtcdConfigurationProvider
             return;
         try
         {
-            CallOut(OnReload);
+            _callOuts.Run("A change listener", OnReload);
         }
         catch (Exception e)
         {
@@ -272,35 +280,16 @@ public sealed partial class EtcdConfigurationProvider
             if (new AggregateException(e).Flatten().InnerExceptions.FirstOrDefault(BrokenRule.IsFromOptions) is { } thrown)
             {
                 string rule = BrokenRule.Describe(thrown, []);
-                _optionsFailure = new OptionsFailure("the application's options", thrown, rule, _settings, _ => true).Blame(_lastAccepted)
-                    ?? new EtcdConfigurationException($"The settings are not valid for the application's options: {rule}");
-                ConfigurationLog.OptionsFailed(_log, _optionsFailure.Message);
+                _state = _state.BreakOptions(
+                    new OptionsFailure("the application's options", thrown, rule, _state.Settings, _ => true).Blame(_state.LastAccepted)
+                    ?? new EtcdConfigurationException($"The settings are not valid for the application's options: {rule}"));
+                ConfigurationLog.OptionsFailed(_log, _state.OptionsFailure!.Message);
                 return;
             }
 
             ConfigurationLog.ListenerFailed(_log, e);
         }
 
-        _lastAccepted = _settings;
-    }
-
-    private void CallOut(Action call) => CallOut(() =>
-    {
-        call();
-        return true;
-    });
-
-    // Application code runs here while the gate is held, so a reload from inside it would deadlock; see IsNotifying.
-    private T CallOut<T>(Func<T> call)
-    {
-        Volatile.Write(ref _notifyingThread, Environment.CurrentManagedThreadId);
-        try
-        {
-            return call();
-        }
-        finally
-        {
-            Volatile.Write(ref _notifyingThread, 0);
-        }
+        _state = _state.Accept();
     }
 }

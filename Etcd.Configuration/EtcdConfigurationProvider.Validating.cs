@@ -1,7 +1,9 @@
 using System.Runtime.CompilerServices;
 using Etcd.Configuration.Diagnostics;
+using Etcd.Configuration.Files;
 using Etcd.Configuration.Mapping;
 using Etcd.Configuration.Reading;
+using Etcd.Configuration.Reloading;
 using Etcd.Configuration.Validation;
 
 namespace Etcd.Configuration;
@@ -18,12 +20,11 @@ public sealed partial class EtcdConfigurationProvider
     /// <summary>Without validation: keeps settings that the options fail with out of the last known good file, but leaves them in use.</summary>
     internal void ProtectFile(OptionsCheck check, bool isBuilt) => AtStartup(() =>
     {
-        if (_file is { HasSaved: true } && WhyNotSave(check, _file.ReadOriginal) is not null)
+        if (_file is { HasSaved: true } && WhyNotSave(check, ReadOriginal) is not null)
             RestoreFile();
         if (!isBuilt)
             return;
-        _checkBeforeSave = check;
-        OnHostBuilt();
+        OnHostBuilt(new HostLink(IsAwaited: false, BeforeSave: check));
     });
 
     /// <summary>Replaces the loaded settings with the last good ones if the options fail with them.</summary>
@@ -36,24 +37,27 @@ public sealed partial class EtcdConfigurationProvider
     internal bool StartValidating(OptionsCheck check) => AtStartup(() =>
     {
         var none = SettingsSnapshot.Empty();
-        if (Blame(FallBack(check), none) is { } invalid)
+        IReadOnlyList<OptionsFailure> failures = FallBack(check);
+        // An application that runs with these faults today must still start.
+        foreach (string advice in failures.Where(static f => f.IsAdvisory).Select(f => f.Blame(none)?.Message).OfType<string>().Distinct())
+            ConfigurationLog.StartsInSpiteOf(_log, advice);
+        if (Blame(failures.Where(static f => !f.IsAdvisory), none) is { } invalid)
         {
             RestoreFile();
             var context = new EtcdLoadExceptionContext(this, invalid, isReload: false);
-            CallOut(() => _source.OnLoadException?.Invoke(context));
+            _callOuts.Run("OnLoadException", () => _source.OnLoadException?.Invoke(context));
             if (!context.Ignore)
                 throw invalid;
             Withdraw(none, invalid);
         }
 
-        _checkBeforeUse = check;
-        OnHostBuilt();
+        OnHostBuilt(new HostLink(IsAwaited: false, BeforeUse: check));
     });
 
-    private void OnHostBuilt()
+    private void OnHostBuilt(HostLink host)
     {
         _hostObserver?.Dispose();
-        _awaitsHost = false;
+        _host = host;
         Save();
         Report();
     }
@@ -62,7 +66,7 @@ public sealed partial class EtcdConfigurationProvider
     private void RestoreFile()
     {
         _file?.RestoreOriginal();
-        _awaitsHost = true;
+        _host = _host with { IsAwaited = true };
     }
 
     // Options that are no better off with the saved settings must not freeze the file: the application may never use them.
@@ -70,10 +74,10 @@ public sealed partial class EtcdConfigurationProvider
     {
         try
         {
-            if (CallOut(() => check(this, _settings)) is not { Count: > 0 } failures)
+            if (_callOuts.Run(Validator, () => check(this, _state.Settings)).Where(static f => !f.IsAdvisory).ToArray() is not { Length: > 0 } failures)
                 return null;
             SettingsSnapshot saved = readSaved() ?? SettingsSnapshot.Empty();
-            IReadOnlyList<OptionsFailure> before = CallOut(() => check(this, saved));
+            IReadOnlyList<OptionsFailure> before = _callOuts.Run(Validator, () => check(this, saved));
             return Blame(failures.Where(failure => !failure.Repeats(before, saved)), saved)?.Message;
         }
         catch (Exception e)
@@ -86,7 +90,7 @@ public sealed partial class EtcdConfigurationProvider
     // Stays on the caller's thread, which holds locks of the service provider that validators may need.
     private bool AtStartup(Action step)
     {
-        if (IsNotifying)
+        if (_callOuts.IsOnThisThread)
             return false;
         _gate.Wait(CancellationToken.None);
         try
@@ -104,13 +108,20 @@ public sealed partial class EtcdConfigurationProvider
     /// <returns>The failures that remain.</returns>
     private IReadOnlyList<OptionsFailure> FallBack(OptionsCheck check)
     {
-        IReadOnlyList<OptionsFailure> failures = CallOut(() => check(this, _settings));
+        IReadOnlyList<OptionsFailure> failures = _callOuts.Run(Validator, () => check(this, _state.Settings));
         if (failures.Count == 0)
             return failures;
-        foreach (SettingsSnapshot earlier in FallbacksAsync(_view, mayBeEmpty: true, _stopping.Token).ToBlockingEnumerable(_stopping.Token))
+        // An advisory fault neither rules out a fallback from a fatal one, nor is it worse than having no settings.
+        bool isFatal = failures.Any(static f => !f.IsAdvisory && f.InvolvesEtcd);
+        bool Counts(OptionsFailure failure) => !(isFatal && failure.IsAdvisory);
+        if (!failures.Any(static f => f.InvolvesEtcd) && failures.All(static f => f.IsAdvisory))
+            return failures;
+        bool mayBeEmpty = failures.Any(static f => !f.IsAdvisory);
+        foreach (SettingsSnapshot earlier in FallbacksAsync(_view, mayBeEmpty, _stopping.Token).ToBlockingEnumerable(_stopping.Token))
         {
-            IReadOnlyList<OptionsFailure> remaining = CallOut(() => check(this, earlier));
-            if (remaining.Count < failures.Count && !remaining.Any(f => f.InvolvesEtcd) && Blame(failures, earlier) is { } invalid)
+            IReadOnlyList<OptionsFailure> remaining = _callOuts.Run(Validator, () => check(this, earlier));
+            if (remaining.Count(Counts) < failures.Count(Counts) && !remaining.Any(f => Counts(f) && f.InvolvesEtcd)
+                && (mayBeEmpty || earlier.Values.Count != 0) && Blame(failures.Where(Counts), earlier) is { } invalid)
             {
                 Withdraw(earlier, invalid);
                 return remaining;
@@ -123,7 +134,7 @@ public sealed partial class EtcdConfigurationProvider
     private void Withdraw(SettingsSnapshot fallback, EtcdConfigurationException invalid)
     {
         RestoreFile();
-        Replace(fallback);
+        Replace(_state.Show(fallback));
         Notify();
         Telemetry.Failed(null, invalid);
         SetProblem(invalid);
@@ -133,7 +144,7 @@ public sealed partial class EtcdConfigurationProvider
     private async IAsyncEnumerable<SettingsSnapshot> FallbacksAsync(
         StoreView? view, bool mayBeEmpty, [EnumeratorCancellation] CancellationToken cancellation)
     {
-        SettingsSnapshot? saved = _file?.ReadOriginal();
+        SavedSettings? saved = _file?.ReadOriginal();
         // An application that does not follow changes would never see the fix, so it falls back only to a file that it asked for.
         for (int i = 0; _source.ReloadOnChange && i < EarlierChangesMax && view is not null; i++)
         {
@@ -142,7 +153,8 @@ public sealed partial class EtcdConfigurationProvider
                 continue;
             if (view.Revision <= saved?.Revision)
             {
-                yield return saved;
+                if (await LoadAsync(saved, cancellation).ConfigureAwait(false) is { } newer)
+                    yield return newer;
                 saved = null;
             }
 
@@ -164,8 +176,25 @@ public sealed partial class EtcdConfigurationProvider
             yield return earlier;
         }
 
-        if (saved is not null)
-            yield return saved;
+        if (await LoadAsync(saved, cancellation).ConfigureAwait(false) is { } last)
+            yield return last;
+    }
+
+    private SettingsSnapshot? ReadOriginal() => LoadAsync(_file!.ReadOriginal(), _stopping.Token).GetAwaiter().GetResult();
+
+    /// <summary>Builds the settings of the last known good file; null if there is none, or a parser fails.</summary>
+    private async Task<SettingsSnapshot?> LoadAsync(SavedSettings? saved, CancellationToken cancellation)
+    {
+        try
+        {
+            return saved is not { Keys: not null } ? saved?.ToSnapshot()
+                : await BuildAsync(saved.ToView(), cancellation).ConfigureAwait(false) with { Origin = EtcdConfigurationOrigin.LastKnownGoodFile };
+        }
+        catch (EtcdConfigurationException e)
+        {
+            ConfigurationLog.FileNotParsed(_log, e.Message);
+            return null;
+        }
     }
 
     // Options that fail regardless of a change do not block it.
@@ -175,19 +204,25 @@ public sealed partial class EtcdConfigurationProvider
     /// <summary>Retries a rejected revision: parsers and validators may depend on a vault or on other configuration sources.</summary>
     private async Task RetryAsync(CancellationToken cancellation)
     {
-        for (int attempt = 1; ; attempt++)
+        int attempt = 0;
+        do
         {
-            await Task.Delay(Backoff.After(attempt), _source.TimeProvider, cancellation).ConfigureAwait(false);
-            await _gate.WaitAsync(cancellation).ConfigureAwait(false);
+            await Task.Delay(Backoff.After(++attempt), _source.TimeProvider, cancellation).ConfigureAwait(false);
+        }
+        while (await TryViewAgainAsync(onlyIfRejected: true, cancellation).ConfigureAwait(false));
+    }
+
+    /// <summary>Builds the settings from the known keys again.</summary>
+    /// <returns>Whether a rejection remains that a later attempt may cure.</returns>
+    private async Task<bool> TryViewAgainAsync(bool onlyIfRejected, CancellationToken cancellation)
+    {
+        await _gate.WaitAsync(cancellation).ConfigureAwait(false);
+        try
+        {
             try
             {
-                if (_rejection is { IsRetryable: true } && _view is { } view)
+                if ((!onlyIfRejected || _state.Rejection is { IsRetryable: true }) && _view is { } view)
                     await UseAsync(view, null, cancellation).ConfigureAwait(false);
-                if (_rejection is not { IsRetryable: true })
-                {
-                    _retrying = null;
-                    return;
-                }
             }
             catch (EtcdConfigurationException e)
             {
@@ -197,10 +232,15 @@ public sealed partial class EtcdConfigurationProvider
             {
                 ConfigurationLog.ListenerFailed(_log, e);
             }
-            finally
-            {
-                _gate.Release();
-            }
+
+            bool remains = _state.Rejection is { IsRetryable: true };
+            if (onlyIfRejected && !remains)
+                _retrying = null;
+            return remains;
+        }
+        finally
+        {
+            _gate.Release();
         }
     }
 }

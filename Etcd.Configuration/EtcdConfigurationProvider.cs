@@ -4,6 +4,7 @@ using Etcd.Configuration.Files;
 using Etcd.Configuration.Flags;
 using Etcd.Configuration.Mapping;
 using Etcd.Configuration.Reading;
+using Etcd.Configuration.Reloading;
 using Etcd.Configuration.Reporting;
 using Etcd.Configuration.Validation;
 using Microsoft.Extensions.Configuration;
@@ -19,11 +20,15 @@ namespace Etcd.Configuration;
 /// prevent that.</para>
 /// <para>No new revision is applied while a listener, <see cref="EtcdConfigurationSource.OnLoadException"/>,
 /// <see cref="EtcdConfigurationSource.MapName"/>, a validator or a parser runs. A load or reload that they start on their own thread does nothing. They must not
-/// wait for one on another thread: that would deadlock.</para>
+/// wait for one on another thread: that would deadlock. One that blocks for 10 seconds is logged, and its thread is interrupted at shutdown.</para>
 /// <para>A failure never clears the settings: the last good ones stay until there are better ones.</para>
 /// </summary>
 public sealed partial class EtcdConfigurationProvider : ConfigurationProvider, IDisposable, IAsyncDisposable
 {
+    private const string Validator = "A validator";
+
+    private static readonly TimeSpan LongestCallOut = TimeSpan.FromSeconds(10);
+
     private readonly EtcdConfigurationSource _source;
     private readonly LateLoggerFactory _logging;
     private readonly ILogger _log;
@@ -41,35 +46,23 @@ public sealed partial class EtcdConfigurationProvider : ConfigurationProvider, I
 
     private readonly Lazy<Task> _ended;
 
+    private readonly MergeWarnings _merges;
+    private readonly CallOuts _callOuts;
+    private readonly AsyncParsers _parsers;
+
     // Held while settings are read, replaced and announced. It guards the fields below.
     private readonly SemaphoreSlim _gate = new(1, 1);
+    private volatile ReloadState _state = new();
+    private HostLink _host;
+
+    // The newest keys that were read. They are those of the settings unless the state has a rejection.
     private StoreView? _view;
     private Task? _following;
     private Task? _retrying;
-    private volatile SettingsSnapshot _settings = SettingsSnapshot.Empty();
-
-    // With validation, a revision is checked before it is used; otherwise only before it is saved.
-    private OptionsCheck? _checkBeforeUse;
-    private OptionsCheck? _checkBeforeSave;
-
-    // While set, the loaded settings are neither saved as good nor reported as applied.
-    private bool _awaitsHost;
-
-    // The latest settings that no listener's options threw on.
-    private SettingsSnapshot _lastAccepted = SettingsSnapshot.Empty();
-
-    // Why the view is not in use, and why the options failed with settings that are.
-    private EtcdConfigurationException? _rejection;
-    private EtcdConfigurationException? _optionsFailure;
-
-    // The cluster of the current settings, and the reason to suspect that the store was replaced.
-    private ulong _clusterId;
-    private Exception? _replacement;
-    private bool _loaded;
-    private volatile int _failures;
-    private volatile EtcdConfigurationStatus _status = new();
     private long _version;
-    private int _notifyingThread;
+
+    // The configuration with all sources, once the host has started.
+    private volatile IConfigurationRoot? _whole;
 
     internal EtcdConfigurationProvider(EtcdConfigurationSource source, IConfigurationBuilder configuration)
     {
@@ -82,12 +75,16 @@ public sealed partial class EtcdConfigurationProvider : ConfigurationProvider, I
         EtcdRange[] roots = Roots.Of(_selections);
         _client = source.CreateClient(_logging);
         _reader = new StoreReader(_client, roots, source.LoadTimeout, source.TimeProvider);
-        _feed = new ChangeFeed(_client, roots, source.StaleAfter, source.TimeProvider);
+        // A blocked call must be named before the settings count as stale.
+        _callOuts = new CallOuts(StaleAfter / 2 is { } half && half < LongestCallOut ? half : LongestCallOut, source.TimeProvider, _log);
+        _feed = new ChangeFeed(_client, roots, source.StaleAfter, source.TimeProvider) { IsHeldUp = () => _callOuts.IsRunning };
+        _parsers = new AsyncParsers(_selections, source);
+        _merges = new MergeWarnings(_log);
         _builder = new SettingsBuilder(_selections, source.MapName, _log);
         if (source.LastKnownGoodFile is { } path)
-            _file = new LastKnownGoodFile(path, Describe(source), source.TimeProvider, _log);
+            _file = new LastKnownGoodFile(path, Describe(source), !source.SaveParsedValues && _selections.Any(static s => s.HasParser), source.TimeProvider, _log);
         _hostObserver = _file is null || source.HasHost ? null : HostObserver.Start();
-        _awaitsHost = source.HasHost;
+        _host = new HostLink(IsAwaited: source.HasHost);
         if (source.ReportAs is not null)
             _reporter = new StatusReporter(_client, source, _log);
         _ended = new Lazy<Task>(EndAsync);
@@ -99,8 +96,18 @@ public sealed partial class EtcdConfigurationProvider : ConfigurationProvider, I
     {
         get
         {
-            EtcdConfigurationStatus status = _status;
-            return _feed.OldestWord is { } word ? status with { Age = _source.TimeProvider.GetElapsedTime(word) } : status;
+            ReloadState state = _state;
+            Exception? blockage = _callOuts.Blockage;
+            Exception? problem = blockage ?? state.Problem ?? _refreshFailure;
+            return new EtcdConfigurationStatus
+            {
+                State = blockage is not null ? EtcdConfigurationState.Blocked : problem != state.Problem ? EtcdConfigurationState.Disconnected : state.Name,
+                Origin = state.Settings.Origin,
+                Revision = state.Revision,
+                Count = state.Settings.Values.Count,
+                Problem = problem,
+                Age = _feed.OldestWord is { } word ? _source.TimeProvider.GetElapsedTime(word) : null,
+            };
         }
     }
 
@@ -121,7 +128,7 @@ public sealed partial class EtcdConfigurationProvider : ConfigurationProvider, I
     public override void Load()
     {
         ObjectDisposedException.ThrowIf(_stopping.IsCancellationRequested, this);
-        if (IsNotifying)
+        if (_callOuts.IsOnThisThread)
             return;
         // Configuration loads synchronously, so the caller must block. The work runs on the thread pool and never needs the caller: neither its
         // synchronization context, which is blocked meanwhile, nor a lock that it holds. If the caller is itself a pool thread, the runtime adds a
@@ -136,7 +143,7 @@ public sealed partial class EtcdConfigurationProvider : ConfigurationProvider, I
     public async Task<bool> ReloadAsync(CancellationToken cancellationToken = default)
     {
         ObjectDisposedException.ThrowIf(_stopping.IsCancellationRequested, this);
-        if (IsNotifying)
+        if (_callOuts.IsOnThisThread)
             return true;
         using var both = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _stopping.Token);
         return await ReadAgainAsync(both.Token).ConfigureAwait(false);
@@ -170,11 +177,22 @@ public sealed partial class EtcdConfigurationProvider : ConfigurationProvider, I
 
     internal void UseLogging(ILoggerFactory logging) => _logging.Use(logging);
 
-    internal Task StopReportingAsync() => _reporter?.DisposeAsync().AsTask() ?? Task.CompletedTask;
+    /// <summary>The host has stopped, and is about to dispose of the configuration without waiting for its providers.</summary>
+    internal Task OnHostStoppedAsync() => Task.WhenAll(StopReportingAsync(), _callOuts.InterruptAsync());
 
-    // True inside a callback that runs under the gate on this thread: waiting for the gate would deadlock, and a listener already sees the new
-    // settings.
-    private bool IsNotifying => Volatile.Read(ref _notifyingThread) == Environment.CurrentManagedThreadId;
+    /// <summary>Whether these are the settings in use.</summary>
+    internal bool Uses(IDictionary<string, string?> settings) => settings == _state.Settings.Values;
+
+    /// <summary>Compares the settings with the sources before this one. The caller need not hold the gate.</summary>
+    internal void CheckMerges(IConfiguration whole)
+    {
+        if (whole is not IConfigurationRoot root)
+            return;
+        lock (_merges)
+            _merges.CheckSources(_state.Settings.Values, [.. (_whole = root).Providers.TakeWhile(other => other != this)]);
+    }
+
+    private Task StopReportingAsync() => _reporter?.DisposeAsync().AsTask() ?? Task.CompletedTask;
 
     private static string Describe(EtcdConfigurationSource source) => string.Join(
         "\n", source.Selections.Select(s => $"{(s.IsSingle ? "key" : "prefix")} {s.Name} {s.Format} {s.Section}").Prepend(source.KeyDelimiter));
@@ -184,8 +202,8 @@ public sealed partial class EtcdConfigurationProvider : ConfigurationProvider, I
         Telemetry.Remove(this);
         _hostObserver?.Dispose();
         await _stopping.CancelAsync().ConfigureAwait(false);
-        await (_following ?? Task.CompletedTask).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        await (_retrying ?? Task.CompletedTask).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (await _callOuts.InterruptAsync().ConfigureAwait(false))
+            await Task.WhenAll(_following ?? Task.CompletedTask, _retrying ?? Task.CompletedTask).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await StopReportingAsync().ConfigureAwait(false);
         await _client.DisposeAsync().ConfigureAwait(false);
     }

@@ -1,3 +1,4 @@
+using Etcd.Configuration;
 using Etcd.Configuration.Diagnostics;
 using Etcd.Configuration.Health;
 using Etcd.Configuration.Validation;
@@ -25,12 +26,27 @@ public static class EtcdConfigurationServicesExtensions
 
     /// <summary>
     /// Validates every revision against the host's options before it becomes visible, and keeps the last good settings if binding, a validator
-    /// or a feature flag fails. Includes <see cref="AddEtcdConfiguration(IServiceCollection)"/>.
+    /// or a feature flag fails. Includes <see cref="AddEtcdConfiguration(IServiceCollection)"/>. Replaces the default <c>IOptions</c> and
+    /// <c>IOptionsMonitorCache</c> with equivalents that keep nothing of a rejected revision.
     /// </summary>
     public static IServiceCollection ValidateEtcdConfiguration(this IServiceCollection services)
     {
         OptionsValidation.AddRejecting(services.AddEtcdConfiguration());
         return services;
+    }
+
+    /// <summary>
+    /// As <see cref="ValidateEtcdConfiguration(IServiceCollection)"/>, and adds a validator for settings that a library reads directly from
+    /// <see cref="IConfiguration"/>. If it rejects the settings at startup and there are no valid ones to fall back to, that is only logged.
+    /// </summary>
+    /// <param name="services">The application's services.</param>
+    /// <param name="name">What it validates, for messages.</param>
+    /// <param name="validate">Gets each revision before it becomes visible. An exception rejects the revision too.</param>
+    public static IServiceCollection ValidateEtcdConfiguration(this IServiceCollection services, string name, Func<EtcdValidationContext, ValueTask> validate)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(name);
+        ArgumentNullException.ThrowIfNull(validate);
+        return services.ValidateEtcdConfiguration().AddSingleton(new ConfigurationHook(name, validate));
     }
 
     /// <summary>Adds a health check that reports the settings' revision and age, and fails if they are not known to match etcd.</summary>

@@ -82,6 +82,18 @@ public sealed class EtcdConfigurationSource : IConfigurationSource
     public string? LastKnownGoodFile { get; set; }
 
     /// <summary>
+    /// Whether <see cref="LastKnownGoodFile"/> gets the output of parsers, such as decrypted secrets, so that the application can also start while
+    /// their vault is down. By default it gets what etcd holds, and the parsers run on that.
+    /// </summary>
+    public bool SaveParsedValues { get; set; }
+
+    /// <summary>
+    /// With <see cref="ReloadOnChange"/>: how often <see cref="EtcdKeySelection.AsyncParser"/> runs again for unchanged keys, so that a rotated secret
+    /// arrives. If it fails, the earlier result stays. The default is five minutes; at most 30 days, or infinite.
+    /// </summary>
+    public TimeSpan ParserRefreshInterval { get; set; } = TimeSpan.FromMinutes(5);
+
+    /// <summary>
     /// Called when the first load fails, and may decide whether the application continues. After that, called for every requested load that fails and
     /// every rejected revision.
     /// </summary>
@@ -186,7 +198,7 @@ public sealed class EtcdConfigurationSource : IConfigurationSource
         SelectedKeys[] selections = SelectKeys();
         var reader = new StoreReader(client, Roots.Of(selections), LoadTimeout, TimeProvider);
         StoreView view = await reader.ReadAsync(cancellationToken).ConfigureAwait(false);
-        ParsedValues parsed = await ParsedValues.ParseAsync(view, selections, this, cancellationToken).ConfigureAwait(false);
+        ParsedValues parsed = await new AsyncParsers(selections, this).ParseAsync(view, refreshes: false, cancellationToken).ConfigureAwait(false);
         return new SettingsBuilder(selections, MapName, NullLogger.Instance).Explain(view, parsed);
     }
 
@@ -219,6 +231,7 @@ public sealed class EtcdConfigurationSource : IConfigurationSource
         Require(!string.IsNullOrEmpty(KeyDelimiter), "KeyDelimiter must not be empty.");
         Require(IsTimeout(LoadTimeout), "LoadTimeout must be positive, or infinite.");
         Require(IsTimeout(StaleAfter), "StaleAfter must be positive, or infinite.");
+        Require(IsTimeout(ParserRefreshInterval) && ParserRefreshInterval.TotalDays <= 30, "ParserRefreshInterval must be positive and at most 30 days, or infinite.");
         Require(TimeProvider is not null, "TimeProvider must not be null.");
     }
 

@@ -3,6 +3,9 @@ namespace Etcd.Configuration;
 /// <summary>The status of a provider.</summary>
 public sealed record EtcdConfigurationStatus
 {
+    /// <summary>How the current settings relate to those in etcd. <see cref="Problem"/> has the details.</summary>
+    public EtcdConfigurationState State { get; init; }
+
     /// <summary>Where the current settings come from.</summary>
     public EtcdConfigurationOrigin Origin { get; init; }
 
@@ -23,6 +26,31 @@ public sealed record EtcdConfigurationStatus
     /// none is known.
     /// </summary>
     public Exception? Problem { get; init; }
+}
+
+/// <summary>The states of a provider.</summary>
+public enum EtcdConfigurationState
+{
+    /// <summary>The first load has not ended.</summary>
+    Starting,
+
+    /// <summary>The settings were the newest at the last contact with etcd.</summary>
+    Current,
+
+    /// <summary>A load could not reach etcd, or the service of a parser.</summary>
+    Disconnected,
+
+    /// <summary>A newer revision is invalid or cannot be read, and is not in use.</summary>
+    Rejected,
+
+    /// <summary>The settings are in use, but the application's options fail with them. Validation prevents this.</summary>
+    Failing,
+
+    /// <summary>The cluster's data was replaced, and does not have all settings yet.</summary>
+    Replaced,
+
+    /// <summary>A listener, validator or parser of the application does not return.</summary>
+    Blocked,
 }
 
 /// <summary>The origin of settings.</summary>

@@ -17,6 +17,13 @@ public sealed class EtcdKeyValue
     private readonly ReadOnlyMemory<byte> _value;
     private ReadOnlyMemory<byte> _key;
 
+    /// <summary>Creates a key as etcd would return it, for example from saved data or in a test.</summary>
+    public EtcdKeyValue(EtcdKey key, EtcdValue value, long createRevision, long modRevision, long version, EtcdLeaseId lease = default)
+    {
+        (_key, _value) = (key.Memory, value.Memory);
+        (CreateRevision, ModRevision, Version, Lease) = (createRevision, modRevision, version, lease);
+    }
+
     internal EtcdKeyValue(KeyValue message, int prefixLength)
     {
         _key = message.Key.Memory[prefixLength..];

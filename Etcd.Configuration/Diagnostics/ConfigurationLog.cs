@@ -5,7 +5,7 @@ namespace Etcd.Configuration.Diagnostics;
 
 /// <summary>
 /// The provider's log messages. They never contain values. Event ids: 1-19 loads and watches, 20-39 the last known good file,
-/// 40-49 status reports. An ordinary failure is one line; its stack trace is logged at the level Debug.
+/// 40-49 status reports, 50-59 merging. An ordinary failure is one line; its stack trace is logged at the level Debug.
 /// </summary>
 internal static partial class ConfigurationLog
 {
@@ -58,6 +58,18 @@ internal static partial class ConfigurationLog
     [LoggerMessage(15, LogLevel.Warning, "The key '{Key}' is not a valid feature flag: {Rule}.")]
     public static partial void InvalidFlag(ILogger log, string key, string rule);
 
+    [LoggerMessage(16, LogLevel.Error, "{What} of the application has not returned for {Time}. No further change of the configuration is applied until it does.")]
+    public static partial void Blocked(ILogger log, string what, TimeSpan time);
+
+    [LoggerMessage(17, LogLevel.Warning, "{What} of the application is still running at shutdown; interrupting its thread.")]
+    public static partial void Interrupted(ILogger log, string what);
+
+    [LoggerMessage(18, LogLevel.Warning, "Starting with invalid settings, since no valid ones were found: {Reason}")]
+    public static partial void StartsInSpiteOf(ILogger log, string reason);
+
+    [LoggerMessage(19, LogLevel.Warning, "A parser failed to refresh a value; keeping the earlier one and retrying: {Reason}")]
+    public static partial void RefreshFailed(ILogger log, string reason);
+
     [LoggerMessage(20, LogLevel.Warning, "The last known good settings could not be written to {Path}.")]
     public static partial void FileNotWritten(ILogger log, Exception error, string path);
 
@@ -70,6 +82,19 @@ internal static partial class ConfigurationLog
     [LoggerMessage(23, LogLevel.Warning, "Revision {Revision} is not saved as last known good: {Reason}")]
     public static partial void NotSaved(ILogger log, long revision, string reason);
 
+    [LoggerMessage(24, LogLevel.Warning, "The last known good settings cannot be parsed: {Reason} With SaveParsedValues, they need no parser.")]
+    public static partial void FileNotParsed(ILogger log, string reason);
+
     [LoggerMessage(40, LogLevel.Warning, "The status of this instance could not be written to '{Key}'; retrying: {Reason}")]
     public static partial void ReportFailed(ILogger log, string key, string reason);
+
+    [LoggerMessage(50, LogLevel.Warning,
+        "The list '{Name}' has {Count} items in etcd, but the application also gets further ones from {Source}, because .NET merges lists by index. "
+        + "Keep the list in one place.")]
+    public static partial void ListShowsThrough(ILogger log, string name, int count, string source);
+
+    [LoggerMessage(51, LogLevel.Warning,
+        "'{Name}' in etcd overrides the environment variable, which an Aspire AppHost or the deployment has set. "
+        + "To let variables win, call Configuration.AddEnvironmentVariables() after adding etcd.")]
+    public static partial void OverridesConnectionString(ILogger log, string name);
 }

@@ -10,7 +10,11 @@ internal sealed class HostConnector(IConfiguration configuration, ILoggerFactory
     public Task StartingAsync(CancellationToken cancellationToken)
     {
         foreach (EtcdConfigurationProvider provider in configuration.GetEtcdProviders())
+        {
             provider.UseLogging(logging);
+            provider.CheckMerges(configuration);
+        }
+
         return Task.CompletedTask;
     }
 
@@ -24,6 +28,6 @@ internal sealed class HostConnector(IConfiguration configuration, ILoggerFactory
 
     // The host disposes of providers without waiting, so the process could exit and leave their reports behind until the leases expire.
     public async Task StoppedAsync(CancellationToken cancellationToken) =>
-        await Task.WhenAll(configuration.GetEtcdProviders().Select(provider => provider.StopReportingAsync()))
+        await Task.WhenAll(configuration.GetEtcdProviders().Select(provider => provider.OnHostStoppedAsync()))
             .WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 }

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Etcd.Client;
 using Etcd.Configuration.Diagnostics;
 using Etcd.Configuration.Mapping;
 using Etcd.Server.Io.Os;
@@ -9,30 +10,36 @@ namespace Etcd.Configuration.Files;
 /// <summary>
 /// The file with the last known good settings. It is replaced atomically, so a crash leaves either the old or the new one. Only its owner can read
 /// it, since settings may be secrets. Reads and writes never throw; a file that is damaged or belongs to other keys is ignored.
-/// <para>Format: <c>{"format":1,"selection":"...","revision":42,"savedAt":"2026-...","settings":{"Color":"blue","None":null}}</c>.</para>
 /// </summary>
-internal sealed class LastKnownGoodFile(string path, string selection, TimeProvider clock, ILogger log)
+/// <param name="path">The file.</param>
+/// <param name="selection">Describes the selected keys.</param>
+/// <param name="savesKeys">Whether to save what etcd holds instead of the settings; see <see cref="SavedSettings"/>.</param>
+/// <param name="clock">The clock.</param>
+/// <param name="log">The log.</param>
+internal sealed class LastKnownGoodFile(string path, string selection, bool savesKeys, TimeProvider clock, ILogger log)
 {
-    private const int Format = 1;
-
     private readonly string _path = Path.GetFullPath(path);
 
     // What this provider saved last, and what the file held before its first save.
     private SettingsSnapshot? _saved;
-    private SettingsSnapshot? _original;
+    private SavedSettings? _original;
 
     public bool HasSaved => _saved is not null;
 
-    public bool Holds(SettingsSnapshot settings) => settings == _saved;
+    /// <summary>What this provider has saved last; null for nothing.</summary>
+    public SettingsSnapshot? Saved => _saved;
+
+    /// <summary>A value that is encrypted anew gives the same settings, but the old one may no longer be readable.</summary>
+    public bool Holds(SettingsSnapshot settings) => _saved is not null && settings.Values == _saved.Values && (!savesKeys || KeysOf(settings).SequenceEqual(KeysOf(_saved)));
 
     public void Save(SettingsSnapshot settings)
     {
         (_original, _saved) = (ReadOriginal(), settings);
-        Write(settings.Revision, settings.Values);
+        Write(savesKeys ? new SavedSettings(settings.View!.Revision, null, [.. KeysOf(settings)]) : new SavedSettings(settings.Revision, settings.Values, null));
     }
 
     /// <summary>Reads what the file held before this provider saved anything.</summary>
-    public SettingsSnapshot? ReadOriginal() => HasSaved ? _original : Read();
+    public SavedSettings? ReadOriginal() => HasSaved ? _original : Read();
 
     /// <summary>Undoes all of this provider's saves.</summary>
     public void RestoreOriginal()
@@ -43,16 +50,18 @@ internal sealed class LastKnownGoodFile(string path, string selection, TimeProvi
         if (_original is null)
             TryDelete(_path);
         else
-            Write(_original.Revision, _original.Values);
+            Write(_original);
     }
 
-    private void Write(long revision, IDictionary<string, string?> settings)
+    private static IEnumerable<EtcdKeyValue> KeysOf(SettingsSnapshot settings) => settings.View!.Items.Where(static item => !BookkeepingKeys.Contains(item.Key));
+
+    private void Write(SavedSettings content)
     {
         string temporary = $"{_path}.{Guid.NewGuid():N}.tmp";
         try
         {
             Directory.CreateDirectory(Path.GetDirectoryName(_path)!);
-            WriteTo(temporary, revision, settings);
+            WriteTo(temporary, content);
             Replace(temporary);
             DiskSync.SyncParentDirectory(_path);
         }
@@ -65,7 +74,7 @@ internal sealed class LastKnownGoodFile(string path, string selection, TimeProvi
     }
 
     /// <summary>Reads the settings; returns null if there is no usable file.</summary>
-    public SettingsSnapshot? Read()
+    public SavedSettings? Read()
     {
         try
         {
@@ -100,7 +109,7 @@ internal sealed class LastKnownGoodFile(string path, string selection, TimeProvi
         }
     }
 
-    private void WriteTo(string file, long revision, IDictionary<string, string?> settings)
+    private void WriteTo(string file, SavedSettings content)
     {
         var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };
         if (!OperatingSystem.IsWindows())
@@ -109,14 +118,11 @@ internal sealed class LastKnownGoodFile(string path, string selection, TimeProvi
         using (var writer = new Utf8JsonWriter(stream))
         {
             writer.WriteStartObject();
-            writer.WriteNumber("format", Format);
+            writer.WriteNumber("format", content.Format);
             writer.WriteString("selection", selection);
-            writer.WriteNumber("revision", revision);
+            writer.WriteNumber("revision", content.Revision);
             writer.WriteString("savedAt", clock.GetUtcNow());
-            writer.WriteStartObject("settings");
-            foreach ((string name, string? value) in settings)
-                writer.WriteString(name, value);
-            writer.WriteEndObject();
+            content.WriteContent(writer);
             writer.WriteEndObject();
         }
 
@@ -124,20 +130,14 @@ internal sealed class LastKnownGoodFile(string path, string selection, TimeProvi
         DiskSync.SyncFile(stream);
     }
 
-    private SettingsSnapshot? Parse(byte[] content)
+    private SavedSettings? Parse(byte[] content)
     {
         using var document = JsonDocument.Parse(content);
         JsonElement root = document.RootElement;
-        if (root.GetProperty("format").GetInt32() != Format || root.GetProperty("selection").GetString() != selection)
-        {
-            ConfigurationLog.FileOfOtherKeys(log, _path);
-            return null;
-        }
-
-        var settings = new Dictionary<string, string?>(StringComparer.OrdinalIgnoreCase);
-        foreach (JsonProperty setting in root.GetProperty("settings").EnumerateObject())
-            settings[setting.Name] = setting.Value.GetString();
-        return new SettingsSnapshot(EtcdConfigurationOrigin.LastKnownGoodFile, root.GetProperty("revision").GetInt64(), settings);
+        if (root.GetProperty("selection").GetString() == selection && SavedSettings.Read(root) is { } saved)
+            return saved;
+        ConfigurationLog.FileOfOtherKeys(log, _path);
+        return null;
     }
 
     private static void TryDelete(string file)

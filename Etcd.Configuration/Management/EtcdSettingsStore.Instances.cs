@@ -81,8 +81,10 @@ public sealed partial class EtcdSettingsStore
     // Each provider reports on its own. An instance counts once, with its worst state and all of its layers.
     private static EtcdRollout ByInstance(List<EtcdInstanceReport> applied, List<EtcdInstanceReport> rejected, List<EtcdInstanceReport> pending)
     {
-        ILookup<(string, string), EtcdInstanceReport> worstFirst = rejected.Concat(pending).Concat(applied).ToLookup(r => (r.Service, r.Instance));
-        return new(Merge(applied), Merge(rejected), Merge(pending));
+        List<EtcdInstanceReport> failing = [.. applied.Where(static report => report.Problem is not null)];
+        applied.RemoveAll(static report => report.Problem is not null);
+        ILookup<(string, string), EtcdInstanceReport> worstFirst = failing.Concat(rejected).Concat(pending).Concat(applied).ToLookup(r => (r.Service, r.Instance));
+        return new(Merge(applied), Merge(rejected), Merge(pending)) { Failing = Merge(failing) };
 
         EtcdInstanceReport[] Merge(List<EtcdInstanceReport> reports) =>
         [

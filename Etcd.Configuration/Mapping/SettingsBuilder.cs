@@ -13,6 +13,7 @@ namespace Etcd.Configuration.Mapping;
 internal sealed class SettingsBuilder(IReadOnlyList<SelectedKeys> selections, Func<string, string?>? mapName, ILogger log)
 {
     private readonly HashSet<string> _warnedAbout = [];
+    private readonly MergeWarnings _merges = new(log);
 
     /// <summary>Builds all settings of a view.</summary>
     /// <exception cref="EtcdConfigurationException">A value cannot be read.</exception>
@@ -22,6 +23,7 @@ internal sealed class SettingsBuilder(IReadOnlyList<SelectedKeys> selections, Fu
         foreach (SelectedKeys selection in selections)
         {
             Dictionary<string, EtcdEffectiveSetting> layer = ToLayer(view.In(selection.Range).SelectMany(item => Read(selection, item, parsed)));
+            _merges.CheckLayer(layer, settings);
             flags.Apply(layer, settings);
             foreach ((string name, EtcdEffectiveSetting setting) in layer)
                 settings[name] = setting;
@@ -30,6 +32,7 @@ internal sealed class SettingsBuilder(IReadOnlyList<SelectedKeys> selections, Fu
         return new(EtcdConfigurationOrigin.Etcd, view.Revision, settings.ToDictionary(s => s.Key, s => s.Value.Value, settings.Comparer))
         {
             Keys = settings.ToDictionary(s => s.Key, s => s.Value.Item.Key.ToString(), settings.Comparer),
+            View = view,
             InvalidFlags = [.. settings.Where(s => s.Value.Problem is not null).Select(s => (s.Key, s.Value.Problem!))],
         };
     }

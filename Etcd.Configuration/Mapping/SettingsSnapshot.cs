@@ -12,6 +12,9 @@ internal sealed record SettingsSnapshot(EtcdConfigurationOrigin Origin, long Rev
     /// <summary>The settings that are named like feature flags, but are not valid ones.</summary>
     public IReadOnlyList<(string Name, string Rule)> InvalidFlags { get; init; } = [];
 
+    /// <summary>What etcd holds for them; null for settings that were saved as such.</summary>
+    public Reading.StoreView? View { get; init; }
+
     public static SettingsSnapshot Empty() =>
         new(EtcdConfigurationOrigin.None, 0, new Dictionary<string, string?>(StringComparer.OrdinalIgnoreCase));
 

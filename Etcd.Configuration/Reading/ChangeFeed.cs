@@ -15,6 +15,9 @@ internal sealed class ChangeFeed(IEtcdClient client, IReadOnlyList<EtcdRange> ro
     private readonly long[] _heard = new long[roots.Count];
     private volatile bool _hasHeard;
 
+    /// <summary>Whether the application is holding up the delivery, so that silence is not etcd's.</summary>
+    public Func<bool> IsHeldUp { private get; init; } = static () => false;
+
     /// <summary>Whether all keys are in one range, so that a single watch reports every change.</summary>
     public bool IsSingle => roots.Count == 1;
 
@@ -79,6 +82,8 @@ internal sealed class ChangeFeed(IEtcdClient client, IReadOnlyList<EtcdRange> ro
         using var timer = new PeriodicTimer(staleAfter / QuestionsPerLimit, clock);
         while (await timer.WaitForNextTickAsync(cancellation).ConfigureAwait(false))
         {
+            if (IsHeldUp())
+                begun = clock.GetTimestamp();
             // A new feed gets the full period, even if etcd was last heard from long ago.
             if (clock.GetElapsedTime(Math.Max(begun, OldestWord ?? begun)) >= staleAfter)
                 throw new TimeoutException($"No contact with etcd for {staleAfter}.");

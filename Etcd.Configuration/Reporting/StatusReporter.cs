@@ -13,7 +13,7 @@ namespace Etcd.Configuration.Reporting;
 /// Keeps a provider's latest status in a leased key, in the background, so that reporting never delays or fails a reload.
 /// <para>Key: <c>config-status/{service}/{instance}/{random}</c>; an instance may have several providers. Value:
 /// <c>{"service":"Orders","instance":"host-7","layers":["config/"],"revision":41,"rejectedRevision":42,"reason":"..."}</c>. The last two
-/// properties are null unless a revision is rejected.</para>
+/// properties are null unless a revision is rejected. <c>problem</c> says why the options fail with the revision in use.</para>
 /// </summary>
 internal sealed class StatusReporter : IAsyncDisposable
 {
@@ -52,9 +52,11 @@ internal sealed class StatusReporter : IAsyncDisposable
     /// <param name="revision">The revision in use.</param>
     /// <param name="newestRevision">The newest revision that the provider has seen.</param>
     /// <param name="reason">Why that one is rejected; null if it is not.</param>
-    public void Report(long revision, long newestRevision, string? reason)
+    /// <param name="problem">Why the application's options fail with the revision in use; null if they do not.</param>
+    public void Report(long revision, long newestRevision, string? reason, string? problem)
     {
-        EtcdInstanceReport status = _reported with { Revision = revision, RejectedRevision = reason is null ? null : newestRevision, Reason = reason };
+        EtcdInstanceReport status =
+            _reported with { Revision = revision, RejectedRevision = reason is null ? null : newestRevision, Reason = reason, Problem = problem };
         if (status != _reported)
             _latest.Writer.TryWrite(status);
         _reported = status;

@@ -24,6 +24,8 @@ internal static partial class BrokenRule
     public static bool IsFromOptions(Exception e) => e is OptionsValidationException || Conversion.IsMatch(e.Message)
         || e.StackTrace?.Contains("Microsoft.Extensions.Options.OptionsFactory", StringComparison.Ordinal) == true;
 
+    public static bool IsConversion(Exception e) => Conversion.IsMatch(e.Message);
+
     public static string Describe(Exception error, IReadOnlyList<object> validators)
     {
         if (error is OptionsValidationException invalid)

@@ -5,7 +5,7 @@ using Microsoft.Extensions.Options;
 namespace Etcd.Configuration.Validation;
 
 /// <summary>
-/// Replaces .NET's two singleton options caches. A validator may read other options, and those must not keep the values of a rejected revision.
+/// With validation, replaces .NET's two singleton options caches. A validator may read other options, and those must not keep the values of a rejected revision.
 /// </summary>
 internal static class OptionsCaches
 {

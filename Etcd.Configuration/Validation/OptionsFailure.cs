@@ -13,6 +13,9 @@ internal sealed class OptionsFailure(string options, Exception error, string rul
 {
     private const int KeysNamedMax = 5;
 
+    /// <summary>Whether the application can run with this fault. It rejects a change, but does not fail a start.</summary>
+    public bool IsAdvisory { get; init; }
+
     /// <summary>Whether the options read any setting from etcd.</summary>
     public bool InvolvesEtcd => settings.Values.Keys.Any(consulted);
 

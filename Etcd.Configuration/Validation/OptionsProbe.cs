@@ -37,7 +37,7 @@ internal abstract class OptionsProbe
                 return [];
             }
 
-            return names.Select(name => Trial.Run(provider, candidate, typeof(T), validators, () => factory.Create(name))).OfType<OptionsFailure>();
+            return names.SelectMany(name => Trial.Run(provider, candidate, typeof(T), validators, () => factory.Create(name)));
         }
 
         private static IEnumerable<string> NamesIn(IServiceProvider services) => services.GetServices<IConfigureOptions<T>>()

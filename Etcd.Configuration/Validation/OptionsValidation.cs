@@ -1,3 +1,4 @@
+using Etcd.Configuration.Flags;
 using Etcd.Configuration.Mapping;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
@@ -23,6 +24,8 @@ internal sealed class OptionsValidation
     private readonly IServiceProvider _services;
     private readonly Dictionary<Type, OptionsProbe> _probes;
     private readonly bool _rejects;
+    private readonly FlagFilters? _filters;
+    private readonly ConfigurationHook[] _hooks;
 
     // Set during a check, which creates options itself, and permanently once the host is built.
     private bool _suspended;
@@ -31,6 +34,8 @@ internal sealed class OptionsValidation
     {
         _services = services;
         _rejects = registrations.Contains(Rejection);
+        _filters = FlagFilters.Find(registrations);
+        _hooks = [.. registrations.Where(static r => r.ServiceType == typeof(ConfigurationHook)).Select(static r => (ConfigurationHook)r.ImplementationInstance!)];
         _probes = registrations.Select(registration => registration.ServiceType)
             .Where(type => type.IsConstructedGenericType && type.GetGenericTypeDefinition() is var kind
                 && (kind == typeof(IOptionsChangeTokenSource<>) || kind == typeof(IValidateOptions<>)))
@@ -47,6 +52,7 @@ internal sealed class OptionsValidation
     {
         registrations.Add(Rejection);
         AddTo(registrations);
+        OptionsCaches.AddTo(registrations);
     }
 
     /// <summary>Connects providers that save or report their settings. The services of other applications stay untouched.</summary>
@@ -63,18 +69,19 @@ internal sealed class OptionsValidation
             return;
         registrations.AddSingleton(services => new OptionsValidation(services, registrations));
         registrations.Insert(0, ServiceDescriptor.Singleton(typeof(IConfigureOptions<>), typeof(BeforeBinding<>)));
-        OptionsCaches.AddTo(registrations);
     }
 
     private void OnCreating(Type options)
     {
+        if (!_rejects)
+            Trial.AbandonIfNested(static (provider, settings) => ((EtcdConfigurationProvider)provider).Uses(settings));
         // By name, so that this package depends only on the hosting abstractions.
         bool isBuilt = options.FullName == "Microsoft.Extensions.Hosting.HostOptions";
         if (!(isBuilt || _probes.ContainsKey(options)) || Interlocked.Exchange(ref _suspended, true))
             return;
         try
         {
-            OptionsCheck check = Check(isBuilt ? [.. _probes.Values] : [_probes[options]]);
+            OptionsCheck check = Check(isBuilt ? [.. _probes.Values] : [_probes[options]], isWhole: isBuilt && _rejects);
             EtcdConfigurationProvider[] providers = [.. _services.GetService<IConfiguration>()?.GetEtcdProviders() ?? []];
             if (_rejects)
                 Validate(providers, WithFlags(check), isBuilt);
@@ -103,13 +110,20 @@ internal sealed class OptionsValidation
             new OptionsFailure("feature flags", new FormatException(flag.Rule), flag.Rule, candidate, name => name == flag.Name)),
     ];
 
-    private OptionsCheck Check(OptionsProbe[] probes) => (provider, candidate) =>
+    private OptionsCheck Check(OptionsProbe[] probes, bool isWhole) => (provider, candidate) =>
     {
         // Options for IOptionsSnapshot may depend on scoped services.
         AsyncServiceScope scope = _services.CreateAsyncScope();
         try
         {
-            return [.. probes.SelectMany(probe => probe.Run(scope.ServiceProvider, provider, candidate))];
+            List<OptionsFailure> failures = [.. probes.SelectMany(probe => probe.Run(scope.ServiceProvider, provider, candidate))];
+            if (isWhole && _services.GetService<IConfiguration>() is { } whole)
+            {
+                failures.AddRange(_filters?.Run(scope.ServiceProvider, whole, provider, candidate) ?? []);
+                failures.AddRange(_hooks.SelectMany(hook => hook.Run(scope.ServiceProvider, whole, provider, candidate)));
+            }
+
+            return failures;
         }
         finally
         {

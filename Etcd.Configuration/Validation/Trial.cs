@@ -15,8 +15,11 @@ internal sealed class Trial : ConfigurationProvider
     private readonly IConfigurationProvider _provider;
     private readonly HashSet<string> _read = new(StringComparer.OrdinalIgnoreCase);
     private readonly HashSet<string> _listed = new(StringComparer.OrdinalIgnoreCase);
+    private readonly Lock _gate = new();
+    private int _creations;
+    private bool _isAbandoned;
 
-    private Trial(IConfigurationProvider provider, SettingsSnapshot candidate)
+    public Trial(IConfigurationProvider provider, SettingsSnapshot candidate)
     {
         _provider = provider;
         Data = candidate.Values;
@@ -26,36 +29,51 @@ internal sealed class Trial : ConfigurationProvider
 
     public IDictionary<string, string?> Settings => Data;
 
+    /// <summary>The setting that was read last.</summary>
+    public string? LastRead { get; private set; }
+
     /// <summary>Returns the trial that replaces a provider's settings on this thread, if any.</summary>
     public static Trial? Of(IConfigurationProvider provider) => _current is { } trial && trial._provider == provider ? trial : null;
 
-    /// <summary>Creates options from the candidate. Returns null if that succeeds, or fails without consulting the provider.</summary>
-    public static OptionsFailure? Run(
+    /// <summary>
+    /// For applications that keep .NET's options caches. If the options under trial need others, those would be cached with the candidate's values,
+    /// so the trial ends here without a result.
+    /// </summary>
+    public static void AbandonIfNested(Func<IConfigurationProvider, IDictionary<string, string?>, bool> isInUse)
+    {
+        if (_current is { } trial && ++trial._creations > 1 && !isInUse(trial._provider, trial.Data))
+            (trial._isAbandoned, _current) = (true, null);
+    }
+
+    /// <summary>Creates options from the candidate. Returns nothing if that succeeds, or fails without consulting the provider.</summary>
+    public static IEnumerable<OptionsFailure> Run(
         IConfigurationProvider provider, SettingsSnapshot candidate, Type options, IReadOnlyList<object> validators, Action create)
     {
         var trial = new Trial(provider, candidate);
-        Trial? outer = _current;
-        _current = trial;
+        using var dropped = new DroppedValues(trial);
         try
         {
-            create();
-            return null;
+            trial.Within(() =>
+            {
+                create();
+                return true;
+            });
+            return trial._isAbandoned ? [] : dropped.AsFailures(options.Name, candidate);
         }
         catch (Exception e) when (e is not ObjectDisposedException)
         {
-            return trial._read.Count + trial._listed.Count == 0
-                ? null
-                : new OptionsFailure(options.Name, e, BrokenRule.Describe(e, validators), candidate, trial.Consulted);
-        }
-        finally
-        {
-            _current = outer;
+            return trial._isAbandoned || trial._read.Count + trial._listed.Count == 0
+                ? []
+                : [new OptionsFailure(options.Name, e, BrokenRule.Describe(e, validators), candidate, trial.Consulted)];
         }
     }
 
+    /// <summary>A configuration with the candidate in place of the provider's settings, which works on any thread.</summary>
+    public IConfiguration View(IConfiguration whole) => new ConfigurationRoot([new Whole(this, whole)]);
+
     public override bool TryGet(string key, out string? value)
     {
-        _read.Add(key);
+        _read.Add(LastRead = key);
         return base.TryGet(key, out value);
     }
 
@@ -65,7 +83,40 @@ internal sealed class Trial : ConfigurationProvider
         return base.GetChildKeys(earlierKeys, parentPath);
     }
 
-    // A removed list element is never read, only missed when its section is listed.
-    private bool Consulted(string name) => _read.Contains(name)
-        || (!Data.ContainsKey(name) && _listed.Any(section => section.Length == 0 || SettingName.Below(section, name) is not null));
+    /// <summary>Whether the outcome depends on a setting. A removed list element is never read, only missed when its section is listed.</summary>
+    public bool Consulted(string name)
+    {
+        lock (_gate)
+            return _read.Contains(name) || (!Data.ContainsKey(name) && IsListed(name));
+    }
+
+    /// <summary>Whether a setting is in a section that was listed.</summary>
+    public bool IsListed(string name) => _listed.Any(section => section.Length == 0 || SettingName.Below(section, name) is not null);
+
+    private T Within<T>(Func<T> read)
+    {
+        lock (_gate)
+        {
+            Trial? outer = _current;
+            _current = this;
+            try
+            {
+                return read();
+            }
+            finally
+            {
+                _current = outer;
+            }
+        }
+    }
+
+    private sealed class Whole(Trial trial, IConfiguration whole) : ConfigurationProvider
+    {
+        public override bool TryGet(string key, out string? value) => (value = trial.Within(() => whole[key])) is not null;
+
+        public override IEnumerable<string> GetChildKeys(IEnumerable<string> earlierKeys, string? parentPath) =>
+            trial.Within(() => (parentPath is null ? whole : whole.GetSection(parentPath)).GetChildren().Select(static child => child.Key).ToList());
+
+        public override void Set(string key, string? value) => throw new NotSupportedException("A candidate configuration is read-only.");
+    }
 }

@@ -6,10 +6,11 @@ using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.FeatureManagement;
+using Yarp.ReverseProxy.Configuration;
 
 namespace Etcd.Configuration.Tests;
 
-/// <summary>The READMEs' code, to be compiled; see <see cref="ReadmeTests"/>. It is not run.</summary>
+/// <summary>The READMEs' code, to be compiled; see <see cref="ReadmeTests"/>.</summary>
 internal static class Examples
 {
     public static void Settings(WebApplicationBuilder builder)
@@ -58,7 +59,7 @@ internal static class Examples
 
     public static void Override(WebApplicationBuilder builder, string[] args)
     {
-        builder.Configuration.AddCommandLine(args);
+        builder.Configuration.AddEnvironmentVariables().AddCommandLine(args);
     }
 
     public static void Validate(WebApplicationBuilder builder)
@@ -95,11 +96,28 @@ internal static class Examples
         return isNew ? "new" : "old";
     }
 
-    public static void Decrypt(EtcdConfigurationSource source, Vault vault)
+    public static void ResolveReferences(EtcdConfigurationSource source, IVault vault)
     {
-        source.Selections.Add(EtcdKeySelection.Prefix("secrets/") with
+        source.Selections.Add(EtcdKeySelection.Prefix("config/") with
         {
-            AsyncParser = async (item, cancellation) => [new("", await vault.DecryptAsync(item.Value.Memory, cancellation))],
+            AsyncParser = async (item, cancellation) => item.Value.ToString().Split(':', 2) is ["vault", string name]
+                ? [new("", await vault.GetSecretAsync(name, cancellation))]
+                : [new("", item.Value.ToString())],
+        });
+    }
+
+    public static void ValidateProxy(WebApplicationBuilder builder)
+    {
+        builder.Services.AddReverseProxy().LoadFromConfig(builder.Configuration.GetSection("ReverseProxy"));
+        builder.Services.ValidateEtcdConfiguration("YARP", async candidate =>
+        {
+            IConfigValidator yarp = candidate.Services.GetRequiredService<IConfigValidator>();
+            List<Exception> errors = [];
+            foreach (IConfigurationSection route in candidate.Configuration.GetSection("ReverseProxy:Routes").GetChildren())
+                errors.AddRange(await yarp.ValidateRouteAsync(route.Get<RouteConfig>()! with { RouteId = route.Key }));
+            foreach (IConfigurationSection cluster in candidate.Configuration.GetSection("ReverseProxy:Clusters").GetChildren())
+                errors.AddRange(await yarp.ValidateClusterAsync(cluster.Get<ClusterConfig>()! with { ClusterId = cluster.Key }));
+            errors.ForEach(error => candidate.Reject(error.Message));
         });
     }
 
@@ -171,8 +189,8 @@ internal static class Examples
 
     public sealed class Program;
 
-    public abstract class Vault
+    public interface IVault
     {
-        public abstract Task<string> DecryptAsync(ReadOnlyMemory<byte> value, CancellationToken cancellation);
+        Task<string> GetSecretAsync(string name, CancellationToken cancellation);
     }
 }

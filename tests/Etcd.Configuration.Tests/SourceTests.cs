@@ -2,6 +2,7 @@ using Etcd.Client;
 using Etcd.Configuration.Hosting;
 using Etcd.TestKit;
 using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace Etcd.Configuration.Tests;
 
@@ -55,6 +56,8 @@ public sealed class SourceTests(OurEtcd etcd) : IClassFixture<OurEtcd>
         var store = new EtcdSettingsStore(client, "config/");
         IReadOnlyDictionary<string, string?> settings = await store.ExportAsync(TestContext.Current.CancellationToken);
         await new NullArguments(typeof(EtcdConfigurationSource).Assembly)
+            .With(new EtcdValidationContext(new ConfigurationBuilder().Build(), new ServiceCollection().BuildServiceProvider()))
+            .With<IServiceProvider>(new ServiceCollection().BuildServiceProvider())
             .With(provider).With(store).With(settings).With(await store.PlanEditAsync(settings, TestContext.Current.CancellationToken))
             .AssertRefusedAsync(least: 20);
         await new NullArguments(typeof(EtcdConfigurationSettings).Assembly).AssertRefusedAsync(least: 2);

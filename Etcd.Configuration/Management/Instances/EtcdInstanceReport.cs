@@ -10,6 +10,9 @@ namespace Etcd.Configuration;
 public sealed record EtcdInstanceReport(
     string Service, string Instance, IReadOnlyList<string> Layers, long Revision, long? RejectedRevision = null, string? Reason = null)
 {
+    /// <summary>Why its options fail with <see cref="Revision"/>, which it uses because it does not validate; null if they do not.</summary>
+    public string? Problem { get; init; }
+
     internal bool Reads(string key) =>
         Layers.Any(layer => layer is "" or [.., '/'] ? key.StartsWith(layer, StringComparison.Ordinal) : key == layer);
 

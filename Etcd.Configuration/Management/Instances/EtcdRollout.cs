@@ -7,8 +7,11 @@ namespace Etcd.Configuration;
 public sealed record EtcdRollout(
     IReadOnlyList<EtcdInstanceReport> Applied, IReadOnlyList<EtcdInstanceReport> Rejected, IReadOnlyList<EtcdInstanceReport> Pending)
 {
+    /// <summary>The instances that use the settings although their options fail with them; see <see cref="EtcdInstanceReport.Problem"/>.</summary>
+    public IReadOnlyList<EtcdInstanceReport> Failing { get; init; } = [];
+
     /// <summary>The number of instances.</summary>
-    public int Total => Applied.Count + Rejected.Count + Pending.Count;
+    public int Total => Applied.Count + Rejected.Count + Pending.Count + Failing.Count;
 
     /// <summary>Whether there are instances, and all of them use the settings.</summary>
     public bool IsComplete => Total > 0 && Applied.Count == Total;

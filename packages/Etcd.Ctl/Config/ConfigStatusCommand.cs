@@ -7,13 +7,13 @@ namespace Etcd.Ctl.Config;
 
 /// <summary><c>config status PREFIX</c>.</summary>
 internal sealed class ConfigStatusCommand()
-    : ConfigCommand("status <prefix>", "Shows the revision that each instance runs; fails if one rejected the settings", arguments: 1)
+    : ConfigCommand("status <prefix>", "Shows the revision that each instance runs; fails if one rejected the settings or fails with them", arguments: 1)
 {
     protected override async Task RunAsync(Invocation call, ServerConnection server, EtcdSettingsStore store, CancellationToken cancellation)
     {
         EtcdRollout rollout = await store.GetRolloutAsync(cancellation);
         server.Answer(RolloutOutput.Of(rollout, listsApplied: true));
-        if (rollout.Rejected.Count > 0)
+        if (rollout.Rejected.Count + rollout.Failing.Count > 0)
             throw new CommandFailedException(ExitCodes.Error);
         if (rollout.Total == 0)
             call.Terminal.Error.WriteLine($"Warning: {RolloutOutput.FailureOf(rollout)}");

@@ -17,6 +17,8 @@ internal static class RolloutOutput
                 output.WriteLine($"{LineOf(report)}, pending");
             foreach (EtcdInstanceReport report in rollout.Rejected)
                 output.WriteLine($"{LineOf(report)}, rejected {report.RejectedRevision}: {ReasonOf(report)}");
+            foreach (EtcdInstanceReport report in rollout.Failing)
+                output.WriteLine($"{LineOf(report)}, and fails with it: {KeyText.Of(report.Problem!)}");
             output.WriteLine($"{rollout.Applied.Count} of {rollout.Total} instances applied");
         },
         Json = json => json.Object(null, () =>
@@ -24,11 +26,13 @@ internal static class RolloutOutput
             json.List("applied", rollout.Applied, WriteReport, always: true);
             json.List("pending", rollout.Pending, WriteReport, always: true);
             json.List("rejected", rollout.Rejected, WriteReport, always: true);
+            json.List("failing", rollout.Failing, WriteReport);
         }),
     };
 
     public static string FailureOf(EtcdRollout rollout) => rollout switch
     {
+        { Failing: [var first, ..] } => $"{rollout.Failing.Count} of {rollout.Total} instances use the settings, and fail with them: {KeyText.Of(first.Problem!)}",
         { Rejected: [var first, ..] } => $"{rollout.Rejected.Count} of {rollout.Total} instances rejected the settings: {ReasonOf(first)}",
         { Total: 0 } => "no instance reports these settings; check the prefix, and set ReportStatus in the application",
         _ => $"timed out waiting for {rollout.Pending.Count} of {rollout.Total} instances",
@@ -47,5 +51,6 @@ internal static class RolloutOutput
         json.Number("revision", report.Revision, always: true);
         json.Number("rejected_revision", report.RejectedRevision ?? 0);
         json.Text("reason", report.Reason ?? "");
+        json.Text("problem", report.Problem ?? "");
     }
 }

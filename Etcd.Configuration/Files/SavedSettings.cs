@@ -1,0 +1,79 @@
+using System.Collections.Immutable;
+using System.Text.Json;
+using Etcd.Client;
+using Etcd.Configuration.Mapping;
+using Etcd.Configuration.Reading;
+
+namespace Etcd.Configuration.Files;
+
+/// <summary>
+/// The content of a last known good file. Format 1 has the settings: <c>"settings":{"Color":"blue","None":null}</c>. Format 2 has what etcd holds,
+/// so that nothing is saved that a parser has decrypted: <c>"keys":[{"key":BASE64,"value":BASE64,"created":3,"modified":7,"version":2}]</c>. Both
+/// also have <c>format</c>, <c>selection</c>, <c>revision</c> and <c>savedAt</c>.
+/// </summary>
+/// <param name="Revision">The revision.</param>
+/// <param name="Settings">The settings in format 1; otherwise null.</param>
+/// <param name="Keys">The keys in format 2; otherwise null.</param>
+internal sealed record SavedSettings(long Revision, IDictionary<string, string?>? Settings, IReadOnlyList<EtcdKeyValue>? Keys)
+{
+    public int Format => Keys is null ? 1 : 2;
+
+    public bool IsEmpty => (Keys?.Count ?? Settings!.Count) == 0;
+
+    /// <summary>Returns null for an unknown format.</summary>
+    public static SavedSettings? Read(JsonElement root)
+    {
+        long revision = root.GetProperty("revision").GetInt64();
+        switch (root.GetProperty("format").GetInt32())
+        {
+            case 1:
+                var settings = new Dictionary<string, string?>(StringComparer.OrdinalIgnoreCase);
+                foreach (JsonProperty setting in root.GetProperty("settings").EnumerateObject())
+                    settings[setting.Name] = setting.Value.GetString();
+                return new SavedSettings(revision, settings, null);
+            case 2:
+                return new SavedSettings(revision, null, [.. root.GetProperty("keys").EnumerateArray().Select(ReadKey)]);
+            default:
+                return null;
+        }
+    }
+
+    /// <summary>The keys of format 2, to build settings from.</summary>
+    public StoreView ToView() => new(clusterId: 0, Revision, [Keys!.DistinctBy(static item => item.Key).ToImmutableSortedDictionary(static item => item.Key, static item => item)]);
+
+    /// <summary>The settings of format 1.</summary>
+    public SettingsSnapshot ToSnapshot() => new(EtcdConfigurationOrigin.LastKnownGoodFile, Revision, Settings!);
+
+    public void WriteContent(Utf8JsonWriter writer)
+    {
+        if (Keys is null)
+        {
+            writer.WriteStartObject("settings");
+            foreach ((string name, string? value) in Settings!)
+                writer.WriteString(name, value);
+            writer.WriteEndObject();
+            return;
+        }
+
+        writer.WriteStartArray("keys");
+        foreach (EtcdKeyValue item in Keys)
+        {
+            writer.WriteStartObject();
+            writer.WriteBase64String("key", item.Key.Span);
+            writer.WriteBase64String("value", item.Value.Span);
+            writer.WriteNumber("created", item.CreateRevision);
+            writer.WriteNumber("modified", item.ModRevision);
+            writer.WriteNumber("version", item.Version);
+            writer.WriteEndObject();
+        }
+
+        writer.WriteEndArray();
+    }
+
+    private static EtcdKeyValue ReadKey(JsonElement item) => new(
+        item.GetProperty("key").GetBytesFromBase64(),
+        item.GetProperty("value").GetBytesFromBase64(),
+        item.GetProperty("created").GetInt64(),
+        item.GetProperty("modified").GetInt64(),
+        item.GetProperty("version").GetInt64());
+}

@@ -1,0 +1,91 @@
+using System.Globalization;
+using Etcd.Configuration.Diagnostics;
+using Etcd.Configuration.Flags;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.Logging;
+
+namespace Etcd.Configuration.Mapping;
+
+/// <summary>
+/// Warns, once each, where merging gives the application something that no source says. .NET merges lists by index, so a longer list of a lower source
+/// shows through. Not safe for concurrent use.
+/// </summary>
+internal sealed class MergeWarnings(ILogger log)
+{
+    private readonly HashSet<(string Name, string Source)> _warned = [];
+
+    /// <summary>Compares a layer with the settings of the layers below it.</summary>
+    public void CheckLayer(IReadOnlyDictionary<string, EtcdEffectiveSetting> layer, IReadOnlyDictionary<string, EtcdEffectiveSetting> lower)
+    {
+        if (lower.Count == 0)
+            return;
+        Dictionary<string, int> lengths = LengthsIn(layer.Select(static s => KeyValuePair.Create(s.Key, s.Value.Value)));
+        foreach ((string name, EtcdEffectiveSetting setting) in lower)
+        {
+            foreach ((string list, int index) in ItemsIn(name))
+            {
+                if (lengths.TryGetValue(list, out int length) && index >= length && _warned.Add((list, setting.Layer)))
+                    ConfigurationLog.ListShowsThrough(log, list, length, $"the layer '{setting.Layer}'");
+            }
+        }
+    }
+
+    /// <summary>Compares a provider's settings with the sources before it.</summary>
+    public void CheckSources(IDictionary<string, string?> settings, IEnumerable<IConfigurationProvider> earlier)
+    {
+        Dictionary<string, int> lengths = LengthsIn(settings);
+        foreach (IConfigurationProvider source in earlier)
+        {
+            string from = source.ToString() ?? "";
+            foreach ((string list, int length) in lengths)
+            {
+                if (source.GetChildKeys([], list).Any(child => IndexOf(child) >= length) && _warned.Add((list, from)))
+                    ConfigurationLog.ListShowsThrough(log, list, length, from);
+            }
+
+            // By name, so that this package does not depend on that provider's. Aspire passes connection strings in this way.
+            if (source.GetType().Name != "EnvironmentVariablesConfigurationProvider")
+                continue;
+            foreach ((string name, string? value) in settings.Where(static s => SettingName.Below("ConnectionStrings", s.Key) is not null))
+            {
+                if (source.TryGet(name, out string? given) && given != value && _warned.Add((name, from)))
+                    ConfigurationLog.OverridesConnectionString(log, name);
+            }
+        }
+    }
+
+    /// <summary>The lists that begin at index 0. An empty list is stored as an empty value. Flags have their own rules.</summary>
+    private static Dictionary<string, int> LengthsIn(IEnumerable<KeyValuePair<string, string?>> settings)
+    {
+        var lengths = new Dictionary<string, int>(StringComparer.OrdinalIgnoreCase);
+        var partial = new Dictionary<string, bool>(StringComparer.OrdinalIgnoreCase);
+        foreach ((string name, string? value) in settings)
+        {
+            if (SettingName.Below(FlagValues.DotnetSection, name) is not null || name.StartsWith(FlagValues.MicrosoftSection, StringComparison.OrdinalIgnoreCase))
+                continue;
+            if (string.IsNullOrEmpty(value))
+                lengths.TryAdd(name, 0);
+            foreach ((string list, int index) in ItemsIn(name))
+            {
+                lengths[list] = Math.Max(lengths.GetValueOrDefault(list), index + 1);
+                partial[list] = partial.GetValueOrDefault(list, true) && index != 0;
+            }
+        }
+
+        foreach ((string list, _) in partial.Where(static p => p.Value))
+            lengths.Remove(list);
+        return lengths;
+    }
+
+    private static IEnumerable<(string List, int Index)> ItemsIn(string name)
+    {
+        string[] parts = name.Split(':');
+        for (int i = 1; i < parts.Length; i++)
+        {
+            if (IndexOf(parts[i]) is { } index)
+                yield return (string.Join(':', parts[..i]), index);
+        }
+    }
+
+    private static int? IndexOf(string part) => int.TryParse(part, NumberStyles.None, CultureInfo.InvariantCulture, out int index) && index < int.MaxValue ? index : null;
+}

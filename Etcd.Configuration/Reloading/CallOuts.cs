@@ -1,0 +1,112 @@
+using Etcd.Configuration.Diagnostics;
+using Microsoft.Extensions.Logging;
+
+namespace Etcd.Configuration.Reloading;
+
+/// <summary>
+/// Runs the application's code for a provider: listeners, validators, parsers and callbacks. No revision is applied meanwhile, so code that does not
+/// return is reported as such. One call at a time; any thread may ask about it.
+/// </summary>
+/// <param name="patience">How long a call may take before it counts as blocked.</param>
+/// <param name="clock">The clock.</param>
+/// <param name="log">The log.</param>
+internal sealed class CallOuts(TimeSpan patience, TimeProvider clock, ILogger log)
+{
+    private static readonly TimeSpan PatienceAtShutdown = TimeSpan.FromSeconds(1);
+
+    private readonly Lock _gate = new();
+    private volatile Call? _current;
+
+    /// <summary>True inside a call: waiting for the provider would deadlock, and a listener already sees the new settings.</summary>
+    public bool IsOnThisThread => _current?.Thread == Thread.CurrentThread;
+
+    public bool IsRunning => _current is not null;
+
+    /// <summary>Describes a call that is blocked; null if there is none.</summary>
+    public EtcdConfigurationException? Blockage => _current is { } call && clock.GetElapsedTime(call.Began) >= patience
+        ? new EtcdConfigurationException($"{call.What} of the application has not returned for {patience}, and holds up all further changes.")
+        : null;
+
+    public void Run(string what, Action code) => Run(what, () =>
+    {
+        code();
+        return true;
+    });
+
+    /// <param name="what">The kind of code, as the start of a sentence.</param>
+    /// <param name="code">The code.</param>
+    public T Run<T>(string what, Func<T> code)
+    {
+        var call = new Call(what, Thread.CurrentThread, clock.GetTimestamp());
+        _current = call;
+        ITimer slow = clock.CreateTimer(_ => ConfigurationLog.Blocked(log, what, patience), null, patience, Timeout.InfiniteTimeSpan);
+        try
+        {
+            return code();
+        }
+        finally
+        {
+            End(call);
+            slow.Dispose();
+        }
+    }
+
+    /// <summary>
+    /// Ends the wait of a call that is still blocked at shutdown. .NET disposes of configuration and options only after their listeners have
+    /// returned, so the process would never exit.
+    /// </summary>
+    /// <returns>False if the call is still running.</returns>
+    public async Task<bool> InterruptAsync()
+    {
+        if (_current is not { } call || await EndsAsync(call).ConfigureAwait(false))
+            return true;
+        lock (_gate)
+        {
+            if (_current == call && !call.IsInterrupted)
+            {
+                call.IsInterrupted = true;
+                ConfigurationLog.Interrupted(log, call.What);
+                call.Thread.Interrupt();
+            }
+        }
+
+        return await EndsAsync(call).ConfigureAwait(false);
+    }
+
+    private static async Task<bool> EndsAsync(Call call)
+    {
+        await call.Ended.Task.WaitAsync(PatienceAtShutdown, TimeProvider.System).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return call.Ended.Task.IsCompleted;
+    }
+
+    // An interrupt that came too late must not hit the next user of this pool thread.
+    private void End(Call call)
+    {
+        try
+        {
+            lock (_gate)
+                _current = null;
+            if (call.IsInterrupted)
+                Thread.Sleep(0);
+        }
+        catch (ThreadInterruptedException)
+        {
+            _current = null;
+        }
+
+        call.Ended.SetResult();
+    }
+
+    private sealed class Call(string what, Thread thread, long began)
+    {
+        public string What => what;
+
+        public Thread Thread => thread;
+
+        public long Began => began;
+
+        public bool IsInterrupted { get; set; }
+
+        public TaskCompletionSource Ended { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    }
+}

@@ -1,0 +1,83 @@
+using Etcd.Configuration.Mapping;
+using Etcd.Configuration.Reading;
+
+namespace Etcd.Configuration.Reloading;
+
+/// <summary>
+/// What a provider uses, and how that relates to etcd. Immutable: each event has a method that returns the next state.
+/// <code>
+/// Starting --Use--> Current --Fail--> Disconnected --Reach, Use--> Current
+///                           --Fail--> Rejected     --Use---------> Current
+///                           --Suspect--> Replaced  --Use---------> Current
+///                           --BreakOptions--> Failing --Show-----> Current
+/// </code>
+/// </summary>
+internal sealed record ReloadState
+{
+    /// <summary>The settings in use.</summary>
+    public SettingsSnapshot Settings { get; private init; } = SettingsSnapshot.Empty();
+
+    /// <summary>The newest revision that is known to have them.</summary>
+    public long Revision { get; private init; }
+
+    /// <summary>Their cluster; 0 if unknown.</summary>
+    public ulong ClusterId { get; private init; }
+
+    /// <summary>Whether the application may run: the first load has succeeded, or its failure was let pass.</summary>
+    public bool IsLoaded { get; private init; }
+
+    /// <summary>The latest reason why the settings may differ from etcd's: one of the three below, or an outage.</summary>
+    public Exception? Problem { get; private init; }
+
+    /// <summary>Why the newest revision is not in use.</summary>
+    public EtcdConfigurationException? Rejection { get; private init; }
+
+    /// <summary>Why the application's options fail with the settings in use.</summary>
+    public EtcdConfigurationException? OptionsFailure { get; private init; }
+
+    /// <summary>Why the store may have been replaced by another one.</summary>
+    public Exception? Replacement { get; private init; }
+
+    /// <summary>The latest settings that no listener's options threw on.</summary>
+    public SettingsSnapshot LastAccepted { get; private init; } = SettingsSnapshot.Empty();
+
+    public bool IsFromEtcd => Settings.Origin == EtcdConfigurationOrigin.Etcd;
+
+    public EtcdConfigurationState Name => !IsLoaded ? EtcdConfigurationState.Starting
+        : Problem is null ? EtcdConfigurationState.Current
+        : Replacement is not null ? EtcdConfigurationState.Replaced
+        : Problem == OptionsFailure ? EtcdConfigurationState.Failing
+        : Problem == Rejection ? EtcdConfigurationState.Rejected
+        : EtcdConfigurationState.Disconnected;
+
+    /// <summary>Other settings become visible: those of a new revision, or earlier ones as a fallback.</summary>
+    public ReloadState Show(SettingsSnapshot settings) => this with { Settings = settings, Revision = settings.Revision, OptionsFailure = null, Problem = null };
+
+    /// <summary>The settings in use are those of this view.</summary>
+    public ReloadState Use(StoreView view) => this with
+    {
+        Settings = Settings with { View = view },
+        IsLoaded = true,
+        Revision = view.Revision,
+        ClusterId = view.ClusterId,
+        Rejection = null,
+        Replacement = null,
+        Problem = OptionsFailure,
+    };
+
+    /// <summary>All listeners have taken the settings.</summary>
+    public ReloadState Accept() => this with { LastAccepted = Settings };
+
+    public ReloadState BreakOptions(EtcdConfigurationException failure) => this with { OptionsFailure = failure, Problem = failure };
+
+    /// <summary>A load has failed, and the application continues.</summary>
+    public ReloadState Fail(Exception failure) => this with { IsLoaded = true, Problem = failure, Rejection = failure as EtcdConfigurationException ?? Rejection };
+
+    /// <summary>etcd responds again after an outage.</summary>
+    public ReloadState Reach() => this with { Problem = Rejection ?? OptionsFailure };
+
+    /// <summary>Nothing has changed up to a revision.</summary>
+    public ReloadState Confirm(long revision) => IsFromEtcd && Problem is null ? this with { Revision = revision } : this;
+
+    public ReloadState Suspect(Exception replacement) => this with { Replacement = replacement, Problem = replacement };
+}

@@ -1,0 +1,53 @@
+using System.Runtime.ExceptionServices;
+using Etcd.Configuration.Mapping;
+
+namespace Etcd.Configuration.Validation;
+
+/// <summary>
+/// Notices the list elements and dictionary entries that .NET's binder drops on this thread. The binder catches their exceptions unless
+/// <c>ErrorOnUnknownConfiguration</c> is set, which would also refuse every unknown name. So they are observed as they are thrown.
+/// </summary>
+internal sealed class DroppedValues : IDisposable
+{
+    private const string Binder = "Microsoft.Extensions.Configuration.Binder";
+
+    private readonly int _thread = Environment.CurrentManagedThreadId;
+    private readonly Trial _trial;
+    private readonly List<(Exception Error, string? Name)> _thrown = [];
+
+    public DroppedValues(Trial trial)
+    {
+        _trial = trial;
+        AppDomain.CurrentDomain.FirstChanceException += OnException;
+    }
+
+    /// <summary>For options that were created in spite of the exceptions.</summary>
+    public IEnumerable<OptionsFailure> AsFailures(string options, SettingsSnapshot candidate) =>
+    [
+        .. _thrown.Select(thrown => thrown.Name is { } name
+            ? new OptionsFailure(options, thrown.Error, $"the element would be dropped: {BrokenRule.Describe(thrown.Error, [])}", candidate, IsNamed(name)) { IsAdvisory = true }
+            : new OptionsFailure(options, thrown.Error, "an element or a dictionary key does not fit its type, and would be dropped.", candidate, _trial.IsListed) { IsAdvisory = true }),
+    ];
+
+    public void Dispose() => AppDomain.CurrentDomain.FirstChanceException -= OnException;
+
+    private static Func<string, bool> IsNamed(string name) => other => other.Equals(name, StringComparison.OrdinalIgnoreCase);
+
+    private void OnException(object? sender, FirstChanceExceptionEventArgs thrown)
+    {
+        if (Environment.CurrentManagedThreadId != _thread)
+            return;
+        Exception error = thrown.Exception;
+        if (error is InvalidOperationException { Source: Binder })
+        {
+            // The converter's own exceptions came first.
+            for (Exception? cause = error.InnerException; cause is not null; cause = cause.InnerException)
+                _thrown.RemoveAll(earlier => earlier.Error == cause);
+            _thrown.Add((error, BrokenRule.IsConversion(error) ? _trial.LastRead : null));
+        }
+        else if (error is FormatException or OverflowException or ArgumentException && Environment.StackTrace.Contains(".ConfigurationBinder.", StringComparison.Ordinal))
+        {
+            _thrown.Add((error, null));
+        }
+    }
+}
