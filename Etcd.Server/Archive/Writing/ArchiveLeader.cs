@@ -208,6 +208,9 @@ internal sealed class ArchiveLeader(ArchiveParts parts, ArchiveView view, Retent
         else if (_isFork)
             Tag(name, TagNames.Fork);
 
+        foreach (MemberId founder in parts.Founders)
+            Tag(name, TagNames.Founder(founder));
+
         Timeline.Begin(parts.Target, name);
         // Before the state, so that a log that is gone fails early.
         _timeline.CopyLog();

@@ -14,7 +14,7 @@ internal sealed class CommittedTerms(IEnumerable<TermSpan> known) : ICommittedTe
     private const int SpansMax = 1024;
 
     private readonly List<TermSpan> _spans = [.. known];
-    private readonly Dictionary<MemberId, LogIndex> _elsewhere = [];
+    private readonly Dictionary<MemberId, IReadOnlyList<TermSpan>> _elsewhere = [];
     private readonly Lock _gate = new();
 
     /// <summary>The newest spans, oldest first.</summary>
@@ -49,18 +49,38 @@ internal sealed class CommittedTerms(IEnumerable<TermSpan> known) : ICommittedTe
         return null;
     }
 
-    /// <summary>Notes how far a peer with the same history has committed.</summary>
-    public void NoteCommitted(MemberId peer, LogIndex index)
+    /// <summary>Notes what a peer with the same history has committed. It says so with each snapshot.</summary>
+    public void NoteCommitted(MemberId peer, IReadOnlyList<TermSpan> spans)
     {
         lock (_gate)
-            _elsewhere[peer] = index;
+            _elsewhere[peer] = spans;
+    }
+
+    /// <inheritdoc/>
+    public void AddSnapshot(MemberId sender, LogIndex last)
+    {
+        lock (_gate)
+        {
+            foreach (TermSpan theirs in _elsewhere.GetValueOrDefault(sender, []).Where(span => span.First <= last))
+            {
+                TermSpan span = theirs.Last <= last ? theirs : theirs with { Last = last, Fingerprint = theirs.First < last ? theirs.Fingerprint : 0 };
+                TermSpan own = _spans.Count > 0 ? _spans[^1] : default;
+                if (span.Last <= own.Last)
+                    continue;
+
+                if (span.Term == own.Term)
+                    _spans[^1] = own.First == span.First && span.Fingerprint != 0 ? span : own with { Last = span.Last };
+                else if (span.Term > own.Term && span.First > own.Last)
+                    Append(span);
+            }
+        }
     }
 
     /// <inheritdoc/>
     public LogIndex CommittedAt(MemberId peer)
     {
         lock (_gate)
-            return _elsewhere.GetValueOrDefault(peer);
+            return _elsewhere.GetValueOrDefault(peer) is [.., var newest] ? newest.Last : default;
     }
 
     private void Add(in Entry entry)
@@ -77,9 +97,14 @@ internal sealed class CommittedTerms(IEnumerable<TermSpan> known) : ICommittedTe
             return;
         }
 
+        Append(new TermSpan(entry.Term, entry.Index, entry.Index, Fingerprint: 0));
+    }
+
+    private void Append(TermSpan span)
+    {
         if (_spans.Count == SpansMax)
             _spans.RemoveAt(0);
 
-        _spans.Add(new TermSpan(entry.Term, entry.Index, entry.Index, Fingerprint: 0));
+        _spans.Add(span);
     }
 }

@@ -71,8 +71,8 @@ internal sealed class HistoryCheck(MemberId self, CommittedTerms terms, ClusterS
         if (now.Find(peer) is null)
             return agrees;
 
-        if (agrees && theirs is [.., var newest])
-            terms.NoteCommitted(peer, newest.Last);
+        if (agrees)
+            terms.NoteCommitted(peer, theirs);
 
         lock (_gate)
         {

@@ -42,6 +42,27 @@ public sealed class CommittedTermsTests : IDisposable
     }
 
     [Fact]
+    public void A_snapshot_leaves_the_record_that_its_entries_would_have()
+    {
+        for (int seed = 0; seed < 100; seed++)
+        {
+            var random = new Random(seed);
+            Entry[] log = Continue([], random, 60);
+            int had = random.Next(0, 30);
+            int sent = random.Next(had + 1, log.Length);
+            (CommittedTerms leader, CommittedTerms follower) = (new([]), new([]));
+            leader.Add(log);
+            follower.Add(log.AsSpan(0, had));
+
+            follower.NoteCommitted(new MemberId(1), leader.Newest());
+            follower.AddSnapshot(new MemberId(1), log[sent - 1].Index);
+            follower.Add(log.AsSpan(sent));
+
+            Assert.Equal(leader.Newest(), follower.Newest());
+        }
+    }
+
+    [Fact]
     public void A_file_that_is_damaged_or_ahead_of_the_log_proves_nothing_wrong()
     {
         var random = new Random(1);
