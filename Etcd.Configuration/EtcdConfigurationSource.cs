@@ -192,12 +192,23 @@ public sealed class EtcdConfigurationSource : IConfigurationSource
     /// <param name="cancellationToken">Cancels the read.</param>
     /// <exception cref="EtcdException">The read failed.</exception>
     /// <exception cref="TimeoutException">The read took longer than <see cref="LoadTimeout"/>.</exception>
-    public async Task<IReadOnlyList<EtcdEffectiveSetting>> ExplainAsync(IEtcdClient client, CancellationToken cancellationToken = default)
+    public Task<IReadOnlyList<EtcdEffectiveSetting>> ExplainAsync(IEtcdClient client, CancellationToken cancellationToken = default) =>
+        ExplainAtAsync(client, 0, cancellationToken);
+
+    /// <summary>As <see cref="ExplainAsync"/>, but at a revision, such as the one that an instance still runs.</summary>
+    /// <param name="client">The client to read with.</param>
+    /// <param name="revision">The revision; 0 for the current one.</param>
+    /// <param name="cancellationToken">Cancels the read.</param>
+    /// <exception cref="EtcdException">The read failed, or the store does not have the revision.</exception>
+    /// <exception cref="TimeoutException">The read took longer than <see cref="LoadTimeout"/>.</exception>
+    public async Task<IReadOnlyList<EtcdEffectiveSetting>> ExplainAtAsync(
+        IEtcdClient client, long revision, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(client);
+        ArgumentOutOfRangeException.ThrowIfNegative(revision);
         SelectedKeys[] selections = SelectKeys();
         var reader = new StoreReader(client, Roots.Of(selections), LoadTimeout, TimeProvider);
-        StoreView view = await reader.ReadAsync(cancellationToken).ConfigureAwait(false);
+        StoreView view = await reader.ReadAsync(revision, cancellationToken).ConfigureAwait(false);
         ParsedValues parsed = await new AsyncParsers(selections, this).ParseAsync(view, refreshes: false, cancellationToken).ConfigureAwait(false);
         return new SettingsBuilder(selections, MapName, NullLogger.Instance).Explain(view, parsed);
     }

@@ -26,10 +26,18 @@ public sealed class EtcdSettingsPlan
     /// <summary>The changes, sorted by key.</summary>
     public IReadOnlyList<EtcdSettingChange> Changes { get; }
 
+    /// <summary>Settings that probably do not do what their author expects, for the reviewer to see. They contain no values.</summary>
+    public IReadOnlyList<string> Warnings { get; internal init; } = [];
+
+    /// <summary>The sections that an edit replaces. A setting that is added to one meanwhile conflicts too.</summary>
+    internal SectionSet Replaced { get; init; } = new([]);
+
     /// <exception cref="EtcdSettingsConflictException">The plan is out of date.</exception>
     internal IReadOnlyList<EtcdSettingChange> ChangesFor(FolderSnapshot now)
     {
-        string[] conflicts = [.. now.KeysChangedSince(_basis).Where(key => _guarded?.Contains(now.NameOf(key)) ?? true)];
+        string[] conflicts = [.. now.KeysChangedSince(_basis).Where(key => IsGuarded(now.NameOf(key)))];
         return conflicts.Length == 0 ? Changes : throw new EtcdSettingsConflictException(conflicts, Revision);
     }
+
+    private bool IsGuarded(string name) => _guarded is null || _guarded.Contains(name) || Replaced.Contains(name);
 }

@@ -3,4 +3,8 @@ namespace Etcd.Configuration;
 /// <summary>A committed change of settings.</summary>
 /// <param name="Revision">The revision of the change, or the current one if nothing had to change.</param>
 /// <param name="Changes">The changes, sorted by key.</param>
-public sealed record EtcdSettingsResult(long Revision, IReadOnlyList<EtcdSettingChange> Changes);
+public sealed record EtcdSettingsResult(long Revision, IReadOnlyList<EtcdSettingChange> Changes)
+{
+    /// <summary>The <see cref="EtcdSettingsPlan.Warnings"/> of the change. For a seed, they also name the edits that it kept.</summary>
+    public IReadOnlyList<string> Warnings { get; init; } = [];
+}

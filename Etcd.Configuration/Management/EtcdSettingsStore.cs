@@ -48,35 +48,50 @@ public sealed partial class EtcdSettingsStore
             ?? throw new EtcdConfigurationException($"The value of '{key}' is not text.") { Key = key };
     }
 
-    /// <summary>Compares a file's settings with the store. Any later change below the prefix conflicts with the plan.</summary>
-    /// <param name="settings">The settings. A key cannot hold null, so null deletes the setting.</param>
+    /// <summary>
+    /// Compares a file's settings with the store. A list or a feature flag that they name replaces the stored one whole. Any later change below
+    /// the prefix conflicts with the plan.
+    /// </summary>
+    /// <param name="settings">
+    /// The settings. A key cannot hold null, so null deletes the setting. Unless <see cref="EtcdSettingsFile"/> read them from JSON or YAML,
+    /// a list is a section whose names count from 0 without a gap, and whose items have all of their stored properties.
+    /// </param>
     /// <param name="prune">Whether to delete all other settings below the prefix.</param>
     /// <param name="revision">The revision to compare with, such as that of a reviewed plan; 0 (the default) for the current one.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
-    /// <exception cref="EtcdConfigurationException">A name is empty or contains a slash.</exception>
+    /// <exception cref="EtcdConfigurationException">A name is invalid, or a file without settings would prune everything.</exception>
     /// <exception cref="EtcdCompactedException">The revision was compacted.</exception>
     public async Task<EtcdSettingsPlan> PlanImportAsync(
         IReadOnlyDictionary<string, string?> settings, bool prune = false, long revision = 0, CancellationToken cancellationToken = default)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(revision);
-        Dictionary<string, string?> wanted = Copy(settings);
-        FolderSnapshot basis = await FolderSnapshot.ReadAsync(_kv, Prefix, revision, cancellationToken).ConfigureAwait(false);
-        if (prune)
-        {
-            foreach (IGrouping<string, string> setting in basis.KeysByName)
-                wanted.TryAdd(setting.Key, null);
-        }
+        FileSettings file = Copy(settings);
+        if (prune && settings is FileSettings && settings.Values.All(value => value is null))
+            throw new EtcdConfigurationException($"The file has no settings, so pruning would delete everything below '{Prefix}'.");
 
-        return new(basis, basis.Diff(wanted), guardedNames: null);
+        FolderSnapshot basis = await FolderSnapshot.ReadAsync(_kv, Prefix, revision, cancellationToken).ConfigureAwait(false);
+        var whole = new SectionSet(WholeSections.OfFile(Prefix, file, basis.Settings));
+        EtcdSettingChange[] changes = basis.Diff(WithDeletions(file, basis.Settings.Keys.Where(name => prune || whole.Contains(name))));
+        IEnumerable<string> remaining = basis.Settings.Keys.Where(name => !prune && !whole.Contains(name));
+        return new(basis, changes, guardedNames: null)
+        {
+            Warnings = [.. SettingWarnings.OfFile(Prefix, file), .. SettingWarnings.OfPatches(file, remaining)],
+        };
     }
 
-    /// <summary>Plans new values for some settings; null deletes one. Only later changes of these settings conflict with the plan.</summary>
-    /// <exception cref="EtcdConfigurationException">A name is empty or contains a slash.</exception>
+    /// <summary>
+    /// Plans new values for some settings; null deletes one. A feature flag's own value replaces its filters and vice versa, and an empty text
+    /// empties a list. Only later changes of these settings conflict with the plan.
+    /// </summary>
+    /// <exception cref="EtcdConfigurationException">A name is invalid.</exception>
     public async Task<EtcdSettingsPlan> PlanEditAsync(IReadOnlyDictionary<string, string?> settings, CancellationToken cancellationToken = default)
     {
-        Dictionary<string, string?> wanted = Copy(settings);
+        FileSettings edit = Copy(settings);
         FolderSnapshot basis = await FolderSnapshot.ReadAsync(_kv, Prefix, 0, cancellationToken).ConfigureAwait(false);
-        return new(basis, basis.Diff(wanted), wanted.Keys);
+        SectionSet whole = WholeSections.OfEdit(Prefix, edit, basis.Settings);
+        Dictionary<string, string?> wanted =
+            WithDeletions(edit, basis.Settings.Keys.Where(whole.Contains).Concat(WholeSections.BypassingSwitches(Prefix, edit, basis.Settings)));
+        return new(basis, basis.Diff(wanted), wanted.Keys) { Replaced = whole, Warnings = [.. SettingWarnings.OfFlags(Prefix, edit)] };
     }
 
     /// <summary>Applies a plan atomically and records it in the history. A plan without changes writes nothing.</summary>
@@ -89,25 +104,34 @@ public sealed partial class EtcdSettingsStore
         ArgumentException.ThrowIfNullOrEmpty(author);
         if (plan.Prefix != Prefix)
             throw new ArgumentException($"The plan is for '{plan.Prefix}', not for '{Prefix}'.", nameof(plan));
-        return _writer.WriteAsync((now, _) => new(plan.ChangesFor(now), []), author, comment, cancellationToken);
+        return _writer.WriteAsync((now, _) => new(plan.ChangesFor(now), []) { Warnings = plan.Warnings }, author, comment, cancellationToken);
     }
 
     /// <summary>
     /// Adds, updates and deletes settings to follow the seed, but keeps every setting that someone has created, edited or deleted since the
-    /// previous seed. A prefix has one seed: merge several files first. Seeding the same settings again writes nothing.
+    /// previous seed. A list or a feature flag is replaced or kept whole. A prefix has one seed, so <see cref="EtcdSettingsFile.Merge"/> several
+    /// files first. Seeding the same settings again writes nothing.
     /// </summary>
     /// <exception cref="EtcdConfigurationException">A name is invalid, the change is too large, or a permission is missing.</exception>
     public Task<EtcdSettingsResult> SeedAsync(
         IReadOnlyDictionary<string, string?> settings, string author, string? comment = null, CancellationToken cancellationToken = default)
     {
-        Dictionary<string, string?> seed = Copy(settings);
+        FileSettings seed = Copy(settings);
         ArgumentException.ThrowIfNullOrEmpty(author);
         return _writer.WriteAsync((now, history) => Seed.Merge(seed, now, history), author, comment, cancellationToken);
     }
 
-    private static Dictionary<string, string?> Copy(IReadOnlyDictionary<string, string?> settings)
+    private static FileSettings Copy(IReadOnlyDictionary<string, string?> settings)
     {
         ArgumentNullException.ThrowIfNull(settings);
-        return new(settings, StringComparer.OrdinalIgnoreCase);
+        return settings is FileSettings file ? new(file) { Lists = file.Lists, Warnings = file.Warnings } : new(settings);
+    }
+
+    private static Dictionary<string, string?> WithDeletions(FileSettings settings, IEnumerable<string> unlessSet)
+    {
+        var wanted = new Dictionary<string, string?>(settings, settings.Comparer);
+        foreach (string name in unlessSet)
+            wanted.TryAdd(name, null);
+        return wanted;
     }
 }

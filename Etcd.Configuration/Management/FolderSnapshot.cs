@@ -1,5 +1,6 @@
 using System.Text.Unicode;
 using Etcd.Client;
+using Etcd.Configuration.Mapping;
 
 namespace Etcd.Configuration.Management;
 
@@ -21,6 +22,10 @@ internal sealed class FolderSnapshot(string prefix, long revision, long count, I
         .OrderBy(key => (items[key].ModRevision, items[key].Key))
         .ToLookup(NameOf, StringComparer.OrdinalIgnoreCase);
 
+    /// <summary>The text of each setting, or a placeholder for a binary value.</summary>
+    public IReadOnlyDictionary<string, string?> Settings =>
+        field ??= KeysByName.ToDictionary(keys => keys.Key, keys => TextOf(keys.Last()), StringComparer.OrdinalIgnoreCase);
+
     /// <summary>Reads a prefix at a revision, or at the current one for 0.</summary>
     public static async Task<FolderSnapshot> ReadAsync(IEtcdKv kv, string prefix, long revision, CancellationToken cancellation)
     {
@@ -35,7 +40,7 @@ internal sealed class FolderSnapshot(string prefix, long revision, long count, I
         return new(prefix, revision, all.Count, all.Where(item => Utf8.IsValid(item.Key.Span)).ToDictionary(item => item.Key.ToString()));
     }
 
-    public string NameOf(string key) => key[prefix.Length..].Replace('/', ':');
+    public string NameOf(string key) => KeyPath.ToName(key[prefix.Length..]);
 
     public string? TextOf(string key) => items.TryGetValue(key, out EtcdKeyValue? item) ? SettingText.Describe(item.Value) : null;
 
@@ -56,7 +61,6 @@ internal sealed class FolderSnapshot(string prefix, long revision, long count, I
     ];
 
     private string KeyOf(string name) => name.Length == 0 ? throw new EtcdConfigurationException("A setting has an empty name.")
-        : !name.Contains('/', StringComparison.Ordinal) ? prefix + name.Replace(':', '/')
-        : throw new EtcdConfigurationException(
-            $"The setting '{name}' cannot be a key: applications would read its '/' as ':'. {SettingsWriter.DocumentAdvice}");
+        : KeyPath.ToName(KeyPath.Of(name)) == name ? prefix + KeyPath.Of(name)
+        : throw new EtcdConfigurationException($"The setting '{name}' cannot be a key: applications would read '{KeyPath.Slash}' as '/'.");
 }

@@ -3,23 +3,62 @@ using Etcd.Client;
 
 namespace Etcd.Configuration.Management;
 
-/// <summary>A three-way merge of the previous seed, the new seed and the store. The previous seed is kept as a hash per setting.</summary>
+/// <summary>
+/// A three-way merge of the previous seed, the new seed and the store. The previous seed is kept as a hash per setting. A list or a feature flag
+/// merges as one value, since a part of the file's and a part of someone's edit make something that nobody wrote.
+/// </summary>
 internal static class Seed
 {
-    public static SettingsWrite Merge(IReadOnlyDictionary<string, string?> seed, FolderSnapshot now, HistorySnapshot history)
-    {
-        var previous = new Dictionary<string, string>(
-            SettingsJson.TryRead(history.Seed, SettingsJson.Stored.DictionaryStringString) ?? [], StringComparer.OrdinalIgnoreCase);
-        var untouched = seed.Keys.Union(previous.Keys, StringComparer.OrdinalIgnoreCase)
-            .Where(name => HashOf(name, now) == previous.GetValueOrDefault(name))
-            .ToDictionary(name => name, name => seed.GetValueOrDefault(name));
+    private static readonly StringComparer Names = StringComparer.OrdinalIgnoreCase;
 
-        var hashes = seed.Where(pair => pair.Value is not null).ToDictionary(pair => pair.Key, pair => SettingText.Hash(pair.Value!));
-        bool isSame = hashes.Count == previous.Count && hashes.All(pair => previous.GetValueOrDefault(pair.Key) == pair.Value);
-        byte[] json = JsonSerializer.SerializeToUtf8Bytes(hashes, SettingsJson.Stored.DictionaryStringString);
-        return new(now.Diff(untouched), isSame ? [] : [EtcdOp.Put(HistoryKeys.Seed(now.Prefix), json)]);
+    public static SettingsWrite Merge(FileSettings seed, FolderSnapshot now, HistorySnapshot history)
+    {
+        var previous = new Dictionary<string, string>(SettingsJson.TryRead(history.Seed, SettingsJson.Stored.DictionaryStringString) ?? [], Names);
+        Dictionary<string, string> next = HashesOf(seed), stored = HashesOf(now.Settings);
+        var wanted = new Dictionary<string, string?>(Names);
+        List<string> kept = [];
+        foreach (IGrouping<string, string> unit in UnitsOf(seed, previous.Keys, now))
+        {
+            Versions[] parts =
+                [.. unit.Select(n => new Versions(n, previous.GetValueOrDefault(n), stored.GetValueOrDefault(n), next.GetValueOrDefault(n)))];
+            if (parts.All(part => !part.IsEdited) || parts.All(part => part.KeepsItsPlace))
+            {
+                foreach (Versions part in parts.Where(part => !part.IsEdited))
+                    wanted[part.Name] = seed.GetValueOrDefault(part.Name);
+            }
+
+            if (parts.Any(part => part.Stored != part.Next && !wanted.ContainsKey(part.Name)))
+                kept.Add($"{unit.Key} was changed in etcd, so it does not follow the seed.");
+        }
+
+        bool isSame = next.Count == previous.Count && next.All(pair => previous.GetValueOrDefault(pair.Key) == pair.Value);
+        byte[] json = JsonSerializer.SerializeToUtf8Bytes(next, SettingsJson.Stored.DictionaryStringString);
+        return new(now.Diff(wanted), isSame ? [] : [EtcdOp.Put(HistoryKeys.Seed(now.Prefix), json)])
+        {
+            Warnings = [.. SettingWarnings.OfFile(now.Prefix, seed), .. kept],
+        };
     }
 
-    private static string? HashOf(string name, FolderSnapshot now) =>
-        now.KeysByName[name].LastOrDefault() is { } key ? SettingText.Hash(now.TextOf(key)!) : null;
+    /// <summary>The names that the seed concerns, grouped by their list or flag; any other setting is a group of its own.</summary>
+    private static IEnumerable<IGrouping<string, string>> UnitsOf(FileSettings seed, IReadOnlyCollection<string> previous, FolderSnapshot now)
+    {
+        var named = seed.Keys.SelectMany(SectionSet.ParentsOf).ToHashSet(Names);
+        var previousNames = previous.ToDictionary(name => name, string? (_) => null, Names);
+        IEnumerable<string> dropped = WholeSections.OfFile(now.Prefix, previousNames, previousNames).Where(section => !named.Contains(section));
+        var whole = new SectionSet([.. WholeSections.OfFile(now.Prefix, seed, now.Settings), .. dropped]);
+        return seed.Keys.Concat(previous).Concat(now.Settings.Keys.Where(whole.Contains)).Distinct(Names)
+            .GroupBy(name => whole.OutermostOf(name) ?? name, Names);
+    }
+
+    private static Dictionary<string, string> HashesOf(IReadOnlyDictionary<string, string?> settings) =>
+        settings.Where(pair => pair.Value is not null).ToDictionary(pair => pair.Key, pair => SettingText.Hash(pair.Value!), Names);
+
+    /// <summary>A setting's hashes; null where it is absent.</summary>
+    private readonly record struct Versions(string Name, string? Previous, string? Stored, string? Next)
+    {
+        public bool IsEdited => Stored != Previous;
+
+        /// <summary>If this holds for a whole list, edits only changed values and the seed only adds some, so every index means what it did.</summary>
+        public bool KeepsItsPlace => Previous is null ? Stored is null : Stored is not null && Next == Previous;
+    }
 }

@@ -5,12 +5,15 @@ using Grpc.Core;
 namespace Etcd.Configuration.Management;
 
 /// <summary>Changes of settings, and other operations for the same txn.</summary>
-internal sealed record SettingsWrite(IReadOnlyList<EtcdSettingChange> Changes, IReadOnlyList<EtcdOp> Others);
+internal sealed record SettingsWrite(IReadOnlyList<EtcdSettingChange> Changes, IReadOnlyList<EtcdOp> Others)
+{
+    public IReadOnlyList<string> Warnings { get; init; } = [];
+}
 
 /// <summary>Commits changes and their history entry in one txn, with optimistic concurrency.</summary>
 internal sealed class SettingsWriter(IEtcdKv kv, string prefix, TimeProvider clock)
 {
-    public const string DocumentAdvice =
+    private const string DocumentAdvice =
         "Store the file as one document instead: 'etcdctl put KEY < FILE', and AddKey(KEY, EtcdValueFormat.Json) or Yaml in the application.";
 
     // An attempt only fails because another writer succeeded.
@@ -28,7 +31,7 @@ internal sealed class SettingsWriter(IEtcdKv kv, string prefix, TimeProvider clo
             (FolderSnapshot now, HistorySnapshot history) = await HistorySnapshot.ReadAsync(kv, prefix, cancellation).ConfigureAwait(false);
             SettingsWrite write = decide(now, history);
             if (write is { Changes: [], Others: [] })
-                return new(now.Revision, []);
+                return new(now.Revision, []) { Warnings = write.Warnings };
 
             if (history.UnrecordedKeys(now).Any())
             {
@@ -39,7 +42,7 @@ internal sealed class SettingsWriter(IEtcdKv kv, string prefix, TimeProvider clo
                 var entry = new EtcdSettingsHistoryEntry(0, clock.GetUtcNow(), author, comment, write.Changes);
                 IEnumerable<EtcdOp> operations = write.Changes.Count == 0 ? [] : OperationsOf(entry, history);
                 if (await TryCommitAsync(now.Revision, [.. operations, .. write.Others], cancellation).ConfigureAwait(false) is { } revision)
-                    return new(revision, write.Changes);
+                    return new(revision, write.Changes) { Warnings = write.Warnings };
             }
 
             if (attempt == AttemptsMax)

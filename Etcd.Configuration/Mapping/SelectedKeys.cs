@@ -54,7 +54,7 @@ internal sealed class SelectedKeys
         string relative = _selection.IsSingle ? NameOfSingle(key) : key[_prefix.Length..];
         if (_selection.Format == EtcdValueFormat.ByExtension)
             relative = KeyExtension.Remove(relative);
-        return SettingName.Join(_selection.Section ?? "", relative.Replace(_delimiter, ":", StringComparison.Ordinal));
+        return SettingName.Join(_selection.Section ?? "", KeyPath.ToName(relative, _delimiter));
     }
 
     /// <summary>Whether this range contains the other.</summary>

@@ -30,6 +30,12 @@ internal sealed class StoreReader(IEtcdClient client, IReadOnlyList<EtcdRange> r
         },
         cancellation);
 
+    /// <summary>Reads all ranges at a revision, or at the latest for 0.</summary>
+    /// <exception cref="TimeoutException">The load took too long.</exception>
+    /// <exception cref="EtcdException">A read failed, or the store does not have the revision.</exception>
+    public Task<StoreView> ReadAsync(long revision, CancellationToken cancellation) =>
+        revision == 0 ? ReadAsync(cancellation) : InTimeAsync(limit => ReadAtAsync(0, revision, limit), cancellation);
+
     /// <summary>Reads the content before the view's latest change. Returns null if there is none, or if it is compacted or unavailable.</summary>
     public async Task<StoreView?> ReadPreviousAsync(StoreView view, CancellationToken cancellation)
     {

@@ -1,3 +1,4 @@
+using System.Collections;
 using System.Globalization;
 using Etcd.Configuration.Mapping;
 
@@ -6,7 +7,7 @@ namespace Etcd.Configuration.Values;
 /// <summary>Collects the settings of one document. Each name may occur once.</summary>
 /// <param name="allowed">What the outermost value may be.</param>
 /// <param name="isFile">Whether an empty property name is a level of its own, as in .NET's file providers. In a key it adds none.</param>
-internal sealed class DocumentSettings(DocumentTop allowed, bool isFile)
+internal sealed class DocumentSettings(DocumentTop allowed, bool isFile) : IEnumerable<KeyValuePair<string, string?>>
 {
     /// <summary>The maximum number of settings, more than any real configuration has. A short YAML document can expand to billions.</summary>
     public const int CountMax = 100_000;
@@ -16,7 +17,15 @@ internal sealed class DocumentSettings(DocumentTop allowed, bool isFile)
 
     private readonly Dictionary<string, string?> _settings = new(StringComparer.OrdinalIgnoreCase);
 
-    public IReadOnlyDictionary<string, string?> All => _settings;
+    /// <summary>The names of the document's lists.</summary>
+    public List<string> Lists { get; } = [];
+
+    /// <summary>A description of each YAML tag whose meaning the settings lack. It contains no value.</summary>
+    public List<string> IgnoredTags { get; } = [];
+
+    public IEnumerator<KeyValuePair<string, string?>> GetEnumerator() => _settings.GetEnumerator();
+
+    IEnumerator IEnumerable.GetEnumerator() => GetEnumerator();
 
     /// <summary>
     /// Checks the outermost value. Any other than the expected one would silently remove all settings that the document had before.
@@ -39,7 +48,7 @@ internal sealed class DocumentSettings(DocumentTop allowed, bool isFile)
         if (_settings.Count == CountMax)
             throw new FormatException($"it has more than {CountMax} settings");
         if (!_settings.TryAdd(name, value))
-            throw new FormatException($"it has '{name}' twice");
+            throw new FormatException($"it has '{name}' twice{(_settings.Keys.Contains(name, StringComparer.Ordinal) ? "" : " (names ignore case)")}");
     }
 
     /// <summary>The name of an object's property.</summary>

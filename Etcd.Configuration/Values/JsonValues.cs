@@ -11,8 +11,7 @@ internal static class JsonValues
     private static readonly JsonDocumentOptions Options = new() { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true };
 
     /// <exception cref="FormatException">The value is not valid JSON, or its outermost value is not allowed.</exception>
-    public static IEnumerable<KeyValuePair<string, string?>> Read(
-        ReadOnlyMemory<byte> json, DocumentTop allowed = DocumentTop.Any, bool isFile = false)
+    public static DocumentSettings Read(ReadOnlyMemory<byte> json, DocumentTop allowed = DocumentTop.Any, bool isFile = false)
     {
         try
         {
@@ -20,7 +19,7 @@ internal static class JsonValues
             var settings = new DocumentSettings(allowed, isFile);
             RequireTop(document.RootElement.ValueKind, settings);
             Visit(document.RootElement, "", settings);
-            return settings.All;
+            return settings;
         }
         catch (JsonException e)
         {
@@ -82,6 +81,7 @@ internal static class JsonValues
 
     private static void VisitArray(JsonElement element, string name, DocumentSettings settings)
     {
+        settings.Lists.Add(name);
         int index = 0;
         foreach (JsonElement item in element.EnumerateArray())
             Visit(item, DocumentSettings.Element(name, index++), settings);

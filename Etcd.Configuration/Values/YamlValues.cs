@@ -8,32 +8,27 @@ internal static class YamlValues
 {
     private const string MergeKey = "<<";
 
-    // The stream and the document add one level each.
-    private const int DepthWithFrame = DocumentSettings.DepthMax + 2;
-
     /// <exception cref="FormatException">
     /// The value is not valid YAML, contains more than one document, or its outermost value is not allowed.
     /// </exception>
-    public static IEnumerable<KeyValuePair<string, string?>> Read(string yaml, DocumentTop allowed = DocumentTop.Any, bool isFile = false)
+    public static DocumentSettings Read(string yaml, DocumentTop allowed = DocumentTop.Any, bool isFile = false)
     {
         try
         {
-            RequireShallow(yaml);
+            var settings = new DocumentSettings(allowed, isFile);
+            settings.IgnoredTags.AddRange(YamlSyntax.Check(yaml));
             var stream = new YamlStream();
             stream.Load(new StringReader(yaml));
-            if (stream.Documents.Count > 1)
-                throw new FormatException("it has several YAML documents");
-            var settings = new DocumentSettings(allowed, isFile);
             // Comments alone are a file without settings. Nothing at all is more likely a file that was not written.
             if (string.IsNullOrWhiteSpace(yaml))
                 settings.RequireTop(DocumentTop.Any, "empty");
-            foreach (YamlDocument document in stream.Documents)
+            foreach (YamlDocument document in SingleDocumentOf(stream))
             {
                 RequireTop(document.RootNode, settings);
                 Visit(document.RootNode, "", DocumentSettings.DepthMax, settings);
             }
 
-            return settings.All;
+            return settings;
         }
         catch (YamlException e)
         {
@@ -48,31 +43,14 @@ internal static class YamlValues
             ? $" (line {index + 1} is indented with a tab; use spaces)"
             : "";
 
-    // Check the depth first: the stream's Load is recursive, and a stack overflow ends the process.
-    private static void RequireShallow(string yaml)
-    {
-        var parser = new Parser(new StringReader(yaml));
-        int depth = 0;
-        while (MoveNext(parser))
+    // Templates and generators often end a file with "---", which starts an empty document.
+    private static YamlDocument[] SingleDocumentOf(YamlStream stream) =>
+        stream.Documents.Where(document => document.RootNode is not YamlScalarNode { Value: "", Style: ScalarStyle.Plain }).ToArray() switch
         {
-            depth += parser.Current!.NestingIncrease;
-            if (depth > DepthWithFrame)
-                throw TooDeep();
-        }
-    }
-
-    private static bool MoveNext(Parser parser)
-    {
-        try
-        {
-            return parser.MoveNext();
-        }
-        catch (InvalidOperationException)
-        {
-            // YamlDotNet throws this for an unclosed bracket.
-            throw new FormatException($"it is not valid YAML near line {parser.Current?.End.Line}");
-        }
-    }
+            [] => [.. stream.Documents.Take(1)],
+            [var single] => [single],
+            _ => throw new FormatException("it has several YAML documents"),
+        };
 
     private static void RequireTop(YamlNode node, DocumentSettings settings)
     {
@@ -89,7 +67,7 @@ internal static class YamlValues
     private static void Visit(YamlNode node, string name, int depth, DocumentSettings settings)
     {
         if (depth < 0)
-            throw TooDeep();
+            throw YamlSyntax.TooDeep();
         switch (node)
         {
             case YamlMappingNode mapping:
@@ -122,7 +100,7 @@ internal static class YamlValues
     private static void Collect(YamlMappingNode mapping, int depth, OrderedDictionary<string, YamlNode> entries)
     {
         if (depth < 0)
-            throw TooDeep();
+            throw YamlSyntax.TooDeep();
         foreach ((YamlNode key, YamlNode value) in mapping.Children)
         {
             if (key is not YamlScalarNode { Value: { } part })
@@ -141,6 +119,7 @@ internal static class YamlValues
 
     private static void VisitSequence(YamlSequenceNode sequence, string name, int depth, DocumentSettings settings)
     {
+        settings.Lists.Add(name);
         int index = 0;
         foreach (YamlNode item in sequence)
             Visit(item, DocumentSettings.Element(name, index++), depth - 1, settings);
@@ -150,9 +129,7 @@ internal static class YamlValues
 
     private static bool IsMerge(YamlNode key) => key is YamlScalarNode { Value: MergeKey, Style: ScalarStyle.Plain };
 
-    private static FormatException TooDeep() => new($"it is nested more than {DocumentSettings.DepthMax} levels deep");
-
-    // YAML's core schema. A quoted null is text.
+    // YAML's core schema. A null that is quoted or tagged as a string is text.
     private static bool IsNull(YamlScalarNode scalar) =>
-        scalar.Style == ScalarStyle.Plain && scalar.Value is (null or "" or "~" or "null" or "Null" or "NULL");
+        scalar.Style == ScalarStyle.Plain && scalar.Tag != YamlSyntax.StringTag && scalar.Value is (null or "" or "~" or "null" or "Null" or "NULL");
 }

@@ -11,7 +11,8 @@ public static class EtcdSettingsBuilderExtensions
     /// </summary>
     /// <param name="cluster">The cluster.</param>
     /// <param name="path">An appsettings JSON, YAML or .env file, relative to the AppHost's directory.</param>
-    /// <param name="prefix">The prefix of the keys. If several files have the same prefix, later ones override earlier ones.</param>
+    /// <param name="prefix">The prefix of the keys. If several files have the same prefix, later ones override earlier ones,
+    /// and replace their lists and feature flags whole.</param>
     /// <returns>The cluster, for further calls.</returns>
     /// <example>
     /// <code>

@@ -3,18 +3,21 @@ using System.Text;
 using System.Text.Encodings.Web;
 using Etcd.Configuration.Tests.Suites;
 using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.FeatureManagement;
 
 namespace Etcd.Configuration.Tests;
 
 /// <summary>
 /// Goal: an imported file gives the same configuration as .NET's JSON provider, and an export in each format imports without a change.
+/// Without pruning, that still holds for the file's lists and flags.
 /// Method: random files with awkward names and values, each imported over the previous one. ETCD_TEST_SEED repeats a run.
 /// </summary>
 public sealed class ImportPropertyTests(OurEtcd etcd) : ConfigurationSuite, IClassFixture<OurEtcd>
 {
     private static readonly string[] EnvNames =
-        ["Shop", "shop", "Limit", "0", "1", "01", "System.Text.Json", "a-b", "größe", "null", "export", "Shop:x"];
-    private static readonly string[] AnyNames = [.. EnvNames, "", ":y", "a b", "a__b", "<<", "#", "\"", "@seed", "z@value", "😀", "\n", "~"];
+        ["Shop", "shop", "Limit", "0", "1", "01", "System.Text.Json", "a-b", "größe", "null", "export", "Shop:x", "c/one", "/"];
+    private static readonly string[] AnyNames = [.. EnvNames, "", ":y", "a b", "a__b", "<<", "#", "\"", "@seed", "z@value", "😀", "\n", "~", "%2F", "~1"];
     private static readonly string[] Literals = ["true", "false", "null", "0", "-0", "1.50", "1E+400", "12345678901234567890123", "[]", "{}"];
     private static readonly Encoding[] Encodings = [new UTF8Encoding(false), Encoding.UTF8, Encoding.Unicode, Encoding.BigEndianUnicode];
 
@@ -29,10 +32,7 @@ public sealed class ImportPropertyTests(OurEtcd etcd) : ConfigurationSuite, ICla
     [Fact]
     public async Task An_import_equals_the_file_and_an_export_round_trips()
     {
-        if (!int.TryParse(Environment.GetEnvironmentVariable("ETCD_TEST_SEED"), CultureInfo.InvariantCulture, out int seed))
-            seed = Random.Shared.Next();
-        TestContext.Current.TestOutputHelper!.WriteLine($"ETCD_TEST_SEED={seed}");
-        var random = new Random(seed);
+        Random random = NewRandom();
         var store = new EtcdSettingsStore(Client, Prefix);
         IConfigurationRoot actual = Build(source => source.AddPrefix(Prefix).Optional = true);
         for (int round = 0; round < 60; round++)
@@ -41,6 +41,9 @@ public sealed class ImportPropertyTests(OurEtcd etcd) : ConfigurationSuite, ICla
             Encoding encoding = Pick(random, Encodings);
             byte[] file = [.. encoding.Preamble, .. encoding.GetBytes(NewObject(random, fitsEnv ? EnvNames : AnyNames, 0))];
             IConfigurationRoot expected = new ConfigurationBuilder().AddJsonStream(new MemoryStream(file)).Build();
+
+            if (!ValuesOf(expected).Any())
+                continue;
 
             await store.ApplyAsync(await PlanAsync(file, EtcdSettingsFormat.Json), "test", null, Token);
             actual.Reload();
@@ -58,6 +61,59 @@ public sealed class ImportPropertyTests(OurEtcd etcd) : ConfigurationSuite, ICla
 
         Task<EtcdSettingsPlan> PlanAsync(byte[] file, EtcdSettingsFormat format) =>
             store.PlanImportAsync(EtcdSettingsFile.Parse(file, format), prune: true, 0, Token);
+    }
+
+    [Fact]
+    public async Task Over_any_other_file_each_list_and_flag_equals_the_file()
+    {
+        Random random = NewRandom();
+        var imported = new EtcdSettingsStore(Client, Prefix + "imported");
+        var seeded = new EtcdSettingsStore(Client, Prefix + "seeded");
+        IConfigurationRoot[] actuals = [.. new[] { imported, seeded }.Select(store => Build(source => source.AddPrefix(store.Prefix).Optional = true))];
+        IReadOnlyDictionary<string, string?> previous = new Dictionary<string, string?>();
+        for (int round = 0; round < 50; round++)
+        {
+            var file = new RandomSettingsFile(random);
+            byte[] json = Encoding.UTF8.GetBytes(file.Json);
+            IConfigurationRoot expected = new ConfigurationBuilder().AddJsonStream(new MemoryStream(json)).Build();
+            // Without true and false, this JSON is YAML with the same texts.
+            IReadOnlyDictionary<string, string?> settings =
+                EtcdSettingsFile.Parse(json, round % 2 == 0 ? EtcdSettingsFormat.Json : EtcdSettingsFormat.Yaml);
+            IReadOnlyDictionary<string, string?> before = await imported.ExportAsync(Token);
+
+            await imported.ApplyAsync(await imported.PlanImportAsync(settings, false, 0, Token), "test", null, Token);
+            await seeded.SeedAsync(EtcdSettingsFile.Merge([previous, settings]), "test", null, Token);
+            previous = settings;
+
+            foreach (IConfigurationRoot actual in actuals)
+            {
+                actual.Reload();
+                foreach (string section in file.WholeSections)
+                    Assert.Equal(ValuesOf(expected.GetSection(section)), ValuesOf(actual.GetSection(section)).Where(IsStored));
+                foreach (string flag in file.Flags)
+                    Assert.Equal((file.Json, flag, await IsEnabledAsync(expected, flag)), (file.Json, flag, await IsEnabledAsync(actual, flag)));
+            }
+
+            IReadOnlyDictionary<string, string?> after = await imported.ExportAsync(Token);
+            Assert.All(before.Keys.Where(name => !file.Mentions(name)), name => Assert.Equal(before[name], after.GetValueOrDefault(name)));
+        }
+
+        // The provider adds named entries to the list of flags, so that they win over other sources.
+        static bool IsStored(string setting) => !setting.Contains(":ETCD-", StringComparison.Ordinal);
+    }
+
+    private static async Task<bool> IsEnabledAsync(IConfiguration configuration, string flag)
+    {
+        await using ServiceProvider services = new ServiceCollection().AddSingleton(configuration).AddFeatureManagement().Services.BuildServiceProvider();
+        return await services.GetRequiredService<IFeatureManager>().IsEnabledAsync(flag);
+    }
+
+    private static Random NewRandom()
+    {
+        if (!int.TryParse(Environment.GetEnvironmentVariable("ETCD_TEST_SEED"), CultureInfo.InvariantCulture, out int seed))
+            seed = Random.Shared.Next();
+        TestContext.Current.TestOutputHelper!.WriteLine($"ETCD_TEST_SEED={seed}");
+        return new Random(seed);
     }
 
     // A null setting has no key. It reads as null all the same, but is not enumerated.

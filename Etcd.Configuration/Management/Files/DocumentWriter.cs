@@ -9,17 +9,21 @@ using YamlDotNet.Core.Events;
 
 namespace Etcd.Configuration.Management;
 
-/// <summary>Writes settings as a nested document. Uses lists, numbers and booleans wherever they read back as the same text.</summary>
+/// <summary>
+/// Writes settings as a nested document. Uses numbers and booleans only where other readers would print the same text again: <c>1.10</c>,
+/// <c>NO</c> and a 20-digit id are quoted.
+/// </summary>
 internal static partial class DocumentWriter
 {
     private static readonly JsonSerializerOptions Readable =
         new() { WriteIndented = true, NewLine = "\n", Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
-    [GeneratedRegex(@"\A-?(0|[1-9][0-9]*)(\.[0-9]+)?\z")]
+    [GeneratedRegex(@"\A(?!-0\z)-?(0|[1-9][0-9]{0,14})(\.[0-9]+)?\z")]
     private static partial Regex Number { get; }
 
-    [GeneratedRegex(@"\A(?!(null|Null|NULL)\z)-?[A-Za-z0-9][A-Za-z0-9_./-]*\z")]
-    private static partial Regex PlainScalar { get; }
+    // YAML 1.1 also reads these words as booleans or null, and much that starts with a digit as a number or a date.
+    [GeneratedRegex(@"\A(?!(?i:null|true|false|yes|no|on|off|y|n)\z)[A-Za-z][A-Za-z0-9_./-]*\z", RegexOptions.CultureInvariant)]
+    private static partial Regex PlainText { get; }
 
     public static string Json(IEnumerable<(string Name, string? Value)> settings) => Section(settings, 1).ToJsonString(Readable) + "\n";
 
@@ -64,17 +68,25 @@ internal static partial class DocumentWriter
     {
         null => null,
         "True" or "False" => JsonValue.Create(value == "True"),
-        _ => Number.IsMatch(value) ? JsonNode.Parse(value) : JsonValue.Create(value),
+        _ => IsNumber(value) ? JsonNode.Parse(value) : JsonValue.Create(value),
     };
+
+    // Most readers keep a number as a double.
+    private static bool IsNumber(string text) =>
+        Number.IsMatch(text) && double.Parse(text, CultureInfo.InvariantCulture).ToString(CultureInfo.InvariantCulture) == text;
 
     private static IEnumerable<ParsingEvent> EventsOf(JsonNode? node) => node switch
     {
         null => [new Scalar("null")],
-        JsonObject section => [new MappingStart(), .. section.SelectMany(p => EventsOf(p.Value).Prepend(ScalarOf(p.Key))), new MappingEnd()],
+        JsonObject section => [new MappingStart(), .. section.SelectMany(p => EventsOf(p.Value).Prepend(TextOf(p.Key))), new MappingEnd()],
         JsonArray list => [new SequenceStart(default, default, true, SequenceStyle.Block), .. list.SelectMany(EventsOf), new SequenceEnd()],
-        _ => [ScalarOf(node.AsValue().TryGetValue(out bool flag) ? flag.ToString() : node.ToString())],
+        _ => [ValueOf(node.AsValue().TryGetValue(out bool flag) ? flag.ToString() : node.ToString())],
     };
 
-    private static Scalar ScalarOf(string text) =>
-        new(default, default, text, PlainScalar.IsMatch(text) ? ScalarStyle.Plain : ScalarStyle.DoubleQuoted, true, true);
+    private static Scalar ValueOf(string text) =>
+        text is "True" or "False" or "true" or "false" || IsNumber(text) ? ScalarOf(text, ScalarStyle.Plain) : TextOf(text);
+
+    private static Scalar TextOf(string text) => ScalarOf(text, PlainText.IsMatch(text) ? ScalarStyle.Plain : ScalarStyle.DoubleQuoted);
+
+    private static Scalar ScalarOf(string text, ScalarStyle style) => new(default, default, text, style, true, true);
 }

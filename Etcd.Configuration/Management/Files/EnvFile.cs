@@ -2,7 +2,7 @@ using System.Text.RegularExpressions;
 
 namespace Etcd.Configuration.Management;
 
-/// <summary>Reads and writes .env files. Quoted values may span lines, and the last assignment of a name wins, as in a shell.</summary>
+/// <summary>Reads and writes .env files. Quoted values may span lines. As in a shell, the last assignment of a variable wins.</summary>
 /// <example>
 /// <code language="text">
 /// export Shop__Limit=10  # a comment
@@ -12,7 +12,7 @@ namespace Etcd.Configuration.Management;
 /// </example>
 internal static partial class EnvFile
 {
-    private const string NamePattern = @"[\w.:-]+";
+    private const string NamePattern = @"[\w.:/-]+";
 
     [GeneratedRegex($$"""
         \G (?>[\t\p{Zs}]*)
@@ -32,19 +32,29 @@ internal static partial class EnvFile
     [GeneratedRegex("""\\[nrt"\\$`]""")]
     private static partial Regex Escape { get; }
 
-    /// <exception cref="FormatException">A line is not an assignment or a comment.</exception>
-    public static Dictionary<string, string?> Read(string text)
+    // $NAME, ${NAME} or $(command), unless the dollar sign is escaped.
+    [GeneratedRegex(@"(?<!\\)(\\\\)*\$[A-Za-z_{(]")]
+    private static partial Regex Expansion { get; }
+
+    /// <exception cref="FormatException">A line is not an assignment or a comment, or two variables are the same setting.</exception>
+    public static FileSettings Read(string text)
     {
-        text = text.Replace("\r\n", "\n", StringComparison.Ordinal).Replace('\r', '\n');
-        var settings = new Dictionary<string, string?>(StringComparer.OrdinalIgnoreCase);
-        for (int at = 0; at < text.Length;)
+        List<string> warnings = [];
+        var settings = new FileSettings([]) { Warnings = warnings };
+        var variables = new Dictionary<string, string>(settings.Comparer);
+        foreach (GroupCollection line in AssignmentsIn(text))
         {
-            Match line = Line.Match(text, at);
-            if (!line.Success)
-                throw new FormatException($"line {text.AsSpan(0, at).Count('\n') + 1} is not NAME=value, or its quotes do not match");
-            if (line.Groups["name"] is { Success: true } name)
-                settings[SettingOf(name.Value)] = ValueOf(line.Groups);
-            at += line.Length;
+            string variable = line["name"].Value, name = SettingOf(variable);
+            if (!variables.TryAdd(name, variable))
+            {
+                if (variables[name] != variable)
+                    throw new FormatException($"it has '{name}' twice, as '{variables[name]}' and '{variable}'");
+                warnings.Add($"{variable} is assigned more than once; the last value is used.");
+            }
+
+            if (Expansion.IsMatch(line["bare"].Value) || Expansion.IsMatch(line["escaped"].Value))
+                warnings.Add($"{variable} refers to a variable, which is not expanded. Substitute it first, or put the value in single quotes.");
+            settings[name] = ValueOf(line);
         }
 
         return settings;
@@ -52,6 +62,20 @@ internal static partial class EnvFile
 
     public static string Write(IReadOnlyList<(string Name, string? Value)> settings) =>
         settings.Count == 0 ? "# No settings.\n" : string.Concat(settings.Select(setting => LineOf(setting.Name, setting.Value)));
+
+    private static IEnumerable<GroupCollection> AssignmentsIn(string text)
+    {
+        text = text.Replace("\r\n", "\n", StringComparison.Ordinal).Replace('\r', '\n');
+        for (int at = 0; at < text.Length;)
+        {
+            Match line = Line.Match(text, at);
+            if (!line.Success)
+                throw new FormatException($"line {text.AsSpan(0, at).Count('\n') + 1} is not NAME=value, or its quotes do not match");
+            if (line.Groups["name"].Success)
+                yield return line.Groups;
+            at += line.Length;
+        }
+    }
 
     private static string SettingOf(string variable) => variable.Replace("__", ":", StringComparison.Ordinal);
 

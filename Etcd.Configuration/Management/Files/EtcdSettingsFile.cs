@@ -38,6 +38,13 @@ public static class EtcdSettingsFile
     public static IReadOnlyDictionary<string, string?> Parse(ReadOnlyMemory<byte> content, EtcdSettingsFormat format) =>
         Parse(content, format, "The input");
 
+    /// <summary>Merges files as if each were imported over those before it, so its lists and flags replace theirs whole.</summary>
+    public static IReadOnlyDictionary<string, string?> Merge(IEnumerable<IReadOnlyDictionary<string, string?>> files)
+    {
+        ArgumentNullException.ThrowIfNull(files);
+        return files.Aggregate(new FileSettings([]) { Lists = [] }, Overlay);
+    }
+
     /// <summary>Returns the text of a file that parses to the same settings, sorted by name.</summary>
     /// <exception cref="EtcdConfigurationException">A .env file cannot express one of the settings.</exception>
     public static string Format(IReadOnlyDictionary<string, string?> settings, EtcdSettingsFormat format)
@@ -53,7 +60,20 @@ public static class EtcdSettingsFile
         };
     }
 
-    private static Dictionary<string, string?> Parse(ReadOnlyMemory<byte> content, EtcdSettingsFormat format, string source)
+    private static FileSettings Overlay(FileSettings lower, IReadOnlyDictionary<string, string?> file)
+    {
+        var whole = new SectionSet(WholeSections.OfFile("", file, lower));
+        var merged = new FileSettings(lower.Where(setting => !whole.Contains(setting.Key)))
+        {
+            Lists = [.. lower.Lists!, .. ListSections.DefinedBy(file, lower.Keys)],
+            Warnings = [.. lower.Warnings, .. (file as FileSettings)?.Warnings ?? []],
+        };
+        foreach ((string name, string? value) in file)
+            merged[name] = value;
+        return merged;
+    }
+
+    private static FileSettings Parse(ReadOnlyMemory<byte> content, EtcdSettingsFormat format, string source)
     {
         try
         {
@@ -65,14 +85,15 @@ public static class EtcdSettingsFile
             if (text.Contains('\0', StringComparison.Ordinal))
                 throw new FormatException("it contains NUL characters; save it as UTF-8");
 
-            IEnumerable<KeyValuePair<string, string?>> settings = format switch
+            if (format == EtcdSettingsFormat.Env)
+                return EnvFile.Read(text);
+            DocumentSettings document = format switch
             {
                 EtcdSettingsFormat.Json => JsonValues.Read(utf8, DocumentTop.Object, isFile: true),
                 EtcdSettingsFormat.Yaml => YamlValues.Read(text, DocumentTop.Object, isFile: true),
-                EtcdSettingsFormat.Env => EnvFile.Read(text),
                 _ => throw new ArgumentOutOfRangeException(nameof(format)),
             };
-            return new(settings, StringComparer.OrdinalIgnoreCase);
+            return document.IgnoredTags is [var tag, ..] ? throw new FormatException(tag) : new(document) { Lists = document.Lists };
         }
         catch (FormatException e)
         {

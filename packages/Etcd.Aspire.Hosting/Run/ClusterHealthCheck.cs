@@ -1,12 +1,17 @@
 using Aspire.Hosting.Users;
 using Etcd.Client;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Logging;
 
 namespace Aspire.Hosting.Run;
 
 /// <summary>Reports a cluster as healthy while more than half of its members can serve, and no alarm stops its writes.</summary>
-internal sealed class ClusterHealthCheck(EtcdClusterResource cluster, ClusterClients clients) : IHealthCheck
+internal sealed class ClusterHealthCheck(EtcdClusterResource cluster, ClusterClients clients, ILogger logger) : IHealthCheck
 {
+    public static ClusterHealthCheck Create(EtcdClusterResource cluster, IServiceProvider services) =>
+        new(cluster, services.GetRequiredService<ClusterClients>(), services.GetRequiredService<ResourceLoggerService>().GetLogger(cluster));
+
     public async Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default)
     {
         ClusterReport report = new([]);
@@ -25,8 +30,11 @@ internal sealed class ClusterHealthCheck(EtcdClusterResource cluster, ClusterCli
         }
 
         cluster.HasServed = true;
-        if (cluster.Seed is { } seed && await seed.TryApplyAsync(await clients.GetAsync(cluster, cancellationToken), cancellationToken) is { } problem)
+        if (cluster.Seed is { } seed
+            && await seed.TryApplyAsync(await clients.GetAsync(cluster, cancellationToken), logger, cancellationToken) is { } problem)
+        {
             return HealthCheckResult.Unhealthy(problem);
+        }
 
         // Resources that wait for the cluster should get a connection string with all members.
         if (cluster.PendingMembers.Count > 0)

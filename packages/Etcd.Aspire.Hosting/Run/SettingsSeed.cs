@@ -1,15 +1,16 @@
 using Etcd.Client;
 using Etcd.Configuration;
+using Microsoft.Extensions.Logging;
 
 namespace Aspire.Hosting.Run;
 
 /// <summary>The settings files with which a cluster is seeded, once per run.</summary>
-internal sealed class SettingsSeed
+internal sealed partial class SettingsSeed
 {
     private const string Author = "AppHost";
 
     private readonly List<(string Path, string Prefix)> _files = [];
-    private (string Prefix, Dictionary<string, string?> Settings, string Names)[] _pending = [];
+    private (string Prefix, IReadOnlyDictionary<string, string?> Settings, string Names)[] _pending = [];
 
     public void Add(string path, string prefix) => _files.Add((path, prefix.EndsWith('/') ? prefix : prefix + "/"));
 
@@ -19,18 +20,20 @@ internal sealed class SettingsSeed
     [
         .. from file in _files
            group file.Path by file.Prefix into paths
-           select (paths.Key, Merge(paths), string.Join(", ", paths.Select(Path.GetFileName))),
+           select (paths.Key, EtcdSettingsFile.Merge(paths.Select(ReadFile)), string.Join(", ", paths.Select(Path.GetFileName))),
     ];
 
     /// <summary>Writes the settings, unless that is done. Safe to repeat after a failure, and to call concurrently.</summary>
     /// <returns>Why it failed; null on success.</returns>
-    public async Task<string?> TryApplyAsync(IEtcdClient client, CancellationToken cancellationToken)
+    public async Task<string?> TryApplyAsync(IEtcdClient client, ILogger logger, CancellationToken cancellationToken)
     {
-        foreach ((string prefix, Dictionary<string, string?> settings, string names) in _pending)
+        foreach ((string prefix, IReadOnlyDictionary<string, string?> settings, string names) in _pending)
         {
             try
             {
-                await new EtcdSettingsStore(client, prefix).SeedAsync(settings, Author, $"Seed from {names}", cancellationToken);
+                var store = new EtcdSettingsStore(client, prefix);
+                foreach (string warning in (await store.SeedAsync(settings, Author, $"Seed from {names}", cancellationToken)).Warnings)
+                    LogWarning(logger, prefix, names, warning);
             }
             catch (Exception e) when (e is EtcdException or EtcdConfigurationException or EtcdSettingsConflictException)
             {
@@ -42,22 +45,18 @@ internal sealed class SettingsSeed
         return null;
     }
 
-    private static Dictionary<string, string?> Merge(IEnumerable<string> paths)
-    {
-        var settings = new Dictionary<string, string?>(StringComparer.OrdinalIgnoreCase);
-        foreach (string path in paths)
-        {
-            try
-            {
-                foreach ((string name, string? value) in EtcdSettingsFile.Read(path))
-                    settings[name] = value;
-            }
-            catch (Exception e) when (e is IOException or UnauthorizedAccessException or EtcdConfigurationException)
-            {
-                throw new DistributedApplicationException($"WithSettings cannot read {Path.GetFileName(path)}: {e.Message}", e);
-            }
-        }
+    [LoggerMessage(LogLevel.Warning, "Seeding '{Prefix}' from {Files}: {Warning}")]
+    private static partial void LogWarning(ILogger logger, string prefix, string files, string warning);
 
-        return settings;
+    private static IReadOnlyDictionary<string, string?> ReadFile(string path)
+    {
+        try
+        {
+            return EtcdSettingsFile.Read(path);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or EtcdConfigurationException)
+        {
+            throw new DistributedApplicationException($"WithSettings cannot read {Path.GetFileName(path)}: {e.Message}", e);
+        }
     }
 }

@@ -1,3 +1,4 @@
+using Etcd.CommandLine.Commands;
 using Etcd.CommandLine.Output;
 using Etcd.CommandLine.Parsing;
 using Etcd.Configuration;
@@ -9,6 +10,12 @@ namespace Etcd.Ctl.Config;
 internal sealed class ChangeOutput(bool showsSecrets)
 {
     public static Flag<bool> NewShowSecretsFlag() => Flag.Switch("show-secrets", "do not mask values that look like secrets");
+
+    public static void Warn(Invocation call, EtcdSettingsPlan plan)
+    {
+        foreach (string warning in plan.Warnings)
+            call.Terminal.Error.WriteLine($"Warning: {KeyText.Of(warning)}");
+    }
 
     public Answer Of(EtcdSettingsPlan plan) => Of(plan.Revision, plan.Changes, "would change, compared with");
 

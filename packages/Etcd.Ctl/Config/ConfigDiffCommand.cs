@@ -27,7 +27,12 @@ internal sealed class ConfigDiffCommand : ConfigCommand
     protected override async Task RunAsync(Invocation call, ServerConnection server, EtcdSettingsStore store, CancellationToken cancellation)
     {
         IReadOnlyDictionary<string, string?> settings = await SettingsFiles.ReadAsync(call, _format, cancellation);
+        // A file without settings may not prune, but it can be compared. A copy is no longer a file.
+        if (settings.Values.All(value => value is null))
+            settings = new Dictionary<string, string?>(settings);
+
         EtcdSettingsPlan plan = await store.PlanImportAsync(settings, prune: !call.Get(_ignoreExtra), cancellationToken: cancellation);
+        ChangeOutput.Warn(call, plan);
         server.Answer(new ChangeOutput(call.Get(_showSecrets)).Of(plan));
         if (plan.Changes.Count > 0)
             throw new CommandFailedException(Different);

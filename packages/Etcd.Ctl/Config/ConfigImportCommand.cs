@@ -2,7 +2,6 @@ using Etcd.CommandLine;
 using Etcd.CommandLine.Commands;
 using Etcd.CommandLine.Parsing;
 using Etcd.Configuration;
-using Etcd.Ctl.Keys;
 
 namespace Etcd.Ctl.Config;
 
@@ -23,6 +22,7 @@ internal sealed class ConfigImportCommand : ConfigWriteCommand
 
     public override string Details => """
         Imports a JSON, YAML or .env file in one transaction, one key per setting. The file "-" is standard input.
+        A list or a feature flag in the file replaces the stored one whole. Other settings stay, unless you pass --prune.
 
         A concurrent change below the prefix fails the import. To cover a review too, pass the revision that --dry-run
         printed to --if-unchanged-since.
@@ -37,8 +37,6 @@ internal sealed class ConfigImportCommand : ConfigWriteCommand
             throw new CommandFailedException(ExitCodes.BadArguments, "--if-unchanged-since needs a positive revision");
 
         IReadOnlyDictionary<string, string?> settings = await SettingsFiles.ReadAsync(call, _format, cancellation);
-        foreach ((string name, _) in settings.Where(pair => pair.Value is null))
-            call.Terminal.Error.WriteLine($"Warning: {KeyText.Of(name)} is null or an empty object; it gets no key and overrides no other layer.");
         return await store.PlanImportAsync(settings, call.Get(_prune), call.Get(_unchangedSince), cancellation);
     }
 

@@ -39,6 +39,7 @@ internal abstract class ConfigWriteCommand : ConfigCommand
 
         var output = new ChangeOutput(call.Get(_showSecrets));
         EtcdSettingsPlan plan = await PlanAsync(call, store, cancellation);
+        ChangeOutput.Warn(call, plan);
         // A missing permission on the reports should fail the command before it writes.
         if (call.Get(_wait))
             await store.GetInstancesAsync(cancellation);

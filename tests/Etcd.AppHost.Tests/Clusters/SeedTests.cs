@@ -2,6 +2,7 @@ using Aspire.Hosting.Testing;
 using Etcd.Client;
 using Etcd.Configuration;
 using Etcd.TestKit.Processes;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace Etcd.AppHost.Tests.Clusters;
 
@@ -50,6 +51,21 @@ public sealed class SeedTests : IDisposable
             await client.Kv.CommitAsync(new EtcdTxn().Then(EtcdOp.Put("config/Edited", "mine"), EtcdOp.Delete("config/Deleted")), null, _limit.Token);
             await application.StopAsync(_limit.Token);
         }
+    }
+
+    [Fact]
+    [Trait("Category", "Slow")]
+    public async Task A_later_file_replaces_a_list_and_warnings_reach_the_log()
+    {
+        await using DistributedApplication application = await BuildAsync("""{ "Local": ["a", "b"], "Nothing": null }""");
+        await application.StartAsync(_limit.Token);
+        ResourceEvent healthy = await application.ResourceNotifications.WaitForResourceHealthyAsync("etcd", _limit.Token);
+        await using var client = new EtcdClient($"http://localhost:{_port}");
+
+        Assert.Equal(["LOCAL"], (await new EtcdSettingsStore(client, "config/").ExportAsync(_limit.Token)).Keys);
+        await application.Services.GetRequiredService<ResourceLoggerService>().WatchAsync(healthy.Resource)
+            .FirstAsync(static lines => lines.Any(static l => l.Content.Contains("Nothing is null", StringComparison.Ordinal)), _limit.Token);
+        await application.StopAsync(_limit.Token);
     }
 
     [Fact]

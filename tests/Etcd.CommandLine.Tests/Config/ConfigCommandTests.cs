@@ -37,6 +37,23 @@ public sealed class ConfigCommandTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_shorter_list_is_a_difference_even_if_extra_settings_are_ignored()
+    {
+        await RunAsync(0, "config import app - --format yaml", "Origins: [a, old]");
+
+        const string Deletion = "app/Origins/1: \"old\" -> (none)\n1 setting ";
+        Assert.StartsWith(Deletion, await RunAsync(7, "config diff app - --format yaml --ignore-extra", "Origins: [a]"));
+        Assert.StartsWith(Deletion, await RunAsync(0, "config import app - --format yaml", "Origins: [a]"));
+    }
+
+    [Fact]
+    public async Task Import_and_diff_print_warnings()
+    {
+        Assert.Contains("Warning: URL refers to a variable", await RunAsync(7, "config diff app - --format env", "URL=https://${HOST}/api"));
+        Assert.Contains("Warning: URL refers to a variable", await RunAsync(0, Import, "URL=https://${HOST}/api"));
+    }
+
+    [Fact]
     public async Task A_plain_put_blocks_a_reviewed_import_and_can_be_reverted()
     {
         await RunAsync(0, "put app/Limit 500");
@@ -82,6 +99,9 @@ public sealed class ConfigCommandTests : IAsyncLifetime
         Assert.Contains("before it is at revision 2", await RunAsync(1, "config revert app 9"));
         Assert.Contains("no history of ap/", await RunAsync(0, "config history ap"));
         Assert.Contains("it is empty", await RunAsync(1, $"{Import} --prune"));
+        Assert.Contains("has no settings", await RunAsync(1, $"{Import} --prune", "# Limit=1"));
+        Assert.Contains("has no settings", await RunAsync(1, $"{Import} --prune --dry-run", "# Limit=1"));
+        Assert.Contains("2 settings would change", await RunAsync(7, "config diff app - --format json", "{}"));
         Assert.Contains("as one document", await RunAsync(1, Import, "Limit=" + new string('x', 3_000_000)));
 
         Assert.StartsWith("revision 2 ", await RunAsync(0, "config history app"));

@@ -41,7 +41,8 @@ public abstract partial class SettingsStoreSuite : ConfigurationSuite
 
         Assert.Equal("Null:1> shop/limit:1>2", Text((await ImportAsync("Shop:Limit=2 Same=x Null")).Changes));
         Assert.Equal("OTHER:2> Other:1>", Text((await ImportAsync("Shop:Limit=2 Same=x", prune: true)).Changes));
-        Assert.Contains("'Types:text/css' cannot be a key", await RefusalAsync(ImportAsync("Types:text/css=1")));
+        Assert.Equal("Types/text~slash~css:>1", Text((await ImportAsync("Types:text/css=1")).Changes));
+        Assert.Contains("'a~slash~b' cannot be a key", await RefusalAsync(ImportAsync("a~slash~b=1")));
     }
 
     [Theory]

@@ -1,0 +1,41 @@
+using System.Globalization;
+
+namespace Etcd.Configuration.Management;
+
+/// <summary>Recognizes lists among settings, where they are only names that count from 0 without a gap.</summary>
+internal static class ListSections
+{
+    private static readonly StringComparer Names = StringComparer.OrdinalIgnoreCase;
+
+    public static IEnumerable<string> In(IEnumerable<string> names) =>
+        from children in names.SelectMany(SectionSet.ParentsOf, (name, parent) => (Parent: parent, Child: ItemOf(parent, name)))
+            .GroupBy(pair => pair.Parent, pair => pair.Child, Names)
+        let items = children.ToHashSet(Names)
+        where Enumerable.Range(0, items.Count).All(index => items.Contains($"{children.Key}:{index.ToString(CultureInfo.InvariantCulture)}"))
+        select children.Key;
+
+    /// <summary>The lists that a file defines whole.</summary>
+    public static IEnumerable<string> DefinedBy(IReadOnlyDictionary<string, string?> file, IEnumerable<string> stored) =>
+        (file as FileSettings)?.Lists ?? In(file.Keys).Except(PatchedBy(file, stored), Names);
+
+    /// <summary>
+    /// The lists of which a file without list syntax sets only a part of an item. <c>WriteTo__0__Args__path</c> is the usual way to override one
+    /// property, and the rest of the list must survive it.
+    /// </summary>
+    public static IEnumerable<string> PatchedBy(IReadOnlyDictionary<string, string?> file, IEnumerable<string> stored)
+    {
+        if (file is FileSettings { Lists: not null })
+            return [];
+        var named = file.Keys.SelectMany(SectionSet.ParentsOf).ToHashSet(Names);
+        IEnumerable<string> incomplete =
+            from name in stored
+            where !file.ContainsKey(name)
+            from parent in SectionSet.ParentsOf(name)
+            where named.Contains(ItemOf(parent, name))
+            select parent;
+        return In(file.Keys).Intersect(incomplete, Names);
+    }
+
+    // "a:0" for the parent "a" and the name "a:0:b".
+    private static string ItemOf(string parent, string name) => name.IndexOf(':', parent.Length + 1) is >= 0 and int end ? name[..end] : name;
+}
