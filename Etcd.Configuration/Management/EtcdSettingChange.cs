@@ -10,8 +10,10 @@ public sealed record EtcdSettingChange(string Key, string? OldValue, string? New
 {
     /// <summary>Whether either value should be masked; see <see cref="EtcdSecrets"/>.</summary>
     [JsonIgnore]
-    public bool IsSecret => EtcdSecrets.LooksSecret(Key, OldValue) || EtcdSecrets.LooksSecret(Key, NewValue);
+    public bool IsSecret => IsMasked(OldValue) || IsMasked(NewValue);
 
     /// <summary>Returns only the key, so that logging a change reveals no value.</summary>
     public override string ToString() => Key;
+
+    private bool IsMasked(string? value) => value is not null && EtcdSecrets.LooksSecret(Key, value);
 }

@@ -1,0 +1,77 @@
+using System.Text.RegularExpressions;
+using Etcd.Configuration.Flags;
+
+namespace Etcd.Configuration.Management;
+
+/// <summary>
+/// Judges a setting by the words of its name. A name that mentions a secret is one, unless it is known to describe it, as
+/// <c>PasswordLength</c> does: showing a secret costs more than masking a harmless value. The patterns match lowercase words with spaces.
+/// </summary>
+internal static partial class SecretNames
+{
+    private const RegexOptions Words = RegexOptions.ExplicitCapture;
+
+    private const string Strong = @"passw(or)?d(?!less)|passphrase|passcode|pwd|secret(?!ar)|credential|authorization|connection ?string|webhook";
+
+    [GeneratedRegex(@"[^\p{L}]+|(?<=\p{Ll})(?=\p{Lu})|(?<=\p{Lu})(?=\p{Lu}\p{Ll}{2})")]
+    private static partial Regex WordBreak { get; }
+
+    [GeneratedRegex(
+        $@"{Strong}|(keys?|tokens?|salt|pepper|dsn|signature)\b|(api|access|account|private|signing|encryption|license)key"
+            + @"|\b(pass|pin|sig|sas|pat|psk|hmac|mnemonic|conn ?str(ing)?|(otp|totp) seed)\b",
+        Words)]
+    private static partial Regex Secret { get; }
+
+    [GeneratedRegex($@"{Strong}|(keys?|tokens?)$", Words)]
+    private static partial Regex SecretSection { get; }
+
+    // The names in these sections are arbitrary, so they say nothing about the values.
+    [GeneratedRegex(@"(connection ?strings|secrets|passwords|(api|access|signing) ?(keys|tokens))$", Words)]
+    private static partial Regex Collection { get; }
+
+    [GeneratedRegex(
+        @"\b(partition|row|sort|range|routing|cache|foreign|public|idempotency|shard|sharding|lookup|resource|hot|mon|tur) ?keys?\b"
+            + @"|\bkey (vault|space|ring)\b|\bpass through\b",
+        Words)]
+    private static partial Regex OtherMeaning { get; }
+
+    [GeneratedRegex(
+        @"\b(name|path|file|directory|type|format|algorithm|prefix|delimiter|separator|mode|provider|scheme|policy|issuer|audience"
+            + @"|(key|client|tenant) id)$|^(?!.*hook).*\b(url|uri|endpoint|host)$",
+        Words)]
+    private static partial Regex Description { get; }
+
+    [GeneratedRegex(
+        @"\b(max|min|maximum|minimum|required|per|tokens|length|size|count|limit|lifetime|lifespan|timeout|ttl|expiry|expiration|expires"
+            + @"|interval|duration|age|attempts|retries|iterations|rounds|version|port|ms|seconds|minutes|hours|days)\b",
+        Words)]
+    private static partial Regex Quantity { get; }
+
+    [GeneratedRegex(@"\A\s*-?[0-9]{1,9}([.:][0-9]+)*(ms|[smhd])?\s*\z", Words)]
+    private static partial Regex Amount { get; }
+
+    /// <param name="name">A name or a key.</param>
+    /// <param name="value">Its value; null if it is unknown.</param>
+    public static bool Matches(string name, string? value)
+    {
+        if (value is not null && IsSwitch(name, value))
+            return false;
+
+        // An index has no words, so a list's items are judged by the list's name.
+        string[] parts = [.. name.Split(':', '/').SelectMany(part => part.Split("__")).Select(WordsOf).Where(words => words.Length > 0)];
+        if (parts is not [.. var sections, var leaf])
+            return false;
+        if (sections.Any(Collection.IsMatch))
+            return true;
+
+        bool isDescription = Description.IsMatch(leaf) && !sections.Any(section => section.Contains("hook", StringComparison.Ordinal));
+        bool isQuantity = Quantity.IsMatch(leaf) && (value is null ? leaf != "tokens" : Amount.IsMatch(value));
+        return !isDescription && !isQuantity && (Secret.IsMatch(leaf) || sections.Any(SecretSection.IsMatch));
+    }
+
+    private static bool IsSwitch(string name, string value) => bool.TryParse(value, out _)
+        || (FlagValues.ParseSwitch(value) is not null && FlagPart.Of("", name.Replace('/', ':')) is { Path: [] or ["ENABLED"] });
+
+    private static string WordsOf(string part) =>
+        OtherMeaning.Replace(string.Join(' ', WordBreak.Split(part).Where(word => word.Length > 0)).ToLowerInvariant(), "other");
+}
