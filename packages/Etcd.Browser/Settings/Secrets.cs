@@ -9,7 +9,7 @@ internal static class Secrets
     public static bool AreIn(EtcdEffectiveSetting setting) => AreIn(setting.Layer + setting.Name, setting.Value);
 
     /// <summary>Whether to mask a key's whole text. A document must not show a setting that the table masks.</summary>
-    public static bool AreIn(string key, string? text) => EtcdSecrets.LooksSecret(key, text) || (text is not null && AreInDocument(key, text));
+    public static bool AreIn(string key, string? text) => text is not null && (EtcdSecrets.LooksSecret(key, text) || AreInDocument(key, text));
 
     private static bool AreInDocument(string key, string text)
     {

@@ -1,5 +1,6 @@
 using Etcd.Client;
 using Etcd.Configuration;
+using Etcd.Configuration.Mapping;
 
 namespace Etcd.Browser.Settings;
 
@@ -19,6 +20,9 @@ public sealed class SettingDraft(string folder)
 
     public bool IsNew { get; private init; } = true;
 
+    // People type a new setting as a name or as a key. Only in a name, which has a ':', is a slash part of the text.
+    private string SettingName => !IsNew ? Name : Name.Contains(':', StringComparison.Ordinal) ? Name.Trim() : KeyPath.ToName(Name.Trim());
+
     /// <summary>Starts from the current text of the key that holds a setting.</summary>
     public static async Task<SettingDraft> OfAsync(IEtcdClient client, EtcdEffectiveSetting setting, CancellationToken cancellationToken)
     {
@@ -34,7 +38,7 @@ public sealed class SettingDraft(string folder)
     public static bool IsInDocument(EtcdEffectiveSetting setting) => KeyNameOf(setting) != setting.Name;
 
     public static string KeyNameOf(EtcdEffectiveSetting setting) =>
-        setting.Item.Key.ToString()[Layers.FolderOf(setting.Layer).Length..].Replace('/', ':');
+        KeyPath.ToName(setting.Item.Key.ToString()[Layers.FolderOf(setting.Layer).Length..]);
 
     public Task<EtcdSettingsPlan> PlanAsync(IEtcdClient client, CancellationToken cancellationToken)
     {
@@ -42,10 +46,13 @@ public sealed class SettingDraft(string folder)
         bool lostCrlf = _originalText?.Contains("\r\n", StringComparison.Ordinal) == true && Text?.Contains('\r', StringComparison.Ordinal) == false;
         string? text = lostCrlf ? Text!.Replace("\n", "\r\n", StringComparison.Ordinal) : Text;
         return new EtcdSettingsStore(client, Folder)
-            .PlanEditAsync(new Dictionary<string, string?> { [IsNew ? Name.Trim().Replace('/', ':') : Name] = text }, cancellationToken);
+            .PlanEditAsync(new Dictionary<string, string?> { [SettingName] = text }, cancellationToken);
     }
 
     /// <summary>Whether a plan replaces something other than what the edit started from.</summary>
     public bool Overwrites(EtcdSettingsPlan plan) =>
-        plan.Changes.Any(change => change.OldValue != (Folder == _originalFolder ? _originalText : null));
+        plan.Changes.Any(change => IsOwnKey(change.Key) && change.OldValue != (Folder == _originalFolder ? _originalText : null));
+
+    // A plan also deletes the rest of a list or flag that the edit replaces.
+    private bool IsOwnKey(string key) => KeyPath.ToName(key[Folder.Length..]).Equals(SettingName, StringComparison.OrdinalIgnoreCase);
 }

@@ -35,7 +35,10 @@ internal sealed class SettingsReader(IEtcdClient client, IReadOnlyList<string> l
             && last.Settings.SelectMany(RevisionsOf).SequenceEqual(settings.SelectMany(RevisionsOf))
                 ? last.History
                 : await ReadHistoryAsync(cancellationToken);
-        return _last = new(settings, await ReadInstancesAsync(cancellationToken), history);
+        Listing<Instance> instances = await ReadInstancesAsync(cancellationToken);
+        IEnumerable<EtcdInstanceReport> rejecting = instances.Items.Where(static i => i.State == InstanceState.Rejected).Select(static i => i.Report);
+        IReadOnlyList<RejectedSetting> rejected = await Rejections.FindAsync(client, source, settings, rejecting, cancellationToken);
+        return _last = new(settings, instances, history) { Rejected = rejected };
     }
 
     private static IEnumerable<long> RevisionsOf(EtcdEffectiveSetting? setting) =>

@@ -15,8 +15,18 @@ public sealed record Instance(EtcdInstanceReport Report, InstanceState State);
 /// <summary>A change, and the folder through which to revert it.</summary>
 public sealed record HistoryItem(string Folder, EtcdSettingsHistoryEntry Entry);
 
+/// <summary>A change of one setting that is not in effect, because instances rejected a revision that contains it.</summary>
+/// <param name="Stored">The setting in etcd; null if it was deleted.</param>
+/// <param name="InUse">The setting that those instances still use; null if they have none, or if it is unknown.</param>
+/// <param name="IsKnown">Whether etcd still has the revision that they run.</param>
+/// <param name="Instances">How many instances this applies to.</param>
+public sealed record RejectedSetting(EtcdEffectiveSetting? Stored, EtcdEffectiveSetting? InUse, bool IsKnown, int Instances);
+
 /// <summary>A list that needs its own permissions, and why it is incomplete if it is.</summary>
 public sealed record Listing<T>(IReadOnlyList<T> Items, string? Problem);
 
 /// <summary>Everything that the page shows for one set of layers.</summary>
-internal sealed record SettingsView(IReadOnlyList<EtcdEffectiveSetting> Settings, Listing<Instance> Instances, Listing<HistoryItem> History);
+internal sealed record SettingsView(IReadOnlyList<EtcdEffectiveSetting> Settings, Listing<Instance> Instances, Listing<HistoryItem> History)
+{
+    public IReadOnlyList<RejectedSetting> Rejected { get; init; } = [];
+}

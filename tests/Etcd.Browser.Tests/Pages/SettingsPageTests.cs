@@ -65,6 +65,25 @@ public sealed class SettingsPageTests(ShownStore store) : IClassFixture<ShownSto
 
     [Fact]
     [Trait("Category", "Slow")]
+    public async Task A_rejected_value_is_not_shown_as_effective()
+    {
+        await PutAsync("rejected/Password", "hunter1");
+        long good = (await store.Client.Kv.PutAsync("rejected/Price", "25", null, Cancel)).Revision;
+        await PutAsync("rejected/Price", "-5");
+        await store.Client.Kv.DeleteAsync(EtcdRange.Single("rejected/Password"), null, Cancel);
+        await PutAsync(
+            "config-status/rejected/a/0",
+            $$"""{"service":"shop","instance":"a","layers":["rejected/"],"revision":{{good}},"rejectedRevision":{{good + 2}},"reason":"Range"}""");
+
+        IPage page = await store.OpenAsync("settings?layer=rejected/");
+
+        await Expect(Setting(page, "Price")).ToContainTextAsync("Not in effect: rejected by 1 instance. In use: 25");
+        await Expect(page.GetByRole(AriaRole.Note).Last).ToContainTextAsync("The deletion of Password");
+        Assert.DoesNotContain("hunter", await page.ContentAsync(), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    [Trait("Category", "Slow")]
     public async Task Another_change_is_never_overwritten_silently()
     {
         await PutAsync("race/a.yaml", "x: 1\r\ny: old\r\nz: 1");

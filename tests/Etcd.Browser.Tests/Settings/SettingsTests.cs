@@ -78,6 +78,8 @@ public sealed class SettingsTests : IAsyncLifetime
     [InlineData("c/Tokens.json", """{"1": "hunter"}""", true)]
     [InlineData("c/Sentry", """ {"Dsn": "hunter"}""", true)]
     [InlineData("c/.env", "SALT=hunter", true)]
+    [InlineData("c/Identity.json", """{"MaxTokens": 5, "PartitionKey": "tenant"}""", false)]
+    [InlineData("c/FeatureManagement/PasswordReset", "on", false)]
     [InlineData("c/Mail.json", """{"Host": "smtp"}""", false)]
     [InlineData("c/Template", "{Timestamp} {Message}", false)]
     public async Task The_table_and_the_diff_mask_the_same_values(string key, string text, bool isSecret)
@@ -100,6 +102,63 @@ public sealed class SettingsTests : IAsyncLifetime
         Assert.Equal("1", Assert.Single(view.Settings).Value);
         Assert.StartsWith("'data/' has more than", view.History.Problem, StringComparison.Ordinal);
         Assert.Equal(view.History.Problem, view.Instances.Problem);
+    }
+
+    [Theory]
+    [InlineData("FeatureManagement/Beta/EnabledFor/0/Name", "FeatureManagement:Beta", "false")]
+    [InlineData("FeatureManagement/Beta", "FeatureManagement:Beta:EnabledFor:0:Name", "Percentage")]
+    [InlineData("Origins/0", "Origins", "")]
+    public async Task A_new_setting_deletes_the_shape_that_it_replaces(string oldKey, string name, string text)
+    {
+        await _client.Kv.PutAsync("c/" + oldKey, "true", null, Cancel);
+        var draft = new SettingDraft("c/") { Name = name, Text = text };
+
+        EtcdSettingsPlan plan = await draft.PlanAsync(_client, Cancel);
+
+        Assert.Contains(new("c/" + oldKey, "true", null), plan.Changes);
+        Assert.False(draft.Overwrites(plan));
+    }
+
+    [Theory]
+    [InlineData("Types:text/css")]
+    [InlineData("Types/text~slash~css")]
+    public async Task A_name_with_a_slash_is_added_and_edited(string typed)
+    {
+        EtcdSettingsPlan added = await new SettingDraft("c/") { Name = typed, Text = "1" }.PlanAsync(_client, Cancel);
+        await new EtcdSettingsStore(_client, "c/").ApplyAsync(added, "ann", null, Cancel);
+        EtcdEffectiveSetting setting = Assert.Single((await ReadAsync("c/")).Settings);
+        SettingDraft draft = await SettingDraft.OfAsync(_client, setting, Cancel);
+        draft.Text = "2";
+
+        Assert.Equal(("Types:text/css", false), (setting.Name, SettingDraft.IsInDocument(setting)));
+        Assert.Equal([new("c/Types/text~slash~css", "1", "2")], (await draft.PlanAsync(_client, Cancel)).Changes);
+    }
+
+    [Fact]
+    public async Task Rejected_changes_are_listed_with_the_values_in_use()
+    {
+        await _client.Kv.PutAsync("c/common/Shop.json", """{"Price": 25, "Name": "shop"}""", null, Cancel);
+        long good = (await _client.Kv.PutAsync("c/common/Gone", "1", null, Cancel)).Revision;
+        await _client.Kv.DeleteAsync(EtcdRange.Single("c/common/Gone"), null, Cancel);
+        await _client.Kv.PutAsync("c/cart/New", "1", null, Cancel);
+        long bad = (await _client.Kv.PutAsync("c/common/Shop.json", """{"Price": -5, "Name": "shop"}""", null, Cancel)).Revision;
+        Assert.Empty(await RejectedAsync());
+
+        foreach (string service in new[] { "cart", "stock" })
+        {
+            string report = $$"""
+                {"service":"{{service}}","instance":"a","layers":["c/common/","c/{{service}}/"],"revision":{{good}},"rejectedRevision":{{bad}},"reason":"Range"}
+                """;
+            await _client.Kv.PutAsync($"config-status/{service}/a/0", report, null, Cancel);
+        }
+
+        Assert.Equal(["Gone: 1> on 2", "New: >1 on 1", "Shop:Price: 25>-5 on 2"], await RejectedAsync());
+        await _client.Kv.CompactAsync(bad, null, Cancel);
+        Assert.Equal(["New: ?>1 on 1", "Shop:Name: ?>shop on 2", "Shop:Price: ?>-5 on 2"], await RejectedAsync());
+
+        async Task<IEnumerable<string>> RejectedAsync() => (await ReadAsync("c/common/", "c/cart/")).Rejected
+            .Select(static r => $"{(r.Stored ?? r.InUse)!.Name}: {(r.IsKnown ? r.InUse?.Value : "?")}>{r.Stored?.Value} on {r.Instances}")
+            .Order(StringComparer.Ordinal);
     }
 
     private Task<SettingsView> ReadAsync(params string[] layers) => new SettingsReader(_client, layers).ReadAsync(Cancel);
