@@ -5,7 +5,7 @@ namespace Etcd.Configuration.Diagnostics;
 
 /// <summary>
 /// The provider's log messages. They never contain values. Event ids: 1-19 loads and watches, 20-39 the last known good file,
-/// 40-49 status reports, 50-59 merging. An ordinary failure is one line; its stack trace is logged at the level Debug.
+/// 40-49 status reports, 50-59 meaning that is lost. An ordinary failure is one line; its stack trace is logged at the level Debug.
 /// </summary>
 internal static partial class ConfigurationLog
 {
@@ -97,4 +97,7 @@ internal static partial class ConfigurationLog
         "'{Name}' in etcd overrides the environment variable, which an Aspire AppHost or the deployment has set. "
         + "To let variables win, call Configuration.AddEnvironmentVariables() after adding etcd.")]
     public static partial void OverridesConnectionString(ILogger log, string name);
+
+    [LoggerMessage(52, LogLevel.Warning, "A YAML tag in the key '{Key}' is ignored, and its value is read as it stands: {Reason}")]
+    public static partial void TagIgnored(ILogger log, string key, string reason);
 }

@@ -137,7 +137,7 @@ internal sealed class SettingsBuilder(IReadOnlyList<SelectedKeys> selections, Fu
         }
     }
 
-    private static IEnumerable<KeyValuePair<string, string?>> Parse(SelectedKeys selection, string key, string name, EtcdKeyValue item)
+    private IEnumerable<KeyValuePair<string, string?>> Parse(SelectedKeys selection, string key, string name, EtcdKeyValue item)
     {
         ReadOnlyMemory<byte> value = SavedText.ToUtf8(item.Value.Memory);
         string text = Encoding.UTF8.GetString(value.Span);
@@ -148,9 +148,17 @@ internal sealed class SettingsBuilder(IReadOnlyList<SelectedKeys> selections, Fu
             // JSON has no False, but that is how .NET, PowerShell and Python print it.
             EtcdValueFormat.Json when top == DocumentTop.Any && bool.TryParse(text, out bool on) => [new("", on.ToString())],
             EtcdValueFormat.Json => JsonValues.Read(value, top),
-            EtcdValueFormat.Yaml => YamlValues.Read(text, top),
+            EtcdValueFormat.Yaml => WarnOfTags(key, YamlValues.Read(text, top)),
             _ => [new("", SavedText.WithoutLineEnd(text))],
         };
+    }
+
+    // Applications already run with such values, so they are not refused as in an import.
+    private DocumentSettings WarnOfTags(string key, DocumentSettings settings)
+    {
+        if (settings.IgnoredTags is [var first, ..] && _warnedAbout.Add(key + "!"))
+            ConfigurationLog.TagIgnored(log, key, first);
+        return settings;
     }
 
     private void WarnOfMisplacedFile(SelectedKeys selection, string key, string name)

@@ -81,6 +81,17 @@ public sealed class TruthTests(OurEtcd etcd) : ApplicationSuite(etcd)
         Assert.Contains("'ConnectionStrings:db'", Assert.Single(Logged(51)), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task A_YAML_tag_that_is_ignored_is_warned_of()
+    {
+        await PutAsync("db.yaml", "password: !secret db_pw");
+
+        WebApplication app = Build(static _ => { }, source => source.Selections = [EtcdKeySelection.Prefix(Prefix, EtcdValueFormat.ByExtension)]);
+
+        Assert.Equal("db_pw", app.Configuration["db:password"]);
+        Assert.Contains("!secret", Assert.Single(Logged(52)), StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]

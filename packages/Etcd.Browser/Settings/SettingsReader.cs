@@ -57,6 +57,7 @@ internal sealed class SettingsReader(IEtcdClient client, IReadOnlyList<string> l
             EtcdRollout rollout = await store.GetRolloutAsync(cancellationToken);
             return
             [
+                .. rollout.Failing.Select(static report => new Instance(report, InstanceState.Failing)),
                 .. rollout.Rejected.Select(static report => new Instance(report, InstanceState.Rejected)),
                 .. rollout.Pending.Select(static report => new Instance(report, InstanceState.Pending)),
                 .. rollout.Applied.Select(static report => new Instance(report, InstanceState.Applied)),

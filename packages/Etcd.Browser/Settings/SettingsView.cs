@@ -5,6 +5,7 @@ namespace Etcd.Browser.Settings;
 /// <summary>An instance's response to the current settings, most urgent first.</summary>
 public enum InstanceState
 {
+    Failing,
     Rejected,
     Pending,
     Applied,
