@@ -278,7 +278,6 @@ public sealed class ClusterStartTests : IDisposable
 
     private static EtcdClusterResource Create(int members, int? port, string? data, bool isFresh, string name = "etcd", int places = 0)
     {
-        // The AppHost's assembly knows where the server is.
         IDistributedApplicationBuilder builder = DistributedApplication.CreateBuilder(new DistributedApplicationOptions { AssemblyName = "AppHost", DisableDashboard = true });
         IResourceBuilder<EtcdClusterResource> etcd = builder.AddEtcd(name, port).WithMembers(members);
         while (etcd.Resource.Places.Count < places)
