@@ -16,7 +16,7 @@ public static class EtcdConfigurationHostingExtensions
     /// <param name="connectionName">The name of the connection string and of the section below <c>Aspire:Etcd:Configuration</c>.</param>
     /// <param name="configureSettings">Changes the settings after they were read; null (the default) to keep them.</param>
     /// <param name="configureSource">Changes the source, last of all; null (the default) to keep it.</param>
-    /// <exception cref="InvalidOperationException">No endpoint of etcd is configured.</exception>
+    /// <exception cref="InvalidOperationException">No endpoint of etcd is configured, and the settings are not optional.</exception>
     /// <exception cref="EtcdConfigurationException">The settings could not be loaded, and there is no fallback.</exception>
     /// <example>
     /// <code>
@@ -36,11 +36,12 @@ public static class EtcdConfigurationHostingExtensions
         var source = new EtcdConfigurationSource { HasHost = builder.Services.Any(service => service.ServiceType == typeof(HostBuilderContext)) };
         settings.ApplyTo(source, builder.Environment);
         configureSource?.Invoke(source);
-        if (source is { ConnectionString: null or "", ClientOptions: null, ClientFactory: null })
+        if (source is { HasConnection: false, Optional: false })
         {
             throw new InvalidOperationException(
                 $"The configuration '{connectionName}' has no endpoint: set the connection string 'ConnectionStrings:{connectionName}' or "
-                + $"the section '{EtcdConfigurationSettings.SectionName}' (or '{EtcdConfigurationSettings.SectionName}:{connectionName}').");
+                + $"the section '{EtcdConfigurationSettings.SectionName}' (or '{EtcdConfigurationSettings.SectionName}:{connectionName}'). "
+                + "To start without one, as under 'dotnet ef', set Optional.");
         }
 
         builder.Configuration.Add(source);

@@ -40,7 +40,7 @@ public sealed class EtcdConfigurationSettings
     /// </summary>
     public bool Optional { get; set; }
 
-    /// <summary>The timeout for a load; null (the default) for the source's default of 10 seconds.</summary>
+    /// <summary>The timeout for a load; null (the default) for 10 seconds, or one minute under an Aspire AppHost.</summary>
     public TimeSpan? LoadTimeout { get; set; }
 
     /// <summary>

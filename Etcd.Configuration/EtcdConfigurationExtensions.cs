@@ -11,7 +11,8 @@ public static class EtcdConfigurationExtensions
     /// </summary>
     /// <param name="builder">The configuration.</param>
     /// <param name="connectionString">
-    /// How to reach etcd, such as <c>http://localhost:2379</c>; see <see cref="EtcdConfigurationSource.ConnectionString"/>.
+    /// How to reach etcd, such as <c>http://localhost:2379</c>; see <see cref="EtcdConfigurationSource.ConnectionString"/>. An optional
+    /// source may have none.
     /// </param>
     /// <param name="prefix">The prefix of the keys.</param>
     /// <param name="optional">
@@ -26,9 +27,10 @@ public static class EtcdConfigurationExtensions
     /// </code>
     /// </example>
     public static IConfigurationBuilder AddEtcd(
-        this IConfigurationBuilder builder, string connectionString, string prefix, bool optional = false, bool reloadOnChange = false)
+        this IConfigurationBuilder builder, string? connectionString, string prefix, bool optional = false, bool reloadOnChange = false)
     {
-        ArgumentException.ThrowIfNullOrWhiteSpace(connectionString);
+        if (!optional)
+            ArgumentException.ThrowIfNullOrWhiteSpace(connectionString);
         ArgumentNullException.ThrowIfNull(prefix);
         return builder.AddEtcd(source =>
         {
@@ -46,7 +48,8 @@ public static class EtcdConfigurationExtensions
     /// </summary>
     /// <param name="builder">The configuration.</param>
     /// <param name="connectionString">
-    /// How to reach etcd, such as <c>http://localhost:2379</c>; see <see cref="EtcdConfigurationSource.ConnectionString"/>.
+    /// How to reach etcd, such as <c>http://localhost:2379</c>; see <see cref="EtcdConfigurationSource.ConnectionString"/>. An optional
+    /// source may have none.
     /// </param>
     /// <param name="prefix">The prefix that all layers have in common.</param>
     /// <param name="environment">The host's environment, which names the layers; see <see cref="EtcdConfigurationSource.AddLayers"/>.</param>
@@ -63,13 +66,14 @@ public static class EtcdConfigurationExtensions
     /// </example>
     public static IConfigurationBuilder AddEtcd(
         this IConfigurationBuilder builder,
-        string connectionString,
+        string? connectionString,
         string prefix,
         IHostEnvironment environment,
         bool optional = false,
         bool reloadOnChange = false)
     {
-        ArgumentException.ThrowIfNullOrWhiteSpace(connectionString);
+        if (!optional)
+            ArgumentException.ThrowIfNullOrWhiteSpace(connectionString);
         ArgumentNullException.ThrowIfNull(prefix);
         ArgumentNullException.ThrowIfNull(environment);
         return builder.AddEtcd(source =>

@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using System.Globalization;
 using Etcd.Client;
 using Etcd.Configuration.Mapping;
 using Etcd.Configuration.Reading;
@@ -27,6 +28,7 @@ namespace Etcd.Configuration;
 public sealed class EtcdConfigurationSource : IConfigurationSource
 {
     private const string CommonLayer = "common";
+    private const string LoadTimeoutVariable = "ETCD_CONFIGURATION_DEFAULT_LOAD_TIMEOUT";
 
     /// <summary>How to reach etcd; see <see cref="EtcdClientOptions.Parse"/> for the format.</summary>
     public string? ConnectionString { get; set; }
@@ -54,9 +56,9 @@ public sealed class EtcdConfigurationSource : IConfigurationSource
     public Func<string, string?>? MapName { get; set; }
 
     /// <summary>
-    /// Whether the application may start without these settings, if no member of etcd answers in time or no key exists. A value that cannot be read,
-    /// or a user without read permission, is still an error. False by default. With <see cref="ReloadOnChange"/>, a store without any key is no error
-    /// in either case: the settings come when they are put.
+    /// Whether the application may start without these settings, if no connection is set, no member of etcd answers in time or no key exists.
+    /// A value that cannot be read, or a user without read permission, is still an error. False by default. With <see cref="ReloadOnChange"/>, a store
+    /// without any key is no error in either case: the settings come when they are put.
     /// </summary>
     public bool Optional { get; set; }
 
@@ -66,8 +68,11 @@ public sealed class EtcdConfigurationSource : IConfigurationSource
     /// </summary>
     public bool ReloadOnChange { get; set; }
 
-    /// <summary>The timeout for a load, including all retries. The default is 10 seconds.</summary>
-    public TimeSpan LoadTimeout { get; set; } = TimeSpan.FromSeconds(10);
+    /// <summary>
+    /// The timeout for a load, including all retries. The default is 10 seconds, or the environment variable
+    /// <c>ETCD_CONFIGURATION_DEFAULT_LOAD_TIMEOUT</c>, which an Aspire AppHost sets to one minute.
+    /// </summary>
+    public TimeSpan LoadTimeout { get; set; } = DefaultLoadTimeout();
 
     /// <summary>
     /// With <see cref="ReloadOnChange"/>: how long etcd may be silent before the health check fails and the watch is restarted. The provider sends a
@@ -127,6 +132,9 @@ public sealed class EtcdConfigurationSource : IConfigurationSource
     /// <summary>Whether a host is certain to connect its options to the provider.</summary>
     internal bool HasHost { get; set; }
 
+    /// <summary>Whether the source says how to reach etcd.</summary>
+    internal bool HasConnection => !string.IsNullOrWhiteSpace(ConnectionString) || ClientOptions is not null || ClientFactory is not null;
+
     /// <summary>The user, for error messages.</summary>
     internal string User => (ConnectionString is null ? ClientOptions : EtcdClientOptions.Parse(ConnectionString)) switch
     {
@@ -176,12 +184,12 @@ public sealed class EtcdConfigurationSource : IConfigurationSource
     }
 
     /// <inheritdoc/>
-    /// <exception cref="InvalidOperationException">The source sets no connection or no keys, or sets the connection twice.</exception>
+    /// <exception cref="InvalidOperationException">The source sets no keys, sets the connection twice, or is required and sets none.</exception>
     public IConfigurationProvider Build(IConfigurationBuilder builder)
     {
         ArgumentNullException.ThrowIfNull(builder);
         Validate();
-        return new EtcdConfigurationProvider(Copy(), builder);
+        return Optional && !HasConnection ? new UnconnectedProvider(this) : new EtcdConfigurationProvider(Copy(), builder);
     }
 
     /// <summary>
@@ -222,6 +230,14 @@ public sealed class EtcdConfigurationSource : IConfigurationSource
         return new EtcdClient(ClientOptions ?? EtcdClientOptions.Parse(ConnectionString!), logging);
     }
 
+    private static TimeSpan DefaultLoadTimeout() => Environment.GetEnvironmentVariable(LoadTimeoutVariable) switch
+    {
+        null or "" => TimeSpan.FromSeconds(10),
+        // Without colons, "60" would be sixty days.
+        var text when text.Contains(':') && TimeSpan.TryParse(text, CultureInfo.InvariantCulture, out TimeSpan value) && IsTimeout(value) => value,
+        var text => throw new InvalidOperationException($"{LoadTimeoutVariable} must be a positive duration such as 00:01:00, but is '{text}'."),
+    };
+
     private static bool IsTimeout(TimeSpan value) => value > TimeSpan.Zero || value == Timeout.InfiniteTimeSpan;
 
     // Copy the source: the provider outlives the delegate that configured it.
@@ -235,7 +251,7 @@ public sealed class EtcdConfigurationSource : IConfigurationSource
     private void Validate()
     {
         int ways = (ConnectionString is null ? 0 : 1) + (ClientOptions is null ? 0 : 1) + (ClientFactory is null ? 0 : 1);
-        Require(ways == 1, "Set one of ConnectionString, ClientOptions and ClientFactory.");
+        Require(ways == 1 || (Optional && ways == 0), "Set one of ConnectionString, ClientOptions and ClientFactory.");
         Require(Selections is { Count: > 0 }, "Select the keys with AddPrefix or AddKey.");
         Require(Selections.All(s => s.Parser is null || s.AsyncParser is null), "Set only one of Parser and AsyncParser.");
         Require(ReportAs is not "" && InstanceName is not "", "ReportAs and InstanceName must not be empty.");

@@ -85,6 +85,9 @@ internal static partial class ConfigurationLog
     [LoggerMessage(24, LogLevel.Warning, "The last known good settings cannot be parsed: {Reason} With SaveParsedValues, they need no parser.")]
     public static partial void FileNotParsed(ILogger log, string reason);
 
+    [LoggerMessage(39, LogLevel.Warning, "No connection string for etcd is set, so the optional settings in {Keys} are not loaded.")]
+    public static partial void NoConnection(ILogger log, string keys);
+
     [LoggerMessage(40, LogLevel.Warning, "The status of this instance could not be written to '{Key}'; retrying: {Reason}")]
     public static partial void ReportFailed(ILogger log, string key, string reason);
 

@@ -15,6 +15,8 @@ internal sealed class HostConnector(IConfiguration configuration, ILoggerFactory
             provider.CheckMerges(configuration);
         }
 
+        foreach (UnconnectedProvider provider in UnconnectedProvider.In(configuration))
+            provider.Warn(logging);
         return Task.CompletedTask;
     }
 

@@ -12,7 +12,7 @@ internal sealed class EtcdConfigurationHealthCheck(IConfiguration configuration)
 {
     public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default)
     {
-        var problems = new List<string>();
+        List<string> problems = [.. UnconnectedProvider.In(configuration).Select(provider => $"{provider.Name}: no connection string is set")];
         var data = new Dictionary<string, object>();
         Exception? cause = null;
         foreach (EtcdConfigurationProvider provider in configuration.GetEtcdProviders())
