@@ -106,6 +106,27 @@ public sealed class KeysPageTests(ShownStore store) : IClassFixture<ShownStore>
     }
 
     [Fact]
+    public async Task Rolling_back_all_keys_is_marked_as_dangerous_and_Enter_cancels_it()
+    {
+        await PutAsync("careful/a", "old");
+        await PutAsync("careful/a", "new");
+        IPage page = await store.OpenAsync("?folder=");
+        await Expect(page.GetByRole(AriaRole.Heading, new() { Name = "All keys" })).ToBeVisibleAsync();
+        await page.Button("Previous revision").ClickAsync();
+
+        await RequireRedAsync(page.Button("Roll back all keys"));
+        await page.Button("Roll back all keys").ClickAsync();
+        await RequireRedAsync(page.Button("Roll back"));
+        await Expect(page.Button("Cancel")).ToBeFocusedAsync();
+        await page.Keyboard.PressAsync("Enter");
+
+        await Expect(page.OpenDialog).ToBeHiddenAsync();
+        Assert.Equal("new", await GetAsync("careful/a"));
+
+        static Task RequireRedAsync(ILocator button) => Expect(button).ToHaveCSSAsync("color", "rgb(177, 14, 28)");
+    }
+
+    [Fact]
     public async Task A_key_is_created_and_deleted()
     {
         await PutAsync("new/first", "");

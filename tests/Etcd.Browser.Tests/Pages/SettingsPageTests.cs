@@ -31,6 +31,41 @@ public sealed class SettingsPageTests(ShownStore store) : IClassFixture<ShownSto
         await Expect(Setting(page, "Mail:Salt")).ToContainTextAsync("hunter3");
     }
 
+    [Theory]
+    [InlineData(1280)]
+    [InlineData(390)]
+    public async Task Long_names_wrap_between_words_and_the_table_fits(int width)
+    {
+        string[] names =
+        [
+            "Logging/LogLevel/Microsoft.AspNetCore.Authentication", "Authentication/Schemes/Bearer/ValidIssuer", "Shipping/FreeShippingThreshold",
+            "Email/Templates/OrderConfirmation/Subject", "ReverseProxy/Clusters/catalog/Destinations/primary/Address",
+        ];
+        for (int i = 0; i < 15; i++)
+            await PutAsync($"wrap{width}/{names[i % names.Length]}{i}", $"https://example.com/{new string('x', i * 10)}");
+
+        IPage page = await store.OpenAsync($"settings?layer=wrap{width}/", width);
+        await Expect(page.GetByText("Delete", new() { Exact = true })).ToHaveCountAsync(15);
+        await Expect(page.GetByRole(AriaRole.Article)).Not.ToHaveCountAsync(0);
+
+        // A word that is split over two lines has two rectangles.
+        string[] broken = await page.Locator("td:first-child code, td[data-label=Layer] a, .diff code").EvaluateAllAsync<string[]>("""
+            names => names.flatMap(name => {
+              const texts = document.createTreeWalker(name, NodeFilter.SHOW_TEXT), range = new Range(), broken = [];
+              while (texts.nextNode()) {
+                for (const word of texts.currentNode.data.matchAll(/\w+/g)) {
+                  range.setStart(texts.currentNode, word.index);
+                  range.setEnd(texts.currentNode, word.index + word[0].length);
+                  if (range.getClientRects().length > 1) broken.push(word[0]);
+                }
+              }
+              return broken;
+            })
+            """);
+        Assert.Empty(broken);
+        Assert.True(await page.GetByRole(AriaRole.Region, new() { Name = "Effective settings" }).EvaluateAsync<bool>("e => e.scrollWidth <= e.clientWidth"));
+    }
+
     [Fact]
     [Trait("Category", "Slow")]
     public async Task Settings_are_overridden_deleted_added_and_switched()
