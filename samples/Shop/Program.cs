@@ -28,6 +28,10 @@ app.UseFileServer();
 app.MapGet("/live", (Observer observer, IHostApplicationLifetime lifetime, CancellationToken aborted) =>
     TypedResults.ServerSentEvents(observer.ReadAsync(lifetime.ApplicationStopping, aborted)));
 
+// The AppHost passes these addresses.
+app.MapGet("/links", (IConfiguration configuration) =>
+    new { Browser = configuration["Links:Browser"], Dashboard = configuration["Links:Dashboard"] });
+
 // Writes the setting to etcd, from where it comes back to all services like any other change.
 app.MapPut("/settings/{name}", async Task<IResult> (string name, [FromBody] string value, IEtcdClient etcd, CancellationToken aborted) =>
 {

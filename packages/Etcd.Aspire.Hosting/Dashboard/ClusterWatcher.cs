@@ -54,8 +54,10 @@ internal sealed class ClusterWatcher(DistributedApplicationModel model, Resource
                     member.Member, s => With(state.Update(s, member) with { IconName = icon }, Describe(member, report.Leader?.Status)));
             }
 
+            UrlSnapshot[] links = ClusterLinks.Of(cluster, report, model);
             // Aspire looks at the health of what was healthy only every 30 seconds, and at once if the state changes.
-            await notifications.PublishUpdateAsync(cluster, s => With(cluster.HasServed ? WithState(s, report.Failure) : s, Describe(report)));
+            await notifications.PublishUpdateAsync(
+                cluster, s => ClusterLinks.AddTo(With(cluster.HasServed ? WithState(s, report.Failure) : s, Describe(report)), links));
         }
     }
 

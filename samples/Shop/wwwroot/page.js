@@ -2,6 +2,7 @@ const length = 120; // half seconds
 const latencyMax = 4; // 10 s, as a power of ten of milliseconds
 const roles = { leads: 'leader', follows: 'follower', votes: 'no leader', gone: 'down', frozen: 'frozen' };
 const faultVerbs = { gone: 'dies', frozen: 'freezes' };
+const refusals = { 400: 'the value is invalid', 409: 'the cluster has no leader, or a member is still frozen' };
 const aftermath = 24; // half seconds in which a slow order is attributed to a fault
 const $ = id => document.getElementById(id);
 const format = new Intl.NumberFormat('en', { maximumFractionDigits: 0 }).format;
@@ -19,7 +20,9 @@ function show(state) {
   }
 
   $('rate').textContent = format(orders.perSecond);
-  $('errors').textContent = `at ${orders.price} each, ${format(orders.errors)} errors`;
+  $('unit').textContent = `at ${orders.price} each`;
+  $('errors').textContent = `${format(orders.errors)} ${orders.errors === 1 ? 'error' : 'errors'}`;
+  $('errors').classList.toggle('bad', orders.errors > 0);
   $('median').textContent = format(Math.max(1, orders.median));
   $('slowest').textContent = `p99 ${format(Math.max(1, orders.slowest))} ms`;
   const most = Math.max(10, ...moments.map(m => m.orders));
@@ -38,7 +41,7 @@ function show(state) {
     $('members').lastElementChild.remove();
   members.forEach((member, i) => {
     const row = $('members').children[i] ?? $('members').appendChild($('member').content.firstElementChild.cloneNode(true));
-    row.classList.toggle('bad', member.role in faultVerbs || member.problem !== '');
+    row.classList.toggle('bad', member.role in faultVerbs || member.role === 'votes' || member.problem !== '');
     row.querySelector('h2').textContent = member.name;
     row.querySelector('b').textContent = roles[member.role];
     row.querySelector('small').textContent = member.problem || `revision ${format(member.revision)}`;
@@ -106,15 +109,29 @@ function hex(color) {
   return context.fillStyle;
 }
 
-const send = (method, address, value) =>
-  fetch(address, { method, headers: { 'Content-Type': 'application/json' }, body: value && JSON.stringify(value) });
+async function send(action, method, address, value) {
+  $('failure').hidden = true;
+  const reason = await fetch(address, { method, headers: { 'Content-Type': 'application/json' }, body: value && JSON.stringify(value) })
+    .then(response => response.ok ? null : refusals[response.status] ?? `the shop responded with status ${response.status}`)
+    .catch(() => 'the shop cannot be reached');
+  if (reason) {
+    $('failure').textContent = `Could not ${action}: ${reason}.`;
+    $('failure').hidden = false;
+  }
+}
 
-$('load').onclick = () => send($('load').ariaPressed === 'true' ? 'DELETE' : 'PUT', 'load');
-$('kill').onclick = () => send('DELETE', 'leader');
-$('freeze').onclick = () => send('PUT', 'leader/frozen');
+$('load').onclick = () => send('change the load', $('load').ariaPressed === 'true' ? 'DELETE' : 'PUT', 'load');
+$('kill').onclick = () => send('kill the leader', 'DELETE', 'leader');
+$('freeze').onclick = () => send('freeze the leader', 'PUT', 'leader/frozen');
 $('settings').onsubmit = e => e.preventDefault();
-$('settings').onchange = e => e.target.checkValidity() && send('PUT', `settings/${e.target.name}`, e.target.value);
+$('settings').onchange = e => e.target.reportValidity() && send('save the setting', 'PUT', `settings/${e.target.name}`, e.target.value);
 
 const live = new EventSource('live');
 live.onmessage = message => show(JSON.parse(message.data));
-live.onerror = () => tell('Connection to the shop lost. Reconnecting…');
+live.onopen = () => $('offline').hidden = true;
+live.onerror = () => $('offline').hidden = false;
+
+for (const [name, href] of Object.entries(await (await fetch('links')).json())) {
+  if (href)
+    Object.assign($(name), { href, hidden: false });
+}

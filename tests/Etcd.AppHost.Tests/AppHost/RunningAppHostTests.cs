@@ -1,7 +1,9 @@
 using System.Net;
 using System.Net.Http.Json;
+using System.Net.ServerSentEvents;
 using System.Text;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using Aspire.Hosting.Testing;
 using Etcd.TestKit.Processes;
 using Microsoft.Extensions.DependencyInjection;
@@ -32,6 +34,59 @@ public sealed class RunningAppHostTests(RunningAppHost app) : IClassFixture<Runn
             await Expect(row).Not.ToContainTextAsync("Unhealthy");
             foreach (string url in new[] { "client", "health", "metrics", "peer" })
                 await Expect(row.GetByRole(AriaRole.Link, new() { Name = url, Exact = true })).ToHaveCountAsync(1);
+        }
+    }
+
+    [Fact]
+    [Needs("chromium")]
+    public async Task The_clusters_row_links_to_its_keys_settings_and_health()
+    {
+        await using Dashboard dashboard = await Dashboard.OpenAsync((await app.Application.GetDashboardUrlAsync(Cancel)).ToString());
+        ILocator row = dashboard.Page.GetByRole(AriaRole.Row, new() { Name = "etcd cluster: etcd" });
+        Uri browser = app.Application.GetEndpoint("etcd-browser", "http");
+        using var http = new HttpClient();
+
+        Assert.Equal(browser, await LinkAsync(row, "keys"));
+        Assert.Equal(new Uri(browser, "settings"), await LinkAsync(row, "settings"));
+        Assert.Contains("\"health\"", await http.GetStringAsync(await LinkAsync(row, "health"), Cancel), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    [Needs("chromium")]
+    public async Task The_shop_links_to_the_browser_and_to_the_dashboard_without_its_token()
+    {
+        await using Dashboard shop = await Dashboard.OpenAsync(app.Application.GetEndpoint("shop", "http").ToString());
+        ILocator tools = shop.Page.GetByRole(AriaRole.Navigation);
+
+        Assert.Equal(app.Application.GetEndpoint("etcd-browser", "http"), await LinkAsync(tools, "Key browser"));
+        Assert.Equal(new Uri(await app.Application.GetDashboardUrlAsync(Cancel), "/"), await LinkAsync(tools, "Aspire dashboard"));
+    }
+
+    /// <summary>The page gets one real state with errors added, and then loses its connection. Its requests are refused.</summary>
+    [Fact]
+    [Needs("chromium")]
+    public async Task The_shop_shows_errors_in_red()
+    {
+        const string Red = "rgb(200, 50, 30)";
+        using HttpClient http = app.Application.CreateHttpClient("shop", "http");
+        await using Stream live = await http.GetStreamAsync("/live", Cancel);
+        JsonNode state = await SseParser.Create(live).EnumerateAsync(Cancel)
+            .Select(static item => JsonNode.Parse(item.Data)!).FirstAsync(static s => s["members"]!.AsArray().Count > 0, Cancel);
+        state["orders"]!["errors"] = 3;
+        state["members"]![0]!["problem"] = "disk is full";
+        await using Dashboard shop = await Dashboard.OpenAsync("about:blank");
+        IPage page = shop.Page;
+        await page.RouteAsync("**/live", route => route.FulfillAsync(
+            new() { ContentType = "text/event-stream", Body = $"retry: 600000\ndata: {state.ToJsonString()}\n\n" }));
+        await page.RouteAsync("**/leader", static route => route.FulfillAsync(new() { Status = 409 }));
+
+        await page.GotoAsync(http.BaseAddress!.ToString());
+        await page.GetByText("Kill the leader").ClickAsync();
+
+        foreach (string text in new[] { "3 errors", "disk is full", "Connection to the shop lost", "Could not kill the leader" })
+        {
+            await Expect(page.GetByText(text)).ToBeVisibleAsync(new() { Timeout = Dashboard.Timeout });
+            await Expect(page.GetByText(text)).ToHaveCSSAsync("color", Red);
         }
     }
 
@@ -145,4 +200,7 @@ public sealed class RunningAppHostTests(RunningAppHost app) : IClassFixture<Runn
                 await Task.Delay(50, limit.Token);
         }
     }
+
+    private static async Task<Uri> LinkAsync(ILocator parent, string name) =>
+        new((await parent.GetByRole(AriaRole.Link, new() { Name = name, Exact = true }).GetAttributeAsync("href", new() { Timeout = Dashboard.Timeout }))!);
 }
