@@ -17,23 +17,24 @@ internal static class SampleExtensions
 
         IResourceBuilder<ProjectResource> shop = builder
             .AddSample<Projects.Shop>(
-                ShopName, cluster, read: ["services/orders/", "orders/", "elections/scheduler/", "shipped"], readWrite: ["config/common/Shop/"])
+                ShopName, cluster, read: ["orders/", "elections/scheduler/", "shipped"], readWrite: ["config/common/Shop/"], locks: [])
             .WithIconName("BuildingShop")
             .WithServer()
             .WithUrlForEndpoint("http", url => url.DisplayText = "page")
-            .WithMemberFaults(cluster);
+            .WithMemberFaults(cluster)
+            .WithLinks();
         PlainUrls.Use(shop.Resource);
 
         for (int i = 0; i < Instances; i++)
         {
             IResourceBuilder<ProjectResource> orders = builder
                 .AddSample<Projects.Orders>(
-                    $"orders-{i}", cluster, read: [], readWrite: ["services/orders/", "locks/customers/", "customers/", "orders/", "outbox/"])
+                    $"orders-{i}", cluster, read: [], readWrite: ["customers/", "orders/", "outbox/"], locks: ["customers/"])
                 .WithIconName("Cart")
                 .WithServer();
             PlainUrls.Use(orders.Resource);
 
-            builder.AddSample<Projects.Scheduler>($"scheduler-{i}", cluster, read: [], readWrite: ["elections/scheduler/", "outbox/", "shipped"])
+            builder.AddSample<Projects.Scheduler>($"scheduler-{i}", cluster, read: [], readWrite: ["outbox/", "shipped"], locks: ["scheduler"])
                 .WithIconName("CalendarClock");
         }
     }
@@ -44,24 +45,29 @@ internal static class SampleExtensions
 
 #pragma warning disable ASPIRECERTIFICATES001 // WithoutHttpsCertificate is still experimental in Aspire.
     private static IResourceBuilder<ProjectResource> AddSample<T>(
-        this IDistributedApplicationBuilder builder, string name, IResourceBuilder<EtcdClusterResource> cluster, string[] read, string[] readWrite)
-        where T : IProjectMetadata, new() => builder
+        this IDistributedApplicationBuilder builder,
+        string name,
+        IResourceBuilder<EtcdClusterResource> cluster,
+        string[] read,
+        string[] readWrite,
+        string[] locks)
+        where T : IProjectMetadata, new()
+    {
+        IResourceBuilder<ProjectResource> sample = builder
             .AddProject<T>(name, launchProfileName: null)
             .WithEnvironment("DOTNET_ENVIRONMENT", "Development")
             .WithEnvironment("InstanceName", name)
             // In development Aspire sets always_on, which would trace the shop's unsampled polling.
             .WithEnvironment("OTEL_TRACES_SAMPLER", "parentbased_always_on")
-            // All of them start at once. On a busy machine, it takes more than the usual ten seconds until each has its settings.
-            .WithEnvironment("Aspire__Etcd__Configuration__LoadTimeout", "00:01:00")
             // The samples use http, so do not require a development certificate or warn that it is missing.
             .WithoutHttpsCertificate()
-            // Besides its data, a service reads its settings layers and writes its status reports. Its instances share the user.
-            .WithEtcdUser(
-                cluster,
-                read: ["config/common/", "config/Development/", $"config/{typeof(T).Name}/", .. read],
-                readWrite: [$"config-status/{typeof(T).Name}/", .. readWrite],
-                userName: typeof(T).Name)
+            // Instances share their service's name, and so its user, settings and registration.
+            .WithEtcdService(cluster, typeof(T).Name, read, readWrite, locks)
             // Wait for the cluster, not for each member: it serves requests without some of them.
             .WaitFor(cluster);
+
+        // Published services start together with the members, and may have to wait for the first election.
+        return builder.ExecutionContext.IsPublishMode ? sample.WithEnvironment("Aspire__Etcd__Configuration__LoadTimeout", "00:01:00") : sample;
+    }
 #pragma warning restore ASPIRECERTIFICATES001
 }

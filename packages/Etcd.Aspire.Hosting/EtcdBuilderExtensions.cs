@@ -98,6 +98,7 @@ public static class EtcdBuilderExtensions
     }
 
     /// <summary>Keeps the cluster's data in a folder, from run to run. Without this, each run starts with an empty cluster.</summary>
+    /// <remarks>Tests use this folder too, unless they call <see cref="EtcdTestingBuilderExtensions.UseTemporaryEtcd"/>.</remarks>
     /// <param name="cluster">The cluster.</param>
     /// <param name="path">The folder, relative to that of the AppHost. Each member has its own below it.</param>
     /// <param name="isFresh">Whether to delete the data that is there at each start. False by default.</param>
@@ -197,6 +198,7 @@ public static class EtcdBuilderExtensions
             return Task.CompletedTask;
         }
 
+        e.Services.GetService<TemporaryClusters>()?.Detach();
         ICollection<HealthCheckRegistration> checks = e.Services.GetRequiredService<IOptions<HealthCheckServiceOptions>>().Value.Registrations;
         foreach (EtcdClusterResource cluster in clusters)
         {
@@ -212,6 +214,7 @@ public static class EtcdBuilderExtensions
             foreach (EtcdMemberResource later in cluster.Places.Except(cluster.Members))
                 builder.CreateResourceBuilder(later).WithExplicitStart().WithInitialState(Hidden);
 
+            LoadTimeout.Extend(builder, cluster);
             if (cluster.Certificates is { } certificates)
                 Trust.Add(builder, cluster, certificates);
         }

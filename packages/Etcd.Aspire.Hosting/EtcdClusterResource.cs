@@ -78,6 +78,9 @@ public class EtcdClusterResource(string name) : Resource(name), IResourceWithCon
     /// <summary>The folder that holds a folder for each member; null for a temporary one.</summary>
     internal string? DataDirectory { get; set; }
 
+    /// <summary>Whether it belongs to a test, and so must leave the usual ports to the developer's clusters.</summary>
+    internal bool IsTemporary { get; set; }
+
     /// <summary>Whether to delete the data at each start.</summary>
     internal bool IsFresh { get; set; }
 

@@ -1,6 +1,5 @@
 using Aspire.Hosting.Connections;
 using Aspire.Hosting.Users;
-using Etcd.Client;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 
@@ -11,7 +10,7 @@ public static partial class EtcdUserBuilderExtensions
 {
     /// <summary>
     /// References a cluster as the service's own user, which can access only the given prefixes. Use it in place of <c>WithReference</c>,
-    /// which connects as root.
+    /// which connects as root. <see cref="EtcdServiceBuilderExtensions.WithEtcdService"/> adds the prefixes for settings, discovery and locks.
     /// </summary>
     /// <remarks>
     /// The cluster needs <c>WithPassword</c>, and <c>PublishAsEtcdServer</c> when it is published. The user's password is the generated
@@ -51,17 +50,9 @@ public static partial class EtcdUserBuilderExtensions
         if (read.Length + readWrite.Length == 0 || read.Concat(readWrite).Any(string.IsNullOrEmpty))
             throw new ArgumentException("A user needs at least one prefix, and no prefix may be empty.");
 
-        string name = (userName ?? service.Resource.Name).ToLowerInvariant();
-        if (name is "" or EtcdClusterResource.RootUser || !name.All(static c => char.IsAsciiLetterOrDigit(c) || c == '-'))
-            throw new ArgumentException("A user name consists of letters, digits and hyphens, and must not be \"root\".", nameof(userName));
-
+        string name = ServiceUser.NameFrom(userName ?? service.Resource.Name, nameof(userName));
         ServiceUser user = cluster.Resource.Users.Find(u => u.UserName == name) ?? AddUser(cluster, name);
-        foreach (string prefix in read)
-            user.Prefixes.TryAdd(prefix, EtcdPermissionType.Read);
-
-        foreach (string prefix in readWrite)
-            user.Prefixes[prefix] = EtcdPermissionType.ReadWrite;
-
+        user.Allow(read, readWrite);
         return service.WithReference(cluster.ApplicationBuilder.CreateResourceBuilder(user), connectionName ?? cluster.Resource.Name);
     }
 

@@ -10,7 +10,7 @@ internal static class Trust
         // Not a resource of the application: it would only be another line in the dashboard.
         var authority = new CertificateAuthorityCollection($"{cluster.Name}-ca");
         builder.CreateResourceBuilder(authority).WithCertificate(X509CertificateLoader.LoadCertificateFromFile(certificates.CaFile));
-        foreach (IResource user in builder.Resources.Where(r => r.RefersTo(cluster) || cluster.Users.Any(r.RefersTo)))
+        foreach (IResource user in builder.ClientsOf(cluster))
         {
             if (!user.TryGetLastAnnotation(out CertificateAuthorityCollectionAnnotation? trusted))
                 user.Annotations.Add(trusted = new CertificateAuthorityCollectionAnnotation());

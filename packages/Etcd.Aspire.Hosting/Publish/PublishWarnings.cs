@@ -65,7 +65,7 @@ internal static partial class PublishWarnings
             yield return "WithPassword has no effect on etcd's image: it serves ANONYMOUS clients until you enable authentication with etcdctl.";
 
         if (cluster.Users.Count > 0)
-            yield return "WithEtcdUser creates no users on etcd's image: add them and their roles with etcdctl.";
+            yield return "WithEtcdUser or WithEtcdService creates no users on etcd's image: add them and their roles with etcdctl.";
 
         if (cluster.Archive is not null)
             yield return "WithArchive has no effect on etcd's image: there will be no backup.";

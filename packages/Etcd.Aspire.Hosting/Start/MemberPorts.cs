@@ -27,19 +27,22 @@ internal static class MemberPorts
             return Require(cluster, [.. cluster.Members.Select((m, i) => isSameBase || IsAdded(m) ? recorded[i] : asked[i])], claims);
         }
 
+        if (cluster.IsTemporary)
+            return Find(cluster, count, claims);
+
         // Members know each other by their ports. One that is alone may move.
         if (recorded is not null && count > 1)
             return Require(cluster, recorded, claims);
 
         int[] wanted = recorded ?? s_usual[..count];
-        return TryTake(wanted, claims) ? wanted : Find(count, claims);
+        return TryTake(wanted, claims) ? wanted : Find(cluster, count, claims);
     }
 
     /// <summary>Claims the client port of a member that joins at this start: the one it would have in a new cluster, if that is free.</summary>
     public static int ChoosePending(EtcdMemberResource member, Dictionary<int, IDisposable> claims)
     {
         int wanted = member.Parent.PortBase is { } first ? first + (2 * PlaceOf(member)) : s_usual[PlaceOf(member)];
-        return TryTake([wanted], claims) ? wanted : Find(1, claims)[0];
+        return TryTake([wanted], claims) ? wanted : Find(member.Parent, 1, claims)[0];
     }
 
     /// <summary>
@@ -51,7 +54,7 @@ internal static class MemberPorts
         // Only until all have chosen.
         var claims = new Dictionary<int, IDisposable>();
         foreach (EtcdMemberResource member in members)
-            set(member, Find(1, claims)[0]);
+            set(member, Find(member.Parent, 1, claims)[0]);
 
         foreach (IDisposable claim in claims.Values)
             claim.Dispose();
@@ -93,11 +96,12 @@ internal static class MemberPorts
     }
 
     /// <summary>The first free row that resembles etcd's own ports.</summary>
-    private static int[] Find(int count, Dictionary<int, IDisposable> claims)
+    private static int[] Find(EtcdClusterResource cluster, int count, Dictionary<int, IDisposable> claims)
     {
-        const int first = 12379;
         const int step = 100;
         const int last = 60000;
+        // A stopped cluster with data needs its ports back, so temporary clusters take the rows in between.
+        int first = cluster.IsTemporary ? 12379 + (step / 2) : 12379;
         for (int port = first; port < last; port += step)
         {
             int[] row = [.. Enumerable.Range(0, count).Select(i => port + (2 * i))];

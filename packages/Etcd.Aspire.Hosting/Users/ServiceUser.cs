@@ -8,7 +8,7 @@ namespace Aspire.Hosting.Users;
 internal sealed class ServiceUser(EtcdClusterResource cluster, string userName, ParameterResource password)
     : Resource($"{cluster.Name}-{userName}-user"), IResourceWithConnectionString
 {
-    public const string NotEnforced = "WithEtcdUser has no effect without WithPassword: every service can read and write all keys.";
+    public const string NotEnforced = "WithEtcdUser or WithEtcdService has no effect without WithPassword: every service can read and write all keys.";
 
     public string UserName => userName;
 
@@ -28,6 +28,25 @@ internal sealed class ServiceUser(EtcdClusterResource cluster, string userName, 
     public ReferenceExpression ConnectionStringExpression => cluster.ConnectionStringOf(userName, PasswordInUse);
 
     private ParameterResource? PasswordInUse => cluster.PasswordParameter is null ? null : password;
+
+    /// <summary>Validates a name and converts it to lowercase.</summary>
+    public static string NameFrom(string text, string parameter)
+    {
+        string name = text.ToLowerInvariant();
+        return name is "" or EtcdClusterResource.RootUser || !name.All(static c => char.IsAsciiLetterOrDigit(c) || c == '-')
+            ? throw new ArgumentException("A user name consists of letters, digits and hyphens, and must not be \"root\".", parameter)
+            : name;
+    }
+
+    /// <summary>Adds permissions. It never takes write permission away.</summary>
+    public void Allow(IEnumerable<string> read, IEnumerable<string> readWrite)
+    {
+        foreach (string prefix in read)
+            Prefixes.TryAdd(prefix, EtcdPermissionType.Read);
+
+        foreach (string prefix in readWrite)
+            Prefixes[prefix] = EtcdPermissionType.ReadWrite;
+    }
 
     public IEnumerable<KeyValuePair<string, ReferenceExpression>> GetConnectionProperties() => cluster.ConnectionPropertiesOf(userName, PasswordInUse);
 }

@@ -1,0 +1,70 @@
+using Aspire.Hosting.Users;
+
+namespace Aspire.Hosting;
+
+/// <summary>Connects services to an etcd cluster with the permissions that the Etcd packages need.</summary>
+public static class EtcdServiceBuilderExtensions
+{
+    /// <summary>
+    /// References a cluster as the service's own user, which can read its settings layers, report its status, register itself, find other
+    /// services, take locks and run elections. Use it in place of <c>WithReference</c>, which connects as root.
+    /// </summary>
+    /// <remarks>
+    /// The service must read its settings with <c>UseLayers</c>, and name its elections <c>elections/...</c>. The user is created as by
+    /// <see cref="EtcdUserBuilderExtensions.WithEtcdUser"/>, so the cluster needs a password.
+    /// </remarks>
+    /// <typeparam name="T">The service's resource type.</typeparam>
+    /// <param name="service">The service.</param>
+    /// <param name="cluster">The cluster.</param>
+    /// <param name="name">
+    /// One name for the settings layer and the status reports and, in lowercase, for the user and the registration: letters, digits and hyphens.
+    /// It is passed to the service as <c>ServiceName</c>. With null (the default), a project keeps its application name for settings and status,
+    /// and all else is named after the resource.
+    /// </param>
+    /// <param name="read">Further prefixes that the service may read and watch.</param>
+    /// <param name="readWrite">Further prefixes that it may also write.</param>
+    /// <param name="locks">
+    /// Prefixes of the names of the locks, semaphores and elections that it may use; null (the default) for all, or empty for none.
+    /// </param>
+    /// <param name="settingsPrefix">The prefix above the settings layers, <c>config/</c> by default.</param>
+    /// <param name="connectionName">The name of the connection string; null (the default) for the cluster's name.</param>
+    /// <returns>The service, for further calls.</returns>
+    /// <exception cref="ArgumentException">A prefix is empty, or the name is invalid or "root".</exception>
+    /// <example>
+    /// <code>
+    /// var etcd = builder.AddEtcd("etcd", password: builder.AddParameter("etcd-password", secret: true)).PublishAsEtcdServer();
+    /// builder.AddProject&lt;Projects.Orders&gt;("orders").WithEtcdService(etcd, readWrite: ["orders/"]).WaitFor(etcd);
+    /// </code>
+    /// </example>
+    public static IResourceBuilder<T> WithEtcdService<T>(
+        this IResourceBuilder<T> service,
+        IResourceBuilder<EtcdClusterResource> cluster,
+        string? name = null,
+        string[]? read = null,
+        string[]? readWrite = null,
+        string[]? locks = null,
+        string settingsPrefix = "config/",
+        string? connectionName = null)
+        where T : IResourceWithEnvironment
+    {
+        ArgumentNullException.ThrowIfNull(service);
+        ArgumentNullException.ThrowIfNull(cluster);
+        ArgumentException.ThrowIfNullOrEmpty(settingsPrefix);
+        if (locks?.Any(string.IsNullOrEmpty) == true)
+            throw new ArgumentException("No prefix may be empty. Pass null to allow all locks.", nameof(locks));
+
+        string userName = ServiceUser.NameFrom(name ?? service.Resource.Name, nameof(name));
+        string? applicationName = name is null ? ServiceHost.ApplicationNameOf(service.Resource) : null;
+        var keys = new ServiceKeys(applicationName ?? name ?? service.Resource.Name, userName, settingsPrefix);
+        service.WithEtcdUser(cluster, [.. keys.Read, .. read ?? []], [.. keys.ReadWrite(locks), .. readWrite ?? []], userName, connectionName);
+        if (applicationName is null)
+            service.WithEnvironment("Aspire__Etcd__Configuration__ServiceName", keys.SettingsName);
+
+        // Later calls may still set the service's environment.
+        IDistributedApplicationBuilder builder = service.ApplicationBuilder;
+        ServiceUser user = cluster.Resource.Users.Single(u => u.UserName == userName);
+        builder.Eventing.Subscribe<BeforeStartEvent>(async (_, _) =>
+            user.Allow(read: (await ServiceHost.EnvironmentsOfAsync(service.Resource, builder)).Select(keys.Layer), readWrite: []));
+        return service;
+    }
+}

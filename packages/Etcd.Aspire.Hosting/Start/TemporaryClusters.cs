@@ -1,0 +1,21 @@
+namespace Aspire.Hosting.Start;
+
+/// <summary>Detaches an application's clusters from all that they would share with another run. Registered only by UseTemporaryEtcd.</summary>
+internal sealed class TemporaryClusters(DistributedApplicationModel model)
+{
+    /// <summary>Call it before ports and folders are assigned.</summary>
+    public void Detach()
+    {
+        foreach (EtcdClusterResource cluster in model.Resources.OfType<EtcdClusterResource>())
+        {
+            cluster.IsTemporary = true;
+            cluster.DataDirectory = null;
+            cluster.PortBase = null;
+            cluster.Archive = null;
+        }
+
+        // Aspire's test host randomizes only the ports of proxied endpoints.
+        foreach (EndpointAnnotation endpoint in model.Resources.OfType<EtcdBrowserResource>().SelectMany(static b => b.Annotations.OfType<EndpointAnnotation>()))
+            (endpoint.Port, endpoint.TargetPort) = (null, null);
+    }
+}

@@ -1,0 +1,24 @@
+namespace Aspire.Hosting.Users;
+
+/// <summary>The prefixes that Etcd.Configuration, Etcd.Client and their hosting packages use for a service, by their conventions.</summary>
+/// <param name="SettingsName">Names its settings layer and its status reports.</param>
+/// <param name="HostName">Names its registration.</param>
+/// <param name="SettingsPrefix">The prefix above the layers, with or without the final slash.</param>
+internal sealed record ServiceKeys(string SettingsName, string HostName, string SettingsPrefix)
+{
+    /// <summary>All but the layer of its environment.</summary>
+    public IEnumerable<string> Read => [Layer("common"), Layer(SettingsName), "services/"];
+
+    /// <param name="locks">Prefixes of the names of its locks; null for all.</param>
+    public IEnumerable<string> ReadWrite(string[]? locks) =>
+        [$"config-status/{SettingsName}/", $"services/{HostName}/", .. (locks ?? [""]).SelectMany(Locks)];
+
+    public string Layer(string name) => SettingsPrefix.EndsWith('/') ? $"{SettingsPrefix}{name}/" : $"{SettingsPrefix}/{name}/";
+
+    private static string[] Locks(string name)
+    {
+        // As EtcdLocks escapes the names of these two kinds.
+        string escaped = name.Replace("%", "%25", StringComparison.Ordinal).Replace("/", "%2F", StringComparison.Ordinal);
+        return [$"locks/{name}", $"elections/{name}", $"rwlocks/{escaped}", $"semaphores/{escaped}"];
+    }
+}

@@ -1,0 +1,74 @@
+using Etcd.Client;
+
+namespace Etcd.AppHost.Tests.Services;
+
+/// <summary>The prefixes that WithEtcdService derives from a resource and its arguments.</summary>
+public sealed class ServiceGrantTests : IDisposable
+{
+    private const string ServiceName = "Aspire__Etcd__Configuration__ServiceName";
+
+    private readonly string _directory = Directory.CreateTempSubdirectory("grants-").FullName;
+    private readonly IDistributedApplicationBuilder _builder = PreparedModel.CreateBuilder().UseTemporaryEtcd();
+    private readonly IResourceBuilder<EtcdClusterResource> _etcd;
+
+    public ServiceGrantTests() => _etcd = _builder.AddEtcd("etcd");
+
+    public void Dispose() => Directory.Delete(_directory, recursive: true);
+
+    [Theory]
+    [InlineData("", "Shop.Api")]
+    [InlineData("<AssemblyName>Contoso.$(MSBuildProjectName)</AssemblyName>", "Contoso.Shop.Api")]
+    public async Task A_project_gets_the_layers_of_its_application_name_and_of_every_environment_it_may_run_in(string property, string name)
+    {
+        string project = Path.Combine(_directory, "Shop.Api.csproj");
+        File.WriteAllText(project, $"<Project><PropertyGroup>{property}</PropertyGroup></Project>");
+        File.WriteAllText(
+            Path.Combine(Directory.CreateDirectory(Path.Combine(_directory, "Properties")).FullName, "launchSettings.json"),
+            """{ "profiles": { "http": { "commandName": "Project", "environmentVariables": { "ASPNETCORE_ENVIRONMENT": "Laptop" } } } }""");
+        _builder.AddProject("api", project).WithEtcdService(_etcd).WithEnvironment("DOTNET_ENVIRONMENT", "Testing");
+
+        await using DistributedApplication application = await _builder.PrepareAsync();
+
+        string[] layers = ["common", name, "Development", "Staging", "Production", "Local", "Laptop", "Testing"];
+        Assert.Equivalent(layers.Select(static layer => $"config/{layer}/").Append("services/"), Granted(EtcdPermissionType.Read), strict: true);
+        Assert.Equal(
+            [$"config-status/{name}/", "elections/", "locks/", "rwlocks/", "semaphores/", "services/api/"], Granted(EtcdPermissionType.ReadWrite));
+    }
+
+    [Fact]
+    public async Task Arguments_rename_and_narrow_the_grants()
+    {
+        IResourceBuilder<ExecutableResource> service = _builder.AddExecutable("cart-0", "cart", _directory)
+            .WithEtcdService(_etcd, "Cart", read: ["prices/"], readWrite: ["carts/"], locks: ["a/"], settingsPrefix: "settings");
+        _builder.AddExecutable("cart-1", "cart", _directory).WithEtcdService(_etcd, "Cart", locks: [], settingsPrefix: "settings/");
+
+        await using DistributedApplication application = await _builder.PrepareAsync();
+
+        Assert.Equal("Cart", (await service.EnvironmentAsync())[ServiceName]);
+        Assert.Equal(
+            ["prices/", "services/", "settings/Cart/", "settings/Development/", "settings/Local/", "settings/Production/", "settings/Staging/", "settings/common/"],
+            Granted(EtcdPermissionType.Read));
+        Assert.Equal(
+            ["carts/", "config-status/Cart/", "elections/a/", "locks/a/", "rwlocks/a%2F", "semaphores/a%2F", "services/cart/"],
+            Granted(EtcdPermissionType.ReadWrite));
+    }
+
+    [Fact]
+    public async Task A_program_that_is_not_a_project_is_told_its_name() =>
+        Assert.Equal("cart", (await _builder.AddExecutable("cart", "cart", _directory).WithEtcdService(_etcd).EnvironmentAsync())[ServiceName]);
+
+    [Fact]
+    public void Invalid_arguments_are_rejected()
+    {
+        IResourceBuilder<ExecutableResource> service = _builder.AddExecutable("cart", "cart", _directory);
+
+        Assert.Throws<ArgumentException>("name", () => service.WithEtcdService(_etcd, "Root"));
+        Assert.Throws<ArgumentException>("name", () => service.WithEtcdService(_etcd, "a/b"));
+        Assert.Throws<ArgumentException>("locks", () => service.WithEtcdService(_etcd, locks: [""]));
+        Assert.Throws<ArgumentException>("settingsPrefix", () => service.WithEtcdService(_etcd, settingsPrefix: ""));
+        Assert.Throws<ArgumentException>(() => service.WithEtcdService(_etcd, read: [""]));
+    }
+
+    private IEnumerable<string> Granted(EtcdPermissionType type) =>
+        Assert.Single(_etcd.Resource.Users).Prefixes.Where(prefix => prefix.Value == type).Select(static prefix => prefix.Key);
+}
