@@ -37,7 +37,8 @@ public sealed class SolutionTests : IDisposable
                 "--artifacts-path", Path.Combine(Folder, "artifacts"));
         }
 
-        var solution = new ConsumerSolution(Folder, static project => $"""<PackageReference Include="{Path.GetFileName(project)}" Version="{Version}" />""");
+        var solution = new ConsumerSolution(
+            Folder, static project => $"""<PackageReference Include="{Path.GetFileName(project)}" Version="{Version}" />""");
         string settings = Path.Combine(Folder, "nuget.config");
         await File.WriteAllTextAsync(settings, "<configuration />", Cancel);
         await Consumer.RunAsync(Folder, "nuget", "add", "source", packages, "--name", "etcd", "--configfile", settings);

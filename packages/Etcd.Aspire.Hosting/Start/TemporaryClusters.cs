@@ -15,7 +15,8 @@ internal sealed class TemporaryClusters(DistributedApplicationModel model)
         }
 
         // Aspire's test host randomizes only the ports of proxied endpoints.
-        foreach (EndpointAnnotation endpoint in model.Resources.OfType<EtcdBrowserResource>().SelectMany(static b => b.Annotations.OfType<EndpointAnnotation>()))
+        IEnumerable<EtcdBrowserResource> browsers = model.Resources.OfType<EtcdBrowserResource>();
+        foreach (EndpointAnnotation endpoint in browsers.SelectMany(static b => b.Annotations.OfType<EndpointAnnotation>()))
             (endpoint.Port, endpoint.TargetPort) = (null, null);
     }
 }

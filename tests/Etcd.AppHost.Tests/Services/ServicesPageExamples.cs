@@ -1,3 +1,5 @@
+#pragma warning disable IDE0008 // The page uses var, as AppHosts do.
+
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
