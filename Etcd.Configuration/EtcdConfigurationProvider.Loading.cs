@@ -7,7 +7,6 @@ using Etcd.Configuration.Reading;
 using Etcd.Configuration.Reloading;
 using Etcd.Configuration.Validation;
 using Etcd.Protocol.Errors;
-using Microsoft.Extensions.Configuration;
 
 namespace Etcd.Configuration;
 
@@ -50,7 +49,7 @@ public sealed partial class EtcdConfigurationProvider
             try
             {
                 await ReadAsync(activity, cancellation).ConfigureAwait(false);
-                return _refreshFailure is null;
+                return _state.RefreshFailure is null;
             }
             catch (Exception e) when (IsFailure(e))
             {
@@ -81,7 +80,7 @@ public sealed partial class EtcdConfigurationProvider
     {
         StoreView view = await _reader.ReadAsync(cancellation).ConfigureAwait(false);
         if (_state.IsLoaded && _parsers.Any)
-            NoteRefresh(await _parsers.ParseAsync(view, refreshes: true, cancellation).ConfigureAwait(false));
+            NoteRefresh((await _parsers.ParseAsync(view, refreshes: true, cancellation).ConfigureAwait(false)).FirstFailure);
         await AdoptAsync(view, activity, cancellation).ConfigureAwait(false);
     }
 
@@ -139,8 +138,8 @@ public sealed partial class EtcdConfigurationProvider
         SettingsSnapshot next = await BuildAsync(view, cancellation).ConfigureAwait(false);
         RequireComplete(view, next.Values);
         bool isNew = !_state.IsFromEtcd || next.ChangedSince(previous).Any();
-        if (isNew && _host.BeforeUse is { } check && Blame(_callOuts.Run(Validator, () => check(this, next)), previous) is { } invalid)
-            throw invalid;
+        if (isNew)
+            RequireValid(next, previous);
         if (_state.Replacement is not null)
             ConfigurationLog.ReplacementUsed(_log, view.Revision);
         _outage.End(isLogged: isNew);
@@ -148,9 +147,8 @@ public sealed partial class EtcdConfigurationProvider
         {
             ConfigurationLog.Loaded(_log, view.Revision, next.Values.Count, Name);
             Replace(_state.Show(next).Use(view));
-            if ((_whole ?? _configuration as IConfiguration) is { } whole)
-                CheckMerges(whole);
             Notify();
+            CheckMerges();
         }
         else
         {
@@ -160,6 +158,12 @@ public sealed partial class EtcdConfigurationProvider
         Telemetry.Loaded(activity, isNew, Status);
         Save();
         Report();
+    }
+
+    private void RequireValid(SettingsSnapshot next, SettingsSnapshot previous)
+    {
+        if (_host.BeforeUse is { } check && Blame(_callOuts.Run(Validator, () => check(this, next)), previous) is { } invalid)
+            throw invalid;
     }
 
     private void Save()

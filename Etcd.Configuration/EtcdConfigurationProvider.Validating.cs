@@ -109,26 +109,31 @@ public sealed partial class EtcdConfigurationProvider
     private IReadOnlyList<OptionsFailure> FallBack(OptionsCheck check)
     {
         IReadOnlyList<OptionsFailure> failures = _callOuts.Run(Validator, () => check(this, _state.Settings));
-        if (failures.Count == 0)
-            return failures;
-        // An advisory fault neither rules out a fallback from a fatal one, nor is it worse than having no settings.
-        bool isFatal = failures.Any(static f => !f.IsAdvisory && f.InvolvesEtcd);
-        bool Counts(OptionsFailure failure) => !(isFatal && failure.IsAdvisory);
-        if (!failures.Any(static f => f.InvolvesEtcd) && failures.All(static f => f.IsAdvisory))
-            return failures;
-        bool mayBeEmpty = failures.Any(static f => !f.IsAdvisory);
+        OptionsFailure[] fatal = [.. failures.Where(static f => !f.IsAdvisory)];
+        // Advisory faults never rule out a fallback from a fatal one.
+        return (fatal.Length == 0 ? null : TryFallBack(check, fatal, mayBeEmpty: true, left => left.Count(static f => !f.IsAdvisory) < fatal.Length
+                && !left.Any(static f => !f.IsAdvisory && f.InvolvesEtcd)))
+            // The application runs with them, so their fallback must not be worse in any way.
+            ?? (fatal.Any(static f => f.InvolvesEtcd) || !failures.Any(static f => f.IsAdvisory && f.InvolvesEtcd) ? null : TryFallBack(
+                check, [.. failures.Except(fatal)], mayBeEmpty: false, left => left.All(f => f.IsAdvisory ? !f.InvolvesEtcd : fatal.Any(f.IsSameAs))))
+            ?? failures;
+    }
+
+    /// <returns>The failures of the earlier settings that are now in use; null if none were good enough.</returns>
+    private IReadOnlyList<OptionsFailure>? TryFallBack(
+        OptionsCheck check, OptionsFailure[] failures, bool mayBeEmpty, Func<IReadOnlyList<OptionsFailure>, bool> isGoodEnough)
+    {
         foreach (SettingsSnapshot earlier in FallbacksAsync(_view, mayBeEmpty, _stopping.Token).ToBlockingEnumerable(_stopping.Token))
         {
             IReadOnlyList<OptionsFailure> remaining = _callOuts.Run(Validator, () => check(this, earlier));
-            if (remaining.Count(Counts) < failures.Count(Counts) && !remaining.Any(f => Counts(f) && f.InvolvesEtcd)
-                && (mayBeEmpty || earlier.Values.Count != 0) && Blame(failures.Where(Counts), earlier) is { } invalid)
+            if ((mayBeEmpty || earlier.Values.Count != 0) && isGoodEnough(remaining) && Blame(failures, earlier) is { } invalid)
             {
                 Withdraw(earlier, invalid);
                 return remaining;
             }
         }
 
-        return failures;
+        return null;
     }
 
     private void Withdraw(SettingsSnapshot fallback, EtcdConfigurationException invalid)
@@ -204,25 +209,19 @@ public sealed partial class EtcdConfigurationProvider
     /// <summary>Retries a rejected revision: parsers and validators may depend on a vault or on other configuration sources.</summary>
     private async Task RetryAsync(CancellationToken cancellation)
     {
-        int attempt = 0;
-        do
+        for (int attempt = 1; ; attempt++)
         {
-            await Task.Delay(Backoff.After(++attempt), _source.TimeProvider, cancellation).ConfigureAwait(false);
-        }
-        while (await TryViewAgainAsync(onlyIfRejected: true, cancellation).ConfigureAwait(false));
-    }
-
-    /// <summary>Builds the settings from the known keys again.</summary>
-    /// <returns>Whether a rejection remains that a later attempt may cure.</returns>
-    private async Task<bool> TryViewAgainAsync(bool onlyIfRejected, CancellationToken cancellation)
-    {
-        await _gate.WaitAsync(cancellation).ConfigureAwait(false);
-        try
-        {
+            await Task.Delay(Backoff.After(attempt), _source.TimeProvider, cancellation).ConfigureAwait(false);
+            await _gate.WaitAsync(cancellation).ConfigureAwait(false);
             try
             {
-                if ((!onlyIfRejected || _state.Rejection is { IsRetryable: true }) && _view is { } view)
+                if (_state.Rejection is { IsRetryable: true } && _view is { } view)
                     await UseAsync(view, null, cancellation).ConfigureAwait(false);
+                if (_state.Rejection is not { IsRetryable: true })
+                {
+                    _retrying = null;
+                    return;
+                }
             }
             catch (EtcdConfigurationException e)
             {
@@ -232,15 +231,10 @@ public sealed partial class EtcdConfigurationProvider
             {
                 ConfigurationLog.ListenerFailed(_log, e);
             }
-
-            bool remains = _state.Rejection is { IsRetryable: true };
-            if (onlyIfRejected && !remains)
-                _retrying = null;
-            return remains;
-        }
-        finally
-        {
-            _gate.Release();
+            finally
+            {
+                _gate.Release();
+            }
         }
     }
 }

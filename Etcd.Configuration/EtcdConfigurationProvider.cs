@@ -98,14 +98,13 @@ public sealed partial class EtcdConfigurationProvider : ConfigurationProvider, I
         {
             ReloadState state = _state;
             Exception? blockage = _callOuts.Blockage;
-            Exception? problem = blockage ?? state.Problem ?? _refreshFailure;
             return new EtcdConfigurationStatus
             {
-                State = blockage is not null ? EtcdConfigurationState.Blocked : problem != state.Problem ? EtcdConfigurationState.Disconnected : state.Name,
+                State = blockage is not null ? EtcdConfigurationState.Blocked : state.Name,
                 Origin = state.Settings.Origin,
                 Revision = state.Revision,
                 Count = state.Settings.Values.Count,
-                Problem = problem,
+                Problem = blockage ?? state.Problem ?? state.RefreshFailure,
                 Age = _feed.OldestWord is { } word ? _source.TimeProvider.GetElapsedTime(word) : null,
             };
         }
@@ -183,13 +182,19 @@ public sealed partial class EtcdConfigurationProvider : ConfigurationProvider, I
     /// <summary>Whether these are the settings in use.</summary>
     internal bool Uses(IDictionary<string, string?> settings) => settings == _state.Settings.Values;
 
-    /// <summary>Compares the settings with the sources before this one. The caller need not hold the gate.</summary>
-    internal void CheckMerges(IConfiguration whole)
+    /// <summary>The host starts, so its configuration has all sources.</summary>
+    internal void OnHostStarting(IConfiguration whole)
     {
-        if (whole is not IConfigurationRoot root)
+        _whole = whole as IConfigurationRoot;
+        CheckMerges();
+    }
+
+    private void CheckMerges()
+    {
+        if ((_whole ?? _configuration as IConfigurationRoot) is not { } root)
             return;
         lock (_merges)
-            _merges.CheckSources(_state.Settings.Values, [.. (_whole = root).Providers.TakeWhile(other => other != this)]);
+            _merges.CheckSources(_state.Settings.Values, [.. root.Providers.TakeWhile(other => other != this)], _whole);
     }
 
     private Task StopReportingAsync() => _reporter?.DisposeAsync().AsTask() ?? Task.CompletedTask;

@@ -27,7 +27,8 @@ internal sealed partial class EtcdMember
             Store = Store,
             Owner = new MemberMetadata(MemberId, ClusterId),
             Founders = _options.AutoBootstrap ? [.. ClusterBootstrap.Listed(_options).Select(static m => m.Id)] : [],
-            Knows = id => _cluster.Current.Find(id) is not null || _cluster.Current.Removed.Contains(id),
+            // An operator who forces a start has chosen this data.
+            Knows = id => _recovered.Forced is not null || _cluster.Current.Find(id) is not null || _cluster.Current.Removed.Contains(id),
             Others = () => Members.Where(m => m.Id != MemberId).Select(m => (m.Id, _peers.ActiveFor(m.Id))),
             Files = _host.Files,
             LogFolder = _recovered.Wal.Directory,

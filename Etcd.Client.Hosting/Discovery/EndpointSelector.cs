@@ -18,22 +18,20 @@ internal sealed class EndpointSelector(ServiceEndpointQuery query, ServiceDiscov
 
     public ServiceEndpoint[] Select(IReadOnlyList<EtcdServiceEndpoint> endpoints)
     {
-        EndPoint[] all = [.. ByName(endpoints).Select(static endpoint => Parse(endpoint.Address)).OfType<EndPoint>()];
-        string? preferred = _schemes.FirstOrDefault(scheme => all.Any(e => HasScheme(e, scheme)));
-        return [.. all.Where(e => e is not UriEndPoint || HasScheme(e, preferred)).Select(static e => ServiceEndpoint.Create(e))];
+        (EndPoint? Address, string? Name)[] all = [.. endpoints.Select(static e => (Address: Parse(e.Address), Name: EndpointNames.Of(e)))
+            .Where(e => e.Address is not null && (query.EndpointName is not { Length: > 0 } wanted
+                || wanted.Equals(e.Name ?? (e.Address as UriEndPoint)?.Uri.Scheme, StringComparison.OrdinalIgnoreCase)))];
+        // The scheme comes first, so that a name never costs a request its TLS.
+        string? preferred = _schemes.FirstOrDefault(scheme => all.Any(e => HasScheme(e.Address!, scheme)));
+        all = [.. all.Where(e => e.Address is not UriEndPoint || HasScheme(e.Address, preferred))];
+        return [.. all.Where(e => IsUsual(e.Name) || !all.Any(static other => IsUsual(other.Name))).Select(static e => ServiceEndpoint.Create(e.Address!))];
     }
 
     /// <summary>The query.</summary>
     public override string ToString() => query.ToString() ?? "";
 
     /// <summary>As in .NET's configuration, the usual endpoints are named after their schemes, and serve queries without a name.</summary>
-    private IEnumerable<EtcdServiceEndpoint> ByName(IReadOnlyList<EtcdServiceEndpoint> all)
-    {
-        if (query.EndpointName is { Length: > 0 } wanted)
-            return all.Where(e => wanted.Equals(EndpointNames.Of(e) ?? (Parse(e.Address) as UriEndPoint)?.Uri.Scheme, StringComparison.OrdinalIgnoreCase));
-        EtcdServiceEndpoint[] usual = [.. all.Where(static e => EndpointNames.Of(e)?.ToUpperInvariant() is null or "DEFAULT" or "HTTP" or "HTTPS")];
-        return usual.Length > 0 ? usual : all;
-    }
+    private static bool IsUsual(string? name) => name?.ToUpperInvariant() is null or "DEFAULT" or "HTTP" or "HTTPS";
 
     private static bool HasScheme(EndPoint endpoint, string? scheme) =>
         endpoint is UriEndPoint url && url.Uri.Scheme.Equals(scheme, StringComparison.OrdinalIgnoreCase);

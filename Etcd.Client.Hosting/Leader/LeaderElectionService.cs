@@ -34,7 +34,7 @@ internal sealed class LeaderElectionService(
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
-        while (!stoppingToken.IsCancellationRequested)
+        while (!stoppingToken.IsCancellationRequested && !state.ApplicationStopping.IsCancellationRequested)
         {
             if (await CampaignAsync(stoppingToken).ConfigureAwait(false))
                 continue;

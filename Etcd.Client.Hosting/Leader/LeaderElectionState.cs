@@ -1,4 +1,5 @@
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
 
 namespace Etcd.Client.Hosting;
@@ -22,6 +23,9 @@ internal sealed class LeaderElectionState(string name, IServiceProvider services
     }
 
     public EtcdLeaderElectionOptions Options => _options;
+
+    /// <summary>Fires before any hosted service is told to stop.</summary>
+    public CancellationToken ApplicationStopping { get; } = services.GetService<IHostApplicationLifetime>()?.ApplicationStopping ?? default;
 
     public IEtcdClient Client { get; } = FindClient(name, services);
 

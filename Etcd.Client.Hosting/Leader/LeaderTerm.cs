@@ -120,8 +120,8 @@ internal sealed class LeaderTerm : IDisposable
         return null;
     }
 
-    // A service may see the leadership's token fire before the term does.
-    private bool IsEnding => _ending.IsCancellationRequested || _leadership.IsLost;
+    // A service may see these tokens fire before the term ends.
+    private bool IsEnding => _ending.IsCancellationRequested || _leadership.IsLost || _state.ApplicationStopping.IsCancellationRequested;
 
     private async Task StopAsync(Running service)
     {

@@ -12,7 +12,7 @@ internal sealed class HostConnector(IConfiguration configuration, ILoggerFactory
         foreach (EtcdConfigurationProvider provider in configuration.GetEtcdProviders())
         {
             provider.UseLogging(logging);
-            provider.CheckMerges(configuration);
+            provider.OnHostStarting(configuration);
         }
 
         foreach (UnconnectedProvider provider in UnconnectedProvider.In(configuration))

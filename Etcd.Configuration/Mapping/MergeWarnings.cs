@@ -31,7 +31,10 @@ internal sealed class MergeWarnings(ILogger log)
     }
 
     /// <summary>Compares a provider's settings with the sources before it.</summary>
-    public void CheckSources(IDictionary<string, string?> settings, IEnumerable<IConfigurationProvider> earlier)
+    /// <param name="settings">The settings.</param>
+    /// <param name="earlier">The sources.</param>
+    /// <param name="whole">The configuration with the later sources too; null while more may be added.</param>
+    public void CheckSources(IDictionary<string, string?> settings, IEnumerable<IConfigurationProvider> earlier, IConfiguration? whole)
     {
         Dictionary<string, int> lengths = LengthsIn(settings);
         foreach (IConfigurationProvider source in earlier)
@@ -44,11 +47,11 @@ internal sealed class MergeWarnings(ILogger log)
             }
 
             // By name, so that this package does not depend on that provider's. Aspire passes connection strings in this way.
-            if (source.GetType().Name != "EnvironmentVariablesConfigurationProvider")
+            if (whole is null || source.GetType().Name != "EnvironmentVariablesConfigurationProvider")
                 continue;
             foreach ((string name, string? value) in settings.Where(static s => SettingName.Below("ConnectionStrings", s.Key) is not null))
             {
-                if (source.TryGet(name, out string? given) && given != value && _warned.Add((name, from)))
+                if (source.TryGet(name, out string? given) && given != value && whole[name] == value && _warned.Add((name, from)))
                     ConfigurationLog.OverridesConnectionString(log, name);
             }
         }

@@ -35,6 +35,9 @@ internal sealed record ReloadState
     /// <summary>Why the application's options fail with the settings in use.</summary>
     public EtcdConfigurationException? OptionsFailure { get; private init; }
 
+    /// <summary>Why some parsed values are older than the refresh interval. It does not depend on etcd.</summary>
+    public EtcdConfigurationException? RefreshFailure { get; private init; }
+
     /// <summary>Why the store may have been replaced by another one.</summary>
     public Exception? Replacement { get; private init; }
 
@@ -44,7 +47,7 @@ internal sealed record ReloadState
     public bool IsFromEtcd => Settings.Origin == EtcdConfigurationOrigin.Etcd;
 
     public EtcdConfigurationState Name => !IsLoaded ? EtcdConfigurationState.Starting
-        : Problem is null ? EtcdConfigurationState.Current
+        : Problem is null ? (RefreshFailure is null ? EtcdConfigurationState.Current : EtcdConfigurationState.Disconnected)
         : Replacement is not null ? EtcdConfigurationState.Replaced
         : Problem == OptionsFailure ? EtcdConfigurationState.Failing
         : Problem == Rejection ? EtcdConfigurationState.Rejected
@@ -64,6 +67,12 @@ internal sealed record ReloadState
         Replacement = null,
         Problem = OptionsFailure,
     };
+
+    /// <summary>The parsers give other values for the same keys. That says nothing about etcd.</summary>
+    public ReloadState Refresh(SettingsSnapshot settings) =>
+        this with { Settings = settings, OptionsFailure = null, Problem = Problem == OptionsFailure ? Rejection : Problem };
+
+    public ReloadState EndRefresh(EtcdConfigurationException? failure) => this with { RefreshFailure = failure };
 
     /// <summary>All listeners have taken the settings.</summary>
     public ReloadState Accept() => this with { LastAccepted = Settings };

@@ -12,8 +12,13 @@ internal sealed record ConfigurationHook(string Name, Func<EtcdValidationContext
 
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
 
+    // A start tries many revisions, and must not wait for each.
+    private long? _timedOutAt;
+
     public IEnumerable<OptionsFailure> Run(IServiceProvider services, IConfiguration whole, IConfigurationProvider provider, SettingsSnapshot candidate)
     {
+        if (_timedOutAt is { } last && TimeProvider.System.GetElapsedTime(last) < Timeout)
+            return [Failure(new TimeoutException(), $"the validator took longer than {Timeout}.", static _ => true)];
         var trial = new Trial(provider, candidate);
         using var limit = new CancellationTokenSource(Timeout);
         var context = new EtcdValidationContext(trial.View(whole), services, limit.Token);
@@ -24,19 +29,22 @@ internal sealed record ConfigurationHook(string Name, Func<EtcdValidationContext
         {
             Validate(context).AsTask().WaitAsync(limit.Token).GetAwaiter().GetResult();
             string rule = string.Join(" ", context.Reasons.Distinct().Take(ReasonsMax));
-            return rule.Length == 0 ? [] : [new OptionsFailure(Name, new FormatException(rule), rule, candidate, trial.Consulted) { IsAdvisory = true }];
+            return rule.Length == 0 ? [] : [Failure(new FormatException(rule), rule, trial.Consulted)];
         }
         catch (Exception e) when (e is not ObjectDisposedException)
         {
+            _timedOutAt = limit.IsCancellationRequested ? TimeProvider.System.GetTimestamp() : null;
             string rule = limit.IsCancellationRequested ? $"the validator took longer than {Timeout}."
                 : BrokenRule.IsConversion(e) ? BrokenRule.Describe(e, [])
                 : $"the validator failed with {e.GetType()}.";
             // It may have failed before it read anything, so any change may be one that it would have rejected.
-            return [new OptionsFailure(Name, e, rule, candidate, BrokenRule.IsConversion(e) ? trial.Consulted : static _ => true) { IsAdvisory = true }];
+            return [Failure(e, rule, BrokenRule.IsConversion(e) ? trial.Consulted : static _ => true)];
         }
         finally
         {
             SynchronizationContext.SetSynchronizationContext(outer);
         }
+
+        OptionsFailure Failure(Exception error, string rule, Func<string, bool> consulted) => new(Name, error, rule, candidate, consulted) { IsAdvisory = true };
     }
 }

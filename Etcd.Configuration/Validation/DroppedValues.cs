@@ -33,6 +33,11 @@ internal sealed class DroppedValues : IDisposable
 
     private static Func<string, bool> IsNamed(string name) => other => other.Equals(name, StringComparison.OrdinalIgnoreCase);
 
+    /// <summary>For a dictionary's key. A setter or converter of the application may handle its own exceptions.</summary>
+    private static bool IsCaughtByBinder() => Environment.StackTrace.Split('\n', StringSplitOptions.TrimEntries)
+        .FirstOrDefault(static frame => !frame.StartsWith("at System.", StringComparison.Ordinal) && !frame.Contains(nameof(DroppedValues), StringComparison.Ordinal))
+        ?.Contains("Microsoft.Extensions.Configuration.ConfigurationBinder.", StringComparison.Ordinal) == true;
+
     private void OnException(object? sender, FirstChanceExceptionEventArgs thrown)
     {
         if (Environment.CurrentManagedThreadId != _thread)
@@ -45,7 +50,7 @@ internal sealed class DroppedValues : IDisposable
                 _thrown.RemoveAll(earlier => earlier.Error == cause);
             _thrown.Add((error, BrokenRule.IsConversion(error) ? _trial.LastRead : null));
         }
-        else if (error is FormatException or OverflowException or ArgumentException && Environment.StackTrace.Contains(".ConfigurationBinder.", StringComparison.Ordinal))
+        else if (error is FormatException or OverflowException or ArgumentException && IsCaughtByBinder())
         {
             _thrown.Add((error, null));
         }

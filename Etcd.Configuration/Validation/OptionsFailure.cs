@@ -21,9 +21,11 @@ internal sealed class OptionsFailure(string options, Exception error, string rul
 
     private (string Options, string Message) Identity => (options, error.Message);
 
+    public bool IsSameAs(OptionsFailure other) => other.Identity == Identity;
+
     /// <summary>Whether the options fail in the same way with the baseline, and not over a setting that has changed since.</summary>
     public bool Repeats(IEnumerable<OptionsFailure> baselineFailures, SettingsSnapshot baseline) =>
-        baselineFailures.Any(other => other.Identity == Identity) && !settings.ChangedSince(baseline).Where(consulted).Any(IsMentioned);
+        baselineFailures.Any(IsSameAs) && !settings.ChangedSince(baseline).Where(consulted).Any(IsMentioned);
 
     /// <summary>Names the keys and the rule. Returns null if the options depend on nothing that differs from the baseline.</summary>
     public EtcdConfigurationException? Blame(SettingsSnapshot baseline)

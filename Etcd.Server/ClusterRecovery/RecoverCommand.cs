@@ -99,8 +99,9 @@ internal sealed class RecoverCommand(RecoverOptions own, ServerOptions member, I
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            await output.WriteLineAsync($"The archive cannot be read, so only the members' revisions count: {e.Message}");
-            return order;
+            await output.WriteLineAsync($"The archive cannot be read, so the cluster will begin another history there: {e.Message}");
+            // The lineage may have gone further, through a recovery that these members know nothing of.
+            return order with { Lineage = null };
         }
     }
 

@@ -89,6 +89,28 @@ public sealed class AdvisoryRuleTests(OurEtcd etcd) : ApplicationSuite(etcd)
         Assert.Equal("5", Build(Net).Configuration["Net:Timeout"]);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_start_never_trades_an_advisory_fault_for_a_worse_one(bool hasEarlier)
+    {
+        if (hasEarlier)
+            await PutAsync("Net/Ports/0", "80");
+        await PutTogetherAsync(("Net/Timeout", "5"), ("Net/Ports/0", "44e"), ("Net/Ports/1", "45e"));
+
+        WebApplication app = Build(static b =>
+        {
+            Net(b);
+            b.Services.AddOptions<Server>().BindConfiguration("Server").Validate<IConfiguration>(static (_, all) => all["Net:Timeout"] is not null);
+            b.Services.AddOptions<ValidationTests.ShopOptions>().BindConfiguration("Unused").Validate(static _ => false);
+        });
+
+        Assert.Equal("5", app.Configuration["Net:Timeout"]);
+    }
+
+    [Fact]
+    public async Task An_exception_that_the_application_handles_is_no_dropped_element() => Assert.Null(await ChangeAsync(Build(Net), ("Net/Lenient", "5m")));
+
     [Fact]
     public async Task A_hook_keeps_a_wrong_policy_from_YARP_and_from_its_next_start()
     {
@@ -127,6 +149,22 @@ public sealed class AdvisoryRuleTests(OurEtcd etcd) : ApplicationSuite(etcd)
     public sealed class NetOptions
     {
         public int Timeout { get; set; }
+
+        public string Lenient
+        {
+            get;
+            set
+            {
+                try
+                {
+                    field = TimeSpan.Parse(value, System.Globalization.CultureInfo.InvariantCulture).ToString();
+                }
+                catch (FormatException)
+                {
+                    field = value;
+                }
+            }
+        } = "";
 
         public IList<int> Ports { get; } = [];
 

@@ -69,16 +69,26 @@ public sealed class TruthTests(OurEtcd etcd) : ApplicationSuite(etcd)
         Assert.Equal(showsThrough ? ["Origins", "Hosts"] : [], Logged(50).Select(static message => message.Split('\'')[1]));
     }
 
-    [Fact]
-    public async Task Overriding_the_connection_string_of_the_environment_is_warned_of()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Overriding_the_connection_string_of_the_environment_is_warned_of(bool followsAdvice)
     {
         string prefix = $"T{Guid.NewGuid():N}_";
         Environment.SetEnvironmentVariable(prefix + "ConnectionStrings__db", "Host=apphost");
         await PutTogetherAsync(("ConnectionStrings/db", "Host=localhost"), ("ConnectionStrings/other", "Host=localhost"));
 
-        Build(b => b.Configuration.AddEnvironmentVariables(prefix));
+        WebApplication app = Build(b =>
+        {
+            b.Configuration.AddEnvironmentVariables(prefix);
+            b.Services.AddEtcdConfiguration();
+        });
+        if (followsAdvice)
+            ((IConfigurationBuilder)app.Configuration).AddEnvironmentVariables(prefix);
 
-        Assert.Contains("'ConnectionStrings:db'", Assert.Single(Logged(51)), StringComparison.Ordinal);
+        await app.StartAsync(Token);
+
+        Assert.Equal(followsAdvice ? [] : ["ConnectionStrings:db"], Logged(51).Select(static message => message.Split('\'')[1]));
     }
 
     [Fact]

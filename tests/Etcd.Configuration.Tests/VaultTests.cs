@@ -48,6 +48,20 @@ public sealed class VaultTests(OurEtcd etcd) : ConfigurationSuite, IClassFixture
         Assert.Equal("db-3", root["Db"]);
     }
 
+    [Fact]
+    public async Task A_rotated_secret_also_arrives_while_a_revision_is_rejected()
+    {
+        await PutAsync("config/Db", "vault:db");
+        IConfigurationRoot root = Start(static source => source.AddPrefix("json/", EtcdValueFormat.Json));
+        await PutAsync("json/Broken", "{");
+        await UntilAsync(() => ProviderOf(root).Status.State == EtcdConfigurationState.Rejected);
+
+        _vault.Version = 2;
+        await AdvanceUntilAsync(() => root["Db"] == "db-2");
+
+        Assert.Equal(EtcdConfigurationState.Rejected, ProviderOf(root).Status.State);
+    }
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]

@@ -141,6 +141,16 @@ public sealed class DiscoveryTests(OurMember member) : ClientSuite, IClassFixtur
     }
 
     [Fact]
+    public async Task A_name_does_not_cost_a_request_its_TLS()
+    {
+        foreach ((string name, string address) in new[] { ("Http", "http://a:1/"), ("HttpsInlineCertFile", "https://a:2/") })
+            await Manager.AddAsync(name, new EtcdServiceEndpoint(address, System.Text.Json.JsonElement.Parse($$"""{"name":"{{name}}"}""")), cancellationToken: Token);
+        using IHost host = Build(Url);
+
+        Assert.Equal(["https://a:2/"], await ResolveAsync(host.Services.GetRequiredService<ServiceEndpointResolver>(), "https+http"));
+    }
+
+    [Fact]
     public async Task A_deleted_registration_returns()
     {
         await StartRegisteredAsync(Url, static _ => { });

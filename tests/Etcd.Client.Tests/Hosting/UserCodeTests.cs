@@ -40,6 +40,21 @@ public sealed class UserCodeTests(OurMember member) : ClientSuite, IClassFixture
         await UntilAsync(async () => await EtcdElection.GetLeaderAsync(NewClient(), Prefix, Token) is null);
     }
 
+    [Fact]
+    public async Task A_service_that_ends_with_the_application_has_not_failed()
+    {
+        var application = new TaskCompletionSource<CancellationToken>();
+        var script = new Script("run", async _ => await Task.Delay(Timeout.Infinite, await application.Task));
+        IHostApplicationLifetime lifetime = (await LeadAsync(script)).Services.GetRequiredService<IHostApplicationLifetime>();
+        application.SetResult(lifetime.ApplicationStopping);
+        await script.AllRun.Task.WaitAsync(Patience, Token);
+
+        lifetime.StopApplication();
+
+        await LoggedAsync(101);
+        Assert.DoesNotContain(_logged.GetSnapshot(), static record => record.Id.Id == ServiceFailed);
+    }
+
     [Theory]
     [InlineData("run")]
     [InlineData("execute")]
