@@ -16,6 +16,7 @@ namespace Etcd.Configuration.Flags;
 [UnconditionalSuppressMessage("Trimming", "IL2026", Justification = "Microsoft.FeatureManagement itself does not support trimming.")]
 [UnconditionalSuppressMessage("Trimming", "IL2075", Justification = "Microsoft.FeatureManagement itself does not support trimming.")]
 [UnconditionalSuppressMessage("Trimming", "IL2055", Justification = "Microsoft.FeatureManagement itself does not support trimming.")]
+[UnconditionalSuppressMessage("Trimming", "IL2076", Justification = "Microsoft.FeatureManagement itself does not support trimming.")]
 [UnconditionalSuppressMessage("AOT", "IL3050", Justification = "The type arguments are reference types, which share generic code.")]
 internal sealed class FlagFilters(Type metadata)
 {
