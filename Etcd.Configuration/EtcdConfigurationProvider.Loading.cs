@@ -146,8 +146,11 @@ public sealed partial class EtcdConfigurationProvider
         if (isNew)
         {
             ConfigurationLog.Loaded(_log, view.Revision, next.Values.Count, Name);
+            bool wasFailing = _state.OptionsFailure is not null;
             Replace(_state.Show(next).Use(view));
             Notify();
+            if (wasFailing)
+                FindOptionsFailure();
             CheckMerges();
         }
         else
@@ -181,7 +184,7 @@ public sealed partial class EtcdConfigurationProvider
     {
         ReloadState state = _state;
         if (!_host.IsAwaited)
-            _reporter?.Report(state.Revision, _view?.ContentRevision ?? 0, state.Rejection?.Message, state.OptionsFailure?.Message);
+            _reporter?.Report(state.Revision, _view?.ContentRevision ?? 0, state.Rejection?.Message, (_callOuts.Blockage ?? state.OptionsFailure)?.Message);
     }
 
     /// <summary>
@@ -220,6 +223,8 @@ public sealed partial class EtcdConfigurationProvider
         SettingsSnapshot? good = _state.IsLoaded
             ? null
             : await FallbacksAsync(malformed, mayBeEmpty: false, cancellation).FirstOrDefaultAsync(cancellation).ConfigureAwait(false);
+        if (good is null && !_state.IsLoaded && _file?.ReadOriginal() is { Keys: not null })
+            reason += " The last known good file cannot be used, because a parser fails on it; with SaveParsedValues it would need none.";
         var context = new EtcdLoadExceptionContext(this, failure, _state.IsLoaded)
         {
             Ignore = _state.IsLoaded || good is not null || (_source.Optional && IsAbsence(failure)),

@@ -58,8 +58,29 @@ public sealed partial class EtcdConfigurationProvider
     {
         _hostObserver?.Dispose();
         _host = host;
+        FindOptionsFailure();
         Save();
         Report();
+    }
+
+    // Without validation, only a listener that throws shows a failure, and a starting instance has none.
+    private void FindOptionsFailure()
+    {
+        if (_reporter is null || _host.BeforeSave is not { } check || _state.OptionsFailure is not null)
+            return;
+        try
+        {
+            IEnumerable<OptionsFailure> failures = _callOuts.Run(Validator, () => check(this, _state.Settings));
+            if (Blame(failures.Where(static f => !f.IsAdvisory && f.NamesEtcd), SettingsSnapshot.Empty()) is not { } failure)
+                return;
+            _state = _state.BreakOptions(failure);
+            ConfigurationLog.OptionsFailed(_log, failure.Message);
+        }
+        catch (Exception e)
+        {
+            // The application did not ask for this check, so it must fail neither a start nor a reload.
+            ConfigurationLog.LoadAttemptFailed(_log, e);
+        }
     }
 
     // A provider that cannot know whether a host will follow has saved its first settings unchecked.

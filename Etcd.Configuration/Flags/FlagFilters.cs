@@ -28,7 +28,10 @@ internal sealed class FlagFilters(Type metadata)
 
     public IEnumerable<OptionsFailure> Run(IServiceProvider services, IConfiguration whole, IConfigurationProvider provider, SettingsSnapshot candidate)
     {
-        (string Flag, IConfigurationSection Filter)[] used = [.. FiltersIn(new Trial(provider, candidate).View(whole))];
+        IConfiguration configuration = new Trial(provider, candidate).View(whole);
+        foreach ((string flag, IConfigurationSection misspelt) in MisspeltIn(configuration))
+            yield return Failure($"the flag '{flag}' has the unknown property '{misspelt.Key}'.", misspelt, candidate);
+        (string Flag, IConfigurationSection Filter)[] used = [.. FiltersIn(configuration)];
         if (used.Length == 0)
             yield break;
         (string Alias, object Instance)[] filters;
@@ -45,15 +48,28 @@ internal sealed class FlagFilters(Type metadata)
         foreach ((string flag, IConfigurationSection filter) in used)
         {
             if (RuleBrokenBy(filter, filters, services) is { } broken)
-            {
-                string rule = $"the flag '{flag}' {broken}";
-                yield return new OptionsFailure("feature flags", new FormatException(rule), rule, candidate, name => SettingName.Below(filter.Path, name) is not null)
-                {
-                    IsAdvisory = true,
-                };
-            }
+                yield return Failure($"the flag '{flag}' {broken}", filter, candidate);
         }
     }
+
+    private static OptionsFailure Failure(string rule, IConfigurationSection at, SettingsSnapshot candidate) =>
+        new("feature flags", new FormatException(rule), rule, candidate, name => SettingName.Below(at.Path, name + ":.") is not null) { IsAdvisory = true };
+
+    private static IEnumerable<IConfigurationSection> Others(IConfigurationSection section, params string[] known) =>
+        section.GetChildren().Where(child => !known.Contains(child.Key, StringComparer.OrdinalIgnoreCase));
+
+    /// <summary>
+    /// Properties that the library ignores, so that a flag is on for everyone, or for nobody. Applications and Azure add their own, so only those in
+    /// the place of a condition, a list of filters or the switch count.
+    /// </summary>
+    private static IEnumerable<(string Flag, IConfigurationSection Property)> MisspeltIn(IConfiguration configuration) =>
+    [
+        .. from flag in configuration.GetSection(FlagValues.DotnetSection).GetChildren().Concat(configuration.GetSection(FlagValues.MicrosoftSection).GetChildren())
+           from property in Others(flag.GetSection("conditions"), "client_filters", "requirement_type")
+               .Concat(Others(flag, "EnabledFor", "variants").Where(static other => other["0:Name"] is not null && other.GetSection("0:Parameters").Exists()))
+               .Concat(Others(flag, "enabled").Where(other => flag["id"] is not null && flag["enabled"] is null && bool.TryParse(other.Value, out _)))
+           select (flag["id"] ?? flag.Key, property),
+    ];
 
     private static IEnumerable<(string Flag, IConfigurationSection Filter)> FiltersIn(IConfiguration configuration) =>
     [
@@ -77,6 +93,7 @@ internal sealed class FlagFilters(Type metadata)
     {
         "Microsoft.Percentage" when !IsPercentage(parameters["Value"]) => "a Value from 0 to 100",
         "Microsoft.TimeWindow" when string.IsNullOrEmpty(parameters["Start"] + parameters["End"]) => "a Start or an End",
+        "Microsoft.TimeWindow" when Others(parameters, "Start", "End", "Recurrence").FirstOrDefault() is { } other => $"Start, End or Recurrence instead of '{other.Key}'",
         "Microsoft.Targeting" when parameters.GetSection("Audience") is var audience && !(audience.Exists() && audience.GetSection("Groups").GetChildren()
             .Select(static group => group["RolloutPercentage"]).Append(audience["DefaultRolloutPercentage"]).All(static p => p is null || IsPercentage(p))) =>
             "an Audience with percentages from 0 to 100",

@@ -124,7 +124,7 @@ public sealed partial class EtcdSettingsStore
     private static FileSettings Copy(IReadOnlyDictionary<string, string?> settings)
     {
         ArgumentNullException.ThrowIfNull(settings);
-        return settings is FileSettings file ? new(file) { Lists = file.Lists, Warnings = file.Warnings } : new(settings);
+        return settings is FileSettings file ? new(file) { Lists = file.Lists, Flat = file.Flat, Warnings = file.Warnings } : new(settings);
     }
 
     private static Dictionary<string, string?> WithDeletions(FileSettings settings, IEnumerable<string> unlessSet)

@@ -11,7 +11,7 @@ internal static partial class SecretNames
 {
     private const RegexOptions Words = RegexOptions.ExplicitCapture;
 
-    private const string Strong = @"passw(or)?d(?!less)|passphrase|passcode|pwd|secret(?!ar)|credential|authorization|connection ?string|webhook";
+    private const string Strong = @"passw(or)?d(?!less)|passphrase|passcode|pwd|secret(?!ar)|credential|authorization|connection ?string|web ?hook";
 
     [GeneratedRegex(@"[^\p{L}]+|(?<=\p{Ll})(?=\p{Lu})|(?<=\p{Lu})(?=\p{Lu}\p{Ll}{2})")]
     private static partial Regex WordBreak { get; }
@@ -26,7 +26,7 @@ internal static partial class SecretNames
     private static partial Regex SecretSection { get; }
 
     // The names in these sections are arbitrary, so they say nothing about the values.
-    [GeneratedRegex(@"(connection ?strings|secrets|passwords|(api|access|signing) ?(keys|tokens))$", Words)]
+    [GeneratedRegex(@"(connection ?strings|secrets|passwords|(api|access|signing|secret) ?(keys|tokens))$", Words)]
     private static partial Regex Collection { get; }
 
     [GeneratedRegex(
@@ -50,6 +50,16 @@ internal static partial class SecretNames
     [GeneratedRegex(@"\A\s*-?[0-9]{1,9}([.:][0-9]+)*(ms|[smhd])?\s*\z", Words)]
     private static partial Regex Amount { get; }
 
+    // A GUID, or a long run of letters and digits: no name says that such a value is harmless.
+    [GeneratedRegex(@"[0-9a-f]{8}(-[0-9a-f]{4}){3}-|(?<![a-z0-9])(?=[a-z]*[0-9])(?=[0-9]*[a-z])[a-z0-9]{16}", Words | RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
+    private static partial Regex Opaque { get; }
+
+    [GeneratedRegex(Strong, Words)]
+    private static partial Regex StrongWord { get; }
+
+    [GeneratedRegex($"({Strong})$", Words)]
+    private static partial Regex StrongEnd { get; }
+
     /// <param name="name">A name or a key.</param>
     /// <param name="value">Its value; null if it is unknown.</param>
     public static bool Matches(string name, string? value)
@@ -57,15 +67,19 @@ internal static partial class SecretNames
         if (value is not null && IsSwitch(name, value))
             return false;
 
+        bool isOpaque = value is not null && Opaque.IsMatch(value);
         // An index has no words, so a list's items are judged by the list's name.
-        string[] parts = [.. name.Split(':', '/').SelectMany(part => part.Split("__")).Select(WordsOf).Where(words => words.Length > 0)];
+        string[] parts = [.. name.Split(':', '/').SelectMany(part => part.Split("__"))
+            .Select(part => isOpaque ? WordsOf(part) : OtherMeaning.Replace(WordsOf(part), "other")).Where(words => words.Length > 0)];
         if (parts is not [.. var sections, var leaf])
             return false;
         if (sections.Any(Collection.IsMatch))
             return true;
 
-        bool isDescription = Description.IsMatch(leaf) && !sections.Any(section => section.Contains("hook", StringComparison.Ordinal));
-        bool isQuantity = Quantity.IsMatch(leaf) && (value is null ? leaf != "tokens" : Amount.IsMatch(value));
+        bool isDescription = Description.IsMatch(leaf) && !sections.Any(section => section.Contains("hook", StringComparison.Ordinal))
+            // The URL of an identity provider has a tenant's GUID.
+            && !(isOpaque && (!value!.Contains("://", StringComparison.Ordinal) || StrongWord.IsMatch(leaf)));
+        bool isQuantity = Quantity.IsMatch(leaf) && !StrongEnd.IsMatch(leaf) && (value is null ? leaf != "tokens" : Amount.IsMatch(value));
         return !isDescription && !isQuantity && (Secret.IsMatch(leaf) || sections.Any(SecretSection.IsMatch));
     }
 
@@ -73,5 +87,5 @@ internal static partial class SecretNames
         || (FlagValues.ParseSwitch(value) is not null && FlagPart.Of("", name.Replace('/', ':')) is { Path: [] or ["ENABLED"] });
 
     private static string WordsOf(string part) =>
-        OtherMeaning.Replace(string.Join(' ', WordBreak.Split(part).Where(word => word.Length > 0)).ToLowerInvariant(), "other");
+        string.Join(' ', WordBreak.Split(part).Where(word => word.Length > 0)).ToLowerInvariant();
 }

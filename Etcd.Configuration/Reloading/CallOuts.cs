@@ -17,13 +17,16 @@ internal sealed class CallOuts(TimeSpan patience, TimeProvider clock, ILogger lo
     private readonly Lock _gate = new();
     private volatile Call? _current;
 
+    /// <summary>Called on a timer's thread when a call begins to count as blocked.</summary>
+    public Action? OnBlocked { private get; init; }
+
     /// <summary>True inside a call: waiting for the provider would deadlock, and a listener already sees the new settings.</summary>
     public bool IsOnThisThread => _current?.Thread == Thread.CurrentThread;
 
     public bool IsRunning => _current is not null;
 
     /// <summary>Describes a call that is blocked; null if there is none.</summary>
-    public EtcdConfigurationException? Blockage => _current is { } call && clock.GetElapsedTime(call.Began) >= patience
+    public EtcdConfigurationException? Blockage => _current is { } call && call.IsBlocked
         ? new EtcdConfigurationException($"{call.What} of the application has not returned for {patience}, and holds up all further changes.")
         : null;
 
@@ -37,9 +40,9 @@ internal sealed class CallOuts(TimeSpan patience, TimeProvider clock, ILogger lo
     /// <param name="code">The code.</param>
     public T Run<T>(string what, Func<T> code)
     {
-        var call = new Call(what, Thread.CurrentThread, clock.GetTimestamp());
+        var call = new Call(what, Thread.CurrentThread);
         _current = call;
-        ITimer slow = clock.CreateTimer(_ => ConfigurationLog.Blocked(log, what, patience), null, patience, Timeout.InfiniteTimeSpan);
+        ITimer slow = clock.CreateTimer(_ => NoteBlocked(call), null, patience, Timeout.InfiniteTimeSpan);
         try
         {
             return code();
@@ -73,6 +76,19 @@ internal sealed class CallOuts(TimeSpan patience, TimeProvider clock, ILogger lo
         return await EndsAsync(call).ConfigureAwait(false);
     }
 
+    // Under the lock, so that the call's own thread, which goes on to report, cannot end it meanwhile.
+    private void NoteBlocked(Call call)
+    {
+        lock (_gate)
+        {
+            if (_current != call)
+                return;
+            call.IsBlocked = true;
+            ConfigurationLog.Blocked(log, call.What, patience);
+            OnBlocked?.Invoke();
+        }
+    }
+
     private static async Task<bool> EndsAsync(Call call)
     {
         await call.Ended.Task.WaitAsync(PatienceAtShutdown, TimeProvider.System).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -97,13 +113,13 @@ internal sealed class CallOuts(TimeSpan patience, TimeProvider clock, ILogger lo
         call.Ended.SetResult();
     }
 
-    private sealed class Call(string what, Thread thread, long began)
+    private sealed class Call(string what, Thread thread)
     {
         public string What => what;
 
         public Thread Thread => thread;
 
-        public long Began => began;
+        public bool IsBlocked { get; set; }
 
         public bool IsInterrupted { get; set; }
 

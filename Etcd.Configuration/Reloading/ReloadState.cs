@@ -5,12 +5,8 @@ namespace Etcd.Configuration.Reloading;
 
 /// <summary>
 /// What a provider uses, and how that relates to etcd. Immutable: each event has a method that returns the next state.
-/// <code>
-/// Starting --Use--> Current --Fail--> Disconnected --Reach, Use--> Current
-///                           --Fail--> Rejected     --Use---------> Current
-///                           --Suspect--> Replaced  --Use---------> Current
-///                           --BreakOptions--> Failing --Show-----> Current
-/// </code>
+/// <para><see cref="Use"/> leads to Current from every state. <see cref="Fail"/> leads to Disconnected or Rejected, <see cref="Suspect"/> to Replaced,
+/// and <see cref="BreakOptions"/> to Failing, which only other settings end.</para>
 /// </summary>
 internal sealed record ReloadState
 {

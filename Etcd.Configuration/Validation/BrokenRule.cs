@@ -24,6 +24,11 @@ internal static partial class BrokenRule
     public static bool IsFromOptions(Exception e) => e is OptionsValidationException || Conversion.IsMatch(e.Message)
         || e.StackTrace?.Contains("Microsoft.Extensions.Options.OptionsFactory", StringComparison.Ordinal) == true;
 
+    /// <summary>Whether options, or those nested in them, have a collection of this name.</summary>
+    public static bool HasCollection(Type options, string name) => PropertiesOf(options, []).Any(property =>
+        property.Name.Equals(name, StringComparison.OrdinalIgnoreCase) && property.PropertyType != typeof(string)
+        && property.PropertyType.IsAssignableTo(typeof(System.Collections.IEnumerable)));
+
     public static bool IsConversion(Exception e) => Conversion.IsMatch(e.Message);
 
     public static string Describe(Exception error, IReadOnlyList<object> validators)

@@ -1,5 +1,6 @@
 using System.Runtime.ExceptionServices;
 using Etcd.Configuration.Mapping;
+using Microsoft.Extensions.Configuration;
 
 namespace Etcd.Configuration.Validation;
 
@@ -22,11 +23,14 @@ internal sealed class DroppedValues : IDisposable
     }
 
     /// <summary>For options that were created in spite of the exceptions.</summary>
-    public IEnumerable<OptionsFailure> AsFailures(string options, SettingsSnapshot candidate) =>
+    public IEnumerable<OptionsFailure> AsFailures(Type options, SettingsSnapshot candidate) =>
     [
         .. _thrown.Select(thrown => thrown.Name is { } name
-            ? new OptionsFailure(options, thrown.Error, $"the element would be dropped: {BrokenRule.Describe(thrown.Error, [])}", candidate, IsNamed(name)) { IsAdvisory = true }
-            : new OptionsFailure(options, thrown.Error, "an element or a dictionary key does not fit its type, and would be dropped.", candidate, _trial.IsListed) { IsAdvisory = true }),
+            ? new OptionsFailure(options.Name, thrown.Error, $"the element would be dropped: {BrokenRule.Describe(thrown.Error, [])}", candidate, IsNamed(name)) { IsAdvisory = true }
+            : new OptionsFailure(options.Name, thrown.Error, "an element or a dictionary key does not fit its type, and would be dropped.", candidate, _trial.IsListed) { IsAdvisory = true }),
+        // The binder skips a single value in the place of a collection without any exception.
+        .. _trial.ValuesTakenForSections().Where(name => BrokenRule.HasCollection(options, ConfigurationPath.GetSectionKey(name))).Select(name =>
+            new OptionsFailure(options.Name, new FormatException(name), "a list or a dictionary is needed, and a single value would be dropped.", candidate, IsNamed(name)) { IsAdvisory = true }),
     ];
 
     public void Dispose() => AppDomain.CurrentDomain.FirstChanceException -= OnException;

@@ -21,6 +21,9 @@ internal sealed class OptionsFailure(string options, Exception error, string rul
 
     private (string Options, string Message) Identity => (options, error.Message);
 
+    /// <summary>Whether the error is about a setting from etcd, so that the options do not just fail anyway.</summary>
+    public bool NamesEtcd => settings.Values.Keys.Where(consulted).Any(IsMentioned);
+
     public bool IsSameAs(OptionsFailure other) => other.Identity == Identity;
 
     /// <summary>Whether the options fail in the same way with the baseline, and not over a setting that has changed since.</summary>

@@ -58,7 +58,7 @@ internal sealed class Trial : ConfigurationProvider
                 create();
                 return true;
             });
-            return trial._isAbandoned ? [] : dropped.AsFailures(options.Name, candidate);
+            return trial._isAbandoned ? [] : dropped.AsFailures(options, candidate);
         }
         catch (Exception e) when (e is not ObjectDisposedException)
         {
@@ -89,6 +89,10 @@ internal sealed class Trial : ConfigurationProvider
         lock (_gate)
             return _read.Contains(name) || (!Data.ContainsKey(name) && IsListed(name));
     }
+
+    /// <summary>The settings with a value that were then searched for children, and have none.</summary>
+    public IEnumerable<string> ValuesTakenForSections() => _listed.Where(name => _read.Contains(name)
+        && Data.TryGetValue(name, out string? value) && !string.IsNullOrEmpty(value) && !Data.Keys.Any(other => SettingName.Below(name, other) is not null));
 
     /// <summary>Whether a setting is in a section that was listed.</summary>
     public bool IsListed(string name) => _listed.Any(section => section.Length == 0 || SettingName.Below(section, name) is not null);

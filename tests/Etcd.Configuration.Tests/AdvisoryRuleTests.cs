@@ -17,6 +17,11 @@ public sealed class AdvisoryRuleTests(OurEtcd etcd) : ApplicationSuite(etcd)
     [InlineData("""{"EnabledFor":[{"Name":"TimeWindow","Parameters":{"Start":"soon"}}]}""", "parameters that the filter 'TimeWindow' refuses")]
     [InlineData("""{"EnabledFor":[{"Name":"Targeting","Parameters":{"Audience":{"DefaultRolloutPercentage":500}}}]}""", "percentages from 0 to 100")]
     [InlineData("""{"EnabledFor":[{"Name":"Region","Parameters":{"Zone":"west"}}]}""", "cannot be converted to System.Int32")]
+    [InlineData("""{"EnabeldFor":[{"Name":"Percentage","Parameters":{"Value":5}}]}""", "unknown property 'EnabeldFor'")]
+    [InlineData("""{"enabled":true,"conditions":{"client_filter":[{"name":"Percentage"}]}}""", "unknown property 'client_filter'")]
+    [InlineData("""{"id":"Beta","enabeld":true}""", "unknown property 'enabeld'")]
+    [InlineData("""{"EnabledFor":["AlwaysOn"]}""", "a filter without a name")]
+    [InlineData("""{"EnabledFor":[{"Name":"TimeWindow","Parameters":{"Start":"2020-01-01","Ennd":"2021-01-01"}}]}""", "instead of 'Ennd'")]
     [InlineData("""{"EnabledFor":[{"Name":"region","Parameters":{"Zone":1}}]}""", null)]
     [InlineData("""{"EnabledFor":[{"Name":"Microsoft.Percentage","Parameters":{"Value":100}},{"Name":"AlwaysOn"}]}""", null)]
     public async Task A_flag_must_fit_the_filters_of_the_application(string flag, string? reason)
@@ -41,6 +46,7 @@ public sealed class AdvisoryRuleTests(OurEtcd etcd) : ApplicationSuite(etcd)
     [Theory]
     [InlineData("Ports/1", "44e")]
     [InlineData("Days/0", "Moonday")]
+    [InlineData("Days", "Monday,Friday")]
     [InlineData("Limits/eu", "many")]
     [InlineData("Names/first", "one")]
     [InlineData("Servers/0/Port", "http")]
@@ -126,6 +132,7 @@ public sealed class AdvisoryRuleTests(OurEtcd etcd) : ApplicationSuite(etcd)
         next.MapReverseProxy();
         Assert.Equal("RoundRobin", next.Configuration["ReverseProxy:Clusters:c:LoadBalancingPolicy"]);
         Assert.Contains("{", await ChangeAsync(running, ("ReverseProxy/Clusters/c/LoadBalancingPolicy", "Random"), ("ReverseProxy/Routes/all/Match/Path", "/{")), StringComparison.Ordinal);
+        Assert.Contains("no existing cluster", await ChangeAsync(running, ("ReverseProxy/Routes/all/ClusterId", "cc")), StringComparison.Ordinal);
     }
 
     [Fact]

@@ -114,7 +114,12 @@ internal static class Examples
             IConfigValidator yarp = candidate.Services.GetRequiredService<IConfigValidator>();
             List<Exception> errors = [];
             foreach (IConfigurationSection route in candidate.Configuration.GetSection("ReverseProxy:Routes").GetChildren())
+            {
                 errors.AddRange(await yarp.ValidateRouteAsync(route.Get<RouteConfig>()! with { RouteId = route.Key }));
+                if (!candidate.Configuration.GetSection($"ReverseProxy:Clusters:{route["ClusterId"]}").Exists())
+                    candidate.Reject($"The route '{route.Key}' names no existing cluster.");
+            }
+
             foreach (IConfigurationSection cluster in candidate.Configuration.GetSection("ReverseProxy:Clusters").GetChildren())
                 errors.AddRange(await yarp.ValidateClusterAsync(cluster.Get<ClusterConfig>()! with { ClusterId = cluster.Key }));
             errors.ForEach(error => candidate.Reject(error.Message));

@@ -24,6 +24,13 @@ public sealed class TruthTests(OurEtcd etcd) : ApplicationSuite(etcd)
         Assert.Equal((1, false, null), (rollout.Total, rollout.IsComplete, rollout.Failing[0].RejectedRevision));
         Assert.True(rollout.Failing[0].Revision >= bad);
         Assert.Equal(("500", EtcdConfigurationState.Failing), (app.Configuration["Shop:Limit"], StatusOf(app).State));
+
+        WebApplication started = Build(Shop, static source => source.ReportAs = "other");
+        Assert.Equal(EtcdConfigurationState.Failing, StatusOf(started).State);
+        await ChangeAsync(started, ("Color", "red"));
+        Assert.Equal(EtcdConfigurationState.Failing, StatusOf(started).State);
+        await ChangeAsync(started, ("Shop/Limit", "5"));
+        Assert.Equal(EtcdConfigurationState.Current, StatusOf(started).State);
     }
 
     [Fact]
@@ -32,7 +39,7 @@ public sealed class TruthTests(OurEtcd etcd) : ApplicationSuite(etcd)
         var clock = new FakeTimeProvider();
         using var entered = new SemaphoreSlim(0);
         using var never = new ManualResetEventSlim();
-        WebApplication app = Build(static b => Shop(b.Services.AddEtcdConfiguration()), source => source.TimeProvider = clock);
+        WebApplication app = Build(static b => Shop(b.Services.AddEtcdConfiguration()), source => (source.TimeProvider, source.ReportAs) = (clock, "orders"));
         await app.StartAsync(Token);
         app.Services.GetRequiredService<IOptionsMonitor<ShopOptions>>().OnChange(_ =>
         {
@@ -47,6 +54,12 @@ public sealed class TruthTests(OurEtcd etcd) : ApplicationSuite(etcd)
         Assert.Equal(EtcdConfigurationState.Blocked, StatusOf(app).State);
         Assert.StartsWith("A change listener", StatusOf(app).Problem!.Message, StringComparison.Ordinal);
         Assert.Single(Logged(16));
+        var store = new EtcdSettingsStore(Client, Prefix);
+        await UntilAsync(async () =>
+        {
+            clock.Advance(TimeSpan.FromSeconds(1));
+            return (await store.GetRolloutAsync(Token)).Failing is [{ Problem: { } problem }] && problem.StartsWith("A change listener", StringComparison.Ordinal);
+        });
         await app.StopAsync(Token);
         await Task.Run(() => app.DisposeAsync().AsTask(), Token).WaitAsync(Patience, Token);
         Assert.DoesNotContain(Log.GetSnapshot(), static r => r.Message.Contains("No contact", StringComparison.Ordinal));

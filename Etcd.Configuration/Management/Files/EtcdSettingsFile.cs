@@ -65,11 +65,12 @@ public static class EtcdSettingsFile
         var whole = new SectionSet(WholeSections.OfFile("", file, lower));
         var merged = new FileSettings(lower.Where(setting => !whole.Contains(setting.Key)))
         {
-            Lists = [.. lower.Lists!, .. ListSections.DefinedBy(file, lower.Keys)],
+            Lists = [.. lower.Lists!, .. (file as FileSettings)?.Lists ?? []],
             Warnings = [.. lower.Warnings, .. (file as FileSettings)?.Warnings ?? []],
         };
         foreach ((string name, string? value) in file)
             merged[name] = value;
+        merged.Flat.UnionWith(merged.Keys.Where(name => file.ContainsKey(name) ? FileSettings.IsFlat(file, name) : lower.Flat.Contains(name)));
         return merged;
     }
 

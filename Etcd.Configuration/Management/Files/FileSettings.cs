@@ -7,6 +7,13 @@ internal sealed class FileSettings(IEnumerable<KeyValuePair<string, string?>> se
     /// <summary>The sections that the file writes as lists; null if its format has no syntax for them.</summary>
     public IReadOnlyCollection<string>? Lists { get; init; }
 
+    /// <summary>If files were merged, the settings that come from those without list syntax.</summary>
+    public HashSet<string> Flat { get; init; } = new(StringComparer.OrdinalIgnoreCase);
+
+    /// <summary>Whether a setting comes from a source without list syntax, where a part of a list or flag may be a patch.</summary>
+    public static bool IsFlat(IReadOnlyDictionary<string, string?> settings, string name) =>
+        settings is not FileSettings { Lists: not null } file || file.Flat.Contains(name);
+
     /// <summary>What the file may mean differently than it is read. They contain no values.</summary>
     public IReadOnlyList<string> Warnings { get; init; } = [];
 }

@@ -16,16 +16,14 @@ internal static class ListSections
 
     /// <summary>The lists that a file defines whole.</summary>
     public static IEnumerable<string> DefinedBy(IReadOnlyDictionary<string, string?> file, IEnumerable<string> stored) =>
-        (file as FileSettings)?.Lists ?? In(file.Keys).Except(PatchedBy(file, stored), Names);
+        FlatListsIn(file).Except(PatchedBy(file, stored), Names).Concat((file as FileSettings)?.Lists ?? []);
 
     /// <summary>
     /// The lists of which a file without list syntax sets only a part of an item. <c>WriteTo__0__Args__path</c> is the usual way to override one
-    /// property, and the rest of the list must survive it.
+    /// property, and the rest of the list must survive it. So must a stored section that is no list, such as limits by status code.
     /// </summary>
     public static IEnumerable<string> PatchedBy(IReadOnlyDictionary<string, string?> file, IEnumerable<string> stored)
     {
-        if (file is FileSettings { Lists: not null })
-            return [];
         var named = file.Keys.SelectMany(SectionSet.ParentsOf).ToHashSet(Names);
         IEnumerable<string> incomplete =
             from name in stored
@@ -33,8 +31,12 @@ internal static class ListSections
             from parent in SectionSet.ParentsOf(name)
             where named.Contains(ItemOf(parent, name))
             select parent;
-        return In(file.Keys).Intersect(incomplete, Names);
+        IEnumerable<string> dictionaries = stored.SelectMany(SectionSet.ParentsOf).Except(In(stored), Names);
+        return FlatListsIn(file).Intersect(incomplete.Concat(dictionaries), Names);
     }
+
+    private static IEnumerable<string> FlatListsIn(IReadOnlyDictionary<string, string?> file) =>
+        In(file.Keys.Where(name => FileSettings.IsFlat(file, name))).Except((file as FileSettings)?.Lists ?? [], Names);
 
     // "a:0" for the parent "a" and the name "a:0:b".
     private static string ItemOf(string parent, string name) => name.IndexOf(':', parent.Length + 1) is >= 0 and int end ? name[..end] : name;

@@ -21,6 +21,7 @@ internal static class WholeSections
         .. ListSections.DefinedBy(file, stored.Keys),
         .. ListSections.In(stored.Keys).Where(file.ContainsKey),
         .. FlagsOf(prefix, file, stored),
+        .. BypassingSwitches(prefix, file, stored),
         .. UnmarkedFlagsIn(file.Keys),
         .. UnmarkedFlagsIn(stored.Keys).Where(file.ContainsKey),
     ];
@@ -58,7 +59,7 @@ internal static class WholeSections
         from setting in settings
         let part = FlagPart.Of(prefix, setting.Key)
         // In a flat file, a lone property is a patch, as it is in a provider's higher layer.
-        where part is not null && (settings is FileSettings { Lists: not null } ? part is { IsKnown: true, IsParameter: false } : part.IsDefining)
+        where part is not null && (FileSettings.IsFlat(settings, setting.Key) ? part.IsDefining : part is { IsKnown: true, IsParameter: false })
         let id = part.IdOf(setting.Value)
         where id is not null
         select (part.Flag, id);

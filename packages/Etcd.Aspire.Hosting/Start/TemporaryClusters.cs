@@ -12,6 +12,9 @@ internal sealed class TemporaryClusters(DistributedApplicationModel model)
             cluster.DataDirectory = null;
             cluster.PortBase = null;
             cluster.Archive = null;
+            // The services would write to the cluster that it names.
+            foreach (ConnectionStringRedirectAnnotation redirect in cluster.Annotations.OfType<ConnectionStringRedirectAnnotation>().ToArray())
+                cluster.Annotations.Remove(redirect);
         }
 
         // Aspire's test host randomizes only the ports of proxied endpoints.
