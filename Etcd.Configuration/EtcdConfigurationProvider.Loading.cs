@@ -140,17 +140,15 @@ public sealed partial class EtcdConfigurationProvider
         bool isNew = !_state.IsFromEtcd || next.ChangedSince(previous).Any();
         if (isNew)
             RequireValid(next, previous);
+        bool wasFailing = _state.OptionsFailure is not null;
         if (_state.Replacement is not null)
             ConfigurationLog.ReplacementUsed(_log, view.Revision);
         _outage.End(isLogged: isNew);
         if (isNew)
         {
             ConfigurationLog.Loaded(_log, view.Revision, next.Values.Count, Name);
-            bool wasFailing = _state.OptionsFailure is not null;
             Replace(_state.Show(next).Use(view));
             Notify();
-            if (wasFailing)
-                FindOptionsFailure();
             CheckMerges();
         }
         else
@@ -160,6 +158,8 @@ public sealed partial class EtcdConfigurationProvider
 
         Telemetry.Loaded(activity, isNew, Status);
         Save();
+        if (wasFailing)
+            FindOptionsFailure();
         Report();
     }
 

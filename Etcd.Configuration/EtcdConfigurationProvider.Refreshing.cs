@@ -32,6 +32,7 @@ public sealed partial class EtcdConfigurationProvider
             }
             finally
             {
+                Report();
                 _gate.Release();
             }
         }
@@ -50,7 +51,6 @@ public sealed partial class EtcdConfigurationProvider
         Replace(_state.Refresh(next));
         Notify();
         Save();
-        Report();
     }
 
     private void NoteRefresh(EtcdConfigurationException? failure)

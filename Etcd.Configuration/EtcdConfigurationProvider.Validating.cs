@@ -58,8 +58,8 @@ public sealed partial class EtcdConfigurationProvider
     {
         _hostObserver?.Dispose();
         _host = host;
-        FindOptionsFailure();
         Save();
+        FindOptionsFailure();
         Report();
     }
 

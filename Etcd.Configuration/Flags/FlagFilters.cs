@@ -67,7 +67,8 @@ internal sealed class FlagFilters(Type metadata)
         .. from flag in configuration.GetSection(FlagValues.DotnetSection).GetChildren().Concat(configuration.GetSection(FlagValues.MicrosoftSection).GetChildren())
            from property in Others(flag.GetSection("conditions"), "client_filters", "requirement_type")
                .Concat(Others(flag, "EnabledFor", "variants").Where(static other => other["0:Name"] is not null && other.GetSection("0:Parameters").Exists()))
-               .Concat(Others(flag, "enabled").Where(other => flag["id"] is not null && flag["enabled"] is null && bool.TryParse(other.Value, out _)))
+               .Concat(Others(flag, "enabled").Where(other => flag["enabled"] is null && other.Key.StartsWith("en", StringComparison.OrdinalIgnoreCase)
+                   && other.Key.Length <= "enabled".Length + 1 && flag["id"] is not null && bool.TryParse(other.Value, out _)))
            select (flag["id"] ?? flag.Key, property),
     ];
 

@@ -23,6 +23,16 @@ public sealed class PatchTests(OurEtcd etcd) : ConfigurationSuite, IClassFixture
             Assert.DoesNotContain((await store.PlanImportAsync(file, cancellationToken: Token)).Changes, static change => change.NewValue is null);
     }
 
+    [Fact]
+    public async Task A_list_with_a_gap_is_still_replaced_whole()
+    {
+        await PutTogetherAsync(("Origins/0", "a"), ("Origins/2", "old"));
+
+        EtcdSettingsPlan plan = await new EtcdSettingsStore(Client, Prefix).PlanImportAsync(Parse("Origins__0=a"), cancellationToken: Token);
+
+        Assert.Equal((Prefix + "Origins/2", null), plan.Changes.Select(static change => (change.Key, change.NewValue)).Single());
+    }
+
     private static IReadOnlyDictionary<string, string?> Parse(string text) =>
         EtcdSettingsFile.Parse(Encoding.UTF8.GetBytes(text), text[0] == '{' ? EtcdSettingsFormat.Json : EtcdSettingsFormat.Env);
 }

@@ -5,6 +5,9 @@ namespace Etcd.Configuration.Management;
 /// <summary>Recognizes lists among settings, where they are only names that count from 0 without a gap.</summary>
 internal static class ListSections
 {
+    // Deleted items leave gaps in a list. Higher numbers with gaps are names, such as status codes.
+    private const int IndexOfGappedListMax = 100;
+
     private static readonly StringComparer Names = StringComparer.OrdinalIgnoreCase;
 
     public static IEnumerable<string> In(IEnumerable<string> names) =>
@@ -31,8 +34,12 @@ internal static class ListSections
             from parent in SectionSet.ParentsOf(name)
             where named.Contains(ItemOf(parent, name))
             select parent;
-        IEnumerable<string> dictionaries = stored.SelectMany(SectionSet.ParentsOf).Except(In(stored), Names);
-        return FlatListsIn(file).Intersect(incomplete.Concat(dictionaries), Names);
+        IEnumerable<string> dictionaries =
+            from name in stored
+            from parent in SectionSet.ParentsOf(name)
+            where !(int.TryParse(ItemOf(parent, name).AsSpan(parent.Length + 1), NumberStyles.None, CultureInfo.InvariantCulture, out int index) && index < IndexOfGappedListMax)
+            select parent;
+        return FlatListsIn(file).Intersect(incomplete.Concat(dictionaries.Except(In(stored), Names)), Names);
     }
 
     private static IEnumerable<string> FlatListsIn(IReadOnlyDictionary<string, string?> file) =>

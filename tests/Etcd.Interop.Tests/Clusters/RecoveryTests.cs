@@ -26,6 +26,9 @@ public sealed class RecoveryTests : IAsyncLifetime
         _cluster.Flags = ["--auto-bootstrap", $"--archive={Archive}"];
         await _cluster.StartAsync(Deployment.All);
         await _cluster.PutAsync(0, "early", 3);
+        // Members that stop within their first second have not seen their lineage yet.
+        foreach (string bookmark in Deployment.All.Select(i => Path.Combine(_cluster.Volume(i), "member", "archive")))
+            await _cluster[0].WaitUntilAsync(bookmark, () => new(File.Exists(bookmark) && File.ReadAllText(bookmark) is [not '\n', ..]), Cancel);
     }
 
     public ValueTask DisposeAsync() => _cluster.DisposeAsync();
