@@ -75,7 +75,7 @@ public sealed partial class EtcdConfigurationProvider
 
     private static string? KeyOf(Exception e) => (e as EtcdConfigurationException)?.Key;
 
-    // Whoever asks for a reload may have rotated a secret.
+    // A reload also refreshes parsed values, because a secret may have been rotated.
     private async Task ReadAsync(Activity? activity, CancellationToken cancellation)
     {
         StoreView view = await _reader.ReadAsync(cancellation).ConfigureAwait(false);

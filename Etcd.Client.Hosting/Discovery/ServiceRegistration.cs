@@ -131,7 +131,7 @@ internal sealed class ServiceRegistration(string name, IServiceProvider services
             HostingLog.Registered(_logger, service.Target, [.. endpoints.Select(static endpoint => endpoint.Value!.Address)]);
             _level = LogLevel.Warning;
             Report(service, await UntilChangedAsync(service, revision, ended).ConfigureAwait(false));
-            // Whoever removes the keys may do so again at once.
+            // The delay prevents a busy loop with a client that keeps deleting the keys.
             await Task.Delay(RetryDelay, ended).ConfigureAwait(false);
         }
     }
