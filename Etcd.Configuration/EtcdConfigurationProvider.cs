@@ -83,10 +83,10 @@ public sealed partial class EtcdConfigurationProvider : ConfigurationProvider, I
         _builder = new SettingsBuilder(_selections, source.MapName, _log);
         if (source.LastKnownGoodFile is { } path)
             _file = new LastKnownGoodFile(path, Describe(source), !source.SaveParsedValues && _selections.Any(static s => s.HasParser), source.TimeProvider, _log);
-        _hostObserver = _file is null || source.HasHost ? null : HostObserver.Start();
-        _host = new HostLink(IsAwaited: source.HasHost);
         if (source.ReportAs is not null)
             _reporter = new StatusReporter(_client, source, _log);
+        _hostObserver = NeedsHost && !source.HasHost ? HostObserver.Start() : null;
+        _host = new HostLink(IsAwaited: source.HasHost);
         _ended = new Lazy<Task>(EndAsync);
         Telemetry.Add(this);
     }
