@@ -19,6 +19,9 @@ internal sealed class TelemetryReceivers(Func<string, string?> variable)
     /// <summary>Logs, as named in the variables.</summary>
     public const string Logs = "LOGS";
 
+    /// <summary>Changes each exporter's options last.</summary>
+    public Action<OtlpExporterOptions>? Adjust { get; init; }
+
     /// <summary>Whether any signal has a receiver.</summary>
     public bool HasAny => Has(Traces) || Has(Metrics) || Has(Logs);
 
@@ -50,6 +53,8 @@ internal sealed class TelemetryReceivers(Func<string, string?> variable)
 
         if (int.TryParse(Own(signal, "TIMEOUT"), NumberStyles.None, CultureInfo.InvariantCulture, out int milliseconds))
             exporter.TimeoutMilliseconds = milliseconds;
+
+        Adjust?.Invoke(exporter);
     }
 
     private string? Own(string signal, string what) => variable($"OTEL_EXPORTER_OTLP_{signal}_{what}") is { Length: > 0 } value ? value : null;

@@ -32,6 +32,9 @@ internal static partial class ClientLog
     [LoggerMessage(8, LogLevel.Information, "{Endpoint} is in use again.")]
     public static partial void EndpointBack(ILogger log, string endpoint);
 
+    [LoggerMessage(9, LogLevel.Warning, "DNS is slow or failing; using the last known addresses of {Host}.")]
+    public static partial void StaleAddresses(ILogger log, string host);
+
     [LoggerMessage(20, LogLevel.Debug, "The watch stream to {Endpoint} broke; resuming {Watches} watches: {Reason}")]
     public static partial void WatchStreamBroke(ILogger log, string endpoint, int watches, string reason);
 

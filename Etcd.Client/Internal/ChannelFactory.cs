@@ -18,6 +18,7 @@ internal sealed class ChannelFactory(EtcdClientOptions options, ILogger log)
     private const int StreamWindowBytes = 1024 * 1024;
 
     private readonly TlsMaterial _tls = new(options.Tls ?? new EtcdTlsOptions(), log);
+    private long _staleAt;
 
     public EndpointChannel Create(EndpointAddress address)
     {
@@ -85,10 +86,10 @@ internal sealed class ChannelFactory(EtcdClientOptions options, ILogger log)
         }
     }
 
-    private static async ValueTask<Stream> OpenSocketAsync(EndpointAddress address, SocketsHttpConnectionContext context, CancellationToken cancellation)
+    private async ValueTask<Stream> OpenSocketAsync(EndpointAddress address, SocketsHttpConnectionContext context, CancellationToken cancellation)
     {
         if (address.SocketPath is null)
-            return await TcpDialer.OpenAsync(context, cancellation).ConfigureAwait(false);
+            return await TcpDialer.OpenAsync(context.DnsEndPoint, OnStaleAddresses, cancellation).ConfigureAwait(false);
 
         var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
         try
@@ -101,5 +102,13 @@ internal sealed class ChannelFactory(EtcdClientOptions options, ILogger log)
             socket.Dispose();
             throw;
         }
+    }
+
+    private void OnStaleAddresses(string host)
+    {
+        long now = Stopwatch.GetTimestamp();
+        long last = Interlocked.Exchange(ref _staleAt, now);
+        if (last == 0 || Stopwatch.GetElapsedTime(last, now) > TimeSpan.FromMinutes(1))
+            ClientLog.StaleAddresses(log, host);
     }
 }

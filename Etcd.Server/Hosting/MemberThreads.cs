@@ -139,6 +139,10 @@ internal sealed class MemberThreads : IMemberHost
         DialTimeout = TimeSpan.FromMilliseconds(1000 + options.ElectionMilliseconds),
         ReadTimeout = options.RaftReadTimeout,
         WriteTimeout = options.RaftWriteTimeout,
+        // An operator who raises the write timeout expects stalls of that length.
+        StuckTimeout = options.RaftWriteTimeout.TotalMilliseconds > Limits.PeerStreamTimeoutMilliseconds
+            ? options.RaftWriteTimeout
+            : TimeSpan.FromMilliseconds(1.5 * Math.Max(options.ElectionMilliseconds, Limits.ElectionTimeoutMilliseconds)),
         LocalAddress = options.LocalAddress,
         Tls = PeerTls.ForClient(options),
         OnRemoved = removed,

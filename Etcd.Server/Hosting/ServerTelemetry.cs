@@ -1,6 +1,7 @@
 using System.Collections;
 using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Peers;
+using Etcd.Server.Primitives;
 using Etcd.ServiceDefaults;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
@@ -27,7 +28,9 @@ internal static class ServerTelemetry
     private static readonly PathString[] s_untraced =
         ["/health", "/livez", "/readyz", "/metrics", "/version", "/grpc.health.v1.Health", PeerPaths.Pipeline, PeerPaths.Members, PeerPaths.Leases];
 
-    private static readonly TelemetryReceivers Receivers = new(Environment.GetEnvironmentVariable);
+    private static readonly string[] s_certificateVariables = ["OTEL_EXPORTER_OTLP_CERTIFICATE", "OTEL_EXPORTER_OTLP_CLIENT_CERTIFICATE"];
+
+    private static readonly TelemetryReceivers Receivers = new(Environment.GetEnvironmentVariable) { Adjust = ResolveOffPool };
 
     /// <summary>Exports the server's spans and metrics. The tracing flags take precedence over the environment.</summary>
     public static void AddServerTelemetry(this WebApplicationBuilder builder, TracingOptions tracing)
@@ -59,6 +62,18 @@ internal static class ServerTelemetry
         telemetry.AddOtlpExporter(exporter => Receivers.Configure(TelemetryReceivers.Logs, exporter));
     });
 
+    // Only the exporter's own client knows the variables for certificates.
+    private static void ResolveOffPool(OtlpExporterOptions exporter)
+    {
+        if (Array.TrueForAll(s_certificateVariables, static name => string.IsNullOrEmpty(Environment.GetEnvironmentVariable(name))))
+        {
+            exporter.HttpClientFactory = () => new HttpClient(new SocketsHttpHandler { ConnectCallback = TcpDialer.OpenAsync })
+            {
+                Timeout = TimeSpan.FromMilliseconds(exporter.TimeoutMilliseconds),
+            };
+        }
+    }
+
     private static void Follow(TracerProviderBuilder spans, TracingOptions tracing)
     {
         spans.ConfigureResource(resource => resource.AddService(
@@ -69,6 +84,7 @@ internal static class ServerTelemetry
         {
             receiver.Protocol = OtlpExportProtocol.Grpc;
             receiver.Endpoint = new Uri("http://" + tracing.Address);
+            ResolveOffPool(receiver);
         });
     }
 }

@@ -236,6 +236,9 @@ internal sealed class MemberNode : IProposals, IPeerInbox
     public void ReportUnreachable(MemberId member) => _peers.ReportUnreachable(member);
 
     /// <inheritdoc/>
+    public void ReportInterrupted(MemberId member) => _peers.ReportInterrupted(member);
+
+    /// <inheritdoc/>
     public void ReportRefused(MemberId member) => _peers.ReportRefused(member);
 
     /// <inheritdoc/>

@@ -53,6 +53,9 @@ internal interface IPeerInbox
     /// <summary>Reports that messages to a member were lost.</summary>
     void ReportUnreachable(MemberId member);
 
+    /// <summary>Reports that a connection to a member has ended or was replaced, so that sent messages may never arrive.</summary>
+    void ReportInterrupted(MemberId member);
+
     /// <summary>Reports that a member's streams have ended and all its URLs refuse connections: its process is probably gone.</summary>
     void ReportRefused(MemberId member);
 

@@ -126,7 +126,7 @@ internal static class PeerAdmission
         MessageType.Prop or MessageType.App or MessageType.AppResp or MessageType.Vote or MessageType.VoteResp or MessageType.Snap
         or MessageType.Heartbeat or MessageType.HeartbeatResp or MessageType.TransferLeader or MessageType.TimeoutNow
         or MessageType.ReadIndex or MessageType.ReadIndexResp or MessageType.PreVote or MessageType.PreVoteResp
-        or MessageType.BoundProp or MessageType.StaleProp;
+        or MessageType.BoundProp or MessageType.StaleProp or MessageType.ResentProp;
 
     private static string OrOldest(string? version) => string.IsNullOrEmpty(version) ? OldestVersion : version;
 }

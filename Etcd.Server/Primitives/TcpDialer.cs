@@ -16,12 +16,15 @@ internal static class TcpDialer
     public delegate ValueTask Connect(Socket socket, EndPoint target, CancellationToken cancellation);
 
     /// <summary>A <see cref="SocketsHttpHandler.ConnectCallback"/>.</summary>
-    public static async ValueTask<Stream> OpenAsync(SocketsHttpConnectionContext context, CancellationToken cancellation)
+    public static ValueTask<Stream> OpenAsync(SocketsHttpConnectionContext context, CancellationToken cancellation) =>
+        OpenAsync(context.DnsEndPoint, null, cancellation);
+
+    /// <param name="host">The host and port.</param>
+    /// <param name="onStale">Called if DNS fails, and the host's last known addresses are used.</param>
+    /// <param name="cancellation">Ends the attempt.</param>
+    public static async ValueTask<Stream> OpenAsync(DnsEndPoint host, Action<string>? onStale, CancellationToken cancellation)
     {
-        DnsEndPoint host = context.DnsEndPoint;
-        IPAddress[] addresses = IPAddress.TryParse(host.Host, out IPAddress? literal)
-            ? [literal]
-            : await Dns.GetHostAddressesAsync(host.Host, cancellation).ConfigureAwait(false);
+        IPAddress[] addresses = await HostNames.ResolveAsync(host.Host, onStale, cancellation).ConfigureAwait(false);
         Socket socket = await DialAsync(
             Targets(addresses, host.Port), static (s, target, stop) => s.ConnectAsync(target, stop), TimeProvider.System, cancellation)
             .ConfigureAwait(false);
@@ -97,6 +100,7 @@ internal static class TcpDialer
             if (IPAddress.IsLoopback(target.Address))
                 DisableSynRetransmission(socket);
 
+            TcpOptions.RetransmitWithoutBackoff(socket);
             await connect(socket, target, cancellation).ConfigureAwait(false);
             return socket;
         }

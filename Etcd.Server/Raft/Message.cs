@@ -70,6 +70,11 @@ internal enum MessageType
 
     /// <summary>Refuses the retryable write of a <see cref="BoundProp"/> whose request id is in the context. Not etcd's.</summary>
     StaleProp = 1001,
+
+    /// <summary>
+    /// A <see cref="BoundProp"/> that is sent again. It has its own type, so that a leader that cannot recognize duplicates drops it. Not etcd's.
+    /// </summary>
+    ResentProp = 1002,
 }
 
 /// <summary>One input of the state machine, from a peer or this member (raftpb.Message). Only the fields that the type needs are set.</summary>

@@ -5,6 +5,7 @@ using System.Security.Cryptography.X509Certificates;
 using DnsClient;
 using Etcd.Server.Diagnostics.Causes;
 using Etcd.Server.Membership.Discovery;
+using Etcd.Server.Primitives;
 using Etcd.Server.Tls.Trust;
 
 namespace Etcd.Server.Tls;
@@ -20,17 +21,10 @@ internal sealed class PeerSanCheck(
 {
     private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(10);
 
+    private SharedLookups<string[]>? _records;
+
     /// <summary>Uses the system's resolver.</summary>
-    public static PeerSanCheck OfSystem { get; } = new(
-        static async (address, stop) =>
-        {
-            IPHostEntry entry = await Dns.GetHostEntryAsync(address.ToString(), stop);
-            return [entry.HostName, .. entry.Aliases];
-        },
-        static (name, stop) => Dns.GetHostAddressesAsync(name, stop))
-    {
-        OpenDns = NameServers.OfSystem,
-    };
+    public static PeerSanCheck OfSystem { get; } = new(HostNames.NamesOfAsync, HostNames.ResolveAsync) { OpenDns = NameServers.OfSystem };
 
     /// <summary>Creates a DNS client with an empty cache; returns null if there are no DNS servers.</summary>
     public Func<IDnsQuery?> OpenDns { get; init; } = static () => null;
@@ -102,25 +96,44 @@ internal sealed class PeerSanCheck(
             return false;
         }
 
-        async Task<bool> HasRecordAsync() => Match(await QueryNamesAsync(from, cancellation));
+        async Task<bool> HasRecordAsync()
+        {
+            try
+            {
+                SharedLookups<string[]> records = LazyInitializer.EnsureInitialized(ref _records, () => new(QueryNamesAsync, TimeProvider.System));
+                return Match(await records.GetAsync(from.ToString(), null, cancellation));
+            }
+            catch (Exception e) when (e is SocketException or OperationCanceledException)
+            {
+                return false;
+            }
+        }
 
         bool Match(IEnumerable<string> theirs) => theirs.Select(n => n.TrimEnd('.'))
             .Any(n => names.Contains(n, StringComparer.Ordinal) || wildcards.Any(w => n.EndsWith(w, StringComparison.Ordinal)));
     }
 
     /// <summary>All PTR records of an address. The system's resolver returns only one, but a pod has one for each of its Services.</summary>
-    private async Task<IEnumerable<string>> QueryNamesAsync(IPAddress from, CancellationToken cancellation)
+    private async Task<string[]> QueryNamesAsync(string address)
     {
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        limit.CancelAfter(QueryTimeout);
+        // Leaves the caller's lock before it reads the DNS configuration.
+        await Task.Yield();
+        using var limit = new CancellationTokenSource(QueryTimeout);
         try
         {
-            return OpenDns() is { } dns ? (await dns.QueryReverseAsync(from, limit.Token)).Answers.PtrRecords().Select(r => r.PtrDomainName.Value) : [];
+            if (OpenDns() is not { } dns)
+                return [];
+
+            IDnsQueryResponse response = await dns.QueryReverseAsync(IPAddress.Parse(address), limit.Token);
+            if (!response.HasError || response.Header.ResponseCode == DnsHeaderResponseCode.NotExistentDomain)
+                return [.. response.Answers.PtrRecords().Select(r => r.PtrDomainName.Value)];
         }
         catch (Exception e) when (e is DnsResponseException or OperationCanceledException or IOException or UnauthorizedAccessException
             or NetworkInformationException or AggregateException or InvalidOperationException)
         {
-            return [];
+            // Like a server that fails.
         }
+
+        throw new SocketException((int)SocketError.TryAgain);
     }
 }

@@ -127,6 +127,7 @@ internal sealed class SocketListener : IConnectionListener
         if (_noDelay)
             socket.NoDelay = true;
 
+        TcpOptions.RetransmitWithoutBackoff(socket);
         return _connections.Create(socket);
     }
 

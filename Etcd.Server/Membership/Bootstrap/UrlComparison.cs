@@ -24,7 +24,7 @@ internal sealed class UrlComparison(Func<string, CancellationToken, Task<IPAddre
 
     /// <summary>Uses the system's resolver.</summary>
     /// <param name="log">Logs the name resolution.</param>
-    public static UrlComparison OfSystem(ILogger log) => new(static (name, stop) => Dns.GetHostAddressesAsync(name, stop), TimeProvider.System, log);
+    public static UrlComparison OfSystem(ILogger log) => new(HostNames.ResolveAsync, TimeProvider.System, log);
 
     /// <summary>Returns null if the lists are equivalent, otherwise the difference in etcd's words.</summary>
     /// <param name="some">URLs.</param>

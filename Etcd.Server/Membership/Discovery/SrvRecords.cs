@@ -115,7 +115,7 @@ internal sealed class SrvRecords(IDnsQuery dns, ILogger log)
     // Like Go, prefers IPv4.
     private static async Task<IPAddress> AddressAsync(string host, CancellationToken cancellation)
     {
-        IPAddress[] addresses = await Dns.GetHostAddressesAsync(host, cancellation);
+        IPAddress[] addresses = await HostNames.ResolveAsync(host, cancellation);
         return addresses.FirstOrDefault(a => a.AddressFamily == AddressFamily.InterNetwork)
             ?? addresses.FirstOrDefault() ?? throw new SocketException((int)SocketError.HostNotFound);
     }

@@ -9,8 +9,8 @@ namespace Etcd.Server.Node.Owner;
 
 /// <summary>
 /// Binds proposals to the term of their leader, and repeats those that were lost with it. Terms never decrease along a log. So once this
-/// member has applied an entry of a later term without meeting a proposal, that proposal can never commit. Only for the thread inside
-/// <see cref="RaftOwner"/>.
+/// member has applied an entry of a later term without meeting a proposal, that proposal can never commit. Within a term, batches that were
+/// lost with a connection are sent again under the same number. Only for the thread inside <see cref="RaftOwner"/>.
 /// </summary>
 internal sealed class BoundProposals(SharedParts shared, GuardedProposals guard)
 {
@@ -18,11 +18,19 @@ internal sealed class BoundProposals(SharedParts shared, GuardedProposals guard)
     private readonly IRaft _raft = shared.Parts.Raft;
     private readonly DuplicateWrites _duplicates = new(shared.Parts.Raft, shared.Writes, guard);
     private readonly List<ulong> _stale = [];
+    private readonly ReceivedBatches _received = new();
+
+    // Tells this process's batch numbers from those of its predecessor.
+    private byte[]? _process;
+    private ulong _batches;
+    private bool _isResendDue;
+    private bool _hasResent;
 
     /// <summary>Proposes this member's requests to a leader that has the extensions.</summary>
     /// <returns>False if the leader takes nothing now.</returns>
     public bool Propose(List<Proposal> proposals, ReadOnlySpan<Entry> entries)
     {
+        ulong batch = 0;
         if (_raft.Role == RaftRole.Leader)
         {
             if (_duplicates.Step(_raft.Id, entries, _stale) != StepResult.Accepted)
@@ -33,11 +41,11 @@ internal sealed class BoundProposals(SharedParts shared, GuardedProposals guard)
         }
         else
         {
-            Send(new Message { Type = MessageType.BoundProp, To = _raft.Leader, Entries = entries.ToArray() });
+            SendBatch(MessageType.BoundProp, batch = ++_batches, entries.ToArray());
         }
 
         foreach (Proposal proposal in proposals)
-            (proposal.BoundTo, proposal.After) = (_raft.Term, _raft.Committed);
+            (proposal.BoundTo, proposal.After, proposal.Batch) = (_raft.Term, _raft.Committed, batch);
 
         return true;
     }
@@ -54,6 +62,23 @@ internal sealed class BoundProposals(SharedParts shared, GuardedProposals guard)
         proposals.RemoveAll(static proposal => proposal.IsRetryable);
     }
 
+    /// <summary>Whether another member's batch has not arrived before. Call it once per message.</summary>
+    public bool IsNew(in Message message) => _raft.Role == RaftRole.Leader && _raft.Term == message.LogTerm && _received.Admit(message, _raft.Term);
+
+    /// <summary>Call when a connection to a member was interrupted.</summary>
+    public void OnInterrupted(MemberId member)
+    {
+        _isResendDue |= member == _raft.Leader;
+        Resend();
+    }
+
+    /// <summary>Call once per heartbeat interval.</summary>
+    public void Tick()
+    {
+        _hasResent = false;
+        Resend();
+    }
+
     /// <summary>Appends another member's proposals if this member leads in their term. Otherwise the next term resolves them.</summary>
     public StepResult Receive(in Message message)
     {
@@ -62,11 +87,7 @@ internal sealed class BoundProposals(SharedParts shared, GuardedProposals guard)
 
         StepResult result = _duplicates.Step(message.From, message.Entries.Span, _stale);
         foreach (ulong id in _stale)
-        {
-            byte[] context = new byte[sizeof(ulong)];
-            BinaryPrimitives.WriteUInt64BigEndian(context, id);
-            Send(new Message { Type = MessageType.StaleProp, To = message.From, Context = context });
-        }
+            Send(new Message { Type = MessageType.StaleProp, To = message.From, Context = Bytes(id) });
 
         return result;
     }
@@ -104,6 +125,38 @@ internal sealed class BoundProposals(SharedParts shared, GuardedProposals guard)
             }
         }
     }
+
+    private static byte[] Bytes(ulong number)
+    {
+        byte[] bytes = new byte[sizeof(ulong)];
+        BinaryPrimitives.WriteUInt64BigEndian(bytes, number);
+        return bytes;
+    }
+
+    // At most once per tick: an attempt that fails at once reports the next interruption.
+    private void Resend()
+    {
+        if (!_isResendDue || _hasResent || _raft.Leader.IsNone)
+            return;
+
+        _isResendDue = false;
+        long now = _parts.Clock.GetTimestamp();
+        List<Proposal> lost = shared.Pending.FindAll(p => p.Batch != 0 && p.BoundTo == _raft.Term && p.MayRepeat && now < p.Deadline);
+        foreach (IGrouping<ulong, Proposal> batch in lost.GroupBy(static p => p.Batch).OrderBy(static batch => batch.Key))
+        {
+            _hasResent = true;
+            SendBatch(MessageType.ResentProp, batch.Key, [.. batch.Select(static p => new Entry(default, default, p.Type, p.Data))]);
+        }
+    }
+
+    private void SendBatch(MessageType type, ulong number, Entry[] entries) => Send(new Message
+    {
+        Type = type,
+        To = _raft.Leader,
+        Index = new LogIndex(number),
+        Context = _process ??= Bytes(_parts.Ids.Next()),
+        Entries = entries,
+    });
 
     // Message.Term stays zero: a member that has restarted as etcd would act on a term, even in a message that it does not know.
     private void Send(in Message message) => _parts.Peers.Send([message with { From = _raft.Id, LogTerm = _raft.Term }]);

@@ -58,5 +58,5 @@ internal sealed class ForwardedProposals(MemberParts parts, GuardedProposals gua
     private bool TryRelease(in Message message) => !_raft.Leader.IsNone && _raft.TransferTarget.IsNone
         && Propose(_raft.Role == RaftRole.Leader ? message : message with { From = _raft.Id }) != StepResult.Dropped;
 
-    private StepResult Propose(in Message message) => message.Type == MessageType.BoundProp ? bound.Receive(message) : guard.Step(_raft, message);
+    private StepResult Propose(in Message message) => message.Type == MessageType.Prop ? guard.Step(_raft, message) : bound.Receive(message);
 }

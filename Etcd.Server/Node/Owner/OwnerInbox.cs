@@ -25,6 +25,9 @@ internal sealed class OwnerInbox(long entryBytesMax)
 
     public CountedQueue<LeaderTransfer> Transfers { get; } = new();
 
+    /// <summary>Members to which a connection was interrupted.</summary>
+    public CountedQueue<MemberId> Interruptions { get; } = new();
+
     /// <summary>Adds a peer's message, unless too many bytes wait already.</summary>
     public bool TryAdd(in Message message)
     {

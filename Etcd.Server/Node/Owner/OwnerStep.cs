@@ -117,9 +117,10 @@ internal sealed class OwnerStep
             {
                 _ready.TakeSnapshot(message, snapshot, arrival.File);
             }
-            else if (message.Type is MessageType.Prop or MessageType.BoundProp)
+            else if (message.Type is MessageType.Prop or MessageType.BoundProp or MessageType.ResentProp)
             {
-                _forwarded.Step(arrival);
+                if (message.Type == MessageType.Prop || _bound.IsNew(message))
+                    _forwarded.Step(arrival);
             }
             else if (message.Type == MessageType.StaleProp)
             {
@@ -149,6 +150,7 @@ internal sealed class OwnerStep
             CheckHealth();
             _raft.Tick();
             _reads.Tick();
+            _bound.Tick();
             _shared.Log.Tick();
             _leadership.Check();
             if (_raft.AwaitsChange)
@@ -239,6 +241,12 @@ internal sealed class OwnerStep
         {
             any = true;
             _transfers.Begin(transfer);
+        }
+
+        while (_inbox.Interruptions.TryDequeue(out MemberId member))
+        {
+            any = true;
+            _bound.OnInterrupted(member);
         }
 
         return any;

@@ -32,6 +32,16 @@ internal sealed class PeerMessages(SharedParts shared, RaftOwner owner) : IPeerI
     public void ReportUnreachable(MemberId member) => Take(new Message { Type = MessageType.Unreachable, From = member });
 
     /// <inheritdoc/>
+    public void ReportInterrupted(MemberId member)
+    {
+        if (shared.End.Reason is not null)
+            return;
+
+        shared.Inbox.Interruptions.Enqueue(member);
+        owner.RunOnce();
+    }
+
+    /// <inheritdoc/>
     public void ReportRefused(MemberId member) => Take(new Message { Type = MessageType.Unreachable, From = member, Reject = true });
 
     /// <inheritdoc/>

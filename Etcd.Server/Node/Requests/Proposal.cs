@@ -50,6 +50,9 @@ internal class Proposal(ulong id, EntryType type, ReadOnlyMemory<byte> data, lon
     /// <summary>The only term in which it can have entered the log; zero if it is not proposed, or not bound. Owner only.</summary>
     public Term BoundTo { get; set; }
 
+    /// <summary>The number of the batch in which it was last forwarded; zero if it was not. Owner only.</summary>
+    public ulong Batch { get; set; }
+
     /// <summary>The commit index when it was bound: its entry can only be after that. Owner only.</summary>
     public LogIndex After { get; set; }
 

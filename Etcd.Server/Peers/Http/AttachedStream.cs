@@ -1,6 +1,7 @@
 using System.IO.Pipelines;
 using Etcd.Server.Diagnostics.Causes;
 using Etcd.Server.Peers.Codec;
+using Etcd.Server.Primitives;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http;
 
@@ -46,6 +47,9 @@ internal sealed class AttachedStream : IDisposable
         _outbox = link.Outbox[kind];
         _http = http;
         _connection = http.Features.Get<IConnectionLifetimeFeature>();
+        if (http.Features.Get<IConnectionSocketFeature>() is { } connection)
+            TcpOptions.FailWhenStuck(connection.Socket, context.Options.StuckTimeout);
+
         _body = http.Response.BodyWriter;
         _number = _outbox.Attach(out bool lost);
         if (lost)
@@ -99,7 +103,10 @@ internal sealed class AttachedStream : IDisposable
             return;
 
         if (_outbox.Detach(_number, out bool lost))
+        {
             PeerLog.StreamDetached(_context.Log, Name(Kind), _link.Member.ToString(), reason);
+            _context.Inbox.ReportInterrupted(_link.Member);
+        }
 
         if (lost)
             _link.ReportLost();

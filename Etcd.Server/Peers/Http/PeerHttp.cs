@@ -39,7 +39,7 @@ internal sealed class PeerHttp : IDisposable
         _from = from;
         _dialTimeout = dialTimeout;
         _tls = tls;
-        _lookUp = lookUp ?? Dns.GetHostAddressesAsync;
+        _lookUp = lookUp ?? HostNames.ResolveAsync;
         _connections = NewConnections();
     }
 
@@ -51,6 +51,9 @@ internal sealed class PeerHttp : IDisposable
 
     /// <summary>Called for each new connection, before anything is sent on it.</summary>
     public Action<Socket>? OnDialed { get; init; }
+
+    /// <summary>How long a stream's connection may answer no TCP probe.</summary>
+    public TimeSpan StreamSilenceMax { get; init; } = TimeSpan.FromMilliseconds(Limits.PeerStreamTimeoutMilliseconds);
 
     /// <summary>Sends requests for streams, each on a <see cref="BlockingConnection"/>.</summary>
     public HttpMessageInvoker Streams => Newest().Streams;
@@ -152,6 +155,9 @@ internal sealed class PeerHttp : IDisposable
             : await ResolveAsync(host, context.DnsEndPoint.Port, cancellation);
         bool failsFast = context.InitialRequestMessage.Options.TryGetValue(FailsFast, out bool isSet) && isSet;
         NetworkStream connection = await DialAsync(target, addresses, blocks, failsFast, cancellation);
+        if (blocks)
+            TcpOptions.ProbeWhenSilent(connection.Socket, StreamSilenceMax);
+
         OnDialed?.Invoke(connection.Socket);
         return context.InitialRequestMessage.RequestUri?.Scheme == Uri.UriSchemeHttps
             ? await _tls.StartAsync(connection, host, (path is null ? connection.Socket.RemoteEndPoint! : target).ToString()!, cancellation)

@@ -107,6 +107,7 @@ internal sealed class PeerLink : IAsyncDisposable
             stream.Close("stopped");
 
         Activate();
+        _context.Inbox.ReportInterrupted(Member);
         stream.Kick();
         await stream.RunAsync();
         Interlocked.CompareExchange(ref _attached[(int)kind], null, stream);

@@ -102,6 +102,9 @@ internal static partial class PeerLog
     [LoggerMessage(1229, LogLevel.Warning, "failed to promote a member")]
     public static partial void PromoteFailed(ILogger log, string memberId, string error);
 
+    [LoggerMessage(1240, LogLevel.Warning, "DNS is slow or failing; using the last known addresses of a peer")]
+    public static partial void StaleAddresses(ILogger log, string host);
+
     [LoggerMessage(1230, LogLevel.Warning, "failed to get hashKV")]
     public static partial void HashFailed(ILogger log, long requestedRevision, string error);
 

@@ -1,4 +1,5 @@
 using System.Collections.Frozen;
+using System.Net;
 using Etcd.Server.Hosting;
 using Etcd.Server.Io;
 using Etcd.Server.Primitives;
@@ -22,6 +23,7 @@ internal sealed class PeerTransport : IPeerConnections, IPeerDirectory
     private readonly PeerHttp _http;
     private readonly TimeProvider _clock;
     private readonly ILogger _log;
+    private readonly LogThrottle _staleLine;
     private readonly Lock _gate = new();
     private PeerContext? _context;
     private IAsyncDisposable? _ticker;
@@ -41,7 +43,12 @@ internal sealed class PeerTransport : IPeerConnections, IPeerDirectory
         _options = options;
         _clock = clock;
         _log = log;
-        _http = new PeerHttp(options.DialTimeout, options.Tls, options.LocalAddress, options.LookUp) { OnDialed = options.OnDialed };
+        _staleLine = new LogThrottle(clock, TimeSpan.FromMinutes(1));
+        _http = new PeerHttp(options.DialTimeout, options.Tls, options.LocalAddress, options.LookUp ?? ResolveAsync)
+        {
+            OnDialed = options.OnDialed,
+            StreamSilenceMax = options.ReadTimeout,
+        };
         Snapshots = new SnapshotFolder(files, options.SnapshotFolder);
         Calls = new PeerCalls(_http, options.Identity);
         SecondProcessLine = new LogThrottle(clock, TimeSpan.FromSeconds(10));
@@ -259,6 +266,15 @@ internal sealed class PeerTransport : IPeerConnections, IPeerDirectory
         if (links.Count > 0)
             _leaving = Task.WhenAll([_leaving, .. links.Select(l => Task.Run(async () => await l.DisposeAsync()))]);
     }
+
+    private Task<IPAddress[]> ResolveAsync(string host, CancellationToken cancellation) => HostNames.ResolveAsync(
+        host,
+        stale =>
+        {
+            if (_staleLine.IsDue())
+                PeerLog.StaleAddresses(_log, stale);
+        },
+        cancellation);
 
     private void Tick()
     {

@@ -62,6 +62,7 @@ internal sealed class PipelineSender(PeerContext context, PeerLink link, Cancell
             link.Deactivate($"failed to write {link.Member} on pipeline ({Cause.OfRequest(e, url)})");
             link.Outbox.Pipeline.Clear();
             link.ReportLost();
+            context.Inbox.ReportInterrupted(link.Member);
         }
     }
 }

@@ -30,7 +30,7 @@ public sealed class ExtensionMessageTests
         foreach (ClusterMember member in cluster.Members)
         {
             ClusterMember sender = cluster.Members.First(other => other != member && other != leader);
-            foreach (MessageType type in (MessageType[])[MessageType.BoundProp, MessageType.StaleProp, MessageType.Prop])
+            foreach (MessageType type in (MessageType[])[MessageType.BoundProp, MessageType.StaleProp, MessageType.ResentProp, MessageType.Prop])
                 await SendPutAsync(type, sender, member);
         }
 

@@ -323,6 +323,10 @@ public sealed class RealPeersTests
         {
         }
 
+        public void ReportInterrupted(MemberId member)
+        {
+        }
+
         public void ReportRefused(MemberId member)
         {
         }

@@ -56,6 +56,41 @@ public sealed class FailoverTests
         Assert.Equal((MessageType.BoundProp, 3), (late.Type, _leader.Store.CurrentRevision));
     }
 
+    [Theory]
+    [InlineData((int)MessageType.BoundProp)]
+    [InlineData((int)MessageType.App)]
+    public void Writes_on_a_broken_connection_are_applied_once_and_in_order(int dropped)
+    {
+        List<Message> sent = [];
+        _cluster.Sending = message => sent.AddRange(message.Type is MessageType.BoundProp or MessageType.ResentProp ? [message] : []);
+        _cluster.Drops = (_, message) => message.Type == (MessageType)dropped;
+        Task<ApplyOutcome> first = _first.Put("a");
+        _cluster.Run();
+        Task<ApplyOutcome> second = _first.Put("b");
+        _cluster.Run();
+        _cluster.Drops = static (_, _) => false;
+        _first.Node.ReportInterrupted(_leader.Id);
+        _cluster.Tick(3);
+        Assert.Equal((2, 3, 4), (Done(first).Revision, Done(second).Revision, sent.Count));
+
+        sent.ForEach(late => _leader.Node.Deliver(late));
+        _cluster.Tick(2);
+        Assert.Equal(3, _leader.Store.CurrentRevision);
+    }
+
+    [Fact]
+    public void A_restarted_followers_writes_are_not_taken_for_duplicates()
+    {
+        Task<ApplyOutcome> before = _first.Put("a");
+        _cluster.Tick(2);
+        _first.Crash();
+        _first.Boot();
+        _cluster.Tick(3);
+        Task<ApplyOutcome> after = _first.Put("b");
+        _cluster.Tick(2);
+        Assert.Equal((2, 3), (Done(before).Revision, Done(after).Revision));
+    }
+
     [Fact]
     public void A_cancelled_write_is_not_repeated()
     {

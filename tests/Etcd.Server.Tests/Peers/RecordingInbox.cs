@@ -37,6 +37,10 @@ internal sealed class RecordingInbox : IPeerInbox
 
     public void ReportUnreachable(MemberId member) => Add(_unreachable, member);
 
+    public void ReportInterrupted(MemberId member)
+    {
+    }
+
     public void ReportRefused(MemberId member) => Add(_refused, member);
 
     public void ReportSnapshot(MemberId member, bool arrived) => Add(_sent, (member, arrived));

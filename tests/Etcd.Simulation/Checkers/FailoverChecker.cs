@@ -9,6 +9,7 @@ internal sealed class FailoverChecker
     private readonly Dictionary<UInt128, (ulong Request, ulong Index)> _writes = [];
     private readonly Dictionary<ulong, (ulong First, ulong Last)> _forwardedIn = [];
     private readonly Dictionary<ulong, ulong> _cancelledIn = [];
+    private readonly Dictionary<ulong, ulong> _appliedAt = [];
 
     public PathCounts<FailoverPath> Counts { get; private set; }
 
@@ -47,6 +48,9 @@ internal sealed class FailoverChecker
         (ulong request, ulong index) = (command.RequestId, entry.Index.Value);
         if (command.Retryable is { } write && !_writes.TryAdd(write.Id, (request, index)))
             throw new SimulationFailure("exactly once", $"write {write.Id:x} is in the log at {_writes[write.Id].Index} and at {index}");
+
+        if (request != 0 && !_appliedAt.TryAdd(request, index))
+            throw new SimulationFailure("exactly once", $"request {request:x} is in the log at {_appliedAt[request]} and at {index}");
 
         if (_cancelledIn.TryGetValue(request, out ulong term) && entry.Term.Value > term)
             throw new SimulationFailure("cancelled", $"request {request:x} was cancelled in term {term}, and repeated at {index}");

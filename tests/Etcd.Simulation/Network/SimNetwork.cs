@@ -96,7 +96,7 @@ internal sealed class SimNetwork(Scheduler scheduler, SimRandom random, Trace tr
 
         Message copy = Copied(message);
         Carry(from, life, link, copy);
-        if (message.Type is not (MessageType.Prop or MessageType.BoundProp or MessageType.StaleProp) && random.Chance(Options.Doubling))
+        if (message.Type is not (MessageType.Prop or MessageType.StaleProp) && random.Chance(Options.Doubling))
             Carry(from, life, link, copy);
     }
 
@@ -216,8 +216,14 @@ internal sealed class SimNetwork(Scheduler scheduler, SimRandom random, Trace tr
             return;
 
         link.ActiveSince = null;
-        if (random.Chance(Options.ReportsLoss))
-            from.After(life, Delay(), inbox => inbox.ReportUnreachable(to));
+        if (!random.Chance(Options.ReportsLoss))
+            return;
+
+        from.After(life, Delay(), inbox =>
+        {
+            inbox.ReportUnreachable(to);
+            inbox.ReportInterrupted(to);
+        });
     }
 
     private bool IsUnnoticed(Link link) => scheduler.Now - link.SilentSince < SilenceTimeout;

@@ -1,0 +1,43 @@
+using System.Net.Sockets;
+
+namespace Etcd.Server.Primitives;
+
+/// <summary>Socket options for lossy networks (tcp(7)). A system that lacks one only recovers more slowly. The SDK compiles this file too.</summary>
+internal static class TcpOptions
+{
+    private const int ThinLinearTimeouts = 16;
+    private const int UserTimeout = 18;
+
+    /// <summary>
+    /// With few packets in flight, only a timeout detects a loss, and each further loss doubles it: at 10 % loss, some messages take seconds. This
+    /// keeps the timeout constant for six attempts. Bulk transfers back off as usual.
+    /// </summary>
+    public static void RetransmitWithoutBackoff(Socket socket) => SetOnLinux(socket, ThinLinearTimeouts, 1);
+
+    /// <summary>Fails the connection if sent data is not acknowledged in time. The peer's kernel acknowledges even while its process is paused.</summary>
+    public static void FailWhenStuck(Socket socket, TimeSpan timeout) => SetOnLinux(socket, UserTimeout, (int)Math.Min(timeout.TotalMilliseconds, int.MaxValue));
+
+    /// <summary>Probes a connection after each second of silence, so that a reader learns that the other end has given it up.</summary>
+    public static void ProbeWhenSilent(Socket socket, TimeSpan limit)
+    {
+        const int KeepIdle = 4, KeepInterval = 5, KeepCount = 6, CountMax = 127;
+        if (SetOnLinux(socket, KeepIdle, 1) && SetOnLinux(socket, KeepInterval, 1) && SetOnLinux(socket, KeepCount, (int)Math.Clamp(limit.TotalSeconds, 1, CountMax)))
+            socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
+    }
+
+    private static bool SetOnLinux(Socket socket, int option, int value)
+    {
+        if (!OperatingSystem.IsLinux() || socket.AddressFamily == AddressFamily.Unix)
+            return false;
+
+        try
+        {
+            socket.SetRawSocketOption((int)SocketOptionLevel.Tcp, option, BitConverter.GetBytes(value));
+            return true;
+        }
+        catch (Exception e) when (e is SocketException or ObjectDisposedException)
+        {
+            return false;
+        }
+    }
+}
