@@ -22,6 +22,7 @@ internal sealed partial class EtcdMember
         {
             Place = _options.Archive,
             Target = target,
+            Deletes = new ArchiveDeletes(target, _options.ArchivePace, _clock, _log),
             Options = _options.ArchivePace with { PieceBytes = Math.Min(_options.ArchivePace.PieceBytes, _settings.Memory.PieceBytes) },
             Node = _node,
             Store = Store,

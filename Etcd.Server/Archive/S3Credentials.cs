@@ -17,6 +17,8 @@ internal sealed class S3Credentials(HttpClientFactory http) : AWSCredentials, ID
     private readonly DefaultAWSCredentialsIdentityResolver _chain = new();
     private (AWSCredentials Found, AWSCredentials Usable) _current;
 
+    static S3Credentials() => SsoCredentials.RegisterClients();
+
     /// <summary>Whether a request is waiting for credentials.</summary>
     public bool IsFetching { get; private set; }
 
@@ -54,6 +56,7 @@ internal sealed class S3Credentials(HttpClientFactory http) : AWSCredentials, ID
             new AnonymousAWSCredentials(),
             sts => sts.CredentialsFromAssumeRoleWithWebIdentityAuthenticationAsync(
                 File.ReadAllText(web.WebIdentityTokenFile), web.RoleArn, web.RoleSessionName, new())),
+        SSOAWSCredentials sso => new SsoCredentials(sso),
         _ => found,
     };
 

@@ -1,4 +1,6 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Net;
+using System.Security.Cryptography;
 using Amazon.Runtime;
 using Amazon.S3;
 using Amazon.S3.Model;
@@ -100,6 +102,8 @@ internal sealed class S3Target : IArchiveTarget
             InputStream = new MemoryStream(content.ToArray(), writable: false),
             // One signature for the whole object, which every store checks.
             UseChunkEncoding = false,
+            // Object Lock requires a checksum. For Amazon the SDK adds a CRC; this is the one that all other stores know.
+            MD5Digest = _endpoint.Length > 0 ? ContentMd5(content.Span) : null,
         };
         TimeSpan timeout = StallTimeout + TimeSpan.FromSeconds(content.Length / DrainBytesPerSecond);
         Run("write", name, timeout, (client, cancel) => client.PutObjectAsync(request, cancel));
@@ -111,6 +115,9 @@ internal sealed class S3Target : IArchiveTarget
 
     /// <inheritdoc/>
     public void Dispose() => CloseSession();
+
+    [SuppressMessage("Security", "CA5351", Justification = "S3 prescribes MD5, which only detects transmission errors here.")]
+    private static string ContentMd5(ReadOnlySpan<byte> content) => Convert.ToBase64String(MD5.HashData(content));
 
     private async Task<byte[]?> ReadOnceAsync(AmazonS3Client client, string key, CancellationToken cancel)
     {

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Globalization;
 using System.Net.Sockets;
 using System.Security;
+using System.Security.Cryptography;
 using Amazon.Runtime;
 using Etcd.Server.Archive;
 using Etcd.TestKit.Processes;
@@ -30,6 +31,14 @@ internal sealed class FakeS3 : IAsyncDisposable
 
     /// <summary>Answers a request in place of the store; false to let the store answer.</summary>
     public Func<HttpContext, Task<bool>> Fault { get; set; } = static _ => Task.FromResult(false);
+
+    /// <summary>Whether the bucket has a default retention, with which Amazon refuses an upload that has no checksum.</summary>
+    public bool HasObjectLock { get; set; }
+
+    /// <summary>Whether the store is an older one, which knows Content-MD5 but no x-amz-checksum header or trailer.</summary>
+    public bool RefusesNewChecksums { get; set; }
+
+    public bool DeniesDeletes { get; set; }
 
     public ArchivePlace Place => new("s3://bucket/backups/", Url) { Credentials = new BasicAWSCredentials("key", "secret") };
 
@@ -72,12 +81,10 @@ internal sealed class FakeS3 : IAsyncDisposable
         switch (http.Request.Method)
         {
             case "PUT":
-                using (var content = new MemoryStream())
-                {
-                    await http.Request.Body.CopyToAsync(content);
-                    Objects[name] = content.ToArray();
-                }
-
+                await PutAsync(http, name);
+                break;
+            case "DELETE" when DeniesDeletes:
+                await RefuseAsync(http, 403, "AccessDenied");
                 break;
             case "DELETE":
                 Objects.TryRemove(name, out _);
@@ -94,6 +101,25 @@ internal sealed class FakeS3 : IAsyncDisposable
                 await RefuseAsync(http, 404, "NoSuchKey");
                 break;
         }
+    }
+
+    private async Task PutAsync(HttpContext http, string name)
+    {
+        using var content = new MemoryStream();
+        await http.Request.Body.CopyToAsync(content);
+        string? digest = http.Request.Headers.ContentMD5;
+        bool hasNewChecksum = http.Request.Headers.Keys.Any(
+            static key => key.StartsWith("x-amz-", StringComparison.OrdinalIgnoreCase) && (key.Contains("checksum") || key.Contains("trailer")));
+#pragma warning disable CA5351 // S3 prescribes MD5.
+        string? refusal = RefusesNewChecksums && hasNewChecksum ? "InvalidArgument"
+            : HasObjectLock && digest is null && !hasNewChecksum ? "InvalidRequest"
+            : digest is not null && digest != Convert.ToBase64String(MD5.HashData(content.ToArray())) ? "BadDigest"
+            : null;
+#pragma warning restore CA5351
+        if (refusal is null)
+            Objects[name] = content.ToArray();
+        else
+            await RefuseAsync(http, 400, refusal);
     }
 
     private async Task ListAsync(HttpContext http)

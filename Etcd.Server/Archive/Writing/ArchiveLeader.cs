@@ -111,8 +111,9 @@ internal sealed class ArchiveLeader(ArchiveParts parts, ArchiveView view, Retent
             return parts.Options.Interval;
         }
 
-        sweep.DeleteOwnAttempts(_listed, own);
-        if (!TryContinue(own) && !TryBeginAtRestore())
+        bool continues = TryContinue(own);
+        sweep.DeleteOwnAttempts(_listed, own, () => _timeline?.KeepUp());
+        if (!continues && !TryBeginAtRestore())
             _export = parts.Export();
 
         return TimeSpan.Zero;

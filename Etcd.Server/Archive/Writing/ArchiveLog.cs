@@ -39,4 +39,10 @@ internal static partial class ArchiveLog
 
     [LoggerMessage(1130, LogLevel.Warning, "stopping before the archive has the last writes; the next leader will copy them")]
     public static partial void Unfinished(ILogger log, string error);
+
+    [LoggerMessage(1131, LogLevel.Warning, "cannot delete from the archive; backups continue, but it grows until deletes are allowed")]
+    public static partial void CannotDelete(ILogger log, string error);
+
+    [LoggerMessage(1132, LogLevel.Information, "deletes from the archive work again")]
+    public static partial void DeletesAgain(ILogger log);
 }

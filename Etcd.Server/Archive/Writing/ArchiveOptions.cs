@@ -35,4 +35,7 @@ internal sealed record ArchiveOptions
 
     /// <summary>The longest pause.</summary>
     public TimeSpan RetryPauseMax { get; init; } = TimeSpan.FromSeconds(30);
+
+    /// <summary>The longest pause of deletes that keep failing.</summary>
+    public TimeSpan DeletePauseMax { get; init; } = TimeSpan.FromMinutes(5);
 }

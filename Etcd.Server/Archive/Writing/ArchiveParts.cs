@@ -16,6 +16,8 @@ internal sealed record ArchiveParts
 
     public required IArchiveTarget Target { get; init; }
 
+    public required ArchiveDeletes Deletes { get; init; }
+
     public required ArchiveOptions Options { get; init; }
 
     public required MemberNode Node { get; init; }

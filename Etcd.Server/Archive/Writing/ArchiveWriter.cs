@@ -29,6 +29,9 @@ internal sealed class ArchiveWriter
 
     public ArchiveStatus Status => _parts.Status;
 
+    /// <inheritdoc cref="ArchiveDeletes.IsFailing"/>
+    public bool IsDeleteFailing => _parts.Deletes.IsFailing;
+
     /// <inheritdoc cref="ArchiveBookmark.Lineage"/>
     public TimelineName? Lineage => _parts.Bookmark.Lineage;
 
@@ -48,6 +51,7 @@ internal sealed class ArchiveWriter
                 Rest();
                 (_term, _trouble) = (term, null);
                 Status.Reset(leads: term != default);
+                _parts.Deletes.Reset();
             }
 
             _parts.Switched.ReleaseExpired();

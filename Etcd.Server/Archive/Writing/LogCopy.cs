@@ -9,10 +9,14 @@ namespace Etcd.Server.Archive.Writing;
 /// <summary>Copies the committed part of a member's log to a timeline, piece by piece. One thread at a time.</summary>
 internal sealed class LogCopy : IDisposable
 {
+    // Each delete is a request, for which the next piece waits. A piece causes one at most, so two catch up.
+    private const int DeletesPerPiece = 2;
+
     private readonly ArchiveParts _parts;
     private readonly LogTail _tail;
     private readonly MemoryStream _piece = new();
     private readonly List<(PieceName Name, byte[] Content)> _recent = [];
+    private readonly Queue<PieceName> _obsolete = [];
     private readonly LogIndex _begins;
     private PieceName[] _joined = [];
     private int _recentBytes;
@@ -91,6 +95,8 @@ internal sealed class LogCopy : IDisposable
             bytes -= entries.Bytes;
             Bytes += bytes;
             Join(name, bytes);
+            for (int i = 0; i < DeletesPerPiece && _obsolete.TryDequeue(out PieceName obsolete); i++)
+                _parts.Deletes.DeleteUnlessPaused(Timeline.Log + obsolete);
         }
 
         return hasMore && !IsOver;
@@ -124,7 +130,7 @@ internal sealed class LogCopy : IDisposable
 
     /// <summary>
     /// A piece a second would be millions in a month. So small ones are replaced by one that has their contents one after the other, which gzip allows.
-    /// They are deleted when the next ones are joined: somebody who lists the archive at this moment may see neither the new object nor deleted ones.
+    /// They become obsolete only when the next ones are joined: somebody who lists the archive now may see neither the new object nor deleted ones.
     /// </summary>
     private void Join(PieceName name, int bytes)
     {
@@ -140,7 +146,7 @@ internal sealed class LogCopy : IDisposable
         {
             Write(name with { First = _recent[0].Name.First }, _recent.SelectMany(r => r.Content).ToArray());
             foreach (PieceName joined in _joined)
-                _parts.Target.Delete(Timeline.Log + joined);
+                _obsolete.Enqueue(joined);
 
             _joined = [.. _recent.Select(r => r.Name)];
         }

@@ -44,7 +44,7 @@ internal sealed class MarkWriter(ArchiveParts parts, TimelineName timeline, long
         if (last is not { } before || before.Index != index)
             _grewAt = now;
         else if (before.Second == 0 || (_isRepeat && !before.IsFarFrom(mark)))
-            parts.Target.Delete(timeline.Marks + before);
+            parts.Deletes.DeleteUnlessPaused(timeline.Marks + before);
 
         _isRepeat = last is { Second: not 0 } timed && timed.Index == index;
         last = mark;

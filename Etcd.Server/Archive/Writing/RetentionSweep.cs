@@ -23,9 +23,9 @@ internal sealed class RetentionSweep(ArchiveParts parts)
             _expired = Logged(Retention.Expired(parts.Target, lineage, current, parts.Options.Retention, parts.Now)).GetEnumerator();
         }
 
-        while (_expired.MoveNext())
+        // A failure ends the sweep, because only its order keeps the archive readable.
+        while (_expired.MoveNext() && parts.Deletes.TryDelete(_expired.Current))
         {
-            parts.Target.Delete(_expired.Current);
             if (parts.Clock.GetElapsedTime(began) >= parts.Options.Interval / 2)
                 return;
         }
@@ -43,12 +43,20 @@ internal sealed class RetentionSweep(ArchiveParts parts)
     /// Deletes what this member left unfinished, so that failing attempts do not fill the archive. A member of another lineage may have the
     /// same id.
     /// </summary>
-    public void DeleteOwnAttempts(IReadOnlyList<Lineage> lineages, OwnLineage? own)
+    /// <param name="lineages">The archive's lineages.</param>
+    /// <param name="own">This member's.</param>
+    /// <param name="meanwhile">Called after each delete: a large state has thousands of parts.</param>
+    public void DeleteOwnAttempts(IReadOnlyList<Lineage> lineages, OwnLineage? own, Action meanwhile)
     {
         IEnumerable<Timeline> timelines = lineages.SelectMany(
             l => l.Timelines.Where(t => (own is { IsApart: false } && l.Id == own.Lineage.Id) || _attempts.Contains(t.Name)));
         foreach (string name in Logged(timelines.Select(t => Retention.LeftBy(parts.Target, t, parts.Owner.Member))))
-            parts.Target.Delete(name);
+        {
+            if (!parts.Deletes.TryDelete(name))
+                return;
+
+            meanwhile();
+        }
     }
 
     private IEnumerable<string> Logged(IEnumerable<Deletion> deletions)

@@ -126,16 +126,22 @@ internal sealed class TimelineWriter : IDisposable
             if (_parts.Stopping.IsCancellationRequested ? IsRestorable : !leads())
                 throw new OperationCanceledException("this member no longer leads");
 
-            if (_parts.Clock.GetElapsedTime(_copiedAt) < _parts.Options.Interval || AwaitsConfirmation())
-                return;
-
-            while (CopyLog())
-            {
-            }
-
-            // Counted from the end of the pass, or the log would starve the state on a slow archive.
-            _copiedAt = _parts.Clock.GetTimestamp();
+            KeepUp();
         }
+    }
+
+    /// <summary>Copies the log if that is due. For the pauses of other work that takes long.</summary>
+    public void KeepUp()
+    {
+        if (_parts.Clock.GetElapsedTime(_copiedAt) < _parts.Options.Interval || AwaitsConfirmation())
+            return;
+
+        while (CopyLog())
+        {
+        }
+
+        // Counted from the end of the pass, or the log would starve the other work on a slow archive.
+        _copiedAt = _parts.Clock.GetTimestamp();
     }
 
     /// <summary>Writes what is left without waiting for other members.</summary>

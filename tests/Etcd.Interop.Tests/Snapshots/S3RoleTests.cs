@@ -8,8 +8,8 @@ using Microsoft.AspNetCore.Http;
 namespace Etcd.Interop.Tests.Snapshots;
 
 /// <summary>
-/// Goal: the server, etcdctl and etcdutl reach S3 through IAM roles. Method: their programs (in CI, the native server) against a local mock
-/// of S3 and STS. The mock issues an access key named after the role, and S3 accepts only the role "key".
+/// Goal: the server, etcdctl and etcdutl reach S3 through IAM roles and SSO. Method: their programs (in CI, the native server) against a local mock
+/// of S3, STS and SSO. The mock issues an access key named after the role, and S3 accepts only the role "key".
 /// </summary>
 [Trait("Category", "CI")]
 public sealed class S3RoleTests : IAsyncLifetime
@@ -26,13 +26,16 @@ public sealed class S3RoleTests : IAsyncLifetime
     public async ValueTask InitializeAsync()
     {
         _store = await FakeS3.StartAsync();
-        _store.Fault = AnswerAsStsAsync;
+        _store.Fault = async http => await AnswerAsSsoAsync(http) || await AnswerAsStsAsync(http);
         // If these did not exist, the SDK would read the user's own files.
         await File.WriteAllTextAsync(_folder.File("config"), "", Token);
         await File.WriteAllTextAsync(_folder.File("credentials"), "", Token);
         _environment = new()
         {
             ["AWS_ENDPOINT_URL_STS"] = _store.Url,
+            ["AWS_ENDPOINT_URL_SSO"] = _store.Url,
+            ["AWS_ENDPOINT_URL_SSO_OIDC"] = _store.Url,
+            ["HOME"] = _folder.Path,
             ["AWS_CONFIG_FILE"] = _folder.File("config"),
             ["AWS_SHARED_CREDENTIALS_FILE"] = _folder.File("credentials"),
             ["AWS_PROFILE"] = "default",
@@ -85,6 +88,39 @@ public sealed class S3RoleTests : IAsyncLifetime
         Assert.Equal(["middle by user", "key by middle agreed"], _assumed.Distinct());
     }
 
+    [Theory]
+    [InlineData("valid", 1)]
+    [InlineData("expired", -1)]
+    public async Task An_sso_profile_works_after_the_login_and_renews_its_token(string token, int hoursLeft)
+    {
+        Assert.SkipWhen(OperatingSystem.IsWindows(), "The SDK would use the token cache in the user's own profile.");
+        string profile = """
+            [default]
+            sso_session = company
+            sso_account_id = 123456789012
+            sso_role_name = key
+            [sso-session company]
+            sso_start_url = https://company.invalid/start
+            sso_region = eu-west-1
+            """;
+        await File.WriteAllTextAsync(_folder.File("config"), profile, Token);
+        CommandResult refused = await UtlAsync("list");
+        Assert.Equal(1, refused.ExitCode);
+        Assert.Contains("aws sso login", refused.Stderr, StringComparison.Ordinal);
+
+        // What "aws sso login" leaves. The file's name is the SHA-1 of the session's name.
+        string cache = Path.Combine(Directory.CreateDirectory(_folder.File(".aws/sso/cache")).FullName, "71b21161ffa1e6516bcc072aaf5ef38cbe85b511.json");
+        string login = $$"""
+            {
+              "startUrl": "https://company.invalid/start", "region": "eu-west-1", "clientId": "id", "clientSecret": "dummy",
+              "accessToken": "{{token}}", "expiresAt": "{{DateTime.UtcNow.AddHours(hoursLeft):s}}Z",
+              "refreshToken": "refresh", "registrationExpiresAt": "{{DateTime.UtcNow.AddDays(1):s}}Z"
+            }
+            """;
+        await CheckProgramsAsync(fix: () => File.WriteAllTextAsync(cache, login, Token));
+        Assert.Equal([hoursLeft > 0 ? "key by sso valid" : "key by sso renewed"], _assumed.Distinct());
+    }
+
     /// <summary>Starts the server without usable credentials; after the fix, all three programs must work.</summary>
     private async Task CheckProgramsAsync(Func<Task> fix)
     {
@@ -107,6 +143,30 @@ public sealed class S3RoleTests : IAsyncLifetime
 
     private Task<CommandResult> UtlAsync(string command) =>
         UtlProgram.TryAsync(_environment, "archive", command, _store.Place.Name, "--s3-endpoint", _store.Url);
+
+    private async Task<bool> AnswerAsSsoAsync(HttpContext http)
+    {
+        switch (http.Request.Path.Value)
+        {
+            case "/token":
+                await http.Response.WriteAsync("""{"accessToken": "renewed", "expiresIn": 3600, "refreshToken": "refresh"}""");
+                return true;
+            case "/federation/credentials":
+                string role = http.Request.Query["role_name"].ToString();
+                _assumed.Enqueue($"{role} by sso {http.Request.Headers["x-amz-sso_bearer_token"]}");
+                await http.Response.WriteAsync($$"""
+                    {
+                      "roleCredentials": {
+                        "accessKeyId": "{{role}}", "secretAccessKey": "dummy", "sessionToken": "session",
+                        "expiration": {{DateTimeOffset.UtcNow.AddHours(1).ToUnixTimeMilliseconds()}}
+                      }
+                    }
+                    """);
+                return true;
+            default:
+                return false;
+        }
+    }
 
     private async Task<bool> AnswerAsStsAsync(HttpContext http)
     {

@@ -6,6 +6,7 @@ using Etcd.Server.Storage;
 using Etcd.Server.Tests.Clusters;
 using Etcd.TestKit;
 using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Testing;
 
 namespace Etcd.Server.Tests.Archive;
@@ -31,6 +32,42 @@ public sealed class S3Tests
         Assert.Null(target.Read("a/b/2"));
         Assert.Equal(["1"], target.List("a/b/"));
         Assert.All(store.Objects.Keys, name => Assert.StartsWith("/bucket/backups/", name, StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(100_000)]
+    public async Task Uploads_have_a_checksum_that_suits_object_lock_and_older_stores(int bytes)
+    {
+        await using FakeS3 store = await FakeS3.StartAsync();
+        (store.HasObjectLock, store.RefusesNewChecksums) = (true, true);
+        using IArchiveTarget target = store.Place.Open(OsFileSystem.Instance, "", Cancel);
+
+        target.Write("object", new byte[bytes]);
+
+        Assert.Equal(bytes, target.Read("object")!.Length);
+    }
+
+    [Fact]
+    public async Task A_bucket_that_denies_deletes_is_still_written()
+    {
+        await using FakeS3 store = await FakeS3.StartAsync();
+        store.DeniesDeletes = true;
+        var log = new FakeLogger();
+        await using InProcessCluster cluster = await StartAsync(store, log);
+        RunningMember member = await cluster.WaitForLeaderAsync();
+
+        // An idle cluster replaces its marks.
+        await InProcessCluster.UntilAsync("a warning", () => log.Collector.GetSnapshot().Any(IsArchiveWarning));
+        await member.PutAsync("later", "1");
+        await UntilArchivedAsync(store, member);
+
+        FakeLogRecord warning = Assert.Single(log.Collector.GetSnapshot(), IsArchiveWarning);
+        Assert.StartsWith("cannot delete from the archive", warning.Message, StringComparison.Ordinal);
+        Assert.Contains("AccessDenied", warning.GetStructuredStateValue("error"), StringComparison.Ordinal);
+        CheckNewest(store, member.Member.Store);
+
+        static bool IsArchiveWarning(FakeLogRecord line) => line.Level == LogLevel.Warning && line.Message.Contains("archive", StringComparison.Ordinal);
     }
 
     [Fact]

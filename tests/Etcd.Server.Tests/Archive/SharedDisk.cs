@@ -31,6 +31,9 @@ internal sealed class SharedDisk
     /// <summary>Called with the name of each object that a member writes.</summary>
     public Action<string>? Writing { get; set; }
 
+    /// <summary>Called with the name of each object that a member deletes.</summary>
+    public Action<string>? Deleting { get; set; }
+
     /// <summary>Opens the archive for a member. It finds the disk again after a power failure.</summary>
     public IArchiveTarget Open(MemberId member) => new Remote(this, member.ToString());
 
@@ -128,6 +131,7 @@ internal sealed class SharedDisk
 
         public void Delete(string name) => Run(() =>
         {
+            place.Deleting?.Invoke(name);
             Target.Delete(name);
             return true;
         });
