@@ -21,16 +21,17 @@ internal sealed class ArchiveGuard(ServerOptions options, IFileSystem files, Rec
     private readonly TimeProvider _clock = TimeProvider.System;
     private Task<Finding>? _looking;
     private long _lookedAt;
-    private Finding _found = new(Checking);
+    private Finding _found = new(Checking) { PreventsRestore = false };
     private volatile bool _allows;
 
     /// <inheritdoc/>
     public bool Allows => _allows;
 
     /// <inheritdoc/>
-    public string Advice => recovery.Failure is { } failure && _found.Restorable is not null
-        ? $"restoring the archive has failed, and will be tried again: {failure}. To restore an earlier point, run \"{ProgramName.Server} recover --to REVISION\". {ToStartEmpty}"
-        : _found.Advice;
+    /// <remarks>Each attempt restarts the member with a new guard, so the failure is known before the archive has been read again.</remarks>
+    public string Advice => recovery.Failure is not { } failure ? _found.Advice
+        : !options.AutoRestore || _found.PreventsRestore ? $"restoring the archive has failed: {failure}. Now: {_found.Advice}"
+        : $"restoring the archive has failed, and will be tried again: {failure}. To restore an earlier point, run \"{ProgramName.Server} recover --to REVISION\". {ToStartEmpty}";
 
     private bool MayRetry => recovery.Failures is not ( > 0 and var count, var at)
         || _clock.GetElapsedTime(at).TotalSeconds >= Math.Min(RetryPauseMax.TotalSeconds, RetryPause.TotalSeconds * Math.Pow(2, count - 1));
@@ -82,6 +83,7 @@ internal sealed class ArchiveGuard(ServerOptions options, IFileSystem files, Rec
                 Activity = activity,
                 Since = since,
                 IsWritten = isWritten,
+                PreventsRestore = isWritten,
                 Restorable = isQuiet ? before.Restorable ?? archive.EndOf(only, only.Current) : null,
             };
         }
@@ -101,6 +103,9 @@ internal sealed class ArchiveGuard(ServerOptions options, IFileSystem files, Rec
         public long Since { get; init; }
 
         public bool IsWritten { get; init; }
+
+        /// <summary>Whether waiting alone will not lead to a restore.</summary>
+        public bool PreventsRestore { get; init; } = true;
 
         public ArchiveEnd? Restorable { get; init; }
     }

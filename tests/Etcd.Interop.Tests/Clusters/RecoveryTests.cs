@@ -202,12 +202,7 @@ public sealed class RecoveryTests : IAsyncLifetime
     [Fact]
     public async Task A_damaged_end_fails_without_a_change_and_an_earlier_revision_is_restored()
     {
-        await _cluster[0].WaitUntilAsync("the archive", () => new(Pieces().Any(static piece => Path.GetFileName(piece).Split('-')[2] == "4")), Cancel);
-        await _cluster.PutAsync(0, "late", 1);
-        await LoseAllAsync();
-        foreach (string piece in Pieces().Where(static piece => Path.GetFileName(piece).Split('-')[2] == "5"))
-            await File.WriteAllTextAsync(piece, "damaged", Cancel);
-
+        await LoseAllAndDamageEndAsync();
         Array.ForEach(Deployment.All, i => _cluster.Launch(i));
         await _cluster[0].WaitForLineAsync("has this cluster's data", Cancel);
         await RefusesAsync("has failed at m0, and has changed nothing", "--yes");
@@ -215,6 +210,20 @@ public sealed class RecoveryTests : IAsyncLifetime
 
         Assert.Equal((3, 0), (await _cluster.CountAsync(0, "early"), await _cluster.CountAsync(0, "late")));
         Assert.Equal(5 + Margin, (await _cluster.StatusAsync(0)).Header.Revision);
+    }
+
+    [Fact]
+    public async Task Every_waiting_message_after_a_failed_automatic_restore_names_the_failure()
+    {
+        const string Failed = "restoring the archive has failed, and will be tried again";
+        await LoseAllAndDamageEndAsync();
+        Array.ForEach(Deployment.All, i => _cluster.Launch(i, AutoRestore));
+        await _cluster[0].WaitForLineAsync(Failed, Cancel);
+
+        string[] later = [.. _cluster[0].Lines.SkipWhile(static line => !line.Contains("failed to recover the cluster; nothing has changed", StringComparison.Ordinal))];
+        Assert.NotEmpty(later);
+        Assert.DoesNotContain(later, static line => line.Contains("reading the archive", StringComparison.Ordinal));
+        Assert.DoesNotContain(later, static line => line.Contains("has this cluster's data", StringComparison.Ordinal));
     }
 
     private static async Task<string?> ValueAsync(EtcdClient client, string key) => (await client.Kv.GetAsync(key, cancellationToken: Cancel))?.Value.ToString();
@@ -226,6 +235,15 @@ public sealed class RecoveryTests : IAsyncLifetime
     {
         await _cluster.StopAsync(Deployment.All);
         _cluster.DeleteVolumes(Deployment.All);
+    }
+
+    private async Task LoseAllAndDamageEndAsync()
+    {
+        await _cluster[0].WaitUntilAsync("the archive", () => new(Pieces().Any(static piece => Path.GetFileName(piece).Split('-')[2] == "4")), Cancel);
+        await _cluster.PutAsync(0, "late", 1);
+        await LoseAllAsync();
+        foreach (string piece in Pieces().Where(static piece => Path.GetFileName(piece).Split('-')[2] == "5"))
+            await File.WriteAllTextAsync(piece, "damaged", Cancel);
     }
 
     private async Task RefusesAsync(string why, params string[] flags)
