@@ -7,6 +7,7 @@ using Etcd.Server.Auth;
 using Etcd.Server.Diagnostics;
 using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Integrity;
+using Etcd.Server.Io;
 using Etcd.Server.Leadership;
 using Etcd.Server.Lease;
 using Etcd.Server.Lease.Renewals;
@@ -140,11 +141,14 @@ internal sealed partial class EtcdMember
             SlowRead = _options.WarningApplyDuration,
             PendingProposals = () => _node.PendingProposals,
             Progress = () => _node.LastProgress(),
+            IsConnected = member => _peers.ActiveFor(member) is not null,
+            FreeSpace = new FreeSpace(host.Files, ("data", settings.Folders.Member), ("wal", settings.Folders.Wal)).Read,
             Quota = Quota,
             Features = FeatureGates.Metrics(_options),
             CertificateExpiry = new CertificateExpiry(_options).Read,
             ArchiveLag = () => _archive?.Status.Lag,
             ArchiveRestorableAge = () => _archive?.Status.RestorableAge,
+            IsArchiveDeleteFailing = () => _archive?.IsDeleteFailing,
         };
         var leader = new LeaderCalls(_node, _cluster, _peers, _clock, settings.Node);
         _changes = new MemberChanges(new ChangeParts

@@ -18,6 +18,9 @@ internal sealed class Refusals(TimeProvider clock, ILogger log)
 
     public long this[Refusal reason] => Volatile.Read(ref _counts[(int)reason]);
 
+    /// <summary>Counts a refusal that its caller logs.</summary>
+    public void Count(Refusal reason) => Interlocked.Increment(ref _counts[(int)reason]);
+
     /// <summary>Records a refusal.</summary>
     /// <param name="reason">The limit.</param>
     /// <param name="what">The method or the kind of command.</param>

@@ -52,6 +52,7 @@ internal static class ClientServer
         {
             listeners.ConnectionsMax = FileLimit.ConnectionsMax(options) ?? int.MaxValue;
             listeners.Admit = ConnectionScope.Admitting(member.Admission);
+            listeners.OnConnectionsMax = () => member.Admission.Refusals.Count(Refusal.Connections);
             listeners.FilesSpared = FilesSpared;
             listeners.PrepareConnections = socketThread.Prepare;
         });

@@ -1,3 +1,4 @@
+using Etcd.Server.Api.Metrics;
 using Etcd.Server.ClusterRecovery;
 using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Hosting.Listeners;
@@ -44,7 +45,7 @@ internal sealed class MemberProcess(ServerOptions options, Task signal, ILoggerF
 
             // No port is open, so no order can come now. A signal ends a recovery at once, which is the same to the folder as a kill.
             if (!signal.IsCompleted && ordered.IsCompleted)
-                await ServeIdleAsync(Task.WhenAny(signal, _recovery.RunAsync(await ordered, CancellationToken.None)).Unwrap(), fault: null);
+                await ServeIdleAsync(Task.WhenAny(signal, _recovery.RunAsync(await ordered, CancellationToken.None)).Unwrap(), MemberState.Recovering);
         }
 
         return 0;
@@ -55,7 +56,7 @@ internal sealed class MemberProcess(ServerOptions options, Task signal, ILoggerF
     {
         using var resetting = new CancellationTokenSource();
         Task<bool> reset;
-        HistoryFault? fault = null;
+        MemberState state = MemberState.Removed;
         try
         {
             (int exitCode, RemovedMember? removed) = await RunMemberAsync(stop);
@@ -72,11 +73,11 @@ internal sealed class MemberProcess(ServerOptions options, Task signal, ILoggerF
                 return 1;
 
             _recovery.ShowIdle(proof.Fault == HistoryFault.RolledBack ? MemberCondition.RolledBack : MemberCondition.Diverged);
-            fault = proof.Fault;
+            state = proof.Fault == HistoryFault.RolledBack ? MemberState.RolledBack : MemberState.Diverged;
             reset = TryResetAsync(proof.Fault, resetting.Token);
         }
 
-        await ServeIdleAsync(WaitToReturnAsync(reset, stop), fault);
+        await ServeIdleAsync(WaitToReturnAsync(reset, stop), state);
         await resetting.CancelAsync();
         await ((Task)reset).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         return null;
@@ -100,11 +101,11 @@ internal sealed class MemberProcess(ServerOptions options, Task signal, ILoggerF
 
     private PeerPort NewPeerPort() => new(options, logging, options.AutoBootstrap ? _recovery.ServeAsync : null);
 
-    private async Task ServeIdleAsync(Task until, HistoryFault? fault)
+    private async Task ServeIdleAsync(Task until, MemberState state)
     {
         await using PeerPort peers = NewPeerPort();
         await peers.OpenForRecoveryAsync();
-        await ServeWaitingAsync(until, fault);
+        await ServeWaitingAsync(until, state);
         await StopAsync(peers.StopAsync);
     }
 
@@ -120,7 +121,7 @@ internal sealed class MemberProcess(ServerOptions options, Task signal, ILoggerF
         Task<EtcdMember> opening = Task.Run(() => OpenAsync(peers, abandoned));
         Task<Task> waited = Task.WhenAny(opening, stop);
         if (await Task.WhenAny(waited, WaitsLongAsync(peers, options.WaitClusterReadyTimeout)) != waited)
-            await ServeWaitingAsync(waited, fault: null);
+            await ServeWaitingAsync(waited, MemberState.Waiting);
 
         if (await waited == stop)
         {
@@ -253,9 +254,9 @@ internal sealed class MemberProcess(ServerOptions options, Task signal, ILoggerF
     /// To clients and systemd, a new member that waits for the others has started, as one without a quorum has. Otherwise nobody could start the members
     /// of a new cluster one after the other.
     /// </summary>
-    private async Task ServeWaitingAsync(Task waited, HistoryFault? fault)
+    private async Task ServeWaitingAsync(Task waited, MemberState state)
     {
-        await using WebApplication server = WaitingServer.Build(options, logging, fault);
+        await using WebApplication server = WaitingServer.Build(options, logging, state);
         await server.StartAsync();
         ServiceManager.Notify(ServiceState.Ready, log);
         await waited;

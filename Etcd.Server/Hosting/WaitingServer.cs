@@ -1,9 +1,9 @@
 using Etcd.Protocol.Errors;
 using Etcd.Server.Api.Calls;
 using Etcd.Server.Api.Http;
+using Etcd.Server.Api.Metrics;
 using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Primitives;
-using Etcd.Server.Raft;
 using Etcd.Server.Tls;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
@@ -17,15 +17,15 @@ namespace Etcd.Server.Hosting;
 /// </summary>
 internal static class WaitingServer
 {
-    public static WebApplication Build(ServerOptions options, ILoggerFactory logging, HistoryFault? fault)
+    public static WebApplication Build(ServerOptions options, ILoggerFactory logging, MemberState state)
     {
         EtcdUrl[] urls = [.. options.ListenClientUrls, .. options.ListenClientHttpUrls, .. options.ListenMetricsUrls];
         WebApplication app = ClientServer.NewBuilder(logging, urls, options, ClientTls.For(options, urls)).Build();
-        app.Run(http => AnswerAsync(http, options.ClaimedVersion.Server, fault));
+        app.Run(http => AnswerAsync(http, options.ClaimedVersion.Server, state));
         return app;
     }
 
-    private static Task AnswerAsync(HttpContext http, string version, HistoryFault? fault)
+    private static Task AnswerAsync(HttpContext http, string version, MemberState state)
     {
         if (CallAnswer.IsCall(http.Request))
             return CallAnswer.EndAsync(http, EtcdErrors.NoLeader.ToStatus());
@@ -35,11 +35,8 @@ internal static class WaitingServer
             "/version" => VersionEndpoint.Handle(http, version, clusterVersion: null),
             "/health" => HealthEndpoint.ReplyAsync(http, http.Request.Query["serializable"] == "true" ? "" : HealthEndpoint.NoLeader),
             "/livez" or "/livez/serializable_read" => Reply.TextAsync(http, "ok\n"),
-            "/metrics" when fault is not null => Reply.TextAsync(http, MetricsOf(fault.Value)),
+            "/metrics" => Reply.TextAsync(http, MetricsPage.WriteIdle(state), MetricText.ContentType),
             _ => Reply.ErrorAsync(http, StatusCodes.Status503ServiceUnavailable, EtcdErrors.NoLeader.Text),
         };
     }
-
-    private static string MetricsOf(HistoryFault fault) =>
-        $"# TYPE etcd_server_unavailable gauge\netcd_server_unavailable{{cause=\"{(fault == HistoryFault.RolledBack ? "rolled_back" : "diverged")}\"}} 1\n";
 }

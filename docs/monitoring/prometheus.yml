@@ -6,6 +6,7 @@ rule_files:
   - etcd-alerts.yml
 
 scrape_configs:
+  # The alerts need "etcd" in the name of the job.
   - job_name: etcd
     static_configs:
       - targets: ["127.0.0.1:2379", "127.0.0.1:22379", "127.0.0.1:32379"]

@@ -22,6 +22,10 @@ internal sealed class MetadataSize(AuthStore auth, ClusterState cluster, AlarmBo
     /// <summary>The longest request that adds a name, a permission or URLs.</summary>
     public long RequestBytesMax => control.Budget.QueueBytes / 64;
 
+    public long BytesMax => control.Budget.QueueBytes;
+
+    public long UsedBytes => UserBytes + ClusterBytes;
+
     public long UserBytes
     {
         get
@@ -39,7 +43,7 @@ internal sealed class MetadataSize(AuthStore auth, ClusterState cluster, AlarmBo
     /// <exception cref="Protocol.Errors.EtcdErrorException">It is.</exception>
     public void RequireRoom(Reservation call)
     {
-        if (UserBytes + ClusterBytes >= control.Budget.QueueBytes)
+        if (UsedBytes >= BytesMax)
             throw control.Refuse(Refusal.Metadata, call).ToException();
     }
 

@@ -36,6 +36,10 @@ internal sealed partial class MemberFigures
             "Whether or not defrag is active on the member. 1 means active, 0 means not.",
             () => _metrics.DefragmentationsUnderWay > 0 ? 1 : 0),
         Gauge(
+            "etcd_disk_free_bytes",
+            "Free space on the disk of the store (data) and of the write-ahead log (wal).",
+            () => _metrics.FreeSpace().Select(static d => new Sample(d.Bytes, ("directory", d.Name)))).As("etcd.server.disk.free", "By"),
+        Gauge(
             "etcd_server_archive_lag_seconds",
             "How far the archive is behind the leader. 0 on other members.",
             () => _metrics.ArchiveLag() is { } lag ? [new Sample(lag.TotalSeconds)] : []).As("etcd.server.archive.lag", "s"),
@@ -43,6 +47,10 @@ internal sealed partial class MemberFigures
             "etcd_server_archive_restorable_age_seconds",
             "The age of the newest point known to be restorable from the archive; +Inf if there is none. Only on the leader.",
             () => _metrics.ArchiveRestorableAge() is { } age ? [new Sample(age)] : []).As("etcd.server.archive.restorable_age", "s"),
+        Gauge(
+            "etcd_server_archive_delete_failing",
+            "1 if this member leads, and its last delete from the archive has failed.",
+            () => _metrics.IsArchiveDeleteFailing() is { } fails ? [new Sample(fails ? 1 : 0)] : []).As("etcd.server.archive.delete_failing", "1"),
     ];
 
     // etcd has none of these: it does not verify its database when reading.
@@ -134,6 +142,10 @@ internal sealed partial class MemberFigures
                 .As("etcd.server.memory.index.used", "By"),
             Gauge("etcd_server_memory_index_limit_bytes", "Index memory at which NOSPACE is raised.", () => quota.IndexBytesMax)
                 .As("etcd.server.memory.index.limit", "By"),
+            Gauge("etcd_server_memory_metadata_bytes", "Memory counted for users, roles, members and alarms.", () => api.Metadata.UsedBytes)
+                .As("etcd.server.memory.metadata.used", "By"),
+            Gauge("etcd_server_memory_metadata_limit_bytes", "Metadata memory at which new users and roles are refused.", () => api.Metadata.BytesMax)
+                .As("etcd.server.memory.metadata.limit", "By"),
         ];
     }
 

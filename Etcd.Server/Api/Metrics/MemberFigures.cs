@@ -14,7 +14,10 @@ internal sealed partial class MemberFigures(ApiContext api)
     private readonly MemberMetrics _metrics = api.Metrics;
 
     public IEnumerable<Figure> All =>
-        [.. Server(), .. Requests(), .. Disk(), .. Integrity(), .. Store(), .. Quota(), .. Watches(), .. Leases(), .. Peers(), .. Calls(), .. Health()];
+    [
+        .. Server(), .. Cluster(), .. Requests(), .. Disk(), .. Integrity(), .. Store(), .. Quota(), .. Watches(), .. Leases(), .. Peers(),
+        .. Calls(), .. Health(),
+    ];
 
     private static Figure Gauge(string name, string help, Func<double> value) => new(FigureType.Gauge, name, help, () => [new(value())]);
 
@@ -48,8 +51,8 @@ internal sealed partial class MemberFigures(ApiContext api)
             Counter("etcd_server_leader_changes_seen_total", "The number of leader changes seen.", () => node.LeaderChanges)
                 .As("etcd.server.leader_changes", "{change}"),
             Gauge(
-                "etcd_server_unavailable",
-                "1 for the cause while this member refuses writes and linearizable reads, 0 otherwise.",
+                MemberStateFigures.Unavailable,
+                MemberStateFigures.UnavailableHelp,
                 () => Outage.All.Select(outage => new Sample(status.Outage == outage ? 1 : 0, ("cause", outage.Name))))
                 .As("etcd.server.unavailable", "1"),
             Counter(

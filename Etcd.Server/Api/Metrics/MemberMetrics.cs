@@ -42,6 +42,12 @@ internal sealed record MemberMetrics
     /// <summary>Returns what a leader knows of the members' logs; empty if this member does not lead.</summary>
     public required Func<IReadOnlyList<MemberProgress>> Progress { get; init; }
 
+    /// <summary>Returns whether another member is connected.</summary>
+    public required Func<MemberId, bool> IsConnected { get; init; }
+
+    /// <summary>Returns the free space of the member's disks.</summary>
+    public required Func<IEnumerable<(string Name, long Bytes)>> FreeSpace { get; init; }
+
     public required SpaceQuota Quota { get; init; }
 
     /// <summary>Returns how far the archive is behind; null without an archive.</summary>
@@ -49,6 +55,9 @@ internal sealed record MemberMetrics
 
     /// <summary>Returns the age in seconds of the archive's newest restorable point; null unless this member writes an archive.</summary>
     public Func<double?> ArchiveRestorableAge { get; init; } = static () => null;
+
+    /// <summary>Returns whether the last delete from the archive has failed; null without an archive.</summary>
+    public Func<bool?> IsArchiveDeleteFailing { get; init; } = static () => null;
 
     /// <summary>Returns the earliest expiry in each certificate file.</summary>
     public Func<IEnumerable<(string Flag, double UnixSeconds)>> CertificateExpiry { get; init; } = static () => [];

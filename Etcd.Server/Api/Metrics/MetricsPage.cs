@@ -5,10 +5,15 @@ internal sealed class MetricsPage(ApiContext api)
 {
     public string Write() => Collect().ToString();
 
-    internal MetricText Collect()
+    /// <summary>The page of a process whose member is not running.</summary>
+    public static string WriteIdle(MemberState state) => Collect(MemberStateFigures.Idle(state)).ToString();
+
+    internal MetricText Collect() => Collect(new MemberFigures(api).All);
+
+    private static MetricText Collect(IEnumerable<Figure> figures)
     {
         var text = new MetricText();
-        foreach (Figure figure in new MemberFigures(api).All)
+        foreach (Figure figure in figures)
             text.Write(figure);
 
         ProcessMetrics.Write(text);

@@ -10,9 +10,10 @@ namespace Etcd.Server.Hosting.Listeners;
 /// </summary>
 /// <param name="max">The limit of file descriptors.</param>
 /// <param name="admit">Reserves the memory of a connection; gives null if there is none.</param>
+/// <param name="refused">Counts a connection beyond the limit.</param>
 /// <param name="time">The clock.</param>
 /// <param name="logger">Logs that the limit was reached.</param>
-internal sealed class ConnectionLimit(int max, Func<ConnectionContext, IDisposable?> admit, TimeProvider time, ILogger logger)
+internal sealed class ConnectionLimit(int max, Func<ConnectionContext, IDisposable?> admit, Action? refused, TimeProvider time, ILogger logger)
 {
     // Read once, because reading the limit opens a file.
     private readonly int? _files = FileLimit.Current;
@@ -29,6 +30,7 @@ internal sealed class ConnectionLimit(int max, Func<ConnectionContext, IDisposab
             return true;
 
         Leave();
+        refused?.Invoke();
         if (_line.IsDue())
             ListenerLog.LimitReached(logger, max, _files);
 

@@ -33,6 +33,9 @@ internal sealed class EtcdListenerOptions
     /// <summary>Maximum number of counted connections on all ports of a server.</summary>
     public int ConnectionsMax { get; set; } = int.MaxValue;
 
+    /// <summary>Called for each connection that is refused because of <see cref="ConnectionsMax"/>.</summary>
+    public Action? OnConnectionsMax { get; set; }
+
     /// <summary>
     /// Number of file descriptors to keep free: connections are refused if no more than this are left. So the member can continue and stays reachable
     /// for the other members, whatever uses up the files.

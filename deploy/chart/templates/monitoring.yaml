@@ -1,10 +1,10 @@
 {{- if .Values.monitoring.enabled }}
 {{- /* Limit each metric to the PodMonitor's job, or the alerts would also fire for other clusters, including Kubernetes' own. */}}
-{{- $scoped := printf "${0}{job=\"%s/%s\"}" .Release.Namespace (include "etcd.name" .) }}
+{{- $job := printf "{job=\"%s/%s\"}" .Release.Namespace (include "etcd.name" .) }}
 {{- $alerts := .Files.Get "files/etcd-alerts.yml" | fromYaml }}
 {{- range $alerts.groups }}
 {{- range .rules }}
-{{- $_ := set . "expr" (regexReplaceAll "\\betcd_\\w+" .expr $scoped | replace "}{" ",") }}
+{{- $_ := set . "expr" (regexReplaceAll "\\betcd_\\w+" .expr (print "${0}" $job) | replace "}{" "," | replace "{job=~\".*etcd.*\"}" $job) }}
 {{- end }}
 {{- end }}
 apiVersion: monitoring.coreos.com/v1

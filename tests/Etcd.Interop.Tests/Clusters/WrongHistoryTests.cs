@@ -255,6 +255,7 @@ public sealed class WrongHistoryTests : IAsyncLifetime
     {
         string alert = $"etcd_server_unavailable{{cause=\"{cause}\"}} 1";
         await _cluster[member].WaitUntilAsync(alert, async () => (await _cluster.PageAsync(member, "metrics"))?.Contains(alert, StringComparison.Ordinal) == true, Cancel);
+        Assert.Contains($"etcd_server_state{{state=\"{cause}\"}} 1", await _cluster.PageAsync(member, "metrics"), StringComparison.Ordinal);
         Assert.NotNull(await _cluster.PageAsync(member, "livez"));
         Assert.Null(await _cluster.PageAsync(member, "readyz"));
     }

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Net.Sockets;
 using System.Text;
 using Etcd.TestKit.Processes;
@@ -47,6 +48,7 @@ public sealed class FileLimitTests
         await server.Process.WaitUntilAsync("a free place", async () => !await IsRefusedAsync(server), Token);
 
         served.ForEach(static s => s.Dispose());
+        await server.Process.WaitUntilAsync("the count of refusals", async () => await RefusalsAsync(server) >= 2 * Connections, Token);
         Assert.Single(server.Process.Lines, static l => l.Contains("ulimit -n", StringComparison.Ordinal));
     }
 
@@ -76,6 +78,21 @@ public sealed class FileLimitTests
         await LimitAsync(server, "1000:");
 
         Assert.StartsWith("HTTP/1.1 200", await AnswerAsync(client), StringComparison.Ordinal);
+    }
+
+    private static async Task<int> RefusalsAsync(ServerProcess server)
+    {
+        const string Series = "etcd_server_refusals_total{reason=\"connections\"} ";
+        using var http = new HttpClient();
+        try
+        {
+            string[] page = (await http.GetStringAsync(new Uri(server.ClientUrl + "/metrics"), Token)).Split('\n');
+            return int.Parse(page.Single(static line => line.StartsWith(Series, StringComparison.Ordinal))[Series.Length..], CultureInfo.InvariantCulture);
+        }
+        catch (HttpRequestException)
+        {
+            return 0;
+        }
     }
 
     // The number that the next file would get. With it as the limit there is no next one.

@@ -41,7 +41,8 @@ public sealed class MemberMeterTests
         foreach (Row row in rows)
         {
             Assert.Equal((row.Instrument, row.Unit), (row.Instrument, heard.Units[row.Instrument]));
-            if (row.Family.Length == 0)
+            // Other processes change the free space in both directions.
+            if (row.Family is "" or "etcd_disk_free_bytes")
                 continue;
 
             // The member works by itself too, so a figure lies between those before and after. A histogram is heard from its beginning on.
@@ -60,6 +61,7 @@ public sealed class MemberMeterTests
         Assert.Equal(1, values["etcd.server.lease.active"]);
         Assert.Equal(1, values["etcd.server.watch.active"]);
         Assert.True(values["etcd.server.quota.used"] > 0);
+        Assert.True(values["etcd.server.disk.free"] > 0);
         Assert.Equal(0, values["etcd.server.quota.nearly_full"]);
         Assert.InRange(values["etcd.server.quota.used_share"], 0, 0.01);
     }

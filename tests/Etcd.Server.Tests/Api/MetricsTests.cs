@@ -123,7 +123,11 @@ public sealed partial class MetricsTests
         string[] only =
         [
             "etcd_server_archive_lag_seconds", "etcd_server_archive_restorable_age_seconds", "etcd_server_unavailable",
-            "etcd_server_certificate_expiry_timestamp_seconds", "etcd_server_audit_dropped_records_total",
+            "etcd_server_certificate_expiry_timestamp_seconds", "etcd_server_audit_dropped_records_total", "etcd_server_state",
+            "etcd_cluster_failure_tolerance", "etcd_cluster_voters", "etcd_cluster_member_connected", "etcd_server_refusals_total",
+            "etcd_server_peer_lag_entries", "etcd_server_memory_index_bytes", "etcd_server_memory_index_limit_bytes", "etcd_disk_free_bytes",
+            "etcd_server_memory_metadata_bytes", "etcd_server_memory_metadata_limit_bytes", "etcd_store_damages_total",
+            "etcd_server_archive_delete_failing",
         ];
         Assert.Empty(asked.Where(name => name.StartsWith("etcd_", StringComparison.Ordinal)).Except(EtcdMetricNames.Served).Except(only));
     }
@@ -523,7 +527,7 @@ public sealed partial class MetricsTests
     [GeneratedRegex("""^(# (HELP|TYPE) [a-z][a-z0-9_]* .+|[a-z][a-z0-9_]*(\{[A-Za-z_]+="[^"]*"(,[A-Za-z_]+="[^"]*")*\})? (-?[0-9.]+(e[+-][0-9]+)?|\+Inf|NaN))$""")]
     private static partial Regex Line();
 
-    [GeneratedRegex(@"\b((?:etcd|grpc|process)_[a-z0-9_]+?)(?:_bucket)?(?:\{|\[| [=/>])")]
+    [GeneratedRegex(@"\b((?:etcd|grpc_server|process)_[a-z0-9_]+?)(?:_bucket)?\b")]
     private static partial Regex MetricName();
 
     /// <summary>A page of metrics; values by name and the values of their labels, in the labels' order.</summary>

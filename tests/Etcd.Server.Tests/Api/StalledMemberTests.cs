@@ -43,6 +43,7 @@ public sealed class StalledMemberTests
         Assert.Empty((await Get(kv, serializable: true)).Kvs);
         Assert.Equal([Cause], (await new MaintenanceClient(host.Channel).StatusAsync(new StatusRequest(), cancellationToken: Token)).Errors);
         Assert.Contains("etcd_server_unavailable{cause=\"apply\"} 1", await host.Http.GetStringAsync("/metrics", Token));
+        Assert.Contains("etcd_cluster_failure_tolerance -1", await host.Http.GetStringAsync("/metrics", Token));
         Assert.Equal("ok\n", await host.Http.GetStringAsync("/livez", Token));
         using HttpResponseMessage ready = await host.Http.GetAsync("/readyz", Token);
         Assert.Equal(HttpStatusCode.ServiceUnavailable, ready.StatusCode);

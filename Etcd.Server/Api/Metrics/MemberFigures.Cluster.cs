@@ -1,0 +1,33 @@
+using Etcd.Server.Membership;
+
+namespace Etcd.Server.Api.Metrics;
+
+/// <content>The cluster as this member sees it. etcd has none of these.</content>
+internal sealed partial class MemberFigures
+{
+    private IEnumerable<Figure> Cluster() =>
+    [
+        MemberStateFigures.State(MemberState.Running),
+        Gauge("etcd_cluster_voters", "The number of voting members, whether or not they run.", () => api.Status.Members.Count(static m => !m.IsLearner))
+            .As("etcd.server.cluster.voters", "{member}"),
+        Gauge(
+            "etcd_cluster_failure_tolerance",
+            "How many more voters may fail: those that this member is connected to, minus the quorum. Negative without a quorum.",
+            FailureTolerance).As("etcd.server.cluster.failure_tolerance", "{member}"),
+        Gauge(
+            "etcd_cluster_member_connected",
+            "1 for each member that this member is connected to, itself included; 0 for the others.",
+            () => api.Status.Members.Select(m => new Sample(IsConnected(m) ? 1 : 0, ("member_id", m.Id.ToString()), ("member_name", m.Name))))
+            .As("etcd.server.cluster.member_connected", "1"),
+    ];
+
+    /// <summary>The others cannot see that a member is stalled, so it leaves itself out. The lowest value in a cluster counts.</summary>
+    private double FailureTolerance()
+    {
+        Member[] voters = [.. api.Status.Members.Where(static m => !m.IsLearner)];
+        bool isStalled = api.Status.Outage is { IsStall: true };
+        return voters.Count(m => IsConnected(m) && !(isStalled && m.Id == api.Status.MemberId)) - ((voters.Length / 2) + 1);
+    }
+
+    private bool IsConnected(Member member) => member.Id == api.Status.MemberId || _metrics.IsConnected(member.Id);
+}
