@@ -30,7 +30,7 @@ internal sealed class S3Credentials(HttpClientFactory http) : AWSCredentials, ID
         try
         {
             // The chain returns the same instance until a profile file changes.
-            AWSCredentials found = await _chain.ResolveIdentityAsync(clientConfig: null).ConfigureAwait(false);
+            AWSCredentials found = await FindAsync().ConfigureAwait(false);
             if (found != _current.Found)
                 _current = (found, WithOwnSts(found));
 
@@ -43,6 +43,19 @@ internal sealed class S3Credentials(HttpClientFactory http) : AWSCredentials, ID
     }
 
     public void Dispose() => _chain.Dispose();
+
+    private async Task<AWSCredentials> FindAsync()
+    {
+        try
+        {
+            return await _chain.ResolveIdentityAsync(clientConfig: null).ConfigureAwait(false);
+        }
+        catch (AmazonClientException) when (SsoCredentials.IsConfigured())
+        {
+            // Without a cached token, the SDK's own message says that SSO profiles are not allowed.
+            throw new AmazonClientException(SsoCredentials.LoginAdvice);
+        }
+    }
 
     private AWSCredentials WithOwnSts(AWSCredentials found) => found switch
     {

@@ -1,5 +1,6 @@
 using Amazon;
 using Amazon.Runtime;
+using Amazon.Runtime.CredentialManagement;
 using Amazon.RuntimeDependencies;
 using Amazon.SSO;
 using Amazon.SSOOIDC;
@@ -9,6 +10,23 @@ namespace Etcd.Server.Archive;
 /// <summary>The credentials of an SSO profile, from the token that <c>aws sso login</c> has cached. A failure names that command.</summary>
 internal sealed class SsoCredentials(SSOAWSCredentials profile) : AWSCredentials
 {
+    public const string LoginAdvice = "the SSO profile gives no credentials; run \"aws sso login\"";
+
+    /// <summary>Whether the selected profile, or one from which it assumes a role, uses SSO.</summary>
+    public static bool IsConfigured()
+    {
+        var profiles = new CredentialProfileStoreChain();
+        HashSet<string> seen = [];
+        string? name = Environment.GetEnvironmentVariable("AWS_PROFILE") is { Length: > 0 } selected ? selected : "default";
+        for (; !string.IsNullOrEmpty(name) && seen.Add(name) && profiles.TryGetProfile(name, out CredentialProfile found); name = found.Options.SourceProfile)
+        {
+            if (!string.IsNullOrEmpty(found.Options.SsoAccountId))
+                return true;
+        }
+
+        return false;
+    }
+
     /// <summary>Must precede the reading of profiles. The SDK would load these clients by reflection, which fails in a native build.</summary>
     public static void RegisterClients()
     {
@@ -28,7 +46,7 @@ internal sealed class SsoCredentials(SSOAWSCredentials profile) : AWSCredentials
         }
         catch (Exception e) when (e is AmazonClientException or AmazonServiceException)
         {
-            throw new AmazonClientException("the SSO profile gives no credentials; run \"aws sso login\"", e);
+            throw new AmazonClientException(LoginAdvice, e);
         }
     }
 

@@ -1,6 +1,8 @@
 using Etcd.Server.Api.Metrics;
+using Etcd.Server.Archive;
 using Etcd.Server.Archive.Reading;
 using Etcd.Server.Archive.Writing;
+using Etcd.Server.Primitives;
 using Etcd.Server.Tests.Node;
 
 namespace Etcd.Server.Tests.Archive;
@@ -33,15 +35,15 @@ public sealed class ArchiveDeleteTests
     [Fact]
     public void The_log_is_copied_while_a_failed_upload_is_deleted()
     {
-        TestCluster cluster = _archive.Start(pace: TestCluster.QuickPace with { StateInterval = TimeSpan.FromSeconds(5) });
-        int parts = 0;
-        _archive.Writing = name => _archive.IsAway = name.EndsWith(Part, StringComparison.Ordinal) && ++parts == 10;
-        for (int i = 0; i < 40; i++)
-            cluster.Write($"key{i}", new string('v', 500));
+        TestCluster cluster = _archive.Start();
+        using IArchiveTarget target = _archive.Open(new MemberId(9));
+        TimelineName timeline = Assert.Single(_archive.Reader().List()).Name;
+        StateName whole = Timeline.Read(target, timeline).States[0];
+        for (int part = 0; part < 10; part++)
+            target.Write(StateDescription.PartName(timeline, whole with { Second = whole.Second + 1 }, part), default);
 
-        cluster.Wait(5);
-        Assert.True(_archive.IsAway);
-        long last = cluster.Write();
+        _archive.IsAway = true;
+        long last = cluster.WriteAndWait();
         long archivedAtLastDelete = 0;
         _archive.Deleting = name =>
         {
