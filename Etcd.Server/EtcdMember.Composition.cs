@@ -141,6 +141,7 @@ internal sealed partial class EtcdMember
             SlowRead = _options.WarningApplyDuration,
             PendingProposals = () => _node.PendingProposals,
             Progress = () => _node.LastProgress(),
+            CompactsAutomatically = !_options.AutoCompaction.IsOff,
             IsConnected = member => _peers.ActiveFor(member) is not null,
             FreeSpace = new FreeSpace(host.Files, ("data", settings.Folders.Member), ("wal", settings.Folders.Wal)).Read,
             Quota = Quota,

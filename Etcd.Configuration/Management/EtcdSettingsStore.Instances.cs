@@ -11,20 +11,15 @@ public sealed partial class EtcdSettingsStore
 
     /// <summary>Returns a report for each running provider that reads settings below the prefix, by service and instance.</summary>
     /// <exception cref="EtcdConfigurationException">The user may not read <c>config-status/</c>.</exception>
-    public async Task<IReadOnlyList<EtcdInstanceReport>> GetInstancesAsync(CancellationToken cancellationToken = default)
+    public async Task<IReadOnlyList<EtcdInstanceReport>> GetInstancesAsync(CancellationToken cancellationToken = default) =>
+        [.. (await ReadReportsAsync(_kv, cancellationToken).ConfigureAwait(false)).Where(report => report.Overlaps(Prefix))];
+
+    /// <summary>Returns a report for each running provider, whichever settings it reads.</summary>
+    /// <exception cref="EtcdConfigurationException">The user may not read <c>config-status/</c>.</exception>
+    public static Task<IReadOnlyList<EtcdInstanceReport>> GetAllInstancesAsync(IEtcdClient client, CancellationToken cancellationToken = default)
     {
-        try
-        {
-            return await _kv.ListAsync(EtcdRange.Prefix(ReportPrefix), null, cancellationToken)
-                .Select(item => SettingsJson.TryRead(item, SettingsJson.Stored.EtcdInstanceReport))
-                .OfType<EtcdInstanceReport>()
-                .Where(report => report.Layers.All(layer => layer is not null) && report.Overlaps(Prefix))
-                .ToListAsync(cancellationToken).ConfigureAwait(false);
-        }
-        catch (EtcdException e) when (e.ErrorId == EtcdErrorId.PermissionDenied)
-        {
-            throw new EtcdConfigurationException($"Permission denied: instance reports need read access to '{ReportPrefix}'.", e);
-        }
+        ArgumentNullException.ThrowIfNull(client);
+        return ReadReportsAsync(client.Kv, cancellationToken);
     }
 
     /// <summary>Returns which instances use the current settings.</summary>
@@ -61,6 +56,22 @@ public sealed partial class EtcdSettingsStore
             if (rollout.Pending.Count == 0 || (timeout != Timeout.InfiniteTimeSpan && _clock.GetElapsedTime(start) >= timeout))
                 return rollout;
             await Task.Delay(PollInterval, _clock, cancellationToken).ConfigureAwait(false);
+        }
+    }
+
+    private static async Task<IReadOnlyList<EtcdInstanceReport>> ReadReportsAsync(IEtcdKv kv, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await kv.ListAsync(EtcdRange.Prefix(ReportPrefix), null, cancellationToken)
+                .Select(item => SettingsJson.TryRead(item, SettingsJson.Stored.EtcdInstanceReport))
+                .OfType<EtcdInstanceReport>()
+                .Where(report => report.Layers.All(layer => layer is not null))
+                .ToListAsync(cancellationToken).ConfigureAwait(false);
+        }
+        catch (EtcdException e) when (e.ErrorId == EtcdErrorId.PermissionDenied)
+        {
+            throw new EtcdConfigurationException($"Permission denied: instance reports need read access to '{ReportPrefix}'.", e);
         }
     }
 

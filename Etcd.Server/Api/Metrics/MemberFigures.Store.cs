@@ -151,6 +151,7 @@ internal sealed partial class MemberFigures
 
     private IEnumerable<Figure> Compactions(MvccStore store) =>
     [
+        Gauge("etcd_server_auto_compaction_enabled", "1 if --auto-compaction-retention is set.", () => _metrics.CompactsAutomatically ? 1 : 0),
         Counter("etcd_debugging_mvcc_db_compaction_keys_total", "Total number of db keys compacted.", () => store.DroppedVersions),
         Gauge(
             "etcd_debugging_mvcc_db_compaction_last",

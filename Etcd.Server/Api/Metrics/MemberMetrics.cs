@@ -48,6 +48,9 @@ internal sealed record MemberMetrics
     /// <summary>Returns the free space of the member's disks.</summary>
     public required Func<IEnumerable<(string Name, long Bytes)>> FreeSpace { get; init; }
 
+    /// <summary>Whether --auto-compaction-retention is set.</summary>
+    public required bool CompactsAutomatically { get; init; }
+
     public required SpaceQuota Quota { get; init; }
 
     /// <summary>Returns how far the archive is behind; null without an archive.</summary>

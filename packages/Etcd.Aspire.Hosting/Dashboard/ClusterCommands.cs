@@ -12,6 +12,7 @@ internal static class ClusterCommands
     public static readonly EtcdCallOptions Patient = new() { Timeout = TimeSpan.FromMinutes(10) };
 
     public static IResourceBuilder<EtcdClusterResource> WithClusterCommands(this IResourceBuilder<EtcdClusterResource> cluster) => cluster
+        .WithDiagnoseButton()
         .WithClientButton("snapshot", "Take a snapshot", "Save", null, cluster.Resource, async (client, cancellationToken) =>
         {
             string folder = Path.Combine(cluster.ApplicationBuilder.AppHostDirectory, "snapshots");

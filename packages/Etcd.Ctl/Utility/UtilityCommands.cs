@@ -1,4 +1,5 @@
 using Etcd.CommandLine.Commands;
+using Etcd.Ctl.Diagnosis;
 using Etcd.Ctl.Utility.Checks;
 using Etcd.Ctl.Utility.Mirror;
 using Etcd.Ctl.Utility.Top;
@@ -12,6 +13,7 @@ internal static class UtilityCommands
     [
         new MakeMirrorCommand(),
         new CommandFamily("check <subcommand>", "Checks cluster performance", CommandGroups.Utility, new CheckPerfCommand(), new CheckDatascaleCommand()),
+        new DiagnoseCommand(),
         new TopCommand(),
     ];
 }

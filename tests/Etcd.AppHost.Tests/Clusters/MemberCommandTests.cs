@@ -155,6 +155,9 @@ public sealed class MemberCommandTests(RunningClusters clusters)
         await WaitAsync("single", static e => e.Snapshot.State?.Text == "Unhealthy" && e.Snapshot.Commands.Single(static c => c.Name == "compact").State == ResourceCommandState.Enabled);
 
         Assert.Equal(HealthStatus.Unhealthy, await CheckAsync());
+        ExecuteCommandResult diagnosis = await clusters.Application.ResourceCommands.ExecuteCommandAsync("single", "diagnose", Cancel);
+        Assert.False(diagnosis.Success);
+        Assert.Contains("ERROR no-space", diagnosis.Data!.Value, StringComparison.Ordinal);
 
         await client.Maintenance.DisarmAlarmAsync(new EtcdAlarm(id, EtcdAlarmType.NoSpace), null, Cancel);
         await WaitAsync("single-0", static e => Shown(e, "Alarms") is "none");

@@ -37,6 +37,8 @@ public sealed partial class HealthAndMetricsComparisonTests
         "etcd_debugging_watch_apply_",
         // It lets lost proposals time out.
         "etcd_server_proposals_repeated_total",
+        // For etcdctl diagnose.
+        "etcd_server_auto_compaction_enabled",
         // It counts no refusals.
         "etcd_server_refusals_total",
         // It always waits for the election timeout.

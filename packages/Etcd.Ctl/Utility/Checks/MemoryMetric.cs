@@ -1,9 +1,5 @@
-using System.Globalization;
-using System.Net.Security;
-using System.Security.Cryptography;
-using Etcd.Client;
 using Etcd.Ctl.Connection;
-using Etcd.Server.Tls.Trust;
+using Etcd.Ctl.Diagnosis.Survey;
 
 namespace Etcd.Ctl.Utility.Checks;
 
@@ -17,35 +13,7 @@ internal sealed class MemoryMetric(ConnectionSettings settings)
     /// <returns>The bytes; null with the reason if they cannot be read.</returns>
     public async Task<(double? Bytes, string Reason)> ReadAsync()
     {
-        string address = settings.AddressOf(settings.Endpoints[0]);
-        string url = (address.Contains("://", StringComparison.Ordinal) ? address : "http://" + address) + "/metrics";
-        string metrics;
-        try
-        {
-            var uri = new Uri(url);
-            using var http = new HttpClient(new SocketsHttpHandler { SslOptions = OptionsOf(settings.Options.Tls ?? new(), uri.IdnHost) });
-            metrics = await http.GetStringAsync(uri);
-        }
-        catch (Exception e) when (e is HttpRequestException or TaskCanceledException or UriFormatException or NotSupportedException
-            or CryptographicException or IOException)
-        {
-            return (null, $"fetch error: {e.Message}");
-        }
-
-        string? line = metrics.Split('\n').FirstOrDefault(l => l.StartsWith(Name + " ", StringComparison.Ordinal));
-        if (line is null)
-            return (null, $"could not find: {Name}");
-        return double.TryParse(line.AsSpan(Name.Length), NumberStyles.Float, CultureInfo.InvariantCulture, out double bytes)
-            ? (bytes, "")
-            : (null, $"parse error: {line}");
-    }
-
-    private static SslClientAuthenticationOptions OptionsOf(EtcdTlsOptions tls, string host)
-    {
-        SslClientAuthenticationOptions options = PemFiles.Anchors(tls.CaFile).Current.ForClient(tls.ServerName ?? host, tls.SkipServerVerification);
-        if (tls is { CertFile: { } certFile, KeyFile: { } keyFile })
-            options.ClientCertificateContext = PemFiles.Identity(certFile, keyFile).Current;
-
-        return options;
+        (MetricsPage? page, string? failure, _) = await MetricsReader.ReadAsync(settings.AddressOf(settings.Endpoints[0]), settings.Options, CancellationToken.None);
+        return page is null ? (null, $"fetch error: {failure}") : page.Value(Name) is { } bytes ? (bytes, "") : (null, $"could not find: {Name}");
     }
 }

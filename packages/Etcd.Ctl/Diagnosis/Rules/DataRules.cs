@@ -1,0 +1,83 @@
+using Etcd.Configuration;
+using Etcd.Ctl.Cluster.Restores;
+using Etcd.Ctl.Diagnosis.Survey;
+
+namespace Etcd.Ctl.Diagnosis.Rules;
+
+/// <summary>Whether the data is intact, backed up, and accepted by the applications.</summary>
+internal static class DataRules
+{
+    // The leader archives every second, and audits every 20.
+    private const double ArchiveLagSecondsMax = 15;
+    private const double RestorableAgeSecondsMax = 300;
+
+    public static IEnumerable<Finding> OfIntegrity(ClusterFacts facts)
+    {
+        foreach (ulong member in facts.Running.SelectMany(static e => e.Last.Alarms).Where(static a => a.Type == "CORRUPT").Select(static a => a.Member).Distinct())
+        {
+            yield return Finding.Error(
+                "corrupt",
+                $"The CORRUPT alarm is raised{(member == 0 ? "" : $" for {facts.NameOf(member)}")}, so writes fail.",
+                member == 0 || facts.Members.Count == 1 ? "Restore a backup: docs/troubleshooting.md#corruption" : "Replace that member: docs/members.md#replace-a-member",
+                new Step("Then disarm the alarm:", "etcdctl alarm disarm"));
+        }
+
+        foreach (IGrouping<(long, long), EndpointFacts> comparable in facts.Running.Where(static e => e.Hash is not null)
+            .GroupBy(static e => (e.Hash!.HashRevision, e.Hash.CompactRevision)))
+        {
+            string[][] sides = [.. comparable.GroupBy(static e => e.Hash!.Hash, facts.NameOf).Select(static g => g.ToArray()).OrderByDescending(static g => g.Length)];
+            if (sides.Length == 1)
+                continue;
+
+            yield return Finding.Error(
+                "diverged",
+                $"The members have different data at revision {comparable.Key.Item1}: {string.Join(" against ", sides.Select(static side => string.Join(", ", side)))}.",
+                "Copy the data directories first: each side may have writes that the other lacks.",
+                2 * sides[0].Length > facts.Members.Count(static m => !m.IsLearner)
+                    ? $"Then replace {string.Join(", ", sides.Skip(1).SelectMany(static side => side))}: docs/members.md#replace-a-member"
+                    : "No side has a majority, so choose which data to keep: docs/members.md#recover-from-quorum-loss");
+        }
+    }
+
+    public static IEnumerable<Finding> OfArchive(ClusterFacts facts)
+    {
+        string[] without = [.. facts.Running.Where(static e => e.HasArchive == false).Select(facts.NameOf)];
+        if (without.Length > 0 && facts.Running.Any(static e => e.HasArchive == true))
+        {
+            yield return Finding.Warning(
+                "archive-not-everywhere",
+                $"Backups stop while a member without --archive leads: {string.Join(", ", without)}.",
+                "Restart those members with the same --archive as the others, one at a time.");
+        }
+
+        if (facts.Running.FirstOrDefault(static e => e.Last.IsLeader) is not { Last.Metrics: { } metrics } leader)
+            yield break;
+
+        var snapshot = new Step("Save a snapshot meanwhile:", "etcdctl snapshot save backup.db");
+        string check = $"The log of {facts.NameOf(leader)} names the cause. Check the archive's location, credentials and permissions: docs/backup.md#s3-permissions";
+        if (metrics.Value("etcd_server_archive_lag_seconds") is > ArchiveLagSecondsMax and var lag)
+            yield return Finding.Warning("archive-failing", $"The archive lags by {lag:0} s.", check, snapshot);
+        else if (metrics.Value("etcd_server_archive_restorable_age_seconds") > RestorableAgeSecondsMax)
+            yield return Finding.Warning("archive-failing", "No recent point in the archive is known to be restorable. A new leader needs a moment to check.", check, snapshot);
+
+        if (metrics.Value("etcd_server_archive_delete_failing") > 0)
+            yield return Finding.Warning("archive-cannot-delete", "Nothing in the archive expires, because deletes fail.", check);
+    }
+
+    public static IEnumerable<Finding> OfSettings(ClusterFacts facts) =>
+        from report in facts.Instances
+        where (report.Reason ?? report.Problem) is not null
+        group report by (report.Service, IsRejected: report.Reason is not null) into service
+        let count = service.DistinctBy(static r => r.Instance).Count()
+        let instances = $"{count} instance{(count == 1 ? "" : "s")} of {service.Key.Service}"
+        let folders = FoldersOf(service)
+        let fix = new Step("Find the change, and correct it or undo it with 'etcdctl config revert':", [.. folders.Select(static f => $"etcdctl config history {ShellWord.Of(f)}")])
+        select (service.Key.IsRejected
+            ? Finding.Warning("settings-rejected", $"{instances} rejected revision {service.Max(static r => r.RejectedRevision)} of the settings. Later changes are not applied either.", fix)
+            : Finding.Error("settings-failing", $"The options of {instances} fail with the current settings.", fix))
+            with
+        { Quote = service.First().Reason ?? service.First().Problem };
+
+    private static IEnumerable<string> FoldersOf(IEnumerable<EtcdInstanceReport> reports) =>
+        reports.SelectMany(static r => r.Layers).Select(static layer => layer[..(layer.LastIndexOf('/') + 1)]).Where(static f => f.Length > 0).Distinct();
+}

@@ -1,0 +1,70 @@
+using Etcd.Configuration;
+using Etcd.Protocol.Etcdserverpb;
+
+namespace Etcd.Ctl.Diagnosis.Survey;
+
+/// <summary>One endpoint during a survey.</summary>
+/// <param name="First">What it said at the beginning.</param>
+/// <param name="IsGiven">Whether the user named it; otherwise a member advertises it.</param>
+internal sealed record EndpointFacts(Observation First, bool IsGiven)
+{
+    /// <summary>What it said at the end.</summary>
+    public Observation Last { get; set; } = First;
+
+    /// <summary>Why a log entry that was proposed through it was not committed.</summary>
+    public string? CommitFailure { get; set; }
+
+    public HashKVResponse? Hash { get; set; }
+
+    /// <summary>Whether it runs with <c>--archive</c>; null if unknown.</summary>
+    public bool? HasArchive { get; set; }
+}
+
+/// <summary>All that a survey has found out. The rules draw their conclusions from this alone.</summary>
+internal sealed class ClusterFacts
+{
+    public required IReadOnlyList<EndpointFacts> Endpoints { get; init; }
+
+    /// <summary>Empty if no member lists them.</summary>
+    public required IReadOnlyList<Member> Members { get; init; }
+
+    public required DateTimeOffset Time { get; init; }
+
+    /// <summary>The highest commit index at the beginning.</summary>
+    public required ulong Committed { get; init; }
+
+    public IReadOnlyList<EtcdInstanceReport> Instances { get; set; } = [];
+
+    /// <summary>What could not be checked, and why.</summary>
+    public List<string> Gaps { get; } = [];
+
+    /// <summary>One endpoint for each member that takes part.</summary>
+    public IEnumerable<EndpointFacts> Running =>
+        Endpoints.Where(static e => e.Last.IsRunning).OrderBy(static e => e.Last.Status is null).DistinctBy(static e => e.Last.Id);
+
+    public bool HasLeader => Running.Any(static e => e.Last.HasLeader);
+
+    public bool HasSeveralClusters => Endpoints.Select(static e => e.Last.Status?.Header.ClusterId).OfType<ulong>().Distinct().Skip(1).Any();
+
+    public EndpointFacts? Find(Member member) =>
+        Running.FirstOrDefault(e => e.Last.Id == member.ID) ?? Endpoints.FirstOrDefault(e => !e.Last.IsRunning && member.ClientURLs.Any(e.Last.IsAt));
+
+    public bool Lags(Observation member) => member.HasLeader && member.Applied < Committed;
+
+    /// <summary>Whether a member counts toward the quorum. If it cannot be reached from here, its peers' word counts.</summary>
+    public bool IsUp(Member member) => Find(member) is { Last.Responds: true } found
+        ? found is { Last: { IsRunning: true, HasLeader: true, Stall: null }, CommitFailure: null } && !Lags(found.Last)
+        : Running.Any(e => e.Last.HasLeader && e.Last.Connected.Contains(member.ID));
+
+    /// <summary>How many more voters may fail; null without the member list.</summary>
+    public int? FailureTolerance() =>
+        Members.Where(static m => !m.IsLearner).ToArray() is { Length: > 0 } voters ? voters.Count(IsUp) - ((voters.Length / 2) + 1) : null;
+
+    public string NameOf(ulong id) => Members.FirstOrDefault(m => m.ID == id && m.Name.Length > 0)?.Name
+        ?? Running.SelectMany(static e => e.Last.Metrics?["etcd_cluster_member_connected"] ?? [])
+            .Where(s => Observation.IdOf(s["member_id"]) == id).Select(static s => s["member_name"]).FirstOrDefault(static name => name.Length > 0)
+        ?? Observation.Hex(id);
+
+    public string NameOf(EndpointFacts endpoint) => endpoint.Last.Id != 0 ? NameOf(endpoint.Last.Id)
+        : Members.FirstOrDefault(m => m.ClientURLs.Any(endpoint.Last.IsAt))?.Name ?? endpoint.Last.Endpoint;
+}

@@ -1,0 +1,221 @@
+using System.Diagnostics;
+using Etcd.Client;
+using Etcd.Configuration;
+using Etcd.Protocol.Errors;
+using Etcd.Protocol.Etcdserverpb;
+using Etcd.Protocol.Historypb;
+
+namespace Etcd.Ctl.Diagnosis.Survey;
+
+/// <summary>Asks the given endpoints, and the other members that they list. It changes no data, and a failure only leaves a gap.</summary>
+/// <param name="client">The client.</param>
+/// <param name="options">Its options. The timeout is also how long a member may take to find a leader or to catch up.</param>
+internal sealed class ClusterSurvey(EtcdClient client, EtcdClientOptions options)
+{
+    private const int CommitProbes = 5;
+
+    // A hash reads the whole store, which would add load to a cluster that may be in trouble.
+    private const long HashedBytesMax = 1L << 30;
+
+    private static readonly TimeSpan Window = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
+
+    public async Task<ClusterFacts> RunAsync(CancellationToken cancellation)
+    {
+        ClusterFacts facts = await DiscoverAsync(cancellation);
+        if (!facts.Running.Any() || facts.HasSeveralClusters)
+            return facts;
+
+        // An election or a short lag is no finding.
+        var elapsed = Stopwatch.StartNew();
+        while (facts.Running.Any(e => !e.Last.HasLeader || facts.Lags(e.Last)) && elapsed.Elapsed < options.Timeout)
+        {
+            await Task.Delay(PollInterval, cancellation);
+            await ObserveAgainAsync(facts, cancellation);
+        }
+
+        EndpointFacts[] serving = [.. facts.Running.Where(static e => e.Last is { Status: not null, HasLeader: true, IsLearner: false, Stall: null })];
+        await Task.WhenAll(serving.Select(e => ProbeCommitsAsync(e, cancellation)).Append(Task.Delay(Window, cancellation)));
+        await ObserveAgainAsync(facts, cancellation);
+
+        await Task.WhenAll(facts.Running.Where(static e => e.Last.Status is not null).Select(e => AskForArchiveAsync(e, cancellation)));
+        await HashAsync(facts, cancellation);
+        await ReadInstancesAsync(facts, serving.Any(static e => e.CommitFailure is null), cancellation);
+        foreach (EndpointFacts endpoint in facts.Running.Where(static e => e.Last.Metrics is null))
+            facts.Gaps.Add($"the disk, memory, history and archive of {facts.NameOf(endpoint)}, because /metrics failed: {endpoint.Last.MetricsFailure}");
+
+        if (facts.Members.Count == 0)
+            facts.Gaps.Add("failure tolerance and the members at other endpoints, because the member list needs a quorum or other credentials");
+
+        return facts;
+    }
+
+    private static MemberListResponse? NewestList(IEnumerable<Observation> observations) =>
+        observations.Where(static o => o.Members is not null).MaxBy(static o => o.Applied)?.Members;
+
+    private async Task<ClusterFacts> DiscoverAsync(CancellationToken cancellation)
+    {
+        Observation[] given = await Task.WhenAll(options.Endpoints.Distinct().Select(e => ObserveAsync(new(e), cancellation)));
+        MemberListResponse? list = NewestList(given);
+        Observation[] advertised = await Task.WhenAll(
+            from member in list?.Members.AsEnumerable() ?? []
+            where !given.Any(o => o.Id == member.ID)
+            from url in member.ClientURLs
+            where !given.Any(o => o.IsAt(url))
+            select ObserveAdvertisedAsync(url, member.ID, cancellation));
+        return new ClusterFacts
+        {
+            Endpoints = [.. given.Select(static o => new EndpointFacts(o, IsGiven: true)), .. advertised.Select(static o => new EndpointFacts(o, IsGiven: false))],
+            Members = [.. NewestList([.. given, .. advertised])?.Members.AsEnumerable() ?? []],
+            Time = DateTimeOffset.UtcNow,
+            Committed = given.Concat(advertised).Max(static o => o.Committed),
+        };
+    }
+
+    // Seen from here, an advertised URL such as localhost may be another member's, or another cluster's.
+    private async Task<Observation> ObserveAdvertisedAsync(string url, ulong id, CancellationToken cancellation) =>
+        await ObserveAsync(new(url), cancellation) is var seen && (!seen.IsRunning || seen.Id == id) ? seen : new(url);
+
+    private async Task ObserveAgainAsync(ClusterFacts facts, CancellationToken cancellation) =>
+        await Task.WhenAll(facts.Endpoints.Where(static e => e.Last.IsRunning).Select(async e => e.Last = await ObserveAsync(e.Last, cancellation)));
+
+    private async Task<Observation> ObserveAsync(Observation before, CancellationToken cancellation)
+    {
+        string endpoint = before.Endpoint;
+        Task<(MetricsPage? Page, string? Failure, DateTimeOffset? Expiry)> metrics = MetricsReader.ReadAsync(endpoint, options, cancellation);
+        var now = new Observation(endpoint) { Failure = before.Failure };
+        try
+        {
+            // Each further attempt to sign in could take the whole timeout.
+            if (before.Failure is null)
+            {
+                now = now with { Status = await MaintenanceAt(endpoint).StatusAsync(new StatusRequest(), cancellationToken: cancellation) };
+                var cluster = new Protocol.Etcdserverpb.Cluster.ClusterClient(client.CreateCallInvoker(endpoint));
+                now = now with { Members = before.Members ?? await cluster.MemberListAsync(new MemberListRequest(), cancellationToken: cancellation) };
+            }
+        }
+        catch (EtcdException e)
+        {
+            // A learner has a status, but no member list.
+            now = now with { Failure = now.Status is null ? e : null };
+        }
+        catch (ArgumentException)
+        {
+            // An advertised URL that no client can use.
+        }
+
+        (MetricsPage? page, string? failure, DateTimeOffset? expiry) = await metrics;
+        return now with
+        {
+            Metrics = page is { IsOfEtcd: true } ? page : null,
+            MetricsFailure = failure ?? "they are not etcd's",
+            CertificateExpiry = expiry,
+            // The client signs in at any endpoint, so with a user, the call's failure may be another endpoint's.
+            Silence = (options.Username is null ? null : failure) ?? now.Failure?.Message,
+        };
+    }
+
+    // Listing the alarms goes through the log: it proves that entries commit, and makes each member sync its WAL.
+    private async Task ProbeCommitsAsync(EndpointFacts endpoint, CancellationToken cancellation)
+    {
+        var elapsed = Stopwatch.StartNew();
+        for (int probes = 0, failures = 0; probes < CommitProbes && (probes == 0 || elapsed.Elapsed < options.Timeout); probes++)
+        {
+            try
+            {
+                await MaintenanceAt(endpoint.Last.Endpoint).AlarmAsync(new AlarmRequest(), cancellationToken: cancellation);
+                endpoint.CommitFailure = null;
+            }
+            catch (EtcdException e) when (e is EtcdTimeoutException or EtcdUnavailableException)
+            {
+                endpoint.CommitFailure = ++failures == probes + 1 ? e.Message : null;
+            }
+            catch (EtcdException)
+            {
+                // A refusal says nothing about the log.
+                return;
+            }
+        }
+    }
+
+    private async Task AskForArchiveAsync(EndpointFacts endpoint, CancellationToken cancellation)
+    {
+        try
+        {
+            var history = new History.HistoryClient(client.CreateCallInvoker(endpoint.Last.Endpoint));
+            endpoint.HasArchive = (await history.ArchiveLineageAsync(new ArchiveLineageRequest(), cancellationToken: cancellation)).HasArchive;
+        }
+        catch (EtcdException)
+        {
+            // etcd has no such service, and other users than root may not ask.
+        }
+    }
+
+    private async Task HashAsync(ClusterFacts facts, CancellationToken cancellation)
+    {
+        EndpointFacts[] members = [.. facts.Running.Where(static e => e.Last is { Status: not null, IsLearner: false, Stall: null })];
+        if (members.Length < 2)
+        {
+            facts.Gaps.AddRange(facts.Members.Count == 1 ? [] : ["whether the members have the same data, because fewer than two can be asked"]);
+            return;
+        }
+
+        long common = members.Min(static e => e.Last.Revision);
+        if (members.Any(static e => e.Last.StoreBytes > HashedBytesMax))
+        {
+            facts.Gaps.Add($"whether the members have the same data, because the store exceeds 1 GiB. Run: etcdctl endpoint hashkv --cluster --rev {common}");
+            return;
+        }
+
+        string?[] failures = await Task.WhenAll(members.Select(async member =>
+        {
+            try
+            {
+                member.Hash = await HashAsync(member.Last.Endpoint, common, cancellation);
+                return null;
+            }
+            catch (EtcdException e)
+            {
+                return $"the data of {facts.NameOf(member)}: {(e.ErrorId == EtcdErrorId.PermissionDenied ? "that needs the role root" : e.Message)}";
+            }
+        }));
+        facts.Gaps.AddRange(failures.OfType<string>());
+        if (members.Select(static e => e.Hash).OfType<HashKVResponse>().DistinctBy(static h => (h.HashRevision, h.CompactRevision)).Count() > 1)
+            facts.Gaps.Add("whether all members have the same data, because they are at different compactions");
+    }
+
+    private async Task<HashKVResponse> HashAsync(string endpoint, long revision, CancellationToken cancellation)
+    {
+        try
+        {
+            HashKVResponse hash = await MaintenanceAt(endpoint).HashKVAsync(new HashKVRequest { Revision = revision }, cancellationToken: cancellation);
+            // etcd 3.5 may leave it out.
+            hash.HashRevision = revision;
+            return hash;
+        }
+        catch (EtcdCompactedException) when (revision != 0)
+        {
+            // The revision of a compaction has a hash only as "the current one".
+            HashKVResponse hash = await MaintenanceAt(endpoint).HashKVAsync(new HashKVRequest(), cancellationToken: cancellation);
+            hash.HashRevision = hash.Header.Revision;
+            return hash;
+        }
+    }
+
+    private async Task ReadInstancesAsync(ClusterFacts facts, bool canRead, CancellationToken cancellation)
+    {
+        try
+        {
+            if (canRead)
+                facts.Instances = await EtcdSettingsStore.GetAllInstancesAsync(client, cancellation);
+            else
+                facts.Gaps.Add("the applications' settings, because no member serves this user");
+        }
+        catch (Exception e) when (e is EtcdException or EtcdConfigurationException)
+        {
+            facts.Gaps.Add($"the applications' settings: {e.Message}");
+        }
+    }
+
+    private Maintenance.MaintenanceClient MaintenanceAt(string endpoint) => new(client.CreateCallInvoker(endpoint));
+}
