@@ -77,6 +77,22 @@ monitoring:
   # The labels by which your Prometheus selects them.
   labels: {}
 
+# An upgrade that would cost the quorum is refused.
+upgrade:
+  # To override a refusal, the number that it names. That is the StatefulSet's generation, so it applies only once.
+  force: 0
+  # Has the API server check all changes to the StatefulSet. Needs Kubernetes 1.30, and the right to create cluster-wide
+  # ValidatingAdmissionPolicies. true, false or auto: only where the chart cannot see the cluster, as with Argo CD and "helm template".
+  admissionPolicy: auto
+
+# Limits incoming connections. Only members reach the peer port. The lists take the "from" entries of a NetworkPolicy.
+networkPolicy:
+  enabled: false
+  # Who reaches the client port. If empty, the pods of this namespace.
+  clients: []
+  # Who reaches the metrics port. If empty, the pods of all namespaces.
+  metrics: []
+
 # "required" needs a node per member. "preferred" lets members share a node, whose failure can then cost the quorum.
 antiAffinity: required
 nodeSelector: {}
@@ -88,6 +104,10 @@ resources:
   requests:
     cpu: 100m
     memory: 512Mi
+  # Recommended: a member sizes its caches and queues from this limit, and otherwise from its node's memory. Request as much.
+  # There is no default, because an existing store may not fit. It needs 4 times etcd_server_memory_index_bytes plus 96 MiB.
+  # limits:
+  #   memory: 1Gi
 
 # Where the platform assigns the ids, as OpenShift does, set them to null.
 podSecurityContext:

@@ -13,6 +13,9 @@ autoCompaction: {mode: revision, retention: 1000000}
 archive:
   s3: {url: "s3://bucket/prefix", endpoint: "http://127.0.0.1:9000", region: test, existingSecret: s3}
 monitoring: {enabled: true, labels: {release: prometheus}}
+upgrade: {force: 3, admissionPolicy: true}
+networkPolicy: {enabled: true, clients: [{podSelector: {matchLabels: {app: shop}}}], metrics: [{ipBlock: {cidr: 10.0.0.0/8}}]}
+resources: {limits: {memory: 1Gi}}
 antiAffinity: preferred
 nodeSelector: {disk: ssd}
 tolerations: [{key: dedicated, operator: Exists}]

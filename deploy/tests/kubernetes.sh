@@ -1,5 +1,5 @@
 # shellcheck shell=bash disable=SC2154
-# A Kubernetes cluster for the chart's test. The API server and the controllers are real, and store their state in this server.
+# A Kubernetes cluster for the chart's tests. The API server and the controllers are real, and store their state in this server.
 # A kubelet would change the machine's settings, so a loop stands in for it and for CoreDNS: it runs each pod with podman, reports the
 # results of its probes, and publishes the Endpoints in dnsmasq. It never restarts a container, so a member that exits fails the test.
 # While $work/dns-frozen exists, DNS records do not change. Source this after containers.sh.
@@ -92,6 +92,20 @@ start_kubernetes() {
   dnsmasq --no-daemon --conf-file=/dev/null --no-resolv --no-hosts --addn-hosts "$work/hosts" --address '/#/' &>/dev/null &
   dns=$!
   while sleep 0.5; do sync_node || true; done &>"$work/node.log" &
+}
+
+quietly() { kubectl "$@" >/dev/null; }
+
+is_rolled_out() {
+  kubectl get statefulset etcd -o json | jq -e --argjson n "$1" '
+    .metadata.generation == .status.observedGeneration and all(.status | .replicas, .readyReplicas, .updatedReplicas; . == $n)'
+}
+
+# check_members COUNT: the chart runs that many members, at the first of $urls. Needs clients.sh.
+check_members() {
+  endpoints=("${urls[@]:0:$1}")
+  eventually is_rolled_out "$1"
+  check_cluster
 }
 
 # use_namespace NAME: creates it with the strictest Pod Security Standard, and makes it the default.

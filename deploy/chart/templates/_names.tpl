@@ -51,6 +51,11 @@ app.kubernetes.io/name: {{ .Chart.Name }}
 app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- end }}
 
+{{/* Not the members' labels, or the Services would route to the job's pod. */}}
+{{- define "etcd.shrinkLabels" -}}
+etcd-dotnet/shrinks: {{ include "etcd.name" . | quote }}
+{{- end }}
+
 {{/* Ends inside the labels, so that a caller can add more. */}}
 {{- define "etcd.metadata" -}}
 namespace: {{ .Release.Namespace | quote }}

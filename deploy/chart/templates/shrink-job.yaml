@@ -1,6 +1,5 @@
 {{- /* Rendered only when replicas decreases, so that no other upgrade depends on a healthy cluster. */}}
-{{- $running := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "etcd.name" .) | dig "spec" "replicas" 0 }}
-{{- if gt (int $running) (int .Values.replicas) }}
+{{- if include "etcd.isShrinking" . }}
 apiVersion: batch/v1
 kind: Job
 metadata:
@@ -14,10 +13,8 @@ spec:
   # Below Helm's default timeout: the job must not remove members after the upgrade has failed.
   activeDeadlineSeconds: 240
   template:
-    {{- with .Values.podLabels }}
     metadata:
-      labels: {{ toJson . }}
-    {{- end }}
+      labels: {{ merge (include "etcd.shrinkLabels" . | fromYaml) .Values.podLabels | toJson }}
     spec:
       {{- include "etcd.pod" . | nindent 6 }}
       restartPolicy: Never

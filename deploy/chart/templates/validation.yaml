@@ -22,6 +22,11 @@
 {{- if and (eq .Values.autoCompaction.mode "revision") (regexMatch "[hms]" (toString .Values.autoCompaction.retention)) }}
 {{- fail "autoCompaction.retention must be a number in revision mode" }}
 {{- end }}
+{{- with .Values.networkPolicy }}
+{{- if and (or .clients .metrics) (not .enabled) }}
+{{- fail "networkPolicy.clients or metrics needs networkPolicy.enabled" }}
+{{- end }}
+{{- end }}
 {{- with .Values.archive }}
 {{- if and .s3.url .existingClaim }}
 {{- fail "archive takes either s3.url or existingClaim" }}

@@ -1,0 +1,62 @@
+{{- /* The checks of _upgrade.tpl and shrink-job.yaml need Helm's view of the cluster. For other tools, the API server makes them. */}}
+{{- $setting := .Values.upgrade | default dict | dig "admissionPolicy" "auto" | toString }}
+{{- /* With access to the cluster, lookup returns a list object even if it has no items. */}}
+{{- if or (eq $setting "true") (and
+  (eq $setting "auto") (semverCompare ">=1.30.0-0" .Capabilities.KubeVersion.Version) (not (lookup "apps/v1" "StatefulSet" .Release.Namespace ""))) }}
+{{- $name := include "etcd.name" . }}
+{{- $kubectl := print "kubectl -n " .Release.Namespace }}
+{{- $metadata := omit (include "etcd.metadata" . | fromYaml) "namespace" | merge (dict "name" (print $name "." .Release.Namespace ".etcd-dotnet")) }}
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata: {{ toJson $metadata }}
+spec:
+  matchConstraints:
+    namespaceSelector:
+      matchLabels: {kubernetes.io/metadata.name: {{ quote .Release.Namespace }}}
+    resourceRules:
+      - apiGroups: [apps]
+        apiVersions: [v1]
+        operations: [UPDATE]
+        resources: [statefulsets, statefulsets/scale]
+        resourceNames: [{{ quote $name }}]
+  variables:
+    # The object of "kubectl scale" has only the replicas, and omits a zero.
+    - {name: isScale, expression: "object.kind == 'Scale'"}
+    - {name: before, expression: "oldObject.?spec.?replicas.orValue(0)"}
+    - {name: after, expression: "object.?spec.?replicas.orValue(0)"}
+    - {name: ready, expression: "oldObject.?status.?readyReplicas.orValue(0)"}
+    - name: isForced
+      expression: >-
+        !variables.isScale && object.metadata.?annotations[?'etcd-dotnet/force'].orValue('') == string(oldObject.metadata.generation)
+    - name: restarts
+      expression: >-
+        !variables.isScale && object.spec.updateStrategy.type == 'RollingUpdate' && (object.spec.template != oldObject.spec.template
+        || oldObject.spec.updateStrategy.type == 'OnDelete' && oldObject.status.?updatedReplicas.orValue(0) < variables.after)
+    - name: override
+      expression: >-
+        variables.isScale ? '' : ' To skip this check once, set the value upgrade.force=' + string(oldObject.metadata.generation)
+  validations:
+    # A removed member is not ready. Zero replicas stop the whole cluster, and leave its members as they are.
+    - expression: >-
+        variables.isForced || variables.after >= variables.before || variables.after == 0
+        || !variables.isScale && variables.ready <= variables.after
+      messageExpression: >-
+        'The surplus pods would remain voters. Remove them first: {{ $kubectl }} exec {{ $name }}-0 -- etcdctl member shrink --keep '
+        + [0, 1, 2, 3, 4, 5, 6].filter(i, i < variables.after).map(i, '{{ $name }}-' + string(i)).join(',')
+        + ' ; once they are not ready, lower the value replicas.' + variables.override
+    # New pods come first and hold the update back. Without a quorum no pod is ready, so an upgrade that repairs the whole cluster passes.
+    - expression: >-
+        variables.isForced || !variables.restarts || variables.after > variables.before
+        || variables.ready >= variables.after || variables.ready != variables.after / 2 + 1
+      messageExpression: >-
+        'Only ' + string(variables.ready) + ' of ' + string(variables.after) + ' members are ready, so restarting one would cost the quorum. '
+        + {{ printf "Repair the others first. If this change is the repair: run %s ; apply the change; delete the pods that are not ready; once they are ready, run %s ;" (include "etcd.pause" .) (include "etcd.resume" .) | quote }}
+        + variables.override
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata: {{ toJson $metadata }}
+spec:
+  policyName: {{ $metadata.name }}
+  validationActions: [Deny]
+{{- end }}
