@@ -187,15 +187,15 @@ public static class EtcdBuilderExtensions
         return cluster;
     }
 
-    private static Task PrepareAsync(IDistributedApplicationBuilder builder, BeforeStartEvent e)
+    private static async Task PrepareAsync(IDistributedApplicationBuilder builder, BeforeStartEvent e)
     {
         EtcdClusterResource[] clusters = [.. e.Model.Resources.OfType<EtcdClusterResource>()];
         if (builder.ExecutionContext.IsPublishMode)
         {
             foreach (EtcdMemberResource member in clusters.SelectMany(static c => c.Members))
-                PublishedMember.Complete(builder.CreateResourceBuilder(member));
+                await PublishedMember.CompleteAsync(builder.CreateResourceBuilder(member));
 
-            return Task.CompletedTask;
+            return;
         }
 
         e.Services.GetService<TemporaryClusters>()?.Detach();
@@ -221,7 +221,5 @@ public static class EtcdBuilderExtensions
 
         foreach (IResource resource in e.Model.Resources.Where(static r => r is EtcdMemberResource or EtcdBrowserResource))
             PlainUrls.Use(resource);
-
-        return Task.CompletedTask;
     }
 }

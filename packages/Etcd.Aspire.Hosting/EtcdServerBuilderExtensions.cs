@@ -12,6 +12,7 @@ public static class EtcdServerBuilderExtensions
     /// </summary>
     /// <remarks>
     /// The members get new volumes. If the cluster is already deployed with etcd's image, save a snapshot first and restore it afterwards.
+    /// Every deployment must set the parameter <c>{cluster}-join-secret</c> to the same random value, such as from <c>openssl rand -hex 32</c>.
     /// </remarks>
     /// <param name="cluster">The cluster.</param>
     /// <param name="image">
@@ -26,9 +27,9 @@ public static class EtcdServerBuilderExtensions
         if (!cluster.Resource.IsPublished)
             return cluster;
 
-        var random = new GenerateParameterDefault { MinLength = 32, Special = false };
+        IDistributedApplicationBuilder builder = cluster.ApplicationBuilder;
         ParameterResource joinSecret = cluster.Resource.PublishedServer?.JoinSecret
-            ?? cluster.ApplicationBuilder.AddParameter($"{cluster.Resource.Name}-join-secret", random, secret: true).Resource;
+            ?? builder.AddResource(RequiredSecret.Create(builder, $"{cluster.Resource.Name}-join-secret")).Resource;
         cluster.Resource.PublishedServer = new PublishedServer(string.IsNullOrWhiteSpace(image) ? null : image, joinSecret);
         return cluster;
     }

@@ -1,4 +1,5 @@
 using Aspire.Hosting.Connections;
+using Aspire.Hosting.Publish;
 using Aspire.Hosting.Users;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
@@ -13,8 +14,9 @@ public static partial class EtcdUserBuilderExtensions
     /// which connects as root. <see cref="EtcdServiceBuilderExtensions.WithEtcdService"/> adds the prefixes for settings, discovery and locks.
     /// </summary>
     /// <remarks>
-    /// The cluster needs <c>WithPassword</c>, and <c>PublishAsEtcdServer</c> when it is published. The user's password is the generated
-    /// parameter <c>{cluster}-{user}-password</c>. Each start of the cluster revokes what is no longer declared.
+    /// The cluster needs <c>WithPassword</c>, and <c>PublishAsEtcdServer</c> when it is published. The user's password is the parameter
+    /// <c>{cluster}-{user}-password</c>. A local run generates it; every deployment must set it to the same value. Each start of the cluster
+    /// revokes what is no longer declared.
     /// </remarks>
     /// <typeparam name="T">The service's resource type.</typeparam>
     /// <param name="service">The service.</param>
@@ -61,8 +63,10 @@ public static partial class EtcdUserBuilderExtensions
         if (cluster.Resource.Users.Count == 0)
             cluster.ApplicationBuilder.Eventing.Subscribe<BeforeStartEvent>((e, _) => CheckAsync(cluster.Resource, e));
 
-        ParameterResource password = ParameterResourceBuilderExtensions.CreateDefaultPasswordParameter(
-            cluster.ApplicationBuilder, $"{cluster.Resource.Name}-{name}-password", special: false);
+        string parameter = $"{cluster.Resource.Name}-{name}-password";
+        ParameterResource password = cluster.Resource.IsPublished
+            ? RequiredSecret.Create(cluster.ApplicationBuilder, parameter)
+            : ParameterResourceBuilderExtensions.CreateDefaultPasswordParameter(cluster.ApplicationBuilder, parameter, special: false);
         var user = new ServiceUser(cluster.Resource, name, password);
         cluster.Resource.Users.Add(user);
         // The manifest must define it. In a local run it would only be an idle row in the dashboard.

@@ -6,8 +6,17 @@ namespace Aspire.Hosting.Publish;
 /// </summary>
 internal sealed class PublishTarget(IResourceBuilder<EtcdMemberResource> member, IComputeEnvironmentResource? environment)
 {
+    public EtcdMemberResource Member => member.Resource;
+
     /// <summary>Also true for environments that wrap the Kubernetes publisher, such as that for AKS.</summary>
     public bool IsKubernetes => Is(environment, "KubernetesEnvironmentResource");
+
+    public bool IsContainerApps => Is(environment, "AzureContainerAppEnvironmentResource");
+
+    /// <summary>The Kubernetes publisher sets it only for a pod with a bound volume.</summary>
+    public bool SetsFsGroup => Bindings.Any();
+
+    private IEnumerable<IResourceAnnotation> Bindings => Member.Annotations.Where(static a => Is(a, "KubernetesPersistentVolumeBindingAnnotation"));
 
     private bool ClaimsAllVolumes => environment?.GetType().GetProperty("DefaultStorageType")?.GetValue(environment) is string type
         && type.Equals("pvc", StringComparison.OrdinalIgnoreCase);
@@ -20,9 +29,9 @@ internal sealed class PublishTarget(IResourceBuilder<EtcdMemberResource> member,
     public bool Persists(string volume) =>
         IsKubernetes ? ClaimsAllVolumes || IsBound(volume) : Is(environment, "DockerComposeEnvironmentResource");
 
-    private bool IsBound(string volume) =>
-        member.Resource.Annotations.Any(static a => Is(a, "KubernetesPersistentVolumeBindingAnnotation"))
-        && member.ApplicationBuilder.Resources.Any(r => r.Name == volume && Is(r, "KubernetesPersistentVolumeResource"));
+    /// <summary>Whether WithPersistentVolume backs the member's volume of this name.</summary>
+    public bool IsBound(string volume) =>
+        Bindings.Any(binding => binding.GetType().GetProperty("Volume")?.GetValue(binding) is IResource bound && bound.Name == volume);
 
     private static bool Is(object? value, string type) => value is not null && value.GetType().Name.EndsWith(type, StringComparison.Ordinal);
 }

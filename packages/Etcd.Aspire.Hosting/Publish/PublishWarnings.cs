@@ -28,33 +28,14 @@ internal static partial class PublishWarnings
     private static Task ReportAsync(IResourceBuilder<EtcdClusterResource> cluster, PipelineStepContext context)
     {
         EtcdClusterResource it = cluster.Resource;
-        foreach (string warning in Storage(cluster).Concat(it.PublishedServer is null ? EtcdImage(it) : OwnServer(it)).Concat(AnyImage(it)))
+        IEnumerable<string> ofImage = it.PublishedServer is null ? EtcdImage(it) : OwnServer(it);
+        foreach (string warning in StorageWarnings.Of(cluster).Concat(ofImage).Concat(AnyImage(it)))
         {
             LogWarning(context.Logger, it.Name, warning);
             context.Summary.Add($"Warning for {it.Name}", warning);
         }
 
         return Task.CompletedTask;
-    }
-
-    private static IEnumerable<string> Storage(IResourceBuilder<EtcdClusterResource> cluster)
-    {
-        bool isEtcdImage = cluster.Resource.PublishedServer is null;
-        string path = isEtcdImage ? PublishedMember.EtcdDataDirectory : PublishedServer.DataVolumePath;
-        string remedy = isEtcdImage
-            ? "Set the environment's DefaultStorageType to \"pvc\"."
-            : "Call ConfigureMembers(m => m.WithPersistentVolume(kubernetes.AddPersistentVolume($\"{m.Resource.Name}-data\"))).";
-        return
-            from member in cluster.Resource.Members
-            let target = PublishTarget.Of(cluster.ApplicationBuilder.CreateResourceBuilder(member))
-            let volume = member.MountAt(path)?.Source
-            where volume is not null && !target.Persists(volume)
-            group volume by target.IsKubernetes into volumes
-            let names = string.Join(", ", volumes)
-            select volumes.Key
-                ? $"DATA LOSS: no persistent volume backs {names}. On Kubernetes' default emptyDir, every update deletes all data. {remedy}"
-                : $"DATA LOSS unless your deployment puts {names} on persistent disks and never runs a member twice. "
-                    + "Publishing cannot ensure that for this target.";
     }
 
     private static IEnumerable<string> EtcdImage(EtcdClusterResource cluster)
@@ -84,12 +65,6 @@ internal static partial class PublishWarnings
     {
         if (cluster.PasswordParameter is null)
             yield return "Authentication is off: anyone who reaches a member can read and write all keys. Call WithPassword.";
-
-        if (cluster.Archive is { IsS3: false })
-        {
-            yield return $"WithArchive writes to the volume {cluster.Members[0].MountAt(PublishedServer.ArchiveVolumePath)?.Source}. It is a "
-                + "backup only if all members share it and it outlives their disks. Prefer s3://bucket/prefix.";
-        }
     }
 
     private static IEnumerable<string> AnyImage(EtcdClusterResource cluster)
@@ -102,13 +77,6 @@ internal static partial class PublishWarnings
 
         if (cluster.Seed is not null)
             yield return "WithSettings has no effect on a published cluster: run 'etcdctl config import' in your deployment pipeline.";
-
-        if (cluster.HasTls)
-        {
-            string files = cluster.PublishedServer is null ? "ca.crt, member.crt and member.key" : "member.crt and member.key";
-            yield return $"WithTls needs {files} in the volume {cluster.Members[0].MountAt(PublishedMember.CertificateDirectory)?.Source}, "
-                + "and clients must trust their CA. Development certificates are not published.";
-        }
     }
 
     [LoggerMessage(LogLevel.Warning, "{Cluster}: {Warning}")]

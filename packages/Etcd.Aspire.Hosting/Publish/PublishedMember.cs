@@ -1,10 +1,12 @@
+using System.Text.RegularExpressions;
+
 namespace Aspire.Hosting.Publish;
 
 /// <summary>
 /// Publishes a member as a container: of etcd's official image, unless the cluster has a <see cref="PublishedServer"/>. The resource stays
 /// an executable, because others refer to its endpoints; publishers recognize a container by its image annotation.
 /// </summary>
-internal static class PublishedMember
+internal static partial class PublishedMember
 {
     public const string EtcdDataDirectory = "/etcd-data";
     public const string CertificateDirectory = "/etc/etcd/certificates";
@@ -13,6 +15,7 @@ internal static class PublishedMember
     private const string KeyFile = $"{CertificateDirectory}/member.key";
     private const int ClientPort = 2379;
     private const int PeerPort = 2380;
+    private const int DnsLabelLengthMax = 63;
 
     public static IResourceBuilder<EtcdMemberResource> AsPublished(this IResourceBuilder<EtcdMemberResource> member)
     {
@@ -26,22 +29,32 @@ internal static class PublishedMember
             .WithAnnotation(new ContainerImageAnnotation { Registry = "gcr.io", Image = "etcd-development/etcd", Tag = "v3.7.1" })
             .WithVolume(VolumeNameGenerator.Generate(member, "data"), EtcdDataDirectory);
         return member
-            .WithArgs(context => AddArguments(it, context.Args))
+            .WithArgs(async context =>
+                AddArguments(it, await DeclaredVariables.OfAsync(it, member.ApplicationBuilder.ExecutionContext), context.Args))
             .WithManifestPublishingCallback(context => context.WriteContainerAsync(container.Resource));
     }
 
     /// <summary>Applies the cluster's settings. Call it once they are final, and before publishers read the model.</summary>
-    public static void Complete(IResourceBuilder<EtcdMemberResource> member)
+    public static async Task CompleteAsync(IResourceBuilder<EtcdMemberResource> member)
     {
         EtcdClusterResource cluster = member.Resource.Parent;
         if (cluster.PublishedServer is { } server)
         {
-            server.Apply(member);
+            await server.ApplyAsync(member);
+            return;
         }
-        else if (cluster.HasTls)
+
+        if (cluster.HasTls)
         {
             string volume = VolumeNameGenerator.Generate(member.ApplicationBuilder.CreateResourceBuilder(cluster), "certificates");
             member.AsContainer().WithVolume(volume, CertificateDirectory, isReadOnly: true);
+        }
+
+        // Only there: Compose accepts the generated names, and its existing volumes have them.
+        if (PublishTarget.Of(member).IsKubernetes)
+        {
+            UseDnsLabel(member.Resource, EtcdDataDirectory);
+            UseDnsLabel(member.Resource, CertificateDirectory);
         }
     }
 
@@ -52,7 +65,21 @@ internal static class PublishedMember
     public static ContainerMountAnnotation? MountAt(this EtcdMemberResource member, string target) =>
         member.Annotations.OfType<ContainerMountAnnotation>().LastOrDefault(m => m.Target == target);
 
-    private static void AddArguments(EtcdMemberResource member, IList<object> arguments)
+    /// <summary>Kubernetes requires it of a volume's name. A name that it accepts may be in use, and stays as it is.</summary>
+    private static void UseDnsLabel(EtcdMemberResource member, string target)
+    {
+        if (member.MountAt(target) is not { Type: ContainerMountType.Volume, Source: { } name } mount)
+            return;
+
+        // The end of the name tells the members apart.
+        string label = NotInDnsLabel().Replace(name[Math.Max(0, name.Length - DnsLabelLengthMax)..].ToLowerInvariant(), "-").Trim('-');
+        member.Annotations[member.Annotations.IndexOf(mount)] = new ContainerMountAnnotation(label, target, mount.Type, mount.IsReadOnly);
+    }
+
+    [GeneratedRegex("[^a-z0-9]")]
+    private static partial Regex NotInDnsLabel();
+
+    private static void AddArguments(EtcdMemberResource member, IReadOnlyDictionary<string, object> declared, IList<object> arguments)
     {
         EtcdClusterResource cluster = member.Parent;
         // Only the generated Dockerfile has an entry point.
@@ -72,7 +99,7 @@ internal static class PublishedMember
 
         if (cluster.PublishedServer is not null)
         {
-            PublishedServer.AddArguments(cluster, arguments);
+            PublishedServer.AddArguments(cluster, declared, arguments);
             return;
         }
 

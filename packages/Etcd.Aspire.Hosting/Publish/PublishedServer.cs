@@ -15,41 +15,33 @@ internal sealed record PublishedServer(string? Image, ParameterResource JoinSecr
     private const string MetricsEndpointName = "metrics";
     private const int MetricsPort = 2381;
 
-    private const string Dockerfile = $"""
-        ARG BASE_IMAGE=mcr.microsoft.com/dotnet/aspnet:10.0-noble-chiseled
-        FROM $BASE_IMAGE AS base
-
-        FROM base
-        # Empty mount points, from which new volumes inherit their owner.
-        COPY --from=base --chown=65532:65532 /tmp {DataVolumePath}
-        COPY --from=base --chown=65532:65532 /tmp {ArchiveVolumePath}
-        COPY --chown=65532:65532 . /opt/etcd
-        ENV TMPDIR={DataVolumePath} DOTNET_EnableDiagnostics=0
-        USER 65532:65532
-        WORKDIR {DataVolumePath}
-        ENTRYPOINT ["dotnet", "/opt/etcd/Etcd.Server.dll"]
-
-        """;
-
-    public static void AddArguments(EtcdClusterResource cluster, IList<object> arguments)
+    public static void AddArguments(EtcdClusterResource cluster, IReadOnlyDictionary<string, object> declared, IList<object> arguments)
     {
         arguments.Add("--auto-bootstrap");
         arguments.AddFlag("--listen-metrics-urls", $"http://0.0.0.0:{MetricsPort}");
         // Without compaction, history fills the quota and writes stop.
         arguments.AddAutoCompaction(cluster.AutoCompaction ?? ("periodic", "1h"));
         arguments.AddArchive(cluster.Archive?.InDirectory(static _ => $"{ArchiveVolumePath}/archive"));
-        if (cluster is { PasswordParameter: not null, Users.Count: > 0 })
+        if (cluster.PasswordParameter is null)
+            return;
+
+        // An empty list revokes the last user. The server refuses the flag beside its variable.
+        if (cluster.Users.Count > 0)
             arguments.AddFlag("--managed-users", string.Join(',', cluster.Users.SelectMany(static user => user.Grants)));
+        else if (!declared.ContainsKey("ETCD_MANAGED_USERS"))
+            arguments.Add("--managed-users=");
     }
 
-    public void Apply(IResourceBuilder<EtcdMemberResource> member)
+    public async Task ApplyAsync(IResourceBuilder<EtcdMemberResource> member)
     {
         IResourceBuilder<ContainerResource> container = member.AsContainer().WithImageRegistry(null).WithImage(Image ?? "etcd-dotnet");
         if (Image is null)
-        {
-            string server = PackagedProgram.PathOf(PackagedProgram.Server, member.ApplicationBuilder.AppHostAssembly);
-            container.WithDockerfileFactory(Path.GetDirectoryName(server)!, static _ => Dockerfile);
-        }
+            ServerImage.AddTo(container);
+
+        // Publishers point the exporter at their dashboard, which would replace a receiver that the AppHost has set.
+        Dictionary<string, object> declared = await DeclaredVariables.OfAsync(member.Resource, member.ApplicationBuilder.ExecutionContext);
+        if (!declared.ContainsKey("OTEL_EXPORTER_OTLP_ENDPOINT"))
+            member.WithOtlpExporter();
 
         member.Resource.Endpoint(EtcdMemberResource.PeerEndpointName).UriScheme = "https";
         // Publishers treat variables as secrets, but not arguments.

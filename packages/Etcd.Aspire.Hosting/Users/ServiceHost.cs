@@ -31,29 +31,17 @@ internal static class ServiceHost
     /// </summary>
     public static async Task<IEnumerable<string>> EnvironmentsOfAsync(IResource service, IDistributedApplicationBuilder builder)
     {
+        Dictionary<string, object> declared = await DeclaredVariables.OfAsync(service, builder.ExecutionContext);
         string?[] names =
         [
             Environments.Development, Environments.Staging, Environments.Production, builder.Environment.EnvironmentName,
-            .. await DeclaredAsync(service, builder.ExecutionContext),
+            .. s_environmentVariables.Select(name => declared.GetValueOrDefault(name) as string),
             .. builder.ExecutionContext.IsRunMode ? InLaunchProfiles(service) : [],
         ];
         return names.OfType<string>().Where(static name => name.Length != 0);
     }
 
     private static string? ProjectFileOf(IResource service) => service.Annotations.OfType<IProjectMetadata>().LastOrDefault()?.ProjectPath;
-
-    // Runs only what WithEnvironment(name, text) adds, whose type is not public. Other callbacks may have side effects, or wait for resources.
-    private static async Task<IEnumerable<string?>> DeclaredAsync(IResource service, DistributedApplicationExecutionContext execution)
-    {
-        var context = new EnvironmentCallbackContext(execution, service);
-        foreach (EnvironmentCallbackAnnotation variable in service.Annotations.OfType<EnvironmentCallbackAnnotation>())
-        {
-            if (variable.GetType().Name == "EnvironmentAnnotation")
-                await variable.Callback(context);
-        }
-
-        return s_environmentVariables.Select(name => context.EnvironmentVariables.GetValueOrDefault(name) as string);
-    }
 
     private static IEnumerable<string?> InLaunchProfiles(IResource service)
     {

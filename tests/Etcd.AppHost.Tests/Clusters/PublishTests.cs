@@ -1,4 +1,5 @@
 #pragma warning disable ASPIREPROBES001 // Probes are still experimental in Aspire.
+#pragma warning disable ASPIREPIPELINES003 // So are push options.
 
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
@@ -15,6 +16,8 @@ public sealed partial class PublishTests : IDisposable
 {
     private readonly string _directory = Directory.CreateTempSubdirectory("publish-").FullName;
     private readonly FakeLogCollector _log = new();
+
+    private string Manifest => Path.Combine(_directory, "manifest.json");
 
     private string[] Warnings => [.. _log.Messages.Where(static m => m.StartsWith("etcd: ", StringComparison.Ordinal)).Select(static m => m[6..])];
 
@@ -72,7 +75,7 @@ public sealed partial class PublishTests : IDisposable
         Assert.Matches("^--name .* --auto-compaction-retention 1h --archive /var/etcd/archive ", string.Join(' ', member["args"]!.AsArray()));
         Assert.Equal("true", $"{member["env"]!["ETCD_AUTO_RESTORE"]}");
         Assert.Equal(["etcd-0-data", "etcd-archive"], member["volumes"]!.AsArray().Select(static v => $"{v!["name"]}"));
-        Assert.Equal(["DATA", "Authentication", "WithArchive"], Warnings.Select(static w => w.Split(' ')[0]));
+        Assert.Equal(["DATA", "WithArchive", "Authentication"], Warnings.Select(static w => w.Split(' ')[0]));
     }
 
     [Theory]
@@ -107,20 +110,122 @@ public sealed partial class PublishTests : IDisposable
     }
 
     [Theory]
-    [InlineData("compose", "^$")]
-    [InlineData("pvc", "^$")]
-    [InlineData("emptyDir", "^DATA LOSS: no persistent volume backs etcd-1-data\\. ")]
-    public async Task Storage_that_is_not_persistent_gets_a_warning(string storage, string expected)
+    [InlineData("compose", "", "^$")]
+    [InlineData("pvc", "etcd-0-data etcd-1-data", "^$")]
+    [InlineData("pvc", "etcd-0-data", "^Members CANNOT START on the claims for etcd-1-data: .* fsGroup")]
+    [InlineData("emptyDir", "etcd-0-data", "^DATA LOSS: no persistent volume backs etcd-1-data\\. ")]
+    [InlineData("containerApps", "", "^DATA LOSS: Azure Container Apps is unfit .* SMB .* threshold of 300\\. Install the Helm chart [^:]*$")]
+    [InlineData("unknown", "", "^DATA LOSS unless .* Azure Container Apps is unfit .* Helm chart")]
+    public async Task Storage_that_members_would_lose_or_cannot_use_gets_a_warning(string target, string bound, string expected)
     {
-        await PublishAsync(builder =>
+        await PublishAsync(builder => AddCluster(builder, target).ConfigureMembers(member =>
         {
-            builder.AddResource<Resource>(storage == "compose" ? new DockerComposeEnvironmentResource() : new KubernetesEnvironmentResource(storage));
-            builder.AddResource(new KubernetesPersistentVolumeResource("etcd-0-data"));
-            return builder.AddEtcd("etcd", password: builder.AddParameter("password", secret: true)).WithMembers(2).PublishAsEtcdServer("image")
-                .ConfigureMembers(static member => member.WithAnnotation(new KubernetesPersistentVolumeBindingAnnotation()));
-        });
+            if (bound.Contains(member.Resource.Name, StringComparison.Ordinal))
+                Bind(member, $"{member.Resource.Name}-data");
+        }));
 
         Assert.Matches(expected, string.Concat(Warnings));
+    }
+
+    [Theory]
+    [InlineData("emptyDir", false, "CANNOT CANNOT")]
+    [InlineData("pvc", false, "CANNOT CANNOT")]
+    [InlineData("emptyDir", true, "writes needs")]
+    [InlineData("compose", false, "writes needs")]
+    public async Task On_Kubernetes_an_archive_directory_and_certificates_need_bound_volumes(string target, bool isBound, string expected)
+    {
+        await PublishAsync(builder => AddCluster(builder, target).WithArchive("archive").WithTls().ConfigureMembers(member =>
+        {
+            Bind(member, $"{member.Resource.Name}-data");
+            if (!isBound)
+                return;
+
+            Bind(member, "etcd-archive");
+            Bind(member, "etcd-certificates");
+        }));
+
+        Assert.Equal(["WithArchive", "WithTls"], Warnings.Select(static w => w.Split(' ')[0]));
+        Assert.Equal(expected.Split(' '), Warnings.Select(static w => w.Split(' ')[1]));
+    }
+
+    [Theory]
+    [InlineData("compose", "Shop.AppHost", "^shop\\.apphost-[0-9a-f]{10}-etcd-(0-data|certificates)$")]
+    [InlineData("pvc", "Shop.AppHost", "^shop-apphost-[0-9a-f]{10}-etcd-(0-data|certificates)$")]
+    [InlineData("pvc", "Shop", "^shop-[0-9a-f]{10}-etcd-(0-data|certificates)$")]
+    [InlineData("pvc", "Contoso.Retail_Platform.Online.Shop.Europe.AppHost", "^(?=.{1,63}$)[a-z][-a-z0-9]+-etcd-(0-data|certificates)$")]
+    public async Task Only_names_that_Kubernetes_refuses_change_for_the_volumes_of_etcds_image(string target, string application, string expected)
+    {
+        string manifest = await PublishAsync(builder =>
+        {
+            builder.Environment.ApplicationName = application;
+            IResourceBuilder<EtcdClusterResource> etcd = builder.AddEtcd("etcd").WithTls();
+            AddTarget(builder, target);
+            return etcd;
+        });
+
+        JsonArray volumes = JsonNode.Parse(manifest)!["resources"]!["etcd-0"]!["volumes"]!.AsArray();
+        Assert.Equal(2, volumes.Count);
+        Assert.All(volumes, volume => Assert.Matches(expected, $"{volume!["name"]}"));
+    }
+
+    [Theory]
+    [InlineData("etcd-join-secret")]
+    [InlineData("etcd-shop-password")]
+    public async Task A_deployment_must_be_given_each_secret(string name)
+    {
+        string plain = name.Replace('-', '_');
+
+        Exception error = await Assert.ThrowsAsync<MissingParameterValueException>(() => ReadAsync("other"));
+
+        Assert.Contains($"Parameters__{plain}", error.Message, StringComparison.Ordinal);
+        Assert.Equal("given", await ReadAsync(name));
+        Assert.Equal("given", await ReadAsync(plain));
+
+        async Task<string?> ReadAsync(string key)
+        {
+            IDistributedApplicationBuilder builder = CreateBuilder();
+            builder.Configuration[$"Parameters:{key}"] = "given";
+            IResourceBuilder<EtcdClusterResource> etcd = AddCluster(builder, "compose");
+            builder.AddContainer("shop", "shop").WithEtcdUser(etcd, ["a/"]);
+            await using DistributedApplication application = builder.Build();
+            ParameterResource[] secrets = [etcd.Resource.PublishedServer!.JoinSecret, etcd.Resource.Users[0].Password];
+            return await secrets.Single(s => s.Name == name).GetValueAsync(TestContext.Current.CancellationToken);
+        }
+    }
+
+    [Fact]
+    public async Task The_tag_of_the_built_image_follows_the_server_unless_the_AppHost_sets_one()
+    {
+        string first = await TagAsync(static _ => { });
+
+        Assert.Matches($"^{typeof(EtcdClusterResource).Assembly.GetName().Version!.ToString(3)}\\S*-[0-9a-f]{{12}}$", first);
+        Assert.Equal(first, await TagAsync(static member => member.WithEnvironment("OTHER", "deployment")));
+        Assert.Equal("own", await TagAsync(static member => member.WithRemoteImageTag("own")));
+
+        async Task<string> TagAsync(Action<IResourceBuilder<EtcdMemberResource>> configure)
+        {
+            IResourceBuilder<EtcdClusterResource> etcd = null!;
+            await PublishAsync(builder => etcd = builder.AddEtcd("etcd").ConfigureMembers(configure).PublishAsEtcdServer());
+            EtcdMemberResource member = etcd.Resource.Members[0];
+            var context = new ContainerImagePushOptionsCallbackContext { Resource = member, Options = new(), CancellationToken = default };
+            foreach (ContainerImagePushOptionsCallbackAnnotation options in member.Annotations.OfType<ContainerImagePushOptionsCallbackAnnotation>())
+                await options.Callback(context);
+
+            return $"{context.Options.RemoteImageTag}";
+        }
+    }
+
+    [Theory]
+    [InlineData("OTHER", true, true)]
+    [InlineData("ETCD_MANAGED_USERS", false, true)]
+    [InlineData("OTEL_EXPORTER_OTLP_ENDPOINT", true, false)]
+    public async Task Members_revoke_the_last_user_and_export_telemetry_unless_the_AppHost_decides(string variable, bool revokes, bool exports)
+    {
+        IResourceBuilder<EtcdClusterResource> etcd = null!;
+        string manifest = await PublishAsync(builder => etcd = AddCluster(builder, "compose").ConfigureMembers(m => m.WithEnvironment(variable, "x")));
+
+        Assert.Equal(revokes, manifest.Contains("\"--managed-users=\"", StringComparison.Ordinal));
+        Assert.Equal(exports, etcd.Resource.Members[0].HasAnnotationOfType<OtlpExporterAnnotation>());
     }
 
     [Fact]
@@ -162,7 +267,7 @@ public sealed partial class PublishTests : IDisposable
         Assert.Equal("{etcd-my-shop-user.connectionString}", $"{resources["twin"]!["env"]!["ConnectionStrings__etcd"]}");
         Assert.DoesNotContain("root", $"{resources["My-Shop"]}", StringComparison.Ordinal);
         Assert.Matches(";Username=my-shop;RawPassword=<{etcd-my-shop-password.value}>$", $"{resources["etcd-my-shop-user"]!["connectionString"]}");
-        Assert.NotNull(resources["etcd-my-shop-password"]!["inputs"]!["value"]!["default"]!["generate"]);
+        Assert.Null(resources["etcd-my-shop-password"]!["inputs"]!["value"]!["default"]);
         Assert.Equal("{etcd-my-shop-password.value}", $"{resources["etcd-0"]!["env"]!["ETCD_MANAGED_PASSWORD_MY_SHOP"]}");
         Assert.Matches(
             "--managed-users my-shop:readwrite:a%2C%7Bb%7D/,my-shop:read:config/$", string.Join(' ', resources["etcd-0"]!["args"]!.AsArray()));
@@ -196,21 +301,43 @@ public sealed partial class PublishTests : IDisposable
         Assert.Equal(await File.ReadAllTextAsync(file, TestContext.Current.CancellationToken), published, ignoreLineEndingDifferences: true);
     }
 
-    /// <summary>Publishes an application with this cluster and a program that refers to it, and returns the manifest.</summary>
-    private async Task<string> PublishAsync(Func<IDistributedApplicationBuilder, IResourceBuilder<EtcdClusterResource>> add)
+    private static IResourceBuilder<EtcdClusterResource> AddCluster(IDistributedApplicationBuilder builder, string target)
     {
-        string file = Path.Combine(_directory, "manifest.json");
+        AddTarget(builder, target);
+        return builder.AddEtcd("etcd", password: builder.AddParameter("password", secret: true)).WithMembers(2).PublishAsEtcdServer("image");
+    }
+
+    private static void AddTarget(IDistributedApplicationBuilder builder, string target) => builder.AddResource<Resource>(target switch
+    {
+        "compose" => new DockerComposeEnvironmentResource(),
+        "containerApps" => new AzureContainerAppEnvironmentResource(),
+        "unknown" => new OtherEnvironmentResource(),
+        _ => new KubernetesEnvironmentResource(target),
+    });
+
+    private static void Bind(IResourceBuilder<EtcdMemberResource> member, string volume) =>
+        member.WithAnnotation(new KubernetesPersistentVolumeBindingAnnotation(new KubernetesPersistentVolumeResource(volume)));
+
+    private IDistributedApplicationBuilder CreateBuilder()
+    {
         IDistributedApplicationBuilder builder = DistributedApplication.CreateBuilder(new DistributedApplicationOptions
         {
-            Args = ["--operation", "publish", "--publisher", "manifest", "--output-path", file],
+            Args = ["--operation", "publish", "--publisher", "manifest", "--output-path", Manifest],
             AssemblyName = "AppHost",
             DisableDashboard = true,
         });
         builder.Services.AddLogging(logging => logging.ClearProviders().AddProvider(new FakeLoggerProvider(_log)));
+        return builder;
+    }
+
+    /// <summary>Publishes an application with this cluster and a program that refers to it, and returns the manifest.</summary>
+    private async Task<string> PublishAsync(Func<IDistributedApplicationBuilder, IResourceBuilder<EtcdClusterResource>> add)
+    {
+        IDistributedApplicationBuilder builder = CreateBuilder();
         builder.AddContainer("orders", "orders").WithReference(add(builder));
         await using DistributedApplication application = builder.Build();
         await application.RunAsync(TestContext.Current.CancellationToken);
-        return NameOfTheApplication().Replace(await File.ReadAllTextAsync(file, TestContext.Current.CancellationToken), "app-");
+        return NameOfTheApplication().Replace(await File.ReadAllTextAsync(Manifest, TestContext.Current.CancellationToken), "app-");
     }
 
     [GeneratedRegex("etcd\\.apphost\\.tests-[0-9a-f]{10}-")]
@@ -226,5 +353,9 @@ public sealed partial class PublishTests : IDisposable
 
     private sealed class KubernetesPersistentVolumeResource(string name) : Resource(name);
 
-    private sealed class KubernetesPersistentVolumeBindingAnnotation : IResourceAnnotation;
+    private sealed record KubernetesPersistentVolumeBindingAnnotation(KubernetesPersistentVolumeResource Volume) : IResourceAnnotation;
+
+    private sealed class AzureContainerAppEnvironmentResource() : Resource("apps"), IComputeEnvironmentResource;
+
+    private sealed class OtherEnvironmentResource() : Resource("other"), IComputeEnvironmentResource;
 }
