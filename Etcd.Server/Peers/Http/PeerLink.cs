@@ -61,6 +61,9 @@ internal sealed class PeerLink : IAsyncDisposable
     /// <summary>How long it has been connected; null if it is not.</summary>
     public TimeSpan? ActiveFor => _status.ActiveFor;
 
+    /// <inheritdoc cref="IPeerConnections.IsConnected"/>
+    public bool IsConnected => ActiveFor is not null || (_readers is [{ IsOpen: true }, { IsOpen: true }] && _attached is [not null, not null]);
+
     /// <summary>The process from which a stream is open; null if there is none, or it runs etcd or an older release.</summary>
     public string? ProcessAtUrl => _readers.Select(static reader => reader.Process).FirstOrDefault(static process => process is not null);
 

@@ -24,6 +24,8 @@ internal sealed class StreamReader(PeerContext context, PeerLink link, StreamKin
     /// <summary>The process that serves the open stream, if it has named itself.</summary>
     public string? Process => _process;
 
+    public bool IsOpen => _reading is not null;
+
     /// <summary>Runs until stopped.</summary>
     public async Task RunAsync(CancellationToken stopping)
     {

@@ -1,4 +1,5 @@
 using Etcd.Server.Api.Metrics;
+using Etcd.Server.Peers.Http;
 using Etcd.Server.Tests.Clusters;
 using static Etcd.Server.Tests.Api.MetricsTests;
 
@@ -18,6 +19,10 @@ public sealed class FailureToleranceTests
         await UntilAllReportAsync(cluster, voters: 5, tolerance: 2);
         RunningMember leader = await cluster.WaitForLeaderAsync();
         RunningMember[] followers = [.. cluster.Running.Values.Where(m => m != leader)];
+
+        // A request that was sent before the streams opened can fail after it, and nothing marks the member as active again.
+        ((PeerTransport)leader.Member.Peers).Peer(followers[0].Member.MemberId)!.Deactivate("a late timeout");
+        await UntilAllReportAsync(cluster, voters: 5, tolerance: 2);
 
         await cluster.KillAsync(followers[0].Name);
         await UntilAllReportAsync(cluster, voters: 5, tolerance: 1);
