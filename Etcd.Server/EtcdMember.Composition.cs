@@ -142,7 +142,7 @@ internal sealed partial class EtcdMember
             PendingProposals = () => _node.PendingProposals,
             Progress = () => _node.LastProgress(),
             CompactsAutomatically = !_options.AutoCompaction.IsOff,
-            IsConnected = _peers.IsConnected,
+            IsConnected = member => _peers.ActiveFor(member) is not null,
             FreeSpace = new FreeSpace(host.Files, ("data", settings.Folders.Member), ("wal", settings.Folders.Wal)).Read,
             Quota = Quota,
             Features = FeatureGates.Metrics(_options),

@@ -1,5 +1,3 @@
-using Etcd.Server.Primitives;
-
 namespace Etcd.Server.Peers;
 
 /// <summary>Connections to the other members: messages, requests, and which members are reachable.</summary>
@@ -13,9 +11,6 @@ internal interface IPeerConnections : IPeerTransport, IAsyncDisposable
 
     /// <summary>How many members are connected now.</summary>
     int ActivePeers { get; }
-
-    /// <summary>Whether messages flow between this member and another. For metrics: one failed request does not end it while streams are open.</summary>
-    bool IsConnected(MemberId member) => ActiveFor(member) is not null;
 
     /// <summary>
     /// Accepts messages from now on and delivers them to the inbox. Call it once, before any other method of <see cref="IPeerTransport"/>.

@@ -14,7 +14,7 @@ internal static class TcpOptions
     /// </summary>
     public static void RetransmitWithoutBackoff(Socket socket) => SetOnLinux(socket, ThinLinearTimeouts, 1);
 
-    /// <summary>Fails the connection if sent data is not acknowledged in time. The peer's kernel acknowledges even while its process is paused.</summary>
+    /// <summary>Fails the connection if sent data is not acknowledged in time. A paused peer causes that only once its receive buffer is full.</summary>
     public static void FailWhenStuck(Socket socket, TimeSpan timeout) => SetOnLinux(socket, UserTimeout, (int)Math.Min(timeout.TotalMilliseconds, int.MaxValue));
 
     /// <summary>Probes a connection after each second of silence, so that a reader learns that the other end has given it up.</summary>

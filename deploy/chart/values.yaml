@@ -82,7 +82,7 @@ upgrade:
   # To override a refusal, the number that it names. That is the StatefulSet's generation, so it applies only once.
   force: 0
   # Has the API server check all changes to the StatefulSet. Needs Kubernetes 1.30, and the right to create cluster-wide
-  # ValidatingAdmissionPolicies. true, false or auto: only where the chart cannot see the cluster, as with Argo CD and "helm template".
+  # ValidatingAdmissionPolicies. true, false or auto: only where the chart cannot see the cluster but is told that it has them, as by Argo CD.
   admissionPolicy: auto
 
 # Limits incoming connections. Only members reach the peer port. The lists take the "from" entries of a NetworkPolicy.

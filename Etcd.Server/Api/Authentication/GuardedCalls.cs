@@ -12,12 +12,8 @@ internal static class GuardedCalls
     public static Task<ApplyOutcome> ProposeAsync(this ApiContext api, RaftCommand command, ServerCallContext call)
     {
         command.Cancellation = call.CancellationToken;
-        return api.ProposeCleanupAsync(command, call);
+        return api.Auth.IsEnabled ? IdentifyAndProposeAsync(api, command, call) : api.Proposals.ProposeAsync(command);
     }
-
-    /// <summary>The same for a command that must survive a change of leader even if its call was cancelled.</summary>
-    public static Task<ApplyOutcome> ProposeCleanupAsync(this ApiContext api, RaftCommand command, ServerCallContext call) =>
-        api.Auth.IsEnabled ? IdentifyAndProposeAsync(api, command, call) : api.Proposals.ProposeAsync(command);
 
     private static async Task<ApplyOutcome> IdentifyAndProposeAsync(ApiContext api, RaftCommand command, ServerCallContext call)
     {

@@ -76,10 +76,7 @@ internal sealed class LocalKeys(ApiContext api)
         byte[] delete = new DeleteRangeRequest { Key = key }.ToByteArray();
         var command = RaftCommand.Create(RaftCommandKind.DeleteRange, delete, api.Auth.UserRoom);
 
-        // A waiter that has given up removes its key after its call was cancelled.
-        ApplyOutcome outcome = await (call.CancellationToken.IsCancellationRequested
-            ? api.ProposeCleanupAsync(command, call)
-            : api.ProposeAsync(command, call));
+        ApplyOutcome outcome = await api.ProposeAsync(command, call);
         api.Audit?.WroteFor(call, command, outcome);
         return ResponseHeader.Message(api.Status, outcome.Revision);
     }

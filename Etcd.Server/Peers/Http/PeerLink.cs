@@ -61,9 +61,6 @@ internal sealed class PeerLink : IAsyncDisposable
     /// <summary>How long it has been connected; null if it is not.</summary>
     public TimeSpan? ActiveFor => _status.ActiveFor;
 
-    /// <inheritdoc cref="IPeerConnections.IsConnected"/>
-    public bool IsConnected => ActiveFor is not null || (_readers is [{ IsOpen: true }, { IsOpen: true }] && _attached is [not null, not null]);
-
     /// <summary>The process from which a stream is open; null if there is none, or it runs etcd or an older release.</summary>
     public string? ProcessAtUrl => _readers.Select(static reader => reader.Process).FirstOrDefault(static process => process is not null);
 
@@ -152,6 +149,19 @@ internal sealed class PeerLink : IAsyncDisposable
         {
             PeerLog.InactiveAgain(_context.Log, Member.ToString(), reason);
         }
+    }
+
+    /// <summary>
+    /// Reports that a single request has failed. While all streams are open, that is no news about the member: the request may be older than they
+    /// are, and nothing would mark the member as active again.
+    /// </summary>
+    /// <param name="reason">Logged.</param>
+    public void OnRequestFailed(string reason)
+    {
+        if (_readers is [{ IsOpen: true }, { IsOpen: true }] && _attached is [not null, not null])
+            PeerLog.InactiveAgain(_context.Log, Member.ToString(), reason);
+        else
+            Deactivate(reason);
     }
 
     /// <summary>Reports that messages to it were lost.</summary>

@@ -174,9 +174,6 @@ internal sealed class PeerTransport : IPeerConnections, IPeerDirectory
     public TimeSpan? ActiveFor(MemberId member) => Volatile.Read(ref _peers).GetValueOrDefault(member)?.ActiveFor;
 
     /// <inheritdoc/>
-    public bool IsConnected(MemberId member) => Peer(member)?.IsConnected == true;
-
-    /// <inheritdoc/>
     public bool IsMember(MemberId member) => Volatile.Read(ref _peers).ContainsKey(member);
 
     /// <inheritdoc/>

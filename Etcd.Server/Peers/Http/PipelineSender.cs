@@ -59,7 +59,7 @@ internal sealed class PipelineSender(PeerContext context, PeerLink link, Cancell
         catch (Exception e) when (e is HttpRequestException or IOException or OperationCanceledException or FormatException)
         {
             link.Urls.Unreachable(url);
-            link.Deactivate($"failed to write {link.Member} on pipeline ({Cause.OfRequest(e, url)})");
+            link.OnRequestFailed($"failed to write {link.Member} on pipeline ({Cause.OfRequest(e, url)})");
             link.Outbox.Pipeline.Clear();
             link.ReportLost();
             context.Inbox.ReportInterrupted(link.Member);

@@ -107,7 +107,7 @@ internal sealed class SnapshotSender(PeerContext context, PeerLink link, Cancell
         {
             PeerLog.SnapshotNotSent(context.Log, index, link.Member.ToString(), bytes, failure);
             link.Urls.Unreachable(url);
-            link.Deactivate($"failed to post {link.Member} on sendMsgSnap ({failure})");
+            link.OnRequestFailed($"failed to post {link.Member} on sendMsgSnap ({failure})");
             link.ReportLost();
         }
 

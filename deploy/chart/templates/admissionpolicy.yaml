@@ -2,7 +2,8 @@
 {{- $setting := .Values.upgrade | default dict | dig "admissionPolicy" "auto" | toString }}
 {{- /* With access to the cluster, lookup returns a list object even if it has no items. */}}
 {{- if or (eq $setting "true") (and
-  (eq $setting "auto") (semverCompare ">=1.30.0-0" .Capabilities.KubeVersion.Version) (not (lookup "apps/v1" "StatefulSet" .Release.Namespace ""))) }}
+  (eq $setting "auto") (.Capabilities.APIVersions.Has "admissionregistration.k8s.io/v1/ValidatingAdmissionPolicy")
+  (not (lookup "apps/v1" "StatefulSet" .Release.Namespace ""))) }}
 {{- $name := include "etcd.name" . }}
 {{- $kubectl := print "kubectl -n " .Release.Namespace }}
 {{- $metadata := omit (include "etcd.metadata" . | fromYaml) "namespace" | merge (dict "name" (print $name "." .Release.Namespace ".etcd-dotnet")) }}
@@ -35,6 +36,7 @@ spec:
     - name: override
       expression: >-
         variables.isScale ? '' : ' To skip this check once, set the value upgrade.force=' + string(oldObject.metadata.generation)
+        + ' ; before a rollback, run {{ $kubectl }} annotate statefulset {{ $name }} --overwrite etcd-dotnet/force=' + string(oldObject.metadata.generation)
   validations:
     # A removed member is not ready. Zero replicas stop the whole cluster, and leave its members as they are.
     - expression: >-

@@ -29,8 +29,7 @@ internal static partial class PublishedMember
             .WithAnnotation(new ContainerImageAnnotation { Registry = "gcr.io", Image = "etcd-development/etcd", Tag = "v3.7.1" })
             .WithVolume(VolumeNameGenerator.Generate(member, "data"), EtcdDataDirectory);
         return member
-            .WithArgs(async context =>
-                AddArguments(it, await DeclaredVariables.OfAsync(it, member.ApplicationBuilder.ExecutionContext), context.Args))
+            .WithArgs(context => AddArguments(it, context.Args))
             .WithManifestPublishingCallback(context => context.WriteContainerAsync(container.Resource));
     }
 
@@ -79,7 +78,7 @@ internal static partial class PublishedMember
     [GeneratedRegex("[^a-z0-9]")]
     private static partial Regex NotInDnsLabel();
 
-    private static void AddArguments(EtcdMemberResource member, IReadOnlyDictionary<string, object> declared, IList<object> arguments)
+    private static void AddArguments(EtcdMemberResource member, IList<object> arguments)
     {
         EtcdClusterResource cluster = member.Parent;
         // Only the generated Dockerfile has an entry point.
@@ -99,7 +98,7 @@ internal static partial class PublishedMember
 
         if (cluster.PublishedServer is not null)
         {
-            PublishedServer.AddArguments(cluster, declared, arguments);
+            PublishedServer.AddArguments(cluster, arguments);
             return;
         }
 

@@ -15,21 +15,15 @@ internal sealed record PublishedServer(string? Image, ParameterResource JoinSecr
     private const string MetricsEndpointName = "metrics";
     private const int MetricsPort = 2381;
 
-    public static void AddArguments(EtcdClusterResource cluster, IReadOnlyDictionary<string, object> declared, IList<object> arguments)
+    public static void AddArguments(EtcdClusterResource cluster, IList<object> arguments)
     {
         arguments.Add("--auto-bootstrap");
         arguments.AddFlag("--listen-metrics-urls", $"http://0.0.0.0:{MetricsPort}");
         // Without compaction, history fills the quota and writes stop.
         arguments.AddAutoCompaction(cluster.AutoCompaction ?? ("periodic", "1h"));
         arguments.AddArchive(cluster.Archive?.InDirectory(static _ => $"{ArchiveVolumePath}/archive"));
-        if (cluster.PasswordParameter is null)
-            return;
-
-        // An empty list revokes the last user. The server refuses the flag beside its variable.
-        if (cluster.Users.Count > 0)
+        if (cluster is { PasswordParameter: not null, Users.Count: > 0 })
             arguments.AddFlag("--managed-users", string.Join(',', cluster.Users.SelectMany(static user => user.Grants)));
-        else if (!declared.ContainsKey("ETCD_MANAGED_USERS"))
-            arguments.Add("--managed-users=");
     }
 
     public async Task ApplyAsync(IResourceBuilder<EtcdMemberResource> member)
@@ -55,6 +49,10 @@ internal sealed record PublishedServer(string? Image, ParameterResource JoinSecr
                 return;
 
             context.EnvironmentVariables["ETCD_INITIAL_ROOT_PASSWORD"] = password;
+            // An empty list revokes the last user. The server ignores an empty variable, and a flag would override the AppHost's own list.
+            if (member.Resource.Parent.Users.Count == 0)
+                context.EnvironmentVariables.TryAdd("ETCD_MANAGED_USERS", ",");
+
             foreach (ServiceUser user in member.Resource.Parent.Users)
                 context.EnvironmentVariables[user.PasswordVariable] = user.Password;
         });

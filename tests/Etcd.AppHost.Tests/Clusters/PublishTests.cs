@@ -224,7 +224,7 @@ public sealed partial class PublishTests : IDisposable
         IResourceBuilder<EtcdClusterResource> etcd = null!;
         string manifest = await PublishAsync(builder => etcd = AddCluster(builder, "compose").ConfigureMembers(m => m.WithEnvironment(variable, "x")));
 
-        Assert.Equal(revokes, manifest.Contains("\"--managed-users=\"", StringComparison.Ordinal));
+        Assert.Equal(revokes, manifest.Contains("\"ETCD_MANAGED_USERS\": \",\"", StringComparison.Ordinal));
         Assert.Equal(exports, etcd.Resource.Members[0].HasAnnotationOfType<OtlpExporterAnnotation>());
     }
 

@@ -20,8 +20,8 @@ public sealed class FailureToleranceTests
         RunningMember leader = await cluster.WaitForLeaderAsync();
         RunningMember[] followers = [.. cluster.Running.Values.Where(m => m != leader)];
 
-        // A request that was sent before the streams opened can fail after it, and nothing marks the member as active again.
-        ((PeerTransport)leader.Member.Peers).Peer(followers[0].Member.MemberId)!.Deactivate("a late timeout");
+        // A request that was sent before the streams opened can fail after it.
+        ((PeerTransport)leader.Member.Peers).Peer(followers[0].Member.MemberId)!.OnRequestFailed("a late timeout");
         await UntilAllReportAsync(cluster, voters: 5, tolerance: 2);
 
         await cluster.KillAsync(followers[0].Name);
