@@ -39,6 +39,9 @@ internal sealed class DiagnoseCommand : ClientCommand
         if (call.Has(_bundle) && (bundle.Length == 0 || Path.Exists(bundle)))
             throw new CommandFailedException(ExitCodes.BadArguments, $"--bundle needs the name of a file that does not exist yet, not '{bundle}'");
 
+        if (bundle.Length > 0 && Path.GetDirectoryName(Path.GetFullPath(bundle)) is var directory && !Directory.Exists(directory))
+            throw new CommandFailedException(ExitCodes.BadArguments, $"--bundle names a file in '{directory}', which is no directory");
+
         DiagnosisReport report = await DiagnosisReport.CreateAsync(server.Client, server.Settings.Options, cancellation);
         server.Answer(new Answer
         {

@@ -47,8 +47,11 @@ internal sealed class DiagnosisReport
         ? Facts.Members.OrderBy(static m => m.Name, StringComparer.Ordinal).Select(RowOf)
         : Facts.Endpoints.Where(static e => e.Last.Responds).Select(e => (Facts.NameOf(e), e.Last.Id, StateOf(e.Last), (Observation?)e.Last));
 
-    public static async Task<DiagnosisReport> CreateAsync(EtcdClient client, EtcdClientOptions options, CancellationToken cancellation) =>
-        new(await new ClusterSurvey(client, options).RunAsync(cancellation));
+    public static async Task<DiagnosisReport> CreateAsync(EtcdClient client, EtcdClientOptions options, CancellationToken cancellation)
+    {
+        await using var clients = new SurveyClients(client, options);
+        return new(await new ClusterSurvey(clients, options).RunAsync(cancellation));
+    }
 
     /// <summary>The report as text. Names and reasons come from other machines, so control characters are replaced.</summary>
     public IEnumerable<string> Lines() => RawLines().Select(static line => string.Concat(line.Select(static c => char.IsControl(c) ? ' ' : c)).TrimEnd());

@@ -33,8 +33,9 @@ internal static class DataRules
                 "diverged",
                 $"The members have different data at revision {comparable.Key.Item1}: {string.Join(" against ", sides.Select(static side => string.Join(", ", side)))}.",
                 "Copy the data directories first: each side may have writes that the other lacks.",
-                2 * sides[0].Length > facts.Members.Count(static m => !m.IsLearner)
+                2 * sides[0].Length > facts.Voters
                     ? $"Then replace {string.Join(", ", sides.Skip(1).SelectMany(static side => side))}: docs/members.md#replace-a-member"
+                    : comparable.Count() < facts.Voters ? "Not all voters were compared. Start the others, and diagnose again before you replace any."
                     : "No side has a majority, so choose which data to keep: docs/members.md#recover-from-quorum-loss");
         }
     }
@@ -58,7 +59,7 @@ internal static class DataRules
         if (metrics.Value("etcd_server_archive_lag_seconds") is > ArchiveLagSecondsMax and var lag)
             yield return Finding.Warning("archive-failing", $"The archive lags by {lag:0} s.", check, snapshot);
         else if (metrics.Value("etcd_server_archive_restorable_age_seconds") > RestorableAgeSecondsMax)
-            yield return Finding.Warning("archive-failing", "No recent point in the archive is known to be restorable. A new leader needs a moment to check.", check, snapshot);
+            yield return Finding.Warning("archive-failing", "No recent point in the archive is known to be restorable.", check, snapshot);
 
         if (metrics.Value("etcd_server_archive_delete_failing") > 0)
             yield return Finding.Warning("archive-cannot-delete", "Nothing in the archive expires, because deletes fail.", check);

@@ -1,3 +1,4 @@
+using Etcd.Ctl.Cluster.Restores;
 using Etcd.Ctl.Diagnosis.Survey;
 using Etcd.Protocol.Etcdserverpb;
 
@@ -10,14 +11,25 @@ internal static class MemberRules
     {
         foreach (EndpointFacts endpoint in facts.Endpoints.Where(static e => e is { IsGiven: true, Last.Responds: false }))
         {
-            if (facts.Members.Any(m => facts.Find(m) == endpoint && !facts.IsUp(m)))
+            // Then it is reported as a member.
+            if (facts.Running.Any() && facts.Members.Any(m => facts.Find(m) == endpoint && !facts.IsUp(m)))
                 continue;
 
             yield return new(
                 "endpoint-unreachable",
                 IsError: !facts.Endpoints.Any(static e => e.Last.Responds),
-                $"{endpoint.Last.Endpoint} does not respond: {endpoint.Last.Silence}",
+                $"{endpoint.Last.Endpoint} does not respond: {endpoint.Last.Failure?.Message}",
                 ["Start the member, or correct --endpoints and the TLS flags (--cacert, --cert, --key)."]);
+        }
+
+        // Without a leader, or at a learner, a failed sign-in is expected.
+        foreach (Observation mute in facts.Endpoints.Select(static e => e.Last)
+            .Where(static o => o is { IsRunning: true, Failure: not null, IsDenied: false, HasLeader: true, IsLearner: false, Stall: null }))
+        {
+            yield return Finding.Error(
+                "calls-failing",
+                $"{mute.Endpoint} serves metrics, but no calls: {mute.Failure!.Message}",
+                "If that is a port of --listen-metrics-urls, use the client port. Otherwise check its log and its disk, and the disks of a majority.");
         }
 
         if (facts.Endpoints.FirstOrDefault(static e => e.Last.IsDenied) is { } denied)
@@ -30,7 +42,8 @@ internal static class MemberRules
         {
             IEnumerable<string> clusters = facts.Endpoints.Select(static e => e.Last).Where(static o => o.Status is not null)
                 .GroupBy(static o => o.Status!.Header.ClusterId, static o => o.Endpoint)
-                .Select(static cluster => $"{Observation.Hex(cluster.Key)} at {string.Join(", ", cluster)}");
+                .Select(static cluster => $"{Observation.Hex(cluster.Key)} at {string.Join(", ", cluster)}")
+                .Concat(facts.Twins.Select(static twins => $"separate processes are member {Observation.Hex(twins.Key)} at {string.Join(", ", twins.Select(static o => o.Endpoint))}"));
             yield return Finding.Error(
                 "different-clusters",
                 $"The endpoints belong to different clusters: {string.Join("; ", clusters)}.",
@@ -41,37 +54,39 @@ internal static class MemberRules
 
     public static IEnumerable<Finding> OfQuorum(ClusterFacts facts)
     {
-        Member[] voters = [.. facts.Members.Where(static m => !m.IsLearner)];
         if (facts.Running.Any() && !facts.HasLeader)
         {
-            string[] missing = [.. MissingIn(facts).Select(facts.NameOf)];
+            string[] missing = [.. facts.Missing.Select(facts.NameOf)];
             yield return Finding.Error(
                 "no-quorum",
                 "No member that responds has a leader, so writes and linearizable reads fail." + (missing.Length == 0 ? "" : $" Not connected: {string.Join(", ", missing)}."),
                 "Start or reconnect members until a majority runs. Delete no volume.",
                 "If a majority is lost for good, recover the cluster: docs/members.md#recover-from-quorum-loss");
         }
-        else if (facts.HasLeader && voters.Length > 1 && facts.FailureTolerance() <= 0)
+        else if (facts.HasLeader && facts.Voters > 1 && facts.FailureTolerance() is <= 0 and var tolerance)
         {
+            int healthy = tolerance + (facts.Voters / 2) + 1;
             yield return Finding.Error(
                 "no-failure-tolerance",
-                $"{voters.Count(facts.IsUp)} of {voters.Length} voters are healthy. One more failure stops the cluster.",
-                voters.All(facts.IsUp) ? "Add a third voter: docs/members.md" : "Do not restart or upgrade a healthy member. Fix or remove the others first.");
+                $"{healthy} of {facts.Voters} voters are healthy. {(tolerance < 0 ? "That is no majority" : "One more failure stops the cluster")}.",
+                healthy == facts.Voters ? "Add a third voter: docs/members.md" : "Do not restart or upgrade a healthy member. Fix or remove the others first.");
         }
     }
 
     public static IEnumerable<Finding> OfMembers(ClusterFacts facts) =>
     [
         .. facts.Endpoints.Where(static e => e.Last.IdleState is not null).Select(e => Idle(facts.NameOf(e), e.Last.IdleState!)),
-        .. facts.Members.Select(m => facts.HasLeader ? OfListed(facts, m) : null).OfType<Finding>(),
+        .. facts.HasLeader ? Down(facts) : [],
+        .. Learners(facts).Select(id => Finding.Warning(
+            "learner",
+            $"{facts.NameOf(id)} is a learner, which does not count toward the quorum.",
+            new Step("Promote it, at a voter's endpoint:", $"etcdctl member promote {Observation.Hex(id)}"))),
         .. facts.Running.Select(e => OfRunning(facts, e)).OfType<Finding>(),
-        .. BrokenLinks(facts),
+        .. facts.BrokenLinks.Select(link => Finding.Warning(
+            "members-disconnected",
+            $"{facts.NameOf(link.One)} and {facts.NameOf(link.Other)} are not connected. If the leader fails, they may be unable to elect another.",
+            "Check the network and the peer certificates between them. They log the cause as 'peer became inactive'.")),
     ];
-
-    // Without credentials there is no member list, but this server's metrics name all members.
-    private static IEnumerable<ulong> MissingIn(ClusterFacts facts) => facts.Members.Select(static m => m.ID)
-        .Concat(facts.Running.SelectMany(static e => e.Last.Metrics?["etcd_cluster_member_connected"] ?? []).Select(static s => Observation.IdOf(s["member_id"])))
-        .Except(facts.Running.SelectMany(static e => e.Last.Connected.Append(e.Last.Id)));
 
     private static Finding Idle(string name, string state) => state switch
     {
@@ -85,19 +100,27 @@ internal static class MemberRules
             "member-waiting", $"{name} has not founded or joined a cluster yet ({state}).", "Start the other members. If they run, its log says what it waits for."),
     };
 
-    private static Finding? OfListed(ClusterFacts facts, Member member)
-    {
-        (string name, string id) = (facts.NameOf(member.ID), Observation.Hex(member.ID));
-        var remove = new Step("If it is gone for good, remove it:", $"etcdctl member remove {id}");
-        if (facts.Find(member) is not { Last.Responds: true } && !facts.IsUp(member))
-        {
-            string why = member.Name.Length == 0 ? $"was added at {string.Join(',', member.PeerURLs)}, but has never started" : "is down or cut off";
-            return new("member-down", !member.IsLearner, $"{name} {why}.", ["Start it, or check its network.", remove]);
-        }
+    private static IEnumerable<ulong> Learners(ClusterFacts facts) => facts.Members.Count > 0
+        ? facts.Members.Where(m => m.IsLearner && facts.IsUp(m)).Select(static m => m.ID)
+        : facts.Running.Where(static e => e.Last is { IsLearner: true, HasLeader: true }).Select(static e => e.Last.Id);
 
-        return member.IsLearner && facts.IsUp(member)
-            ? Finding.Warning("learner", $"{name} is a learner, which does not count toward the quorum.", new Step("Promote it:", $"etcdctl member promote {id}"))
-            : null;
+    private static IEnumerable<Finding> Down(ClusterFacts facts)
+    {
+        Member[] down = facts.Members.Count > 0
+            ? [.. facts.Members.Where(m => facts.Find(m) is not { Last.Responds: true } && !facts.IsUp(m))]
+            : [.. facts.Missing.Select(id => new Member { ID = id, Name = facts.NameOf(id) })];
+        Member[] others = [.. facts.Members.Except(down)];
+
+        // A shrink goes by names, and keeps only voters.
+        Step[] shrink = down.Length > 1 && others.Length > 0 && others.All(m => !m.IsLearner && m.Name.Length > 0 && !m.Name.Contains(',') && facts.Members.Count(o => o.Name == m.Name) == 1)
+            ? [new(
+                $"If all {down.Length} members that are down are gone for good, as after scaling down, remove them together:",
+                $"etcdctl member shrink --keep {ShellWord.Of(string.Join(',', others.Select(static m => m.Name).Order(StringComparer.Ordinal)))}")]
+            : [];
+        return from member in down
+               let why = member.Name.Length == 0 ? $"was added at {string.Join(',', member.PeerURLs)}, but has never started" : "is down or cut off"
+               let remove = new Step($"If {(shrink.Length > 0 ? "only this one" : "it")} is gone for good, remove it:", $"etcdctl member remove {Observation.Hex(member.ID)}")
+               select new Finding("member-down", !member.IsLearner, $"{facts.NameOf(member.ID)} {why}.", ["Start it, or check its network.", .. shrink, remove]);
     }
 
     private static Finding? OfRunning(ClusterFacts facts, EndpointFacts endpoint)
@@ -111,20 +134,5 @@ internal static class MemberRules
             : endpoint.CommitFailure is { } failure ? Finding.Error(
                 "writes-failing", $"{name} has a leader, but commits nothing: {failure}", "Check the disks of a majority, and the network from this member to the leader.")
             : null;
-    }
-
-    private static IEnumerable<Finding> BrokenLinks(ClusterFacts facts)
-    {
-        EndpointFacts[] members = [.. facts.Running.Where(static e => e.Last is { HasLeader: true, Metrics: not null })];
-        return from one in members
-               from other in members
-               where one.Last.Id < other.Last.Id && (Misses(one, other) || Misses(other, one))
-               select Finding.Warning(
-                   "members-disconnected",
-                   $"{facts.NameOf(one)} and {facts.NameOf(other)} are not connected. If the leader fails, they may be unable to elect another.",
-                   "Check the network and the peer certificates between them. They log the cause as 'peer became inactive'.");
-
-        static bool Misses(EndpointFacts one, EndpointFacts other) =>
-            one.First.Metrics is not null && !one.First.Connected.Concat(one.Last.Connected).Contains(other.Last.Id);
     }
 }

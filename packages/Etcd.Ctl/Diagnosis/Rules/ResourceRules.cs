@@ -24,7 +24,7 @@ internal static class ResourceRules
         Step compact = facts.Running.Any(e => e.Last.Metrics?.Value("etcd_debugging_mvcc_compact_revision") >= revision)
             ? new("Reclaim the space of the compacted history:", Defragment)
             : new("Discard the history, and reclaim its space:", $"etcdctl compact --physical {revision}", Defragment);
-        var top = new Step("If current keys fill it, find the largest prefixes, and delete keys first:", "etcdctl top --once");
+        var top = new Step("If current keys fill it, find the largest prefixes, delete keys, and diagnose again:", "etcdctl top --once");
         const string RaiseQuota = "Or restart the members with a larger --quota-backend-bytes, one at a time.";
         if (facts.Running.SelectMany(static e => e.Last.Alarms).Any(static a => a.Type == "NOSPACE"))
         {
@@ -36,7 +36,10 @@ internal static class ResourceRules
             yield return Finding.Warning("quota-nearly-full", $"The store of {store}.", compact, top, RaiseQuota);
 
         if (Fullest(facts, static o => (o.Metrics?.Value("etcd_server_memory_index_bytes"), o.Metrics?.Value("etcd_server_memory_index_limit_bytes"))) is { } index)
-            yield return Finding.Warning("memory-nearly-full", $"The key index of {index}. At 100%, NOSPACE is raised.", compact, top, RaiseMemory);
+        {
+            const string Tombstones = "A compaction keeps the keys that its own revision deleted. So if the last write was a large delete, put any key, and diagnose again.";
+            yield return Finding.Warning("memory-nearly-full", $"The key index of {index}. At 100%, NOSPACE is raised.", compact, top, Tombstones, RaiseMemory);
+        }
 
         if (Fullest(facts, static o => (o.Metrics?.Value("etcd_server_memory_metadata_bytes"), o.Metrics?.Value("etcd_server_memory_metadata_limit_bytes"))) is { } users)
         {
@@ -58,7 +61,7 @@ internal static class ResourceRules
     {
         foreach (EndpointFacts endpoint in facts.Running)
         {
-            if (endpoint is not { First.Metrics: { } first, Last.Metrics: { } last })
+            if (endpoint is not { First.Metrics: { } first, Last.Metrics: { } last } || endpoint.First.Id != endpoint.Last.Id)
                 continue;
 
             string name = facts.NameOf(endpoint);

@@ -44,7 +44,40 @@ internal sealed class ClusterFacts
 
     public bool HasLeader => Running.Any(static e => e.Last.HasLeader);
 
-    public bool HasSeveralClusters => Endpoints.Select(static e => e.Last.Status?.Header.ClusterId).OfType<ulong>().Distinct().Skip(1).Any();
+    public bool HasSeveralClusters => Endpoints.Select(static e => e.Last.Status?.Header.ClusterId).OfType<ulong>().Distinct().Skip(1).Any()
+        || Twins.Any();
+
+    /// <summary>Given endpoints at which different processes have one member ID, as do clusters that were founded with the same flags.</summary>
+    public IEnumerable<IGrouping<ulong, Observation>> Twins => Endpoints.Where(static e => e is { IsGiven: true, First: { IsRunning: true, Metrics: not null } })
+        .Select(static e => e.First).GroupBy(static o => o.Id)
+        .Where(static same => same.DistinctBy(static o => o.Metrics!.Value("process_start_time_seconds")).Skip(1).Any());
+
+    /// <summary>
+    /// Pairs of members that have a leader, but were not connected at the beginning and are not now. One side's word is not enough: a connection
+    /// that only the other side can open carries messages both ways.
+    /// </summary>
+    public IEnumerable<(EndpointFacts One, EndpointFacts Other)> BrokenLinks
+    {
+        get
+        {
+            EndpointFacts[] members = [.. Running.Where(static e => e.Last is { HasLeader: true, Metrics: not null })];
+            return from one in members
+                   from other in members
+                   where one.Last.Id < other.Last.Id && Misses(one, other) && Misses(other, one)
+                   select (one, other);
+
+            static bool Misses(EndpointFacts one, EndpointFacts other) =>
+                one.First.Metrics is not null && !one.First.Connected.Concat(one.Last.Connected).Contains(other.Last.Id);
+        }
+    }
+
+    /// <summary>The members that no member that responds is connected to. Without a member list, only this server's metrics name them.</summary>
+    public IEnumerable<ulong> Missing => Members.Select(static m => m.ID)
+        .Concat(Running.SelectMany(static e => e.Last.Metrics?["etcd_cluster_member_connected"] ?? []).Select(static s => Observation.IdOf(s["member_id"])))
+        .Except(Running.SelectMany(static e => e.Last.Connected.Append(e.Last.Id)));
+
+    /// <summary>Zero if unknown.</summary>
+    public int Voters => Members.Count > 0 ? Members.Count(static m => !m.IsLearner) : (int)(Running.Max(static e => e.Last.Metrics?.Value("etcd_cluster_voters")) ?? 0);
 
     public EndpointFacts? Find(Member member) =>
         Running.FirstOrDefault(e => e.Last.Id == member.ID) ?? Endpoints.FirstOrDefault(e => !e.Last.IsRunning && member.ClientURLs.Any(e.Last.IsAt));
@@ -56,9 +89,10 @@ internal sealed class ClusterFacts
         ? found is { Last: { IsRunning: true, HasLeader: true, Stall: null }, CommitFailure: null } && !Lags(found.Last)
         : Running.Any(e => e.Last.HasLeader && e.Last.Connected.Contains(member.ID));
 
-    /// <summary>How many more voters may fail; null without the member list.</summary>
-    public int? FailureTolerance() =>
-        Members.Where(static m => !m.IsLearner).ToArray() is { Length: > 0 } voters ? voters.Count(IsUp) - ((voters.Length / 2) + 1) : null;
+    /// <summary>How many more voters may fail; null if unknown.</summary>
+    public int? FailureTolerance() => Members.Count > 0
+        ? Members.Count(m => !m.IsLearner && IsUp(m)) - ((Voters / 2) + 1)
+        : (int?)Running.Max(static e => e.Last.Metrics?.Value("etcd_cluster_failure_tolerance"));
 
     public string NameOf(ulong id) => Members.FirstOrDefault(m => m.ID == id && m.Name.Length > 0)?.Name
         ?? Running.SelectMany(static e => e.Last.Metrics?["etcd_cluster_member_connected"] ?? [])

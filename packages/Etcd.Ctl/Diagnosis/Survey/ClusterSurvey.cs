@@ -8,9 +8,9 @@ using Etcd.Protocol.Historypb;
 namespace Etcd.Ctl.Diagnosis.Survey;
 
 /// <summary>Asks the given endpoints, and the other members that they list. It changes no data, and a failure only leaves a gap.</summary>
-/// <param name="client">The client.</param>
-/// <param name="options">Its options. The timeout is also how long a member may take to find a leader or to catch up.</param>
-internal sealed class ClusterSurvey(EtcdClient client, EtcdClientOptions options)
+/// <param name="clients">The clients.</param>
+/// <param name="options">Their options. The timeout is also how long a member may take to find a leader or to catch up.</param>
+internal sealed class ClusterSurvey(SurveyClients clients, EtcdClientOptions options)
 {
     private const int CommitProbes = 5;
 
@@ -22,30 +22,33 @@ internal sealed class ClusterSurvey(EtcdClient client, EtcdClientOptions options
 
     public async Task<ClusterFacts> RunAsync(CancellationToken cancellation)
     {
+        var elapsed = Stopwatch.StartNew();
         ClusterFacts facts = await DiscoverAsync(cancellation);
         if (!facts.Running.Any() || facts.HasSeveralClusters)
             return facts;
 
-        // An election or a short lag is no finding.
-        var elapsed = Stopwatch.StartNew();
-        while (facts.Running.Any(e => !e.Last.HasLeader || facts.Lags(e.Last)) && elapsed.Elapsed < options.Timeout)
-        {
-            await Task.Delay(PollInterval, cancellation);
-            await ObserveAgainAsync(facts, cancellation);
-        }
+        bool hasSettled = await SettleAsync(facts, elapsed, cancellation);
+        // A member that has only now found a leader had nobody to sign in with.
+        if (facts.Running.Any(static e => e is { First: { Status: null, HasLeader: false }, Last.HasLeader: true }))
+            facts = await DiscoverAsync(cancellation);
 
         EndpointFacts[] serving = [.. facts.Running.Where(static e => e.Last is { Status: not null, HasLeader: true, IsLearner: false, Stall: null })];
-        await Task.WhenAll(serving.Select(e => ProbeCommitsAsync(e, cancellation)).Append(Task.Delay(Window, cancellation)));
-        await ObserveAgainAsync(facts, cancellation);
+        if (facts.HasLeader)
+        {
+            await Task.WhenAll(serving.Select(e => ProbeCommitsAsync(e, cancellation)).Append(Task.Delay(Window, cancellation)));
+            await ObserveAgainAsync(facts, cancellation);
+            if (hasSettled)
+                await SettleAsync(facts, Stopwatch.StartNew(), cancellation);
+        }
 
         await Task.WhenAll(facts.Running.Where(static e => e.Last.Status is not null).Select(e => AskForArchiveAsync(e, cancellation)));
         await HashAsync(facts, cancellation);
-        await ReadInstancesAsync(facts, serving.Any(static e => e.CommitFailure is null), cancellation);
+        await ReadInstancesAsync(facts, serving.Where(static e => e.CommitFailure is null).MaxBy(static e => e.IsGiven), cancellation);
         foreach (EndpointFacts endpoint in facts.Running.Where(static e => e.Last.Metrics is null))
             facts.Gaps.Add($"the disk, memory, history and archive of {facts.NameOf(endpoint)}, because /metrics failed: {endpoint.Last.MetricsFailure}");
 
         if (facts.Members.Count == 0)
-            facts.Gaps.Add("failure tolerance and the members at other endpoints, because the member list needs a quorum or other credentials");
+            facts.Gaps.Add("the members at other endpoints, because the member list needs a voter, and with authentication a user and a quorum");
 
         return facts;
     }
@@ -53,9 +56,28 @@ internal sealed class ClusterSurvey(EtcdClient client, EtcdClientOptions options
     private static MemberListResponse? NewestList(IEnumerable<Observation> observations) =>
         observations.Where(static o => o.Members is not null).MaxBy(static o => o.Applied)?.Members;
 
+    // An election, a short lag or stall, and a new leader's first look at the archive are no findings.
+    private async Task<bool> SettleAsync(ClusterFacts facts, Stopwatch elapsed, CancellationToken cancellation)
+    {
+        for (bool isFirst = true; IsUnsettled(); isFirst = false)
+        {
+            if (!isFirst && elapsed.Elapsed >= options.Timeout)
+                return false;
+
+            await Task.Delay(PollInterval, cancellation);
+            await ObserveAgainAsync(facts, cancellation);
+        }
+
+        return true;
+
+        bool IsUnsettled() => facts.BrokenLinks.Any() || facts.Running.Select(static e => e.Last).Any(o => !o.HasLeader || o.Stall is not null
+            || facts.Lags(o) || o.Metrics?.Value("etcd_server_archive_restorable_age_seconds") is double.PositiveInfinity);
+    }
+
     private async Task<ClusterFacts> DiscoverAsync(CancellationToken cancellation)
     {
         Observation[] given = await Task.WhenAll(options.Endpoints.Distinct().Select(e => ObserveAsync(new(e), cancellation)));
+        clients.SignedInAt = given.FirstOrDefault(static o => o.Status is not null)?.Endpoint;
         MemberListResponse? list = NewestList(given);
         Observation[] advertised = await Task.WhenAll(
             from member in list?.Members.AsEnumerable() ?? []
@@ -90,7 +112,7 @@ internal sealed class ClusterSurvey(EtcdClient client, EtcdClientOptions options
             if (before.Failure is null)
             {
                 now = now with { Status = await MaintenanceAt(endpoint).StatusAsync(new StatusRequest(), cancellationToken: cancellation) };
-                var cluster = new Protocol.Etcdserverpb.Cluster.ClusterClient(client.CreateCallInvoker(endpoint));
+                var cluster = new Protocol.Etcdserverpb.Cluster.ClusterClient(clients[endpoint].CreateCallInvoker(endpoint));
                 now = now with { Members = before.Members ?? await cluster.MemberListAsync(new MemberListRequest(), cancellationToken: cancellation) };
             }
         }
@@ -105,14 +127,10 @@ internal sealed class ClusterSurvey(EtcdClient client, EtcdClientOptions options
         }
 
         (MetricsPage? page, string? failure, DateTimeOffset? expiry) = await metrics;
-        return now with
-        {
-            Metrics = page is { IsOfEtcd: true } ? page : null,
-            MetricsFailure = failure ?? "they are not etcd's",
-            CertificateExpiry = expiry,
-            // The client signs in at any endpoint, so with a user, the call's failure may be another endpoint's.
-            Silence = (options.Username is null ? null : failure) ?? now.Failure?.Message,
-        };
+        failure ??= !page!.IsOfEtcd ? "they are not etcd's"
+            : now.Status is not null && Observation.IdIn(page) != now.Id ? "they are not this member's, as behind a load balancer"
+            : null;
+        return now with { Metrics = failure is null ? page : null, MetricsFailure = failure, CertificateExpiry = expiry };
     }
 
     // Listing the alarms goes through the log: it proves that entries commit, and makes each member sync its WAL.
@@ -142,7 +160,7 @@ internal sealed class ClusterSurvey(EtcdClient client, EtcdClientOptions options
     {
         try
         {
-            var history = new History.HistoryClient(client.CreateCallInvoker(endpoint.Last.Endpoint));
+            var history = new History.HistoryClient(clients[endpoint.Last.Endpoint].CreateCallInvoker(endpoint.Last.Endpoint));
             endpoint.HasArchive = (await history.ArchiveLineageAsync(new ArchiveLineageRequest(), cancellationToken: cancellation)).HasArchive;
         }
         catch (EtcdException)
@@ -202,12 +220,12 @@ internal sealed class ClusterSurvey(EtcdClient client, EtcdClientOptions options
         }
     }
 
-    private async Task ReadInstancesAsync(ClusterFacts facts, bool canRead, CancellationToken cancellation)
+    private async Task ReadInstancesAsync(ClusterFacts facts, EndpointFacts? serving, CancellationToken cancellation)
     {
         try
         {
-            if (canRead)
-                facts.Instances = await EtcdSettingsStore.GetAllInstancesAsync(client, cancellation);
+            if (serving is not null)
+                facts.Instances = await EtcdSettingsStore.GetAllInstancesAsync(clients[serving.Last.Endpoint], cancellation);
             else
                 facts.Gaps.Add("the applications' settings, because no member serves this user");
         }
@@ -217,5 +235,5 @@ internal sealed class ClusterSurvey(EtcdClient client, EtcdClientOptions options
         }
     }
 
-    private Maintenance.MaintenanceClient MaintenanceAt(string endpoint) => new(client.CreateCallInvoker(endpoint));
+    private Maintenance.MaintenanceClient MaintenanceAt(string endpoint) => new(clients[endpoint].CreateCallInvoker(endpoint));
 }

@@ -19,9 +19,6 @@ internal sealed record Observation(string Endpoint)
 
     public string? MetricsFailure { get; init; }
 
-    /// <summary>Why the endpoint itself does not respond, if it does not.</summary>
-    public string? Silence { get; init; }
-
     /// <summary>When the certificate that the endpoint presented expires.</summary>
     public DateTimeOffset? CertificateExpiry { get; init; }
 
@@ -35,7 +32,7 @@ internal sealed record Observation(string Endpoint)
     public bool IsRunning => Responds && IdleState is null;
 
     /// <summary>Zero if unknown.</summary>
-    public ulong Id => Status?.Header.MemberId ?? IdOf(Metrics?.Active("etcd_server_id", "server_id").FirstOrDefault());
+    public ulong Id => Status?.Header.MemberId ?? IdIn(Metrics);
 
     public bool HasLeader => Status is { } status ? status.Leader != 0 : Metrics?.Value("etcd_server_has_leader") > 0;
 
@@ -77,6 +74,8 @@ internal sealed record Observation(string Endpoint)
         : (Metrics?["etcd_debugging_server_alarms"] ?? []).Where(static s => s.Value > 0).Select(static s => (s["alarm_type"], IdOf(s["server_id"])));
 
     public static ulong IdOf(string? hex) => ulong.TryParse(hex, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out ulong id) ? id : 0;
+
+    public static ulong IdIn(MetricsPage? metrics) => IdOf(metrics?.Active("etcd_server_id", "server_id").FirstOrDefault());
 
     public static string Hex(ulong id) => id.ToString("x", CultureInfo.InvariantCulture);
 
