@@ -88,7 +88,7 @@ public sealed class AccessFindingTests
         cluster.Endpoints = [web.Url];
         Assert.Equal(2, (await cluster.UntilAsync("endpoint-unreachable")).ExitCode);
         cluster.Endpoints = [cluster[0].Url, web.Url];
-        Assert.Equal(1, (await cluster.UntilAsync("endpoint-unreachable")).ExitCode);
+        await cluster.UntilAsync("one of two endpoints", static r => r is { ExitCode: 1, Codes: ["endpoint-unreachable"] });
         cluster.Endpoints = [metrics];
         await cluster.UntilAsync("calls-failing");
         cluster.Endpoints = [cluster[0].Url, other[0].Url];

@@ -84,25 +84,33 @@ public sealed class DataFindingTests
         await cluster.UntilHealthyAsync();
     }
 
-    /// <summary>The first deletes come when a minute's pieces of the log are joined.</summary>
     [Fact]
-    [Trait("Category", "Slow")]
-    public async Task An_archive_denies_deletes_and_then_falls_behind()
+    [Trait("Category", "CI")]
+    public async Task An_archive_denies_deletes()
     {
         await using FakeS3 bucket = await FakeS3.StartAsync();
         bucket.DeniesDeletes = true;
+        await using var cluster = new DiagnosedCluster(1);
+        await Archiving(cluster[0], bucket).LaunchAsync();
+        await cluster.UntilAsync("archive-cannot-delete");
+
+        bucket.DeniesDeletes = false;
+        await cluster.StartAsync();
+    }
+
+    [Fact]
+    [Trait("Category", "Slow")]
+    public async Task An_archive_falls_behind()
+    {
+        await using FakeS3 bucket = await FakeS3.StartAsync();
         await using var cluster = new DiagnosedCluster(1);
         Archiving(cluster[0], bucket);
         await cluster.StartAsync();
         await using EtcdClient client = cluster.Connect();
         await using var load = new Repetition(1, TimeSpan.FromMilliseconds(200), async stop => await client.Kv.PutAsync("k", "v", cancellationToken: stop));
 
-        await cluster.UntilAsync("archive-cannot-delete");
-        bucket.DeniesDeletes = false;
-        await cluster.UntilHealthyAsync();
-
         bucket.Fault = static http => FakeS3.RefuseAsync(http, 403, "AccessDenied");
-        Assert.StartsWith("The archive lags", (await cluster.UntilAsync("archive-failing")).Summary("archive-failing"), StringComparison.Ordinal);
+        await cluster.UntilAsync("a lag", static r => r.Codes.Contains("archive-failing") && r.Summary("archive-failing").StartsWith("The archive lags", StringComparison.Ordinal));
         bucket.Fault = static _ => Task.FromResult(false);
         await cluster.UntilHealthyAsync();
     }

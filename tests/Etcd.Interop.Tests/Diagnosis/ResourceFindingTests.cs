@@ -44,16 +44,16 @@ public sealed class ResourceFindingTests
         for (int i = 0; await ShareAsync("index") < 0.85; i++)
             await Task.WhenAll(Enumerable.Range(0, 20).Select(async j => await client.Kv.PutAsync($"keys/{i}/{j}/{padding}", "", cancellationToken: Cancel)));
 
-        int roles = 0;
-        while (await ShareAsync("metadata") < 0.85)
-            await cluster.RunAsync("role", "add", $"{roles++}{padding}");
+        for (int i = 0; await ShareAsync("metadata") < 0.85; i++)
+            await Task.WhenAll(Enumerable.Range(0, 5).Select(async j => await client.Auth.AddRoleAsync($"{i}-{j}{padding}", cancellationToken: Cancel)));
 
         Report report = await cluster.UntilAsync("memory-nearly-full", "metadata-nearly-full");
         await cluster[0].LaunchAsync("--memory-limit-bytes=536870912");
         await cluster.UntilHealthyAsync();
         await cluster[0].LaunchAsync();
 
-        foreach (string role in (await cluster.FollowAsync(report.Commands("metadata-nearly-full"))).Split('\n', StringSplitOptions.RemoveEmptyEntries).Take(roles / 2))
+        string[] roles = (await cluster.FollowAsync(report.Commands("metadata-nearly-full"))).Split('\n', StringSplitOptions.RemoveEmptyEntries);
+        foreach (string role in roles.Take(roles.Length / 5))
             await cluster.RunAsync("role", "delete", role);
 
         await cluster.RunAsync("del", "--prefix", "keys/");

@@ -62,7 +62,7 @@ internal static class DataRules
             yield return Finding.Warning("archive-failing", "No recent point in the archive is known to be restorable.", check, snapshot);
 
         if (metrics.Value("etcd_server_archive_delete_failing") > 0)
-            yield return Finding.Warning("archive-cannot-delete", "Nothing in the archive expires, because deletes fail.", check);
+            yield return Finding.Warning("archive-cannot-delete", "Nothing in the archive expires, because deletes fail.", check, "This clears with the next delete that works, or when the leader restarts.");
     }
 
     public static IEnumerable<Finding> OfSettings(ClusterFacts facts) =>

@@ -27,6 +27,10 @@ internal sealed class ClusterSurvey(SurveyClients clients, EtcdClientOptions opt
         if (!facts.Running.Any() || facts.HasSeveralClusters)
             return facts;
 
+        // While one endpoint was silent, the others' reports have aged.
+        if (elapsed.Elapsed >= options.Timeout)
+            await ObserveAgainAsync(facts, cancellation);
+
         bool hasSettled = await SettleAsync(facts, elapsed, cancellation);
         // A member that has only now found a leader had nobody to sign in with.
         if (facts.Running.Any(static e => e is { First: { Status: null, HasLeader: false }, Last.HasLeader: true }))
