@@ -31,7 +31,11 @@ public sealed partial class EtcdConfigurationProvider
             if (_source.ReloadOnChange)
             {
                 _following ??= Task.Run(
-                    () => Task.WhenAll(FollowAsync(_stopping.Token), _parsers.Any ? RefreshAsync(_stopping.Token) : Task.CompletedTask), CancellationToken.None);
+                    () => Task.WhenAll(
+                        FollowAsync(_stopping.Token),
+                        _parsers.Any ? RefreshAsync(_stopping.Token) : Task.CompletedTask,
+                        _participant?.RunAsync(_stopping.Token) ?? Task.CompletedTask),
+                    CancellationToken.None);
             }
         }
         finally
@@ -80,7 +84,7 @@ public sealed partial class EtcdConfigurationProvider
     {
         StoreView view = await _reader.ReadAsync(cancellation).ConfigureAwait(false);
         if (_state.IsLoaded && _parsers.Any)
-            NoteRefresh((await _parsers.ParseAsync(view, refreshes: true, cancellation).ConfigureAwait(false)).FirstFailure);
+            NoteRefresh((await _parsers.ParseAsync(view, refreshes: true, keeps: true, cancellation).ConfigureAwait(false)).FirstFailure);
         await AdoptAsync(view, activity, cancellation).ConfigureAwait(false);
     }
 
@@ -124,9 +128,11 @@ public sealed partial class EtcdConfigurationProvider
         return null;
     }
 
-    private async Task<SettingsSnapshot> BuildAsync(StoreView view, CancellationToken cancellation)
+    private Task<SettingsSnapshot> BuildAsync(StoreView view, CancellationToken cancellation) => BuildAsync(view, isCandidate: false, cancellation);
+
+    private async Task<SettingsSnapshot> BuildAsync(StoreView view, bool isCandidate, CancellationToken cancellation)
     {
-        ParsedValues parsed = await _parsers.ParseAsync(view, refreshes: false, cancellation).ConfigureAwait(false);
+        ParsedValues parsed = await _parsers.ParseAsync(view, refreshes: false, keeps: !isCandidate, cancellation).ConfigureAwait(false);
         return _callOuts.Run("A parser or MapName", () => _builder.Build(view, parsed, FlagOverrides.For(this, _configuration)));
     }
 
@@ -140,6 +146,7 @@ public sealed partial class EtcdConfigurationProvider
         bool isNew = !_state.IsFromEtcd || next.ChangedSince(previous).Any();
         if (isNew)
             RequireValid(next, previous);
+        Attempt? candidate = await RenewCandidateAsync(view, cancellation).ConfigureAwait(false);
         bool wasFailing = _state.OptionsFailure is not null;
         if (_state.Replacement is not null)
             ConfigurationLog.ReplacementUsed(_log, view.Revision);
@@ -147,13 +154,14 @@ public sealed partial class EtcdConfigurationProvider
         if (isNew)
         {
             ConfigurationLog.Loaded(_log, view.Revision, next.Values.Count, Name);
-            Replace(_state.Show(next).Use(view));
-            Notify();
+            Publish(_state.Show(next).Use(view), candidate, isNew: true);
             CheckMerges();
         }
         else
         {
             _state = _state.Use(view);
+            if (_running is not null)
+                Show(candidate);
         }
 
         Telemetry.Loaded(activity, isNew, Status);
@@ -198,7 +206,7 @@ public sealed partial class EtcdConfigurationProvider
             Suspect(StoreReplacedException.ByAnotherCluster(_state.ClusterId, view.ClusterId));
         if (_state.Replacement is not { } replacement)
             return;
-        if (Data.Keys.FirstOrDefault(name => !settings.ContainsKey(name)) is { } missing)
+        if (_state.Settings.Values.Keys.FirstOrDefault(name => !settings.ContainsKey(name)) is { } missing)
             throw new EtcdConfigurationException($"{replacement.Message} The new data has no '{missing}', so the settings stay as they were.", replacement);
     }
 
@@ -245,6 +253,7 @@ public sealed partial class EtcdConfigurationProvider
             ConfigurationLog.LoadFailed(_log, _state.Settings.Values.Count, _state.Settings.Origin, _state.Revision, failure.Message);
         ConfigurationLog.LoadAttemptFailed(_log, failure);
         _state = _state.Fail(failure);
+        _participant?.Reconsider();
         if (_state.Rejection is { IsRetryable: true } && _source.ReloadOnChange)
             _retrying ??= RetryAsync(_stopping.Token);
         Report();
@@ -270,7 +279,7 @@ public sealed partial class EtcdConfigurationProvider
     {
         _state = state;
         Interlocked.Increment(ref _version);
-        Data = state.Settings.Values;
+        Data = Visible.Values;
         Interlocked.Increment(ref _version);
     }
 
@@ -282,6 +291,11 @@ public sealed partial class EtcdConfigurationProvider
         try
         {
             _callOuts.Run("A change listener", OnReload);
+        }
+        catch (Exception e) when (_running is { } running)
+        {
+            OnCandidateBrokeListener(running, e);
+            return;
         }
         catch (Exception e)
         {

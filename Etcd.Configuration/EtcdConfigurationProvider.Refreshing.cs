@@ -19,7 +19,7 @@ public sealed partial class EtcdConfigurationProvider
             if (_state.Settings.View is not { } view)
                 continue;
             // Outside the gate: a slow vault must not hold up changes.
-            ParsedValues parsed = await _parsers.ParseAsync(view, refreshes: true, cancellation).ConfigureAwait(false);
+            ParsedValues parsed = await _parsers.ParseAsync(view, refreshes: true, keeps: true, cancellation).ConfigureAwait(false);
             await _gate.WaitAsync(cancellation).ConfigureAwait(false);
             try
             {
@@ -48,8 +48,7 @@ public sealed partial class EtcdConfigurationProvider
         if (!next.ChangedSince(previous).Any())
             return;
         RequireValid(next, previous);
-        Replace(_state.Refresh(next));
-        Notify();
+        Publish(_state.Refresh(next), await RenewCandidateAsync(_view ?? view, cancellation).ConfigureAwait(false));
         Save();
     }
 

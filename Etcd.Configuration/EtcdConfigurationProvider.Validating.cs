@@ -4,6 +4,7 @@ using Etcd.Configuration.Files;
 using Etcd.Configuration.Mapping;
 using Etcd.Configuration.Reading;
 using Etcd.Configuration.Reloading;
+using Etcd.Configuration.Rollouts.Instance;
 using Etcd.Configuration.Validation;
 
 namespace Etcd.Configuration;
@@ -17,14 +18,17 @@ public sealed partial class EtcdConfigurationProvider
     /// <summary>Whether the provider must be connected to the host even without validation.</summary>
     internal bool NeedsHost => _file is not null || _reporter is not null;
 
+    /// <summary>Whether it takes part in rollouts, and so needs the host's health.</summary>
+    internal bool NeedsHealth => _participant is not null;
+
     /// <summary>Without validation: keeps settings that the options fail with out of the last known good file, but leaves them in use.</summary>
-    internal void ProtectFile(OptionsCheck check, bool isBuilt) => AtStartup(() =>
+    internal void ProtectFile(OptionsCheck check, bool isBuilt, HostHealth? health) => AtStartup(() =>
     {
         if (_file is { HasSaved: true } && WhyNotSave(check, ReadOriginal) is not null)
             RestoreFile();
         if (!isBuilt)
             return;
-        OnHostBuilt(new HostLink(IsAwaited: false, BeforeSave: check));
+        OnHostBuilt(new HostLink(IsAwaited: false, BeforeSave: check) { Health = health });
     });
 
     /// <summary>Replaces the loaded settings with the last good ones if the options fail with them.</summary>
@@ -34,7 +38,7 @@ public sealed partial class EtcdConfigurationProvider
     /// <summary>Confirms the loaded settings, and checks every later revision before it becomes visible.</summary>
     /// <returns>Whether the settings were replaced.</returns>
     /// <exception cref="EtcdConfigurationException">The loaded settings are invalid, and there is no fallback.</exception>
-    internal bool StartValidating(OptionsCheck check) => AtStartup(() =>
+    internal bool StartValidating(OptionsCheck check, HostHealth? health) => AtStartup(() =>
     {
         var none = SettingsSnapshot.Empty();
         IReadOnlyList<OptionsFailure> failures = FallBack(check);
@@ -51,7 +55,7 @@ public sealed partial class EtcdConfigurationProvider
             Withdraw(none, invalid);
         }
 
-        OnHostBuilt(new HostLink(IsAwaited: false, BeforeUse: check));
+        OnHostBuilt(new HostLink(IsAwaited: false, BeforeUse: check) { Health = health });
     });
 
     private void OnHostBuilt(HostLink host)
@@ -61,6 +65,7 @@ public sealed partial class EtcdConfigurationProvider
         Save();
         FindOptionsFailure();
         Report();
+        _participant?.Reconsider();
     }
 
     // Without validation, only a listener that throws shows a failure, and a starting instance has none.

@@ -6,6 +6,7 @@ using Etcd.Configuration.Mapping;
 using Etcd.Configuration.Reading;
 using Etcd.Configuration.Reloading;
 using Etcd.Configuration.Reporting;
+using Etcd.Configuration.Rollouts.Instance;
 using Etcd.Configuration.Validation;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Logging;
@@ -41,6 +42,7 @@ public sealed partial class EtcdConfigurationProvider : ConfigurationProvider, I
     private readonly SelectedKeys[] _selections;
     private readonly IDisposable? _hostObserver;
     private readonly StatusReporter? _reporter;
+    private readonly RolloutParticipant? _participant;
     private readonly OutageLog _outage;
     private readonly CancellationTokenSource _stopping = new();
 
@@ -53,7 +55,7 @@ public sealed partial class EtcdConfigurationProvider : ConfigurationProvider, I
     // Held while settings are read, replaced and announced. It guards the fields below.
     private readonly SemaphoreSlim _gate = new(1, 1);
     private volatile ReloadState _state = new();
-    private HostLink _host;
+    private volatile HostLink _host;
 
     // The newest keys that were read. They are those of the settings unless the state has a rejection.
     private StoreView? _view;
@@ -85,6 +87,8 @@ public sealed partial class EtcdConfigurationProvider : ConfigurationProvider, I
             _file = new LastKnownGoodFile(path, Describe(source), !source.SaveParsedValues && _selections.Any(static s => s.HasParser), source.TimeProvider, _log);
         if (source.ReportAs is not null)
             _reporter = new StatusReporter(_client, source, _log);
+        if (_reporter is not null && source.ReloadOnChange)
+            _participant = new RolloutParticipant(_client, [.. _selections.Select(static s => s.Layer)], this, _reporter, source, _log);
         _hostObserver = NeedsHost && !source.HasHost ? HostObserver.Start() : null;
         _host = new HostLink(IsAwaited: source.HasHost);
         _ended = new Lazy<Task>(EndAsync);
@@ -104,6 +108,7 @@ public sealed partial class EtcdConfigurationProvider : ConfigurationProvider, I
                 Origin = state.Settings.Origin,
                 Revision = state.Revision,
                 Count = state.Settings.Values.Count,
+                RolloutId = _running?.Candidate.Id,
                 Problem = blockage ?? state.Problem ?? state.RefreshFailure,
                 Age = _feed.OldestWord is { } word ? _source.TimeProvider.GetElapsedTime(word) : null,
             };
@@ -180,7 +185,7 @@ public sealed partial class EtcdConfigurationProvider : ConfigurationProvider, I
     internal Task OnHostStoppedAsync() => Task.WhenAll(StopReportingAsync(), _callOuts.InterruptAsync());
 
     /// <summary>Whether these are the settings in use.</summary>
-    internal bool Uses(IDictionary<string, string?> settings) => settings == _state.Settings.Values;
+    internal bool Uses(IDictionary<string, string?> settings) => settings == Visible.Values;
 
     /// <summary>The host starts, so its configuration has all sources.</summary>
     internal void OnHostStarting(IConfiguration whole)

@@ -20,6 +20,7 @@ public static class EtcdConfigurationServicesExtensions
     {
         ArgumentNullException.ThrowIfNull(services);
         services.TryAddEnumerable(ServiceDescriptor.Singleton<IHostedService, HostConnector>());
+        services.TryAddSingleton<EtcdRolloutSignals>();
         OptionsValidation.AddIfNeeded(services);
         return services;
     }

@@ -217,7 +217,7 @@ public sealed class EtcdConfigurationSource : IConfigurationSource
         SelectedKeys[] selections = SelectKeys();
         var reader = new StoreReader(client, Roots.Of(selections), LoadTimeout, TimeProvider);
         StoreView view = await reader.ReadAsync(revision, cancellationToken).ConfigureAwait(false);
-        ParsedValues parsed = await new AsyncParsers(selections, this).ParseAsync(view, refreshes: false, cancellationToken).ConfigureAwait(false);
+        ParsedValues parsed = await new AsyncParsers(selections, this).ParseAsync(view, refreshes: false, keeps: true, cancellationToken).ConfigureAwait(false);
         return new SettingsBuilder(selections, MapName, NullLogger.Instance).Explain(view, parsed);
     }
 

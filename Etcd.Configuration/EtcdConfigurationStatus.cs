@@ -12,6 +12,9 @@ public sealed record EtcdConfigurationStatus
     /// <summary>The etcd revision of the current settings; 0 if there are none.</summary>
     public long Revision { get; init; }
 
+    /// <summary>The gradual rollout whose candidate is in use on top of that revision; null if there is none.</summary>
+    public string? RolloutId { get; init; }
+
     /// <summary>
     /// The time since the settings were last confirmed by etcd. At that time they were the newest, unless <see cref="Problem"/> is set. Null if etcd
     /// has never been reached by this process.

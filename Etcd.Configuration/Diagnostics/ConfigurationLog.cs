@@ -103,4 +103,16 @@ internal static partial class ConfigurationLog
 
     [LoggerMessage(52, LogLevel.Warning, "A YAML tag in the key '{Key}' is ignored, and its value is read as it stands: {Reason}")]
     public static partial void TagIgnored(ILogger log, string key, string reason);
+
+    [LoggerMessage(60, LogLevel.Information, "Using the candidate of rollout {Rollout} for {Keys}.")]
+    public static partial void CandidateUsed(ILogger log, string rollout, string keys);
+
+    [LoggerMessage(61, LogLevel.Information, "The candidate of rollout {Rollout} has ended; using the stored settings of revision {Revision}.")]
+    public static partial void CandidateEnded(ILogger log, string rollout, long revision);
+
+    [LoggerMessage(62, LogLevel.Warning, "Refused the candidate of rollout {Rollout}: {Reason}")]
+    public static partial void CandidateRefused(ILogger log, string rollout, string reason);
+
+    [LoggerMessage(63, LogLevel.Information, "This instance cannot take part in gradual rollouts: {Reason}.")]
+    public static partial void NoRollouts(ILogger log, string reason);
 }

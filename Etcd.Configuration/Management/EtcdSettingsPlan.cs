@@ -39,5 +39,9 @@ public sealed class EtcdSettingsPlan
         return conflicts.Length == 0 ? Changes : throw new EtcdSettingsConflictException(conflicts, Revision);
     }
 
+    /// <summary>The same changes, from now on in conflict only with changes of the same settings.</summary>
+    /// <exception cref="EtcdSettingsConflictException">The plan is out of date.</exception>
+    internal EtcdSettingsPlan Narrow(FolderSnapshot now) => new(now, ChangesFor(now), Changes.Select(change => now.NameOf(change.Key))) { Replaced = Replaced };
+
     private bool IsGuarded(string name) => _guarded is null || _guarded.Contains(name) || Replaced.Contains(name);
 }

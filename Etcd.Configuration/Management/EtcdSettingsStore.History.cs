@@ -1,5 +1,6 @@
 using Etcd.Client;
 using Etcd.Configuration.Management;
+using Etcd.Configuration.Rollouts.Driver;
 using Etcd.Protocol.Errors;
 
 namespace Etcd.Configuration;
@@ -12,13 +13,14 @@ public sealed partial class EtcdSettingsStore
     /// <summary>
     /// Returns the changes below the prefix, newest first, including those made outside. Each prefix keeps its last 100 changes, or fewer
     /// if they exceed 2 MiB. Changes made through a parent folder are included if the user may read that folder's history.
+    /// The last 20 aborted rollouts are included too; see <see cref="EtcdSettingsHistoryEntry.AbortReason"/>.
     /// </summary>
     /// <exception cref="EtcdConfigurationException">The user may not read the settings or their history.</exception>
     public async Task<IReadOnlyList<EtcdSettingsHistoryEntry>> GetHistoryAsync(CancellationToken cancellationToken = default)
     {
         (FolderSnapshot now, HistorySnapshot history) = await HistorySnapshot.ReadAsync(_kv, Prefix, cancellationToken).ConfigureAwait(false);
         List<EtcdSettingsHistoryEntry> entries = await OutsideChanges.FindAsync(_kv, now, history, cancellationToken).ConfigureAwait(false);
-        entries.AddRange(history.Entries.Select(stored => stored.Entry));
+        entries.AddRange(history.Entries.Concat(RolloutRecords.AbortedIn(history.Stored)).Select(stored => stored.Entry));
         foreach (int slash in Enumerable.Range(0, Prefix.Length - 1).Where(index => Prefix[index] == '/'))
             entries.AddRange(await EntriesOfParentAsync(Prefix[..(slash + 1)], cancellationToken).ConfigureAwait(false));
 
@@ -41,7 +43,10 @@ public sealed partial class EtcdSettingsStore
     public async Task<EtcdSettingsPlan> PlanRevertAsync(long revision, bool force = false, CancellationToken cancellationToken = default)
     {
         IReadOnlyList<EtcdSettingsHistoryEntry> history = await GetHistoryAsync(cancellationToken).ConfigureAwait(false);
-        EtcdSettingsHistoryEntry? entry = history.FirstOrDefault(candidate => candidate.Revision <= revision);
+        if (history.Any(aborted => aborted.Revision == revision && aborted.AbortReason is not null))
+            throw new EtcdConfigurationException($"Revision {revision} is an aborted rollout. It changed nothing, so there is nothing to revert.");
+
+        EtcdSettingsHistoryEntry? entry = history.FirstOrDefault(candidate => candidate.Revision <= revision && candidate.AbortReason is null);
         if (entry?.Revision != revision)
         {
             // An instance reports the store revision that it read, which can be later than the change it rejected.
@@ -73,7 +78,7 @@ public sealed partial class EtcdSettingsStore
         try
         {
             FolderSnapshot stored = await FolderSnapshot.ReadAsync(_kv, HistoryKeys.Entries(parent), 0, cancellation).ConfigureAwait(false);
-            return HistorySnapshot.EntriesIn(stored).Select(found => found.Entry);
+            return HistorySnapshot.EntriesIn(stored).Concat(RolloutRecords.AbortedIn(stored)).Select(found => found.Entry);
         }
         catch (EtcdException e) when (e.ErrorId == EtcdErrorId.PermissionDenied)
         {

@@ -16,6 +16,7 @@ namespace Etcd.Configuration;
 /// </example>
 public sealed partial class EtcdSettingsStore
 {
+    private readonly IEtcdClient _client;
     private readonly IEtcdKv _kv;
     private readonly TimeProvider _clock;
     private readonly SettingsWriter _writer;
@@ -29,6 +30,7 @@ public sealed partial class EtcdSettingsStore
         ArgumentNullException.ThrowIfNull(client);
         ArgumentException.ThrowIfNullOrEmpty(prefix);
         Prefix = prefix.EndsWith('/') ? prefix : prefix + "/";
+        _client = client;
         _kv = client.Kv;
         _clock = timeProvider ?? TimeProvider.System;
         _writer = new SettingsWriter(_kv, Prefix, _clock);
@@ -75,6 +77,7 @@ public sealed partial class EtcdSettingsStore
         IEnumerable<string> remaining = basis.Settings.Keys.Where(name => !prune && !whole.Contains(name));
         return new(basis, changes, guardedNames: null)
         {
+            Replaced = whole,
             Warnings = [.. SettingWarnings.OfFile(Prefix, file), .. SettingWarnings.OfPatches(file, remaining)],
         };
     }
@@ -100,10 +103,8 @@ public sealed partial class EtcdSettingsStore
     public Task<EtcdSettingsResult> ApplyAsync(
         EtcdSettingsPlan plan, string author, string? comment = null, CancellationToken cancellationToken = default)
     {
-        ArgumentNullException.ThrowIfNull(plan);
+        RequireOwn(plan);
         ArgumentException.ThrowIfNullOrEmpty(author);
-        if (plan.Prefix != Prefix)
-            throw new ArgumentException($"The plan is for '{plan.Prefix}', not for '{Prefix}'.", nameof(plan));
         return _writer.WriteAsync((now, _) => new(plan.ChangesFor(now), []) { Warnings = plan.Warnings }, author, comment, cancellationToken);
     }
 
@@ -119,6 +120,13 @@ public sealed partial class EtcdSettingsStore
         FileSettings seed = Copy(settings);
         ArgumentException.ThrowIfNullOrEmpty(author);
         return _writer.WriteAsync((now, history) => Seed.Merge(seed, now, history), author, comment, cancellationToken);
+    }
+
+    private void RequireOwn(EtcdSettingsPlan plan)
+    {
+        ArgumentNullException.ThrowIfNull(plan);
+        if (plan.Prefix != Prefix)
+            throw new ArgumentException($"The plan is for '{plan.Prefix}', not for '{Prefix}'.", nameof(plan));
     }
 
     private static FileSettings Copy(IReadOnlyDictionary<string, string?> settings)

@@ -3,12 +3,16 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using Etcd.Client;
+using Etcd.Configuration.Rollouts;
+using Etcd.Configuration.Rollouts.Driver;
 
 namespace Etcd.Configuration.Management;
 
-/// <summary>The stored JSON of history entries, seeds and instance reports.</summary>
+/// <summary>The stored JSON of history entries, seeds, instance reports and rollouts.</summary>
 [JsonSerializable(typeof(EtcdSettingsHistoryEntry))]
 [JsonSerializable(typeof(EtcdInstanceReport))]
+[JsonSerializable(typeof(Candidate))]
+[JsonSerializable(typeof(RolloutStatus))]
 [JsonSerializable(typeof(Dictionary<string, string>))]
 internal sealed partial class SettingsJson : JsonSerializerContext
 {

@@ -8,6 +8,10 @@ namespace Etcd.Configuration.Management;
 internal sealed record SettingsWrite(IReadOnlyList<EtcdSettingChange> Changes, IReadOnlyList<EtcdOp> Others)
 {
     public IReadOnlyList<string> Warnings { get; init; } = [];
+
+    public IReadOnlyList<EtcdCompare> Conditions { get; init; } = [];
+
+    public string? RolloutId { get; init; }
 }
 
 /// <summary>Commits changes and their history entry in one txn, with optimistic concurrency.</summary>
@@ -39,9 +43,9 @@ internal sealed class SettingsWriter(IEtcdKv kv, string prefix, TimeProvider clo
             }
             else
             {
-                var entry = new EtcdSettingsHistoryEntry(0, clock.GetUtcNow(), author, comment, write.Changes);
+                var entry = new EtcdSettingsHistoryEntry(0, clock.GetUtcNow(), author, comment, write.Changes) { RolloutId = write.RolloutId };
                 IEnumerable<EtcdOp> operations = write.Changes.Count == 0 ? [] : OperationsOf(entry, history);
-                if (await TryCommitAsync(now.Revision, [.. operations, .. write.Others], cancellation).ConfigureAwait(false) is { } revision)
+                if (await TryCommitAsync(now.Revision, write.Conditions, [.. operations, .. write.Others], cancellation).ConfigureAwait(false) is { } revision)
                     return new(revision, write.Changes) { Warnings = write.Warnings };
             }
 
@@ -49,6 +53,22 @@ internal sealed class SettingsWriter(IEtcdKv kv, string prefix, TimeProvider clo
                 throw new EtcdSettingsConflictException([prefix], now.Revision);
         }
     }
+
+    /// <summary>Older etcd releases check permissions only in the outer txn, so the first and the last operation stay there.</summary>
+    public static EtcdOp[] Nest(EtcdOp[] operations)
+    {
+        while (operations.Length > FanOut)
+            operations = [operations[0], .. operations[1..^1].Chunk(FanOut).Select(ops => EtcdOp.Txn(new EtcdTxn().Then(ops))), operations[^1]];
+        return operations;
+    }
+
+    /// <summary>The server's flag that a refused txn has exceeded; null for other failures.</summary>
+    public static string? LimitExceededBy(EtcdException e) => e switch
+    {
+        { ErrorId: EtcdErrorId.TooManyOps } => "--max-txn-ops",
+        { ErrorId: EtcdErrorId.RequestTooLarge } or { ErrorId: null, Code: StatusCode.ResourceExhausted, OutcomeUnknown: false } => "--max-request-bytes",
+        _ => null,
+    };
 
     private IEnumerable<EtcdOp> OperationsOf(EtcdSettingsHistoryEntry entry, HistorySnapshot history) =>
     [
@@ -72,25 +92,21 @@ internal sealed class SettingsWriter(IEtcdKv kv, string prefix, TimeProvider clo
         long revision = now.Revision;
         foreach (EtcdSettingsHistoryEntry[] batch in OutsideChanges.Batches(outside))
         {
-            if (await TryCommitAsync(revision, [.. history.Record(batch, oldestKept)], cancellation).ConfigureAwait(false) is not { } next)
+            if (await TryCommitAsync(revision, [], [.. history.Record(batch, oldestKept)], cancellation).ConfigureAwait(false) is not { } next)
                 return;
             revision = next;
         }
     }
 
     /// <summary>Returns the txn's revision; null if a setting or the history was put after <paramref name="since"/>.</summary>
-    private async Task<long?> TryCommitAsync(long since, EtcdOp[] operations, CancellationToken cancellation)
+    private async Task<long?> TryCommitAsync(long since, IEnumerable<EtcdCompare> further, EtcdOp[] operations, CancellationToken cancellation)
     {
         string[] guarded = [prefix, HistoryKeys.Of(prefix)];
-        EtcdCompare[] conditions = [.. guarded.Select(folder => EtcdCompare.ModRevision(EtcdRange.Prefix(folder)).LessThan(since + 1))];
-
-        // Older etcd releases check permissions only in the outer txn, so one write of a setting and one of the history stay there.
-        while (operations.Length > FanOut)
-            operations = [operations[0], .. operations[1..^1].Chunk(FanOut).Select(ops => EtcdOp.Txn(new EtcdTxn().Then(ops))), operations[^1]];
+        EtcdCompare[] conditions = [.. guarded.Select(folder => EtcdCompare.ModRevision(EtcdRange.Prefix(folder)).LessThan(since + 1)), .. further];
 
         try
         {
-            EtcdTxnResult result = await kv.CommitAsync(new EtcdTxn().If(conditions).Then(operations), null, cancellation).ConfigureAwait(false);
+            EtcdTxnResult result = await kv.CommitAsync(new EtcdTxn().If(conditions).Then(Nest(operations)), null, cancellation).ConfigureAwait(false);
             return result.Succeeded ? result.Revision : null;
         }
         catch (EtcdException e) when (e.ErrorId == EtcdErrorId.KeyNotFound)
@@ -101,10 +117,8 @@ internal sealed class SettingsWriter(IEtcdKv kv, string prefix, TimeProvider clo
         {
             throw new EtcdConfigurationException($"Permission denied: this needs write access to '{prefix}' and '{HistoryKeys.Of(prefix)}'.", e);
         }
-        catch (EtcdException e) when (e is { ErrorId: EtcdErrorId.TooManyOps or EtcdErrorId.RequestTooLarge }
-            or { ErrorId: null, Code: StatusCode.ResourceExhausted, OutcomeUnknown: false })
+        catch (EtcdException e) when (LimitExceededBy(e) is { } limit)
         {
-            string limit = e.ErrorId == EtcdErrorId.TooManyOps ? "--max-txn-ops" : "--max-request-bytes";
             throw new EtcdConfigurationException($"Nothing was written: the change and its history exceed {limit}. {DocumentAdvice}", e);
         }
     }

@@ -17,8 +17,9 @@ internal sealed class AsyncParsers(IReadOnlyList<SelectedKeys> selections, EtcdC
     /// <summary>Parses the keys of a view, all within one load timeout.</summary>
     /// <param name="view">The keys.</param>
     /// <param name="refreshes">Whether to parse unchanged keys too. One that fails keeps its earlier result for later calls.</param>
+    /// <param name="keeps">Whether to remember the results. A candidate's must not displace those of the current settings.</param>
     /// <param name="cancellation">Cancels the parsers.</param>
-    public async Task<ParsedValues> ParseAsync(StoreView view, bool refreshes, CancellationToken cancellation)
+    public async Task<ParsedValues> ParseAsync(StoreView view, bool refreshes, bool keeps, CancellationToken cancellation)
     {
         var values = new ParsedValues();
         if (!Any)
@@ -38,7 +39,8 @@ internal sealed class AsyncParsers(IReadOnlyList<SelectedKeys> selections, EtcdC
                     // The timeout also holds for a parser that blocks or ignores its token.
                     known = (item, await Task.Run(async () => (await selection.AsyncParser!(item, token).ConfigureAwait(false)).ToArray(), token)
                         .WaitAsync(token).ConfigureAwait(false));
-                    _cache[(selection, item.Key)] = known;
+                    if (keeps)
+                        _cache[(selection, item.Key)] = known;
                 }
 
                 values.Add(selection, item, known.Settings);
@@ -49,7 +51,7 @@ internal sealed class AsyncParsers(IReadOnlyList<SelectedKeys> selections, EtcdC
             }
         }).ConfigureAwait(false);
 
-        foreach ((SelectedKeys, EtcdKey) deleted in _cache.Keys.Except(all.Select(static key => (key.Selection, key.Item.Key))))
+        foreach ((SelectedKeys, EtcdKey) deleted in !keeps ? [] : _cache.Keys.Except(all.Select(static key => (key.Selection, key.Item.Key))))
             _cache.TryRemove(deleted, out _);
         return values;
     }

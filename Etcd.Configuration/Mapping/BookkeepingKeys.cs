@@ -2,7 +2,7 @@ using Etcd.Client;
 
 namespace Etcd.Configuration.Mapping;
 
-/// <summary>Instance reports and change history. They are never settings, even for a selection of all keys.</summary>
+/// <summary>Instance reports, change history and the candidates of rollouts. They are never settings, even for a selection of all keys.</summary>
 internal static class BookkeepingKeys
 {
     public const string ReportPrefix = "config-status/";
@@ -10,5 +10,5 @@ internal static class BookkeepingKeys
     private static readonly EtcdRange Reports = EtcdRange.Prefix(ReportPrefix);
 
     public static bool Contains(EtcdKey key) =>
-        Reports.Contains(key) || (key.Span.IndexOf((byte)'/') is >= 0 and int end && key.Span[..end].EndsWith("@history"u8));
+        Reports.Contains(key) || (key.Span.IndexOf((byte)'/') is >= 0 and int end && (key.Span[..end].EndsWith("@history"u8) || key.Span[..end].EndsWith("@rollout"u8)));
 }

@@ -40,6 +40,23 @@ internal sealed class StoreView
     /// <summary>The same content at a later revision that did not change it.</summary>
     public StoreView At(long revision) => new(ClusterId, revision, _roots) { ContentRevision = ContentRevision };
 
+    public EtcdKeyValue? Find(EtcdKey key) => _roots.Select(root => root.GetValueOrDefault(key)).FirstOrDefault(static item => item is not null);
+
+    /// <summary>The content with some keys replaced, or deleted for null. It belongs to no revision, and is good only for <see cref="In"/>.</summary>
+    public StoreView With(IEnumerable<(EtcdKey Key, EtcdKeyValue? Item)> changes)
+    {
+        var all = Items.ToImmutableSortedDictionary(static item => item.Key, static item => item).ToBuilder();
+        foreach ((EtcdKey key, EtcdKeyValue? item) in changes)
+        {
+            if (item is null)
+                all.Remove(key);
+            else
+                all[key] = item;
+        }
+
+        return new(ClusterId, Revision, [all.ToImmutable()]);
+    }
+
     /// <summary>The content of one range.</summary>
     public ImmutableSortedDictionary<EtcdKey, EtcdKeyValue> Root(int index) => _roots[index];
 

@@ -1,3 +1,4 @@
+using Etcd.Configuration.Rollouts.Instance;
 using Etcd.Configuration.Validation;
 
 namespace Etcd.Configuration.Reloading;
@@ -6,4 +7,8 @@ namespace Etcd.Configuration.Reloading;
 /// <param name="IsAwaited">Whether a host is still to check the loaded settings. Until then they are neither saved as good nor reported as applied.</param>
 /// <param name="BeforeUse">Checks a revision before it becomes visible; null without validation.</param>
 /// <param name="BeforeSave">Without validation, checks a revision before it is saved; null for none.</param>
-internal sealed record HostLink(bool IsAwaited, OptionsCheck? BeforeUse = null, OptionsCheck? BeforeSave = null);
+internal sealed record HostLink(bool IsAwaited, OptionsCheck? BeforeUse = null, OptionsCheck? BeforeSave = null)
+{
+    /// <summary>What rollouts judge the host by; null without one.</summary>
+    public HostHealth? Health { get; init; }
+}

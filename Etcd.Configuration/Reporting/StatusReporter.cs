@@ -5,6 +5,7 @@ using Etcd.Configuration.Diagnostics;
 using Etcd.Configuration.Management;
 using Etcd.Configuration.Mapping;
 using Etcd.Configuration.Reading;
+using Etcd.Configuration.Rollouts;
 using Microsoft.Extensions.Logging;
 
 namespace Etcd.Configuration.Reporting;
@@ -13,7 +14,7 @@ namespace Etcd.Configuration.Reporting;
 /// Keeps a provider's latest status in a leased key, in the background, so that reporting never delays or fails a reload.
 /// <para>Key: <c>config-status/{service}/{instance}/{random}</c>; an instance may have several providers. Value:
 /// <c>{"service":"Orders","instance":"host-7","layers":["config/"],"revision":41,"rejectedRevision":42,"reason":"..."}</c>. The last two
-/// properties are null unless a revision is rejected. <c>problem</c> says why the options fail with the revision in use.</para>
+/// properties are null unless a revision is rejected. <c>problem</c> says why the options fail with the revision in use, and <c>rollout</c> is a <see cref="RolloutReport"/>.</para>
 /// </summary>
 internal sealed class StatusReporter : IAsyncDisposable
 {
@@ -43,30 +44,43 @@ internal sealed class StatusReporter : IAsyncDisposable
         _source = source;
         _log = log;
         string instance = source.InstanceName ?? $"{Environment.MachineName}-{Environment.ProcessId}";
-        _key = $"{BookkeepingKeys.ReportPrefix}{source.ReportAs}/{instance}/{Guid.NewGuid().ToString("N")[..8]}";
-        _reported = new(source.ReportAs!, instance, [.. source.SelectKeys().Select(selection => selection.Layer)], Revision: -1);
+        _key = $"{BookkeepingKeys.ReportPrefix}{source.ReportAs}/{instance}/{ProviderId}";
+        _reported = new(source.ReportAs!, instance, [.. source.SelectKeys().Select(selection => selection.Layer)], Revision: -1)
+        {
+            Rollout = new(ProviderId) { Obstacle = source.ReloadOnChange ? null : "it does not follow changes" },
+        };
         _running = RunAsync(_stopping.Token);
     }
 
-    /// <summary>Queues a status. Called under the provider's gate.</summary>
+    public string ProviderId { get; } = Guid.NewGuid().ToString("N")[..8];
+
+    /// <summary>Queues a status.</summary>
     /// <param name="revision">The revision in use.</param>
     /// <param name="newestRevision">The newest revision that the provider has seen.</param>
     /// <param name="reason">Why that one is rejected; null if it is not.</param>
     /// <param name="problem">Why the application's options fail with the revision in use; null if they do not.</param>
-    public void Report(long revision, long newestRevision, string? reason, string? problem)
-    {
-        EtcdInstanceReport status =
-            _reported with { Revision = revision, RejectedRevision = reason is null ? null : newestRevision, Reason = reason, Problem = problem };
-        if (status != _reported)
-            _latest.Writer.TryWrite(status);
-        _reported = status;
-    }
+    public void Report(long revision, long newestRevision, string? reason, string? problem) =>
+        Queue(report => report with { Revision = revision, RejectedRevision = reason is null ? null : newestRevision, Reason = reason, Problem = problem });
+
+    /// <summary>Queues the provider's part in rollouts.</summary>
+    public void Report(RolloutReport rollout) => Queue(report => report with { Rollout = rollout });
 
     /// <summary>Revokes the lease, which deletes the report, or else leaves it to expire. May be called more than once.</summary>
     public async ValueTask DisposeAsync()
     {
         await _stopping.CancelAsync().ConfigureAwait(false);
         await _running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    private void Queue(Func<EtcdInstanceReport, EtcdInstanceReport> change)
+    {
+        lock (_latest)
+        {
+            (EtcdInstanceReport before, _reported) = (_reported, change(_reported));
+            // Nothing is reported before the first status.
+            if (_reported != before && _reported.Revision >= 0)
+                _latest.Writer.TryWrite(_reported);
+        }
     }
 
     private async Task RunAsync(CancellationToken cancellation)

@@ -1,7 +1,9 @@
 using Etcd.Configuration.Flags;
 using Etcd.Configuration.Mapping;
+using Etcd.Configuration.Rollouts.Instance;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
 
@@ -68,6 +70,8 @@ internal sealed class OptionsValidation
         if (registrations.Any(registration => registration.ServiceType == typeof(OptionsValidation)))
             return;
         registrations.AddSingleton(services => new OptionsValidation(services, registrations));
+        registrations.TryAddSingleton<EtcdRolloutSignals>();
+        registrations.AddSingleton(static services => new HostHealth(services, services.GetRequiredService<EtcdRolloutSignals>()));
         registrations.Insert(0, ServiceDescriptor.Singleton(typeof(IConfigureOptions<>), typeof(BeforeBinding<>)));
     }
 
@@ -83,10 +87,11 @@ internal sealed class OptionsValidation
         {
             OptionsCheck check = Check(isBuilt ? [.. _probes.Values] : [_probes[options]], isWhole: isBuilt && _rejects);
             EtcdConfigurationProvider[] providers = [.. _services.GetService<IConfiguration>()?.GetEtcdProviders() ?? []];
+            HostHealth? health = isBuilt && providers.Any(static p => p.NeedsHealth) ? _services.GetRequiredService<HostHealth>() : null;
             if (_rejects)
-                Validate(providers, WithFlags(check), isBuilt);
+                Validate(providers, WithFlags(check), isBuilt, health);
             else
-                Array.ForEach(providers, provider => provider.ProtectFile(check, isBuilt));
+                Array.ForEach(providers, provider => provider.ProtectFile(check, isBuilt, health));
         }
         finally
         {
@@ -94,13 +99,13 @@ internal sealed class OptionsValidation
         }
     }
 
-    private void Validate(EtcdConfigurationProvider[] providers, OptionsCheck check, bool isBuilt)
+    private void Validate(EtcdConfigurationProvider[] providers, OptionsCheck check, bool isBuilt, HostHealth? health)
     {
         // Options may span providers, so each gets to fall back before any of them fails the start.
         foreach (EtcdConfigurationProvider provider in providers)
             Fallbacks += provider.FallBackIfInvalid(check) ? 1 : 0;
         foreach (EtcdConfigurationProvider provider in isBuilt ? providers : [])
-            Fallbacks += provider.StartValidating(check) ? 1 : 0;
+            Fallbacks += provider.StartValidating(check, health) ? 1 : 0;
     }
 
     private static OptionsCheck WithFlags(OptionsCheck check) => (provider, candidate) =>

@@ -64,7 +64,7 @@ public static class EtcdServiceBuilderExtensions
         IDistributedApplicationBuilder builder = service.ApplicationBuilder;
         ServiceUser user = cluster.Resource.Users.Single(u => u.UserName == userName);
         builder.Eventing.Subscribe<BeforeStartEvent>(async (_, _) =>
-            user.Allow(read: (await ServiceHost.EnvironmentsOfAsync(service.Resource, builder)).Select(keys.Layer), readWrite: []));
+            user.Allow(read: (await ServiceHost.EnvironmentsOfAsync(service.Resource, builder)).SelectMany(keys.Layer), readWrite: []));
         return service;
     }
 }

@@ -11,6 +11,14 @@ namespace Etcd.Configuration;
 public sealed record EtcdSettingsHistoryEntry(
     long Revision, DateTimeOffset? Time, string? Author, string? Comment, IReadOnlyList<EtcdSettingChange> Changes)
 {
+    /// <summary>Why its rollout was aborted; null for a change that was stored. An aborted one changed nothing, and its revision is that of its start.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? AbortReason { get; init; }
+
+    /// <summary>The ID of its gradual rollout; null if it had none.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? RolloutId { get; init; }
+
     /// <summary>Whether the change was made without <see cref="EtcdSettingsStore"/>, for example by a plain put.</summary>
     [JsonIgnore]
     public bool IsOutside => Author is null;

@@ -11,6 +11,8 @@ internal sealed class HistorySnapshot(string prefix, FolderSnapshot stored)
 
     private const int BytesMax = 2 * 1024 * 1024;
 
+    public FolderSnapshot Stored => stored;
+
     public EtcdKeyValue? Seed => stored.Items.GetValueOrDefault(HistoryKeys.Seed(prefix));
 
     public IReadOnlyList<(string Key, EtcdSettingsHistoryEntry Entry)> Entries => field ??= [.. EntriesIn(stored)];

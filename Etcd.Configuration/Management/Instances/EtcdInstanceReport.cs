@@ -1,3 +1,6 @@
+using System.Text.Json.Serialization;
+using Etcd.Configuration.Rollouts;
+
 namespace Etcd.Configuration;
 
 /// <summary>What a running instance reports about its settings.</summary>
@@ -12,6 +15,9 @@ public sealed record EtcdInstanceReport(
 {
     /// <summary>Why its options fail with <see cref="Revision"/>, which it uses because it does not validate; null if they do not.</summary>
     public string? Problem { get; init; }
+
+    [JsonInclude]
+    internal RolloutReport? Rollout { get; init; }
 
     internal bool Reads(string key) =>
         Layers.Any(layer => layer is "" or [.., '/'] ? key.StartsWith(layer, StringComparison.Ordinal) : key == layer);

@@ -7,13 +7,18 @@ namespace Aspire.Hosting.Users;
 internal sealed record ServiceKeys(string SettingsName, string HostName, string SettingsPrefix)
 {
     /// <summary>All but the layer of its environment.</summary>
-    public IEnumerable<string> Read => [Layer("common"), Layer(SettingsName), "services/"];
+    public IEnumerable<string> Read => [.. Layer("common"), .. Layer(SettingsName), "services/"];
 
     /// <param name="locks">Prefixes of the names of its locks; null for all.</param>
     public IEnumerable<string> ReadWrite(string[]? locks) =>
         [$"config-status/{SettingsName}/", $"services/{HostName}/", .. (locks ?? [""]).SelectMany(Locks)];
 
-    public string Layer(string name) => SettingsPrefix.EndsWith('/') ? $"{SettingsPrefix}{name}/" : $"{SettingsPrefix}/{name}/";
+    /// <summary>A layer's settings, and the candidates of its rollouts.</summary>
+    public string[] Layer(string name)
+    {
+        string layer = SettingsPrefix.EndsWith('/') ? $"{SettingsPrefix}{name}/" : $"{SettingsPrefix}/{name}/";
+        return [layer, layer.Insert(layer.IndexOf('/', StringComparison.Ordinal), "@rollout")];
+    }
 
     private static string[] Locks(string name)
     {

@@ -30,6 +30,8 @@ internal sealed class ChangeOutput(bool showsSecrets)
                 string origin = entry.IsOutside ? "made outside"
                     : $"{TimeOf(entry)}  {KeyText.Of(entry.Author!)}  {KeyText.Of(entry.Comment ?? "")}";
                 output.WriteLine($"revision {entry.Revision}  {origin}".TrimEnd());
+                if (entry.AbortReason is { } reason)
+                    output.WriteLine($"  ABORTED, nothing changed: {ProgressOutput.Plain(reason)}");
                 foreach (EtcdSettingChange change in entry.Changes)
                     output.WriteLine("  " + LineOf(change));
             }
@@ -70,6 +72,8 @@ internal sealed class ChangeOutput(bool showsSecrets)
         json.Text("time", TimeOf(entry));
         json.Text("author", entry.Author ?? "");
         json.Text("comment", entry.Comment ?? "");
+        json.Text("rollout", entry.RolloutId ?? "");
+        json.Text("abort_reason", entry.AbortReason ?? "");
         json.List("changes", entry.Changes, WriteChange);
     }
 

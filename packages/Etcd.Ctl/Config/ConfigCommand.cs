@@ -1,5 +1,6 @@
 using Etcd.CommandLine;
 using Etcd.CommandLine.Commands;
+using Etcd.CommandLine.Parsing;
 using Etcd.Configuration;
 using Etcd.Ctl.Connection;
 
@@ -10,14 +11,17 @@ internal abstract class ConfigCommand(string usage, string summary, int argument
 {
     public static CommandFamily CreateFamily() => new(
         "config <subcommand>",
-        "Imports, exports, compares and reverts application settings",
+        "Imports, rolls out, exports, compares and reverts application settings",
         CommandGroups.Keys,
         new ConfigImportCommand(),
         new ConfigExportCommand(),
         new ConfigDiffCommand(),
         new ConfigHistoryCommand(),
         new ConfigRevertCommand(),
-        new ConfigStatusCommand())
+        new ConfigStatusCommand(),
+        new ConfigWatchCommand(),
+        new ConfigAbortCommand(),
+        new ConfigPromoteCommand())
     {
         RejectsUnknownCommands = true,
     };
@@ -40,6 +44,11 @@ internal abstract class ConfigCommand(string usage, string summary, int argument
             throw new CommandFailedException(ExitCodes.Error, e.Message, e);
         }
     }
+
+    protected static Flag<string> NewAuthorFlag() => Flag.Text("author", "author for the history (default: the etcd user, or else the OS user)");
+
+    protected static string AuthorOf(string given, ServerConnection server) =>
+        new[] { given, server.Settings.Options.Username, Environment.UserName }.FirstOrDefault(static name => !string.IsNullOrEmpty(name)) ?? "unknown";
 
     protected abstract Task RunAsync(Invocation call, ServerConnection server, EtcdSettingsStore store, CancellationToken cancellation);
 }

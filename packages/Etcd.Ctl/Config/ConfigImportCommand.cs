@@ -27,6 +27,10 @@ internal sealed class ConfigImportCommand : ConfigWriteCommand
         A concurrent change below the prefix fails the import. To cover a review too, pass the revision that --dry-run
         printed to --if-unchanged-since.
 
+        With --stages, all instances validate the change, and then more and more of them run it. It is committed only if they stay
+        healthy. Otherwise, or if this command is killed, they go back. --check stops after the validation.
+
+          etcdctl config import config/orders/ appsettings.json --stages 1,25%,100% --bake 2m
           etcdctl config import config/orders/ appsettings.json --prune --dry-run
           etcdctl config import config/orders/ appsettings.json --prune --wait -m "Raise the limit"
         """;

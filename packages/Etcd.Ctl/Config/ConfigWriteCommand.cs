@@ -7,15 +7,16 @@ using Etcd.Ctl.Connection;
 
 namespace Etcd.Ctl.Config;
 
-/// <summary>Plans a change, applies it unless it is a dry run, and optionally waits for the instances.</summary>
+/// <summary>Plans a change, applies it at once or gradually unless it is a dry run, and optionally waits for the instances.</summary>
 internal abstract class ConfigWriteCommand : ConfigCommand
 {
     private readonly Flag<bool> _dryRun = Flag.Switch("dry-run", "show the changes without writing them");
-    private readonly Flag<string> _author = Flag.Text("author", "author for the history (default: the etcd user, or else the OS user)");
+    private readonly Flag<string> _author = NewAuthorFlag();
     private readonly Flag<string> _comment = Flag.Text("comment", "comment for the history", letter: 'm');
     private readonly Flag<bool> _wait = Flag.Switch("wait", "fail unless all reporting instances apply the change");
     private readonly Flag<TimeSpan> _waitTimeout = Flag.Duration("wait-timeout", "timeout for --wait", TimeSpan.FromSeconds(30));
     private readonly Flag<bool> _showSecrets = ChangeOutput.NewShowSecretsFlag();
+    private readonly RolloutFlags _rollout = new();
 
     protected ConfigWriteCommand(string usage, string summary)
         : base(usage, summary, arguments: 2)
@@ -26,6 +27,9 @@ internal abstract class ConfigWriteCommand : ConfigCommand
         Add(_wait);
         Add(_waitTimeout);
         Add(_showSecrets);
+        Add(_rollout.Check);
+        Add(_rollout.Stages);
+        Add(_rollout.Bake);
     }
 
     protected abstract Task<EtcdSettingsPlan> PlanAsync(Invocation call, EtcdSettingsStore store, CancellationToken cancellation);
@@ -36,6 +40,11 @@ internal abstract class ConfigWriteCommand : ConfigCommand
     {
         if (call.Has(_waitTimeout) && !call.Get(_wait))
             throw new CommandFailedException(ExitCodes.BadArguments, "--wait-timeout needs --wait");
+
+        EtcdRolloutOptions? gradual = _rollout.Read(call);
+        bool isCheck = call.Get(_rollout.Check);
+        if (isCheck && (call.Get(_dryRun) || call.Get(_wait)))
+            throw new CommandFailedException(ExitCodes.BadArguments, "--check changes no setting, and waits for the instances itself: omit --dry-run and --wait");
 
         var output = new ChangeOutput(call.Get(_showSecrets));
         EtcdSettingsPlan plan = await PlanAsync(call, store, cancellation);
@@ -49,21 +58,60 @@ internal abstract class ConfigWriteCommand : ConfigCommand
             return;
         }
 
-        string?[] authors = [call.Get(_author), server.Settings.Options.Username, Environment.UserName];
-        string author = authors.FirstOrDefault(name => !string.IsNullOrEmpty(name)) ?? "unknown";
+        string author = AuthorOf(call.Get(_author), server);
         string comment = call.Has(_comment) ? call.Get(_comment) : DefaultComment(call);
-        EtcdSettingsResult result = await store.ApplyAsync(plan, author, comment, cancellation);
-        server.Answer(output.Of(result));
+        EtcdSettingsResult result;
+        if (gradual is null)
+        {
+            result = await store.ApplyAsync(plan, author, comment, cancellation);
+            server.Answer(output.Of(result));
+        }
+        else
+        {
+            server.Answer(output.Of(plan));
+            gradual = gradual with { OnProgress = new ProgressOutput(call, server).Show };
+            result = new(await RollOutAsync(stop => isCheck ? store.CheckAsync(plan, author, gradual, stop) : store.RollOutAsync(plan, author, comment, gradual, stop), cancellation), plan.Changes);
+        }
+
+
         if (!call.Get(_wait))
             return;
 
         EtcdRollout rollout = await store.WaitForRolloutAsync(result, call.Get(_waitTimeout), cancellation);
         server.Answer(RolloutOutput.Of(rollout, listsApplied: false));
         if (!rollout.IsComplete)
-            throw new CommandFailedException(ExitCodes.Error, RolloutOutput.FailureOf(rollout) + UndoHint(call, store, result));
+            throw new CommandFailedException(ExitCodes.Error, RolloutOutput.FailureOf(rollout) + await UndoHintAsync(call, store, result, rollout, cancellation));
     }
 
-    private static string UndoHint(Invocation call, EtcdSettingsStore store, EtcdSettingsResult result) => result.Changes.Count == 0
-        ? ""
-        : $"\n  the change is stored; to undo it: {ProgramLine.Of(call)} config revert {ShellWord.Of(store.Prefix)} {result.Revision}";
+    /// <returns>The revision of the commit.</returns>
+    private static async Task<long> RollOutAsync(Func<CancellationToken, Task<EtcdRolloutProgress>> run, CancellationToken cancellation)
+    {
+        using var interruption = new Interruption(cancellation);
+        try
+        {
+            EtcdRolloutProgress end = await run(interruption.Token);
+            ProgressOutput.RequireSuccess(end);
+            return end.Revision;
+        }
+        catch (OperationCanceledException e) when (!cancellation.IsCancellationRequested)
+        {
+            throw new CommandFailedException(ExitCodes.Interrupted, "interrupted; no setting has changed", e);
+        }
+    }
+
+    // An instance that has rejected an earlier change too needs that one undone as well.
+    private static async Task<string> UndoHintAsync(
+        Invocation call, EtcdSettingsStore store, EtcdSettingsResult result, EtcdRollout rollout, CancellationToken cancellation)
+    {
+        if (result.Changes.Count == 0)
+            return "";
+
+        long[] earlier = rollout.Rejected.Count == 0 ? [] :
+        [
+            .. (await store.GetHistoryAsync(cancellation)).Where(entry => entry.AbortReason is null).Select(entry => entry.Revision)
+                .Where(revision => revision < result.Revision && rollout.Rejected.Any(report => report.Revision > 0 && report.Revision < revision)),
+        ];
+        return $"\n  the change is stored; to undo it: {ProgramLine.Of(call)} config revert {ShellWord.Of(store.Prefix)} {result.Revision}"
+            + (earlier.Length == 0 ? "" : $"\n  these earlier changes are not in use either, and may have to be reverted next: {string.Join(", ", earlier)}");
+    }
 }

@@ -1,0 +1,56 @@
+using System.Collections.Concurrent;
+using Etcd.Configuration.Rollouts;
+
+namespace Etcd.Configuration;
+
+/// <summary>
+/// Counts an application's own successes and failures, so that a gradual rollout can compare them as it does HTTP responses. Get it from the
+/// services after <c>AddEtcdConfiguration</c>. Thread-safe.
+/// </summary>
+/// <example>
+/// <code>
+/// signals.Record("payments", succeeded: response.IsApproved);
+/// </code>
+/// </example>
+public sealed class EtcdRolloutSignals
+{
+    private const int NamesMax = 32;
+    private const long WindowMilliseconds = 30_000;
+
+    private readonly ConcurrentDictionary<string, Counter> _counters = new(StringComparer.Ordinal);
+
+    /// <summary>Records the outcome of one operation.</summary>
+    /// <param name="name">The kind of operation, one of a few fixed names. Beyond 32 names, further ones are counted together as <c>other</c>.</param>
+    /// <param name="succeeded">Whether it succeeded.</param>
+    public void Record(string name, bool succeeded)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(name);
+        if (!_counters.TryGetValue(name, out Counter? counter))
+            counter = _counters.GetOrAdd(_counters.Count < NamesMax ? name : "other", static _ => new Counter());
+        counter.Add(new Calls(1, succeeded ? 0 : 1));
+    }
+
+    /// <summary>For each signal, all calls so far, and those of the last 30 to 60 seconds.</summary>
+    internal Dictionary<string, (Calls All, Calls Recent)> Read() => _counters.ToDictionary(static c => c.Key, static c => c.Value.Add(default));
+
+    private sealed class Counter
+    {
+        private readonly Lock _gate = new();
+        private Calls _all;
+        private Calls _open;
+        private Calls _previous;
+        private long _window;
+
+        public (Calls All, Calls Recent) Add(Calls calls)
+        {
+            lock (_gate)
+            {
+                long window = Environment.TickCount64 / WindowMilliseconds;
+                if (window != _window)
+                    (_previous, _open, _window) = (window == _window + 1 ? _open : default, default, window);
+                (_all, _open) = (_all + calls, _open + calls);
+                return (_all, _previous + _open);
+            }
+        }
+    }
+}

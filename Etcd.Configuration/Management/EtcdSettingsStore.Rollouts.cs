@@ -1,0 +1,125 @@
+using System.Globalization;
+using System.Runtime.CompilerServices;
+using Etcd.Client;
+using Etcd.Configuration.Rollouts;
+using Etcd.Configuration.Rollouts.Driver;
+
+namespace Etcd.Configuration;
+
+public sealed partial class EtcdSettingsStore
+{
+    private static readonly TimeSpan WatchInterval = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>The prefix of the candidates. Editors need to read and write it. Applications need to read it to take part in rollouts.</summary>
+    public string CandidatePrefix => RolloutKeys.Mirror(Prefix);
+
+    /// <summary>
+    /// Rolls a plan out gradually: all instances validate it, more and more of them run it while their health is observed, and one transaction
+    /// commits it. If anything fails, including this process, the instances go back and no setting changes.
+    /// </summary>
+    /// <param name="plan">The change. During the rollout, only changes of the same settings conflict with it.</param>
+    /// <param name="author">The author for the history.</param>
+    /// <param name="comment">The comment for the history.</param>
+    /// <param name="options">The stages and the bake time; null for the defaults.</param>
+    /// <param name="cancellationToken">Aborts the rollout.</param>
+    /// <returns>The end, whose phase is <see cref="EtcdRolloutPhase.Committed"/> or <see cref="EtcdRolloutPhase.Aborted"/>.</returns>
+    /// <exception cref="EtcdConfigurationException">
+    /// It did not start: no instance can take part, another rollout is in progress, or a permission is missing. Or contact was lost during the commit.
+    /// </exception>
+    /// <exception cref="EtcdSettingsConflictException">The plan was already out of date.</exception>
+    public Task<EtcdRolloutProgress> RollOutAsync(
+        EtcdSettingsPlan plan, string author, string? comment = null, EtcdRolloutOptions? options = null, CancellationToken cancellationToken = default)
+    {
+        options ??= new();
+        if (options.Stages is not { Count: > 0 } || options.Stages.Any(static stage => stage is null))
+            throw new ArgumentException("A rollout needs at least one stage.", nameof(options));
+        return DriveAsync(plan, author, comment, options with { Stages = [.. options.Stages] }, cancellationToken);
+    }
+
+    /// <summary>Asks all running instances whether they accept a plan, without using it. It changes neither the settings nor the history.</summary>
+    /// <param name="plan">The change.</param>
+    /// <param name="author">Shown to others while the check runs.</param>
+    /// <param name="options">The timeout and the progress callback; null for the defaults.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <returns>The end, whose phase is <see cref="EtcdRolloutPhase.Checked"/> or <see cref="EtcdRolloutPhase.Aborted"/>.</returns>
+    /// <exception cref="EtcdConfigurationException">No instance can take part, a rollout is in progress, or a permission is missing.</exception>
+    /// <exception cref="EtcdSettingsConflictException">The plan is out of date.</exception>
+    public Task<EtcdRolloutProgress> CheckAsync(EtcdSettingsPlan plan, string author, EtcdRolloutOptions? options = null, CancellationToken cancellationToken = default) =>
+        DriveAsync(plan, author, null, (options ?? new()) with { Stages = [] }, cancellationToken);
+
+    /// <summary>Lists the reporting instances that read a key of a plan. Those that could take part in its rollout are pending, the others outside.</summary>
+    /// <exception cref="EtcdConfigurationException">The user may not read <c>config-status/</c>.</exception>
+    public async Task<IReadOnlyList<EtcdRolloutInstance>> GetAffectedInstancesAsync(EtcdSettingsPlan plan, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(plan);
+        return await DescribeAsync("", [.. plan.Changes.Select(static change => change.Key)], cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>Returns the rollout or check that is in progress for exactly this prefix, whoever drives it; null if there is none.</summary>
+    public async Task<EtcdRolloutProgress?> GetRolloutProgressAsync(CancellationToken cancellationToken = default) =>
+        await RolloutRecords.ReadStatusAsync(_kv, Prefix, cancellationToken).ConfigureAwait(false) is { Status.Progress: var progress }
+            ? progress with { Instances = await DescribeAsync(progress.Id, progress.Keys, cancellationToken).ConfigureAwait(false) }
+            : null;
+
+    /// <summary>
+    /// Yields the rollout that is in progress twice a second, and last its end. Yields nothing if there is none. A check leaves no record, so
+    /// its end is not yielded.
+    /// </summary>
+    public async IAsyncEnumerable<EtcdRolloutProgress> WatchRolloutAsync([EnumeratorCancellation] CancellationToken cancellationToken = default)
+    {
+        EtcdRolloutProgress? last = null;
+        while (await GetRolloutProgressAsync(cancellationToken).ConfigureAwait(false) is { } progress && progress.Id == (last ?? progress).Id)
+        {
+            yield return last = progress;
+            await Task.Delay(WatchInterval, _clock, cancellationToken).ConfigureAwait(false);
+        }
+
+        if (last is { Stages.Count: > 0 })
+            yield return RolloutRecords.EndOf(last, await GetHistoryAsync(cancellationToken).ConfigureAwait(false), "Its history was deleted.");
+    }
+
+    /// <summary>Aborts the rollout that is in progress. The instances go back at once, even if its driver hangs.</summary>
+    /// <param name="author">Who aborts it, for the history.</param>
+    /// <param name="comment">Why, for the history.</param>
+    /// <param name="id">The rollout that is meant; null for whichever is in progress.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <returns>False if there is no such rollout, for example because it has just been committed.</returns>
+    public async Task<bool> AbortRolloutAsync(string author, string? comment = null, string? id = null, CancellationToken cancellationToken = default)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(author);
+        id ??= (await RolloutRecords.ReadStatusAsync(_kv, Prefix, cancellationToken).ConfigureAwait(false))?.Status.Progress.Id;
+        string reason = string.IsNullOrEmpty(comment) ? $"Aborted by {author}." : $"Aborted by {author}: {comment}";
+        return id is not null && await RolloutRecords.AbortAsync(_kv, Prefix, id, reason, cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>Asks the driver to end the current stage's bake time. The stage still fails if its instances are unhealthy.</summary>
+    /// <param name="all">Whether to skip the later stages too, and commit.</param>
+    /// <param name="id">The rollout that is meant; null for whichever is in progress.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <returns>False if no such rollout is in a stage.</returns>
+    public async Task<bool> PromoteRolloutAsync(bool all = false, string? id = null, CancellationToken cancellationToken = default)
+    {
+        if (await RolloutRecords.ReadStatusAsync(_kv, Prefix, cancellationToken).ConfigureAwait(false) is not ({ } item, { Progress: { Phase: EtcdRolloutPhase.Baking } progress })
+            || progress.Id != (id ?? progress.Id))
+        {
+            return false;
+        }
+
+        string request = all ? RolloutKeys.PromoteAll : progress.Stage.ToString(CultureInfo.InvariantCulture);
+        EtcdTxn promote = new EtcdTxn().If(EtcdCompare.CreateRevision(item.Key).EqualTo(item.CreateRevision))
+            .Then(EtcdOp.Put(RolloutKeys.Promotion(Prefix), request, new EtcdPutOptions { Lease = item.Lease }));
+        return (await _kv.CommitAsync(promote, null, cancellationToken).ConfigureAwait(false)).Succeeded;
+    }
+
+    private Task<EtcdRolloutProgress> DriveAsync(EtcdSettingsPlan plan, string author, string? comment, EtcdRolloutOptions options, CancellationToken cancellation)
+    {
+        RequireOwn(plan);
+        ArgumentException.ThrowIfNullOrEmpty(author);
+        if (options.Bake < TimeSpan.Zero || options.Bake > TimeSpan.FromDays(7) || options.CheckTimeout <= TimeSpan.Zero)
+            throw new ArgumentException("The bake time must be between zero and seven days, and the check timeout positive.", nameof(options));
+        return new RolloutDriver(_client, this, options, _clock).RunAsync(plan, author, comment, cancellation);
+    }
+
+    private async Task<EtcdRolloutInstance[]> DescribeAsync(string rollout, IReadOnlyList<string> keys, CancellationToken cancellation) =>
+        [.. FleetInstance.Of(await GetInstancesAsync(cancellation).ConfigureAwait(false), rollout, keys).Select(static instance => instance.Describe())];
+}

@@ -1,0 +1,59 @@
+namespace Etcd.Configuration.Rollouts.Driver;
+
+/// <summary>A process that reads a changed key, through one provider or several.</summary>
+internal sealed class FleetInstance(string rollout, IReadOnlyList<EtcdInstanceReport> reports)
+{
+    public string Service => reports[0].Service;
+
+    public string Name => reports[0].Instance;
+
+    public IEnumerable<string> Layers => reports.SelectMany(static r => r.Layers);
+
+    public IReadOnlyList<RolloutReport> Parts { get; } = [.. reports.Select(static r => r.Rollout).OfType<RolloutReport>()];
+
+    public IEnumerable<string> Providers => Parts.Select(static part => part.Provider);
+
+    public string? Obstacle => Parts.Count < reports.Count ? "it runs an earlier release" : Parts.Select(static p => p.Obstacle).FirstOrDefault(static o => o is not null);
+
+    public bool IsInAnotherRollout => Parts.Any(part => part.Id is not null && part.Id != rollout);
+
+    public string? Refusal => Parts.FirstOrDefault(part => part.Id == rollout && part.State == CandidateState.Refused) is { } part ? part.Reason ?? "" : null;
+
+    public EtcdRolloutRole Role => Refusal is not null ? EtcdRolloutRole.Refused
+        : Obstacle is not null ? EtcdRolloutRole.Outside
+        : Parts.Any(part => part.Id != rollout) ? EtcdRolloutRole.Pending
+        : Parts.All(static part => part.State == CandidateState.Running) ? EtcdRolloutRole.Canary
+        : EtcdRolloutRole.Current;
+
+    /// <summary>The providers of one process report the same health, so one speaks for it.</summary>
+    public RolloutReport? Health => Parts.FirstOrDefault(part => part.Id == rollout);
+
+    public bool WasUnhealthy => Health?.WasUnhealthy == true || reports.Any(static r => (r.Reason ?? r.Problem) is not null);
+
+    public Calls Calls => Calls.Sum(Health?.Signals.Values.Select(s => Role == EtcdRolloutRole.Canary ? s.Candidate : s.Current) ?? []);
+
+    public bool Reads(string key) => reports.Any(report => report.Reads(key));
+
+    /// <summary>Groups the reports that read one of the keys.</summary>
+    public static FleetInstance[] Of(IEnumerable<EtcdInstanceReport> reports, string rollout, IReadOnlyList<string> keys)
+    {
+        // Thousands of instances share a few lists of layers.
+        var isAffected = new Dictionary<string, bool>();
+        return
+        [
+            .. reports.Where(report => string.Join('\n', report.Layers) is var layers
+                    && (isAffected.TryGetValue(layers, out bool reads) ? reads : isAffected[layers] = keys.Any(report.Reads)))
+                .GroupBy(static report => (report.Service, report.Instance))
+                .Select(group => new FleetInstance(rollout, [.. group])),
+        ];
+    }
+
+    public EtcdRolloutInstance Describe() => new(Service, Name, Role)
+    {
+        Problem = Refusal ?? Obstacle ?? (Health is { WorseChecks: [_, ..] worse } ? $"Failing health checks: {string.Join(", ", worse)}" : null),
+        Calls = Calls.Total,
+        Failures = Calls.Failed,
+    };
+
+    public override string ToString() => $"{Service} {Name}";
+}

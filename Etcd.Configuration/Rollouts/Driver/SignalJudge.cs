@@ -1,0 +1,62 @@
+namespace Etcd.Configuration.Rollouts.Driver;
+
+/// <summary>
+/// Decides whether one service's canaries fail more calls because of the candidate. They must be worse than their own past, so that a known
+/// fault blocks no fix, and worse than the controls, so that a shared outage is not blamed on it.
+/// </summary>
+internal sealed class SignalJudge
+{
+    // The G statistic for p of about 0.00005: the test is repeated every second.
+    private const double Significance = 15;
+    private const double RatioMin = 1.5;
+    private const double ExcessMin = 0.01;
+    private const int FailuresMin = 3;
+
+    // Failures come in bursts, so one bad moment aborts nothing by itself.
+    private const int StrikesMax = 3;
+
+    // Successes that a small reference is assumed to have had.
+    private const int ReferenceMin = 20;
+
+    // A long healthy time must not dilute a fault that starts late.
+    private const int WindowCallsMin = 100;
+    private const int WindowSamplesMax = 60;
+
+    private (Calls Canaries, Calls Controls) _stage;
+    private (Calls Canaries, Calls Controls, int Samples) _window;
+    private int _strikes;
+
+    public Calls Canaries => _stage.Canaries;
+
+    /// <summary>Adds the calls since the previous sample.</summary>
+    /// <returns>The evidence, if it suffices to abort now.</returns>
+    public string? Add(Calls canaries, Calls controls, Calls before)
+    {
+        _stage = (_stage.Canaries + canaries, _stage.Controls + controls);
+        _window = (_window.Canaries + canaries, _window.Controls + controls, _window.Samples + 1);
+        if (IsWorse(_window.Canaries, _window.Controls, before))
+            (_strikes, _window) = (_strikes + 1, default);
+        else if (_window.Samples >= WindowSamplesMax && _window.Canaries.Total >= WindowCallsMin)
+            (_strikes, _window) = (Math.Max(0, _strikes - 1), default);
+        return _strikes >= StrikesMax ? Evidence(before) : null;
+    }
+
+    /// <returns>The evidence, if the stage as a whole was worse.</returns>
+    public string? Conclude(Calls before) => IsWorse(_stage.Canaries, _stage.Controls, before) ? Evidence(before) : null;
+
+    private static bool IsWorse(Calls canaries, Calls controls, Calls before)
+    {
+        Calls reference = before + controls;
+        reference = reference with { Total = Math.Max(reference.Total, ReferenceMin) };
+        return canaries.Failed >= FailuresMin
+            && canaries.FailureRate >= (RatioMin * Math.Max(before.FailureRate, controls.FailureRate) is var bar && bar < 1 ? bar : (1 + (bar / RatioMin)) / 2) + ExcessMin
+            && 2 * (LogLikelihood(canaries) + LogLikelihood(reference) - LogLikelihood(canaries + reference)) >= Significance;
+    }
+
+    private static double LogLikelihood(Calls calls) => Term(calls.Failed, calls.Total) + Term(calls.Total - calls.Failed, calls.Total);
+
+    private static double Term(long count, long total) => count <= 0 ? 0 : count * Math.Log((double)count / total);
+
+    private string Evidence(Calls before) =>
+        $"{_stage.Canaries} failed with the candidate, against {before} before" + (_stage.Controls.Total == 0 ? "" : $" and {_stage.Controls} on unchanged instances");
+}

@@ -1,0 +1,92 @@
+using System.Diagnostics;
+using System.Threading.Channels;
+using Etcd.Client;
+using Etcd.Configuration.Management;
+using Etcd.Configuration.Reading;
+
+namespace Etcd.Configuration.Rollouts.Instance;
+
+/// <summary>
+/// Reads the candidate for a provider's layers. Watches only say when to read: a linearizable read sees all scopes of a rollout at one revision,
+/// and proves that the candidate still exists.
+/// </summary>
+internal sealed class CandidateFeed(IEtcdClient client, IReadOnlyList<string> layers, TimeProvider clock)
+{
+    private readonly EtcdRange[] _ranges =
+        [.. layers.Distinct().Where(layer => !layers.Any(other => other != layer && RolloutKeys.Covers(other, layer))).Select(RolloutKeys.CandidatesOf)];
+
+    private readonly Channel<bool> _bell = Channel.CreateBounded<bool>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
+    private (EtcdKey, long)[] _versions = [];
+    private Candidate? _known;
+
+    /// <summary>Ends the current or next <see cref="WaitAsync"/>. Any thread.</summary>
+    public void Ring() => _bell.Writer.TryWrite(true);
+
+    public Task WatchAsync(CancellationToken cancellation) => Task.WhenAll(_ranges.Select(range => WatchAsync(range, cancellation)));
+
+    public async Task WaitAsync(TimeSpan timeout, CancellationToken cancellation)
+    {
+        using var timer = new CancellationTokenSource(timeout, clock);
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(timer.Token, cancellation);
+        await ((Task)_bell.Reader.ReadAsync(limit.Token).AsTask()).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        cancellation.ThrowIfCancellationRequested();
+    }
+
+    /// <summary>Returns the oldest rollout's candidate, with the changes of all its scopes; null if there is none.</summary>
+    /// <exception cref="EtcdException">The read failed.</exception>
+    public async Task<Candidate?> ReadAsync(TimeSpan timeout, CancellationToken cancellation)
+    {
+        // Not recorded, because no user made this request.
+        using Activity unrecorded = new Activity("etcd.configuration.candidate").Start();
+        EtcdKeyValue[] items = await ReadAsync(keysOnly: true, timeout, cancellation).ConfigureAwait(false);
+        if (VersionsOf(items).SequenceEqual(_versions))
+            return _known;
+
+        items = items.Length == 0 ? [] : await ReadAsync(keysOnly: false, timeout, cancellation).ConfigureAwait(false);
+        Candidate[] all = [.. items.OrderBy(static item => item.CreateRevision).Select(Parse).OfType<Candidate>()];
+        _versions = VersionsOf(items);
+        return _known = all is [var first, ..]
+            ? first with { Changes = [.. all.Where(c => c.Id == first.Id).SelectMany(static c => c.Changes).DistinctBy(static change => change.Key)] }
+            : null;
+    }
+
+    private static (EtcdKey, long)[] VersionsOf(EtcdKeyValue[] items) => [.. items.Select(static item => (item.Key, item.ModRevision))];
+
+    // Whoever may write one folder's candidates must not reach another folder's settings. Without a lease, a candidate would outlive its driver.
+    private static Candidate? Parse(EtcdKeyValue item) =>
+        item.Lease != default && SettingsJson.TryRead(item, SettingsJson.Stored.Candidate) is { } candidate
+        && RolloutKeys.HasMirror(candidate.Scope) && item.Key == RolloutKeys.Candidate(candidate.Scope)
+        && candidate.Interval > TimeSpan.Zero && candidate.Patience > candidate.Interval && candidate.Patience < TimeSpan.FromDays(1)
+        && candidate.Changes.All(change => change is not null && RolloutKeys.Covers(candidate.Scope, change.Key))
+            ? candidate
+            : null;
+
+    private async Task<EtcdKeyValue[]> ReadAsync(bool keysOnly, TimeSpan timeout, CancellationToken cancellation)
+    {
+        EtcdOp<EtcdRangeResult>[] reads = [.. _ranges.Select(range => EtcdOp.Get(range, new EtcdRangeOptions { KeysOnly = keysOnly }))];
+        EtcdTxnResult result = await client.Kv.CommitAsync(new EtcdTxn().Then([.. reads]), new EtcdCallOptions { Timeout = timeout }, cancellation).ConfigureAwait(false);
+        return [.. reads.SelectMany(read => result.ResultOf(read).Items)];
+    }
+
+    private async Task WatchAsync(EtcdRange range, CancellationToken cancellation)
+    {
+        for (int failures = 1; ; failures++)
+        {
+            try
+            {
+                await foreach (EtcdWatchBatch _ in client.Watch.WatchAsync(range, new EtcdWatchOptions { ReportCreated = true }, cancellation).ConfigureAwait(false))
+                {
+                    failures = 1;
+                    Ring();
+                }
+            }
+            catch (EtcdException)
+            {
+                // The read finds the same cause, and reports it.
+                Ring();
+            }
+
+            await Task.Delay(Backoff.After(failures), clock, cancellation).ConfigureAwait(false);
+        }
+    }
+}

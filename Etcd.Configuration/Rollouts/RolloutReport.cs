@@ -1,0 +1,63 @@
+using System.Collections.ObjectModel;
+using System.Text.Json.Serialization;
+
+namespace Etcd.Configuration.Rollouts;
+
+[JsonConverter(typeof(JsonStringEnumConverter<CandidateState>))]
+internal enum CandidateState
+{
+    /// <summary>It passed validation, and is not in use.</summary>
+    Valid,
+
+    /// <summary>It is in use.</summary>
+    Running,
+
+    /// <summary>It failed validation, or the provider has taken it back. Final for this rollout.</summary>
+    Refused,
+}
+
+/// <summary>A provider's part in rollouts, in its status report. Earlier releases send none.</summary>
+/// <param name="Provider">The ID by which a driver chooses it. A restarted instance has a new one.</param>
+internal sealed record RolloutReport(string Provider)
+{
+    /// <summary>Why it cannot take part; null if it can.</summary>
+    public string? Obstacle { get; init; }
+
+    /// <summary>The rollout that it has validated, if any.</summary>
+    public string? Id { get; init; }
+
+    public CandidateState State { get; init; }
+
+    /// <summary>Why it refuses the candidate.</summary>
+    public string? Reason { get; init; }
+
+    /// <summary>Counts the samples of a canary or control. Each is newer than the state beside it.</summary>
+    public long Sample { get; init; }
+
+    /// <summary>The health checks that are worse than they were before the candidate.</summary>
+    public IReadOnlyList<string> WorseChecks { get; init; } = [];
+
+    /// <summary>Whether a health check failed before the candidate.</summary>
+    public bool WasUnhealthy { get; init; }
+
+    public IReadOnlyDictionary<string, SignalReport> Signals { get; init; } = ReadOnlyDictionary<string, SignalReport>.Empty;
+}
+
+/// <param name="Current">The calls with the current settings, from up to a minute before the rollout.</param>
+/// <param name="Candidate">The calls with the candidate.</param>
+internal readonly record struct SignalReport(Calls Current, Calls Candidate);
+
+/// <summary>A number of calls, and how many of them failed.</summary>
+internal readonly record struct Calls(long Total, long Failed)
+{
+    [JsonIgnore]
+    public double FailureRate => Total == 0 ? 0 : (double)Failed / Total;
+
+    public static Calls operator +(Calls a, Calls b) => new(a.Total + b.Total, a.Failed + b.Failed);
+
+    public static Calls operator -(Calls a, Calls b) => new(a.Total - b.Total, a.Failed - b.Failed);
+
+    public static Calls Sum(IEnumerable<Calls> all) => all.Aggregate(default(Calls), static (sum, calls) => sum + calls);
+
+    public override string ToString() => $"{Failed} of {Total}";
+}

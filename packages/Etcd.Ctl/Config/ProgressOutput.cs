@@ -1,0 +1,75 @@
+using Etcd.CommandLine;
+using Etcd.CommandLine.Commands;
+using Etcd.CommandLine.Output;
+using Etcd.Configuration;
+using Etcd.Ctl.Connection;
+
+namespace Etcd.Ctl.Config;
+
+/// <summary>Prints a gradual rollout as it goes: each event once, and the canaries' health now and then. JSON has one object per change.</summary>
+internal sealed class ProgressOutput(Invocation call, ServerConnection server)
+{
+    private static readonly TimeSpan HealthInterval = TimeSpan.FromSeconds(5);
+
+    private int _events;
+    private long _printedAt = TimeProvider.System.GetTimestamp();
+
+    public void Show(EtcdRolloutProgress progress)
+    {
+        string[] events = [.. progress.Events.Skip(_events)];
+        bool isDue = progress is { Phase: EtcdRolloutPhase.Baking, BakesUntil: not null } && TimeProvider.System.GetElapsedTime(_printedAt) >= HealthInterval;
+        if (events.Length == 0 && !isDue && !progress.HasEnded)
+            return;
+
+        (_events, _printedAt) = (Math.Max(_events, progress.Events.Count), TimeProvider.System.GetTimestamp());
+        server.Answer(new Answer
+        {
+            Simple = output =>
+            {
+                foreach (string line in isDue && events.Length == 0 ? [HealthOf(progress)] : events)
+                    output.WriteLine(Plain(line));
+            },
+            Json = json => json.Object(null, () => Write(json, progress)),
+        });
+        call.Terminal.Output.Flush();
+    }
+
+    /// <exception cref="CommandFailedException">It was aborted.</exception>
+    public static void RequireSuccess(EtcdRolloutProgress end)
+    {
+        if (end.AbortReason is { } reason)
+            throw new CommandFailedException(ExitCodes.Error, $"the {(end.Stages.Count == 0 ? "check failed" : "rollout was aborted")}, and no setting has changed: {Plain(reason)}");
+    }
+
+    /// <summary>Names and reasons come from other machines.</summary>
+    public static string Plain(string text) => string.Concat(text.Select(static c => char.IsControl(c) ? ' ' : c));
+
+    private static string HealthOf(EtcdRolloutProgress progress)
+    {
+        EtcdRolloutInstance[] canaries = [.. progress.Instances.Where(static i => i.Role == EtcdRolloutRole.Canary)];
+        double left = Math.Max(0, (progress.BakesUntil!.Value - DateTimeOffset.UtcNow).TotalSeconds);
+        return $"  {left:0} s left: {canaries.Count(static i => i.Problem is null)} of {canaries.Length} canaries healthy, "
+            + $"{canaries.Sum(static i => i.Failures)} of {canaries.Sum(static i => i.Calls)} calls failed";
+    }
+
+    private static void Write(GoJson json, EtcdRolloutProgress progress)
+    {
+        json.Text("id", progress.Id);
+        json.Text("phase", progress.Phase.ToString().ToLowerInvariant());
+        json.Texts("stages", progress.Stages);
+        json.Number("stage", progress.Stage);
+        json.Text("bakes_until", progress.BakesUntil is { } time ? $"{time.UtcDateTime:s}Z" : "");
+        json.Texts("events", progress.Events);
+        json.Text("abort_reason", progress.AbortReason ?? "");
+        json.Number("revision", progress.Revision);
+        json.List("instances", progress.Instances, (_, instance) =>
+        {
+            json.Text("service", instance.Service);
+            json.Text("instance", instance.Instance);
+            json.Text("role", instance.Role.ToString().ToLowerInvariant());
+            json.Text("problem", instance.Problem ?? "");
+            json.Number("calls", instance.Calls);
+            json.Number("failures", instance.Failures);
+        });
+    }
+}
