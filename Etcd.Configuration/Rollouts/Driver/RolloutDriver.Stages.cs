@@ -129,9 +129,9 @@ internal sealed partial class RolloutDriver
             bool isNew = _published.Candidate != Template() || Scopes.Except(_session.Scopes).Any();
             if (isNew || _published.Progress?.Events != _progress.Events || _published.Progress.BakesUntil != _progress.BakesUntil)
             {
+                Tell();
                 await _session.PublishAsync(_progress, isNew ? Template() : null, Scopes, null, cancellation).ConfigureAwait(false);
                 _published = (_progress, Template());
-                Tell();
             }
 
             await Task.Delay(options.Interval / 2, clock, cancellation).ConfigureAwait(false);

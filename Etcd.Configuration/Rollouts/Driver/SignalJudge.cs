@@ -18,12 +18,13 @@ internal sealed class SignalJudge
     // Successes that a small reference is assumed to have had.
     private const int ReferenceMin = 20;
 
-    // A long healthy time must not dilute a fault that starts late.
+    // A healthy window forgives a strike. It then starts anew, so that it does not dilute a fault that begins late.
     private const int WindowCallsMin = 100;
-    private const int WindowSamplesMax = 60;
+    private const int WindowSamplesMax = 20;
 
     private (Calls Canaries, Calls Controls) _stage;
     private (Calls Canaries, Calls Controls, int Samples) _window;
+    private Calls _worstSample;
     private int _strikes;
 
     public Calls Canaries => _stage.Canaries;
@@ -33,6 +34,7 @@ internal sealed class SignalJudge
     public string? Add(Calls canaries, Calls controls, Calls before)
     {
         _stage = (_stage.Canaries + canaries, _stage.Controls + controls);
+        _worstSample = canaries.Failed > _worstSample.Failed ? canaries : _worstSample;
         _window = (_window.Canaries + canaries, _window.Controls + controls, _window.Samples + 1);
         if (IsWorse(_window.Canaries, _window.Controls, before))
             (_strikes, _window) = (_strikes + 1, default);
@@ -41,15 +43,17 @@ internal sealed class SignalJudge
         return _strikes >= StrikesMax ? Evidence(before) : null;
     }
 
-    /// <returns>The evidence, if the stage as a whole was worse.</returns>
-    public string? Conclude(Calls before) => IsWorse(_stage.Canaries, _stage.Controls, before) ? Evidence(before) : null;
+    /// <returns>The evidence, if the stage as a whole was worse, even without its worst moment.</returns>
+    public string? Conclude(Calls before) => IsWorse(_stage.Canaries - _worstSample, _stage.Controls, before) ? Evidence(before) : null;
 
     private static bool IsWorse(Calls canaries, Calls controls, Calls before)
     {
         Calls reference = before + controls;
         reference = reference with { Total = Math.Max(reference.Total, ReferenceMin) };
+        // Near 100%, a ratio is out of reach; there the successes must halve.
+        double usual = Math.Max(before.FailureRate, controls.FailureRate);
         return canaries.Failed >= FailuresMin
-            && canaries.FailureRate >= (RatioMin * Math.Max(before.FailureRate, controls.FailureRate) is var bar && bar < 1 ? bar : (1 + (bar / RatioMin)) / 2) + ExcessMin
+            && canaries.FailureRate >= Math.Min(RatioMin * usual, (1 + usual) / 2) + ExcessMin
             && 2 * (LogLikelihood(canaries) + LogLikelihood(reference) - LogLikelihood(canaries + reference)) >= Significance;
     }
 

@@ -35,6 +35,9 @@ internal sealed class StageJudge(string service, IEnumerable<FleetInstance> atSt
         }
 
         double controlShare = controls.Length == 0 ? 0 : (double)controls.Count(i => BadSamplesOf(i) > 0) / controls.Length;
+        // A shared outage counts against no canary, not even as the beginning of a later failure.
+        foreach (FleetInstance canary in controlShare >= 0.5 ? canaries : [])
+            _badSamples.Remove(canary.Health!.Provider);
         FleetInstance[] bad = [.. canaries.Where(i => BadSamplesOf(i) >= BadSamplesMin)];
         IsInDoubt = IsTooMany(canaries.Count(i => BadSamplesOf(i) > 0));
         return IsTooMany(bad.Length)

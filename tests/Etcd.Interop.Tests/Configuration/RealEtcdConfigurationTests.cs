@@ -23,3 +23,10 @@ public sealed class RealSettingsStoreTests(RealMember etcd) : SettingsStoreSuite
 {
     protected override string Url => etcd.Address;
 }
+
+[Trait("Category", "CI")]
+[Needs("etcd")]
+public sealed class RealRolloutTests(RealMember etcd) : RolloutSuite, IClassFixture<RealMember>
+{
+    protected override string Url => etcd.Address;
+}

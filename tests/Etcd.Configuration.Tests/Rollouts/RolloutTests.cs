@@ -1,0 +1,215 @@
+using System.Net;
+using Etcd.Client;
+using Etcd.Configuration.Tests.Suites;
+using Etcd.Testing;
+using Etcd.TestKit.Network;
+using Etcd.TestKit.Processes;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Logging;
+
+namespace Etcd.Configuration.Tests.Rollouts;
+
+/// <summary>Goal: validation, health and every failure of a participant take a candidate back. Method: real hosts, which report faster than usual.</summary>
+[Trait("Category", "CI")]
+public sealed class RolloutTests(OurEtcd etcd) : RolloutSuite, IClassFixture<OurEtcd>
+{
+    private TimeSpan _patience = Patience;
+
+    protected override string Url => etcd.Url;
+
+    [Fact]
+    public async Task A_check_asks_applications_that_do_not_validate_and_changes_nothing()
+    {
+        await PutAsync("Color", "red");
+        WebApplication app = await StartHostAsync("a", static b => b.Services.AddOptions<Paint>().Bind(b.Configuration).Validate(static p => p.Color != "pink", "No pink."));
+        await UntilReportsAsync(1);
+        IEnumerable<string?> seen = Record(app.Configuration, () => app.Configuration["Color"]);
+
+        Assert.Equal(EtcdRolloutPhase.Checked, (await Store.CheckAsync(await PlanAsync("blue"), "ann", Paced(new()), Token)).Phase);
+        Assert.StartsWith("orders a rejected the candidate: The change to", (await Store.CheckAsync(await PlanAsync("pink"), "ann", Paced(new()), Token)).AbortReason);
+        Assert.Single(await Store.GetHistoryAsync(Token));
+        Assert.Empty(seen);
+    }
+
+    [Theory]
+    [InlineData("http", "HTTP requests of orders a: ")]
+    [InlineData("signal", "payments of orders a: ")]
+    [InlineData("check", "The health check 'paint' became worse on orders a.")]
+    [InlineData("listener", "orders a dropped the candidate: A change listener failed")]
+    public async Task A_change_that_harms_its_canary_is_taken_back_and_never_saved(string harm, string reason)
+    {
+        using var folder = new TempFolder();
+        await PutAsync("Color", "red");
+        WebApplication[] apps = [await StartHostAsync("a", file: folder.File("good.json")), await StartHostAsync("b")];
+        await UntilReportsAsync(2);
+        await RequestAsync(apps[0]);
+
+        // Canaries are chosen by their traffic, then by name.
+        Task<EtcdRolloutProgress> rollout = RollOutAsync(harm, "1,100%", Forever);
+        while (!rollout.IsCompleted)
+        {
+            await RequestAsync(apps[0]);
+            Assert.Equal(HttpStatusCode.OK, await RequestAsync(apps[1]));
+            Assert.DoesNotContain(harm, await File.ReadAllTextAsync(folder.File("good.json"), Token));
+            await Task.WhenAny(rollout, Task.Delay(10, Token));
+        }
+
+        Assert.StartsWith(reason, (await rollout).AbortReason);
+        Assert.Equal((await rollout).AbortReason, (await Store.GetHistoryAsync(Token))[0].AbortReason);
+        await UntilAsync(() => apps[0].Configuration["Color"] == "red");
+    }
+
+    [Fact]
+    public async Task A_fault_from_before_does_not_block_a_change()
+    {
+        await PutAsync("Color", "check");
+        await StartHostAsync("a", static b => b.Services.AddHealthChecks().AddCheck("database", static () => HealthCheckResult.Unhealthy()));
+        await UntilReportsAsync(1);
+
+        Assert.Equal(EtcdRolloutPhase.Committed, (await RollOutAsync("red", "1", TimeSpan.FromSeconds(1))).Phase);
+    }
+
+    [Fact]
+    public async Task A_canary_that_stops_fails_the_rollout_and_restarts_on_the_current_settings()
+    {
+        await PutAsync("Color", "red");
+        IConfigurationRoot canary = (await StartAsync("orders"))[0];
+        Task<EtcdRolloutProgress> rollout = RollOutAsync("blue", "100%", Forever);
+        await UntilStageAsync(1);
+
+        IConfigurationRoot restarted = Follow(static source => (source.ReportAs, source.InstanceName) = ("orders", "i0"));
+        IEnumerable<string?> seen = Record(restarted, () => restarted["Color"]);
+        await ProviderOf(canary).DisposeAsync();
+
+        Assert.Equal(("orders i0 stopped while it ran the candidate.", "red"), ((await rollout).AbortReason, restarted["Color"]));
+        Assert.Empty(seen);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Whoever_is_cut_off_the_canary_goes_back(bool isDriver)
+    {
+        _patience = TimeSpan.FromSeconds(5);
+        FaultProxy proxy = NewProxy();
+        await PutAsync("Color", "red");
+        IConfigurationRoot canary = Follow(static source => (source.ReportAs, source.InstanceName) = ("orders", "a"), isDriver ? null : proxy.Url);
+        await UntilReportsAsync(1);
+        Task<EtcdRolloutProgress> rollout = RollOutAsync("blue", "1", Forever, isDriver ? new(NewClient(proxy.Url), Prefix) : null);
+        await UntilStageAsync(1);
+
+        proxy.BlackHole();
+
+        await UntilAsync(async () => canary["Color"] == "red" && (await Store.GetHistoryAsync(Token))[0].AbortReason is not null);
+        Assert.StartsWith(isDriver ? "The command was killed" : "orders a has not reported", (await Store.GetHistoryAsync(Token))[0].AbortReason);
+        await proxy.RefuseAsync();
+        Assert.Equal(EtcdRolloutPhase.Aborted, (await rollout).Phase);
+    }
+
+    [Fact]
+    public async Task Instances_that_cannot_take_part_are_named_and_alone_they_are_refused()
+    {
+        await PutAsync("Color", "red");
+        await Client.Kv.PutAsync($"config-status/old/a/{Prefix}", $$"""{"service":"old","instance":"a","layers":["{{Prefix}}"],"revision":2}""", null, Token);
+        Assert.Contains("1 instance of old cannot take part: it runs an earlier release", (await Assert.ThrowsAsync<EtcdConfigurationException>(() => RollOutAsync("blue", "1", default))).Message);
+
+        Follow(static source => source.ReportAs = "orders");
+        await UntilReportsAsync(2);
+        Assert.StartsWith("Warning: 1 instance of old cannot take part", (await RollOutAsync("blue", "1", default)).Events[0]);
+    }
+
+    [Fact]
+    public async Task An_instance_takes_part_in_one_rollout_at_a_time()
+    {
+        _patience = TimeSpan.FromSeconds(8);
+        await PutAsync("Color", "red");
+        IConfigurationRoot instance = (await StartAsync("orders"))[0];
+        Task<EtcdRolloutProgress> first = RollOutAsync("blue", "1", Forever);
+        await UntilStageAsync(1);
+
+        var inner = new EtcdSettingsStore(Client, Prefix + "Shop/");
+        EtcdRolloutProgress second = await inner.RollOutAsync(await inner.PlanEditAsync(new Dictionary<string, string?> { ["Limit"] = "1" }, Token), "bob", null, Paced(new()), Token);
+
+        Assert.StartsWith("Another rollout is in progress on orders i0.", second.AbortReason);
+        Assert.Equal(("blue", null), (instance["Color"], instance["Shop:Limit"]));
+        await Store.PromoteRolloutAsync(all: true, null, Token);
+        Assert.Equal(EtcdRolloutPhase.Committed, (await first).Phase);
+    }
+
+    [Fact]
+    public async Task A_service_needs_only_its_own_candidates_and_sees_no_other_values()
+    {
+        await using EtcdTestServer server = await EtcdTestServer.StartAsync(new() { RootPassword = "root" }, Token);
+        await using EtcdClient root = server.CreateClient();
+        await server.AddUserAsync("orders", "pw", EtcdRange.Prefix("config-status/orders/"), cancellationToken: Token);
+        string role = (await root.Auth.GetUserRolesAsync("orders", null, Token))[0];
+        await GrantAsync("config/common/", "config/orders/");
+        IConfigurationRoot instance = Build(
+            static source => (source.AddPrefix("config/common/").AddPrefix("config/orders/").ReloadOnChange, source.ReportAs) = (true, "orders"),
+            $"Endpoints={server.Url};Username=orders;Password=pw");
+        var store = new EtcdSettingsStore(root, "config/");
+        EtcdSettingsPlan plan = await store.PlanEditAsync(new Dictionary<string, string?> { ["common:A"] = "1", ["orders:B"] = "2", ["billing:Key"] = "hush" }, Token);
+        await UntilAsync(async () => await store.GetAffectedInstancesAsync(plan, Token) is [{ Problem: "its user may not read 'config@rollout/common/', 'config@rollout/orders/'" }]);
+
+        await GrantAsync("config@rollout/common/", "config@rollout/orders/");
+        await UntilAsync(async () => await store.GetAffectedInstancesAsync(plan, Token) is [{ Role: EtcdRolloutRole.Pending }]);
+        IEnumerable<string> seen = Record(instance, () => instance["A"] + instance["B"]);
+        Task<EtcdRolloutProgress> rollout = store.RollOutAsync(plan, "ann", null, Paced(new() { Bake = Forever }), Token);
+        await UntilAsync(() => seen.Any());
+        Assert.DoesNotContain((await root.Kv.GetRangeAsync(EtcdRange.Prefix("config@rollout/"), null, Token)).Items, static item => item.Value.ToString().Contains("hush", StringComparison.Ordinal));
+        await UntilAsync(async () => await store.PromoteRolloutAsync(all: true, null, Token));
+
+        Assert.Contains("Warning: no instance that takes part reads config/billing/Key.", (await rollout).Events);
+        await UntilAsync(() => ProviderOf(instance).Status.RolloutId is null);
+        Assert.Equal(["12"], seen);
+
+        async Task GrantAsync(params string[] prefixes)
+        {
+            foreach (string prefix in prefixes)
+                await root.Auth.GrantPermissionAsync(role, EtcdPermissionType.Read, EtcdRange.Prefix(prefix), null, Token);
+        }
+    }
+
+    protected override EtcdRolloutOptions Paced(EtcdRolloutOptions options) => options with { Interval = TimeSpan.FromMilliseconds(100), Patience = _patience };
+
+    private static async Task<HttpStatusCode> RequestAsync(WebApplication app)
+    {
+        using var http = new HttpClient();
+        using HttpResponseMessage response = await http.GetAsync(new Uri(app.Urls.First()), Token);
+        return response.StatusCode;
+    }
+
+    /// <summary>The color says how it fails.</summary>
+    private async Task<WebApplication> StartHostAsync(string name, Action<WebApplicationBuilder>? configure = null, string? file = null)
+    {
+        WebApplicationBuilder builder = WebApplication.CreateSlimBuilder(["--hostBuilder:reloadConfigOnChange=false", "--urls=http://127.0.0.1:0"]);
+        builder.Logging.ClearProviders();
+        IConfiguration settings = builder.Configuration;
+        builder.Configuration.AddEtcd(source =>
+        {
+            (source.ConnectionString, source.ReloadOnChange, source.LoadTimeout, source.LastKnownGoodFile) = (Url, true, Patience, file);
+            (source.AddPrefix(Prefix).ReportAs, source.InstanceName) = ("orders", name);
+        });
+        Keep(builder.Configuration.GetEtcdProviders().Single());
+        builder.Services.AddHealthChecks().AddCheck("paint", () => settings["Color"] == "check" ? HealthCheckResult.Degraded() : HealthCheckResult.Healthy());
+        configure?.Invoke(builder);
+        WebApplication app = Keep(builder.Build());
+        Record(settings, () => settings["Color"] == "listener" ? throw new InvalidOperationException() : 0);
+        app.MapGet("/", (EtcdRolloutSignals signals) =>
+        {
+            signals.Record("payments", settings["Color"] != "signal");
+            return settings["Color"] == "http" ? throw new InvalidOperationException() : Results.Ok();
+        });
+        await app.StartAsync(Token);
+        return app;
+    }
+
+    private sealed class Paint
+    {
+        public string? Color { get; set; }
+    }
+}
