@@ -10,6 +10,8 @@ namespace Etcd.Bench;
 /// <summary>The command <c>settings</c>: measures how long one change takes to reach many configuration providers.</summary>
 internal static class SettingsCommand
 {
+    private const int Rollbacks = 5;
+
     private static readonly Option<int> Providers = Values.Whole("--providers", "number of providers, each with its own host and client", 1000);
     private static readonly Option<int> Changes = Values.Whole("--changes", "number of measured changes", 50);
     private static readonly Option<int> WarmUp = Values.Whole("--warm-up", "number of changes before the measurement", 30);
@@ -45,14 +47,17 @@ internal static class SettingsCommand
                 await using var fleet = new ProviderFleet(string.Join(',', server.Members.Select(m => $"http://127.0.0.1:{m.Port}")), hasLayers, reports);
                 await fleet.StartAsync(typed.GetValue(Providers), cancellationToken);
                 await fleet.MeasureAsync(typed.GetValue(WarmUp), cancellationToken);
-                LatencyHistogram latency = await fleet.MeasureAsync(typed.GetValue(Changes), cancellationToken);
-                Console.WriteLine(string.Create(
-                    CultureInfo.InvariantCulture,
-                    $"| {name} | {side.Name} | {latency.Percentile(50) / 1e6:0} | {latency.Percentile(99) / 1e6:0} | {latency.Max / 1e6:0} |"));
+                Print(name, side, await fleet.MeasureAsync(typed.GetValue(Changes), cancellationToken));
+                if (reports)
+                    Print("the same, rollback of a rollout", side, await fleet.MeasureRollbacksAsync(Rollbacks, cancellationToken));
             }
         }
 
         // After a failure the folder stays, for its logs.
         Directory.Delete(folder, recursive: true);
     }
+
+    private static void Print(string setup, Side side, LatencyHistogram latency) => Console.WriteLine(string.Create(
+        CultureInfo.InvariantCulture,
+        $"| {setup} | {side.Name} | {latency.Percentile(50) / 1e6:0} | {latency.Percentile(99) / 1e6:0} | {latency.Max / 1e6:0} |"));
 }

@@ -31,9 +31,11 @@ public sealed class RolloutModelTests
     {
         await using EtcdTestCluster cluster = await EtcdTestCluster.StartAsync(cancellationToken: Token);
         var ends = new ConcurrentBag<string>();
+        // There are not enough free ports for new proxies in each run.
+        var spareLinks = new ConcurrentBag<FaultProxy[]>();
         Task runs = Parallel.ForAsync(0, seeds, new ParallelOptions { MaxDegreeOfParallelism = Concurrent, CancellationToken = Token }, async (seed, _) =>
         {
-            await using var run = new Run(cluster, seed);
+            await using var run = new Run(cluster, spareLinks, seed);
             ends.Add(await run.RunAsync());
         });
         while (await Task.WhenAny(runs, Task.Delay(TimeSpan.FromSeconds(3), Token)) != runs)
@@ -43,18 +45,19 @@ public sealed class RolloutModelTests
             await leader.RestartAsync(Token);
         }
 
+        await Task.WhenAll(spareLinks.SelectMany(static links => links).Select(static link => link.DisposeAsync().AsTask()));
         await runs;
         TestContext.Current.TestOutputHelper!.WriteLine(string.Join('\n', ends.CountBy(static end => end).OrderByDescending(static count => count.Value)));
         Assert.Contains(ends, static end => end != "Committed");
     }
 
-    private sealed class Run(EtcdTestCluster cluster, int seed) : IAsyncDisposable
+    private sealed class Run(EtcdTestCluster cluster, ConcurrentBag<FaultProxy[]> spareLinks, int seed) : IAsyncDisposable
     {
         private readonly Random _random = new(seed);
         private readonly string _prefix = $"m{seed}/";
         private readonly EtcdClient _client = cluster.CreateClient();
         private readonly List<(IConfigurationRoot Root, EtcdConfigurationProvider Provider, FaultProxy[] Links)> _instances = [];
-        private readonly List<FaultProxy> _links = [];
+        private readonly List<FaultProxy[]> _links = [];
         private readonly HashSet<FaultProxy> _cut = [];
 
         // For each instance that has run the candidate, the stage that the driver had announced by then.
@@ -84,14 +87,15 @@ public sealed class RolloutModelTests
             await ((Task)rollout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
             await UntilAsync("all to go back, even those that are cut off", async () =>
                 await Store.GetRolloutProgressAsync(Token) is null && _instances.All(i => i.Provider.Status.RolloutId is null || _crashed.Contains(i.Provider)));
-            _cut.Except(links).ToList().ForEach(static link => link.Accept());
+            Reconnect(_cut.Except(links));
             return await VerifyAsync(rollout, stages);
         }
 
         public async ValueTask DisposeAsync()
         {
             await Task.WhenAll(_instances.Select(static i => i.Provider.DisposeAsync().AsTask()));
-            await Task.WhenAll(_links.Select(static link => link.DisposeAsync().AsTask()));
+            Reconnect(_cut);
+            _links.ForEach(spareLinks.Add);
             await _client.DisposeAsync();
         }
 
@@ -180,10 +184,16 @@ public sealed class RolloutModelTests
             }
         }
 
+        private void Reconnect(IEnumerable<FaultProxy> links)
+        {
+            foreach (FaultProxy link in links.ToArray().Where(_cut.Remove))
+                link.Accept();
+        }
+
         private FaultProxy[] Link()
         {
-            FaultProxy[] links = [.. cluster.Members.Select(static member => FaultProxy.Start(member.Url))];
-            _links.AddRange(links);
+            FaultProxy[] links = spareLinks.TryTake(out FaultProxy[]? spare) ? spare : [.. cluster.Members.Select(static member => FaultProxy.Start(member.Url))];
+            _links.Add(links);
             return links;
         }
 

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Threading.Channels;
 using Etcd.Bench.Load;
 using Etcd.Client;
+using Etcd.Configuration;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -47,13 +48,39 @@ internal sealed class ProviderFleet(string endpoints, bool hasLayers, bool repor
             await Task.Delay(Pause, cancellationToken);
             long sent = Stopwatch.GetTimestamp();
             await _writer.Kv.PutAsync("config/shop/Shop/Limit", $"{++_limit}", null, cancellationToken);
-            for (int i = 0; i < _hosts.Count; i++)
+            await ReceiveAsync(_limit, sent, latency, cancellationToken);
+        }
+
+        return latency;
+    }
+
+    /// <summary>Rolls a candidate out to all instances, and records the time from sending the abort until each has the stored value again.</summary>
+    public async Task<LatencyHistogram> MeasureRollbacksAsync(int rollouts, CancellationToken cancellationToken)
+    {
+        const int Candidate = int.MaxValue;
+        var latency = new LatencyHistogram();
+        var store = new EtcdSettingsStore(_writer, "config/shop/");
+        for (int i = 0; i < rollouts; i++)
+        {
+            var baking = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            var options = new EtcdRolloutOptions
             {
-                (int limit, long at) = await _applied.Reader.ReadAsync(cancellationToken).AsTask().WaitAsync(Deadline, cancellationToken);
-                if (limit != _limit)
-                    throw new LoadFailedException($"an instance applied {limit} instead of {_limit}");
-                latency.Record((long)Stopwatch.GetElapsedTime(sent, at).TotalNanoseconds);
-            }
+                Stages = [EtcdRolloutStage.Percent(100)],
+                Bake = Deadline,
+                OnProgress = progress => _ = progress.BakesUntil is not null && baking.TrySetResult(),
+            };
+            EtcdSettingsPlan plan = await store.PlanEditAsync(new Dictionary<string, string?> { ["Shop:Limit"] = $"{Candidate}" }, cancellationToken);
+            Task<EtcdRolloutProgress> rollout = store.RollOutAsync(plan, "bench", null, options, cancellationToken);
+            if (await Task.WhenAny(rollout, baking.Task) == rollout)
+                throw new LoadFailedException($"the rollout has ended by itself: {(await rollout).AbortReason}");
+
+            await ReceiveAsync(Candidate, 0, new LatencyHistogram(), cancellationToken);
+            GC.Collect();
+            await Task.Delay(Pause, cancellationToken);
+            long sent = Stopwatch.GetTimestamp();
+            await store.AbortRolloutAsync("bench", null, null, cancellationToken);
+            await ReceiveAsync(_limit, sent, latency, cancellationToken);
+            await rollout;
         }
 
         return latency;
@@ -65,6 +92,18 @@ internal sealed class ProviderFleet(string endpoints, bool hasLayers, bool repor
             .Select(provider => provider.DisposeAsync().AsTask()));
         _hosts.ForEach(host => host.Dispose());
         await _writer.DisposeAsync();
+    }
+
+    private async Task ReceiveAsync(int expected, long sent, LatencyHistogram latency, CancellationToken cancellationToken)
+    {
+        for (int i = 0; i < _hosts.Count; i++)
+        {
+            (int limit, long at) = await _applied.Reader.ReadAsync(cancellationToken).AsTask().WaitAsync(Deadline, cancellationToken);
+            if (limit != expected)
+                throw new LoadFailedException($"an instance applied {limit} instead of {expected}");
+            if (sent != 0)
+                latency.Record((long)Stopwatch.GetElapsedTime(sent, at).TotalNanoseconds);
+        }
     }
 
     private IHost BuildHost()

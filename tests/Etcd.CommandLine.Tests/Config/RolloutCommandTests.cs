@@ -1,0 +1,72 @@
+using Etcd.TestKit.Processes;
+using Microsoft.Extensions.Configuration;
+
+namespace Etcd.CommandLine.Tests.Config;
+
+/// <summary>Goal: the flags, output and exit codes of gradual rollouts.</summary>
+public sealed class RolloutCommandTests : IAsyncLifetime
+{
+    private const string Import = "config import app - --format env --author ann";
+
+    private AskedMember _member = null!;
+
+    public async ValueTask InitializeAsync() => _member = await AskedMember.StartAsync();
+
+    public ValueTask DisposeAsync() => _member.DisposeAsync();
+
+    [Fact]
+    public async Task Mistakes_change_nothing()
+    {
+        string[] flags = ["--stages=", "--stages 0", "--stages 1,x", "--stages 50%,25%", "--stages 101%", "--stages 100%,5", "--bake 1m", "--stages 1 --bake -1s", "--check --wait"];
+        foreach (string wrong in flags)
+            await RunAsync(ExitCodes.BadArguments, $"{Import} {wrong}");
+        Assert.Contains("No instance can take part", await RunAsync(1, $"{Import} --stages 1"));
+        Assert.Contains("No instance can take part", await RunAsync(1, $"{Import} --check"));
+        foreach (string command in (string[])["watch", "abort", "promote"])
+            Assert.Contains("no rollout of exactly app/", await RunAsync(1, $"config {command} app"));
+
+        Assert.Contains("no history of app/", await RunAsync(0, "config history app"));
+    }
+
+    [Fact]
+    [Trait("Category", "CI")]
+    public async Task A_change_is_checked_aborted_and_then_promoted()
+    {
+        IConfigurationRoot root = new ConfigurationBuilder().AddEtcd(source =>
+            (source.AddPrefix("app/").ConnectionString, source.ReloadOnChange, source.ReportAs, source.InstanceName) = (_member.Endpoint, true, "Shop", "a")).Build();
+        await using Etcd.Configuration.EtcdConfigurationProvider provider = root.GetEtcdProviders().Single();
+        await UntilAsync(async () => (await RunAsync(0, "config status app")).Contains("Shop a", StringComparison.Ordinal));
+
+        Assert.Contains("1 instance accepted the candidate.", await RunAsync(0, $"{Import} --check --stages 1"));
+
+        Task<string> aborted = RunAsync(1, $"{Import} --stages 1 --bake 1h");
+        await UntilAsync(() => Task.FromResult(root["Limit"] == "2"));
+        await RunAsync(0, "config abort app --author bob -m slow");
+        Assert.Matches("(?s)Stage 1 of 1 .*no setting has changed: Aborted by bob: slow", await aborted);
+        Assert.Contains("ABORTED, nothing changed: Aborted by bob: slow", await RunAsync(0, "config history app"));
+        await UntilAsync(() => Task.FromResult(root["Limit"] is null));
+
+        Task<string> promoted = RunAsync(0, $"{Import} --stages 1,100% --bake 1h --wait");
+        await UntilAsync(() => Task.FromResult(root["Limit"] == "2"));
+        await using var watch = new RunningCommand("--endpoints", _member.Endpoint, "config", "watch", "app");
+        Assert.StartsWith("Checking on 1 instance of Shop.", (await watch.ReadAsync(1))[0]);
+        await RunAsync(0, "config promote app");
+        Assert.Matches("(?s)saw no traffic.*was promoted.*is skipped.*Committed at revision.*1 of 1 instances applied", await promoted);
+        Assert.Equal(0, (await watch.WaitForEndAsync()).ExitCode);
+    }
+
+    private static async Task UntilAsync(Func<Task<bool>> holds)
+    {
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(TestContext.Current.CancellationToken);
+        limit.CancelAfter(TimeSpan.FromMinutes(1));
+        while (!await holds())
+            await Task.Delay(20, limit.Token);
+    }
+
+    private async Task<string> RunAsync(int exitCode, string line)
+    {
+        CommandResult result = await _member.RunAsync(line.Split(' '), "Limit=2");
+        Assert.True(result.ExitCode == exitCode, $"{line} exited with {result.ExitCode}: {result.Stderr}");
+        return result.Stdout + result.Stderr;
+    }
+}
