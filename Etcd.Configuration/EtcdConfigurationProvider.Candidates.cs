@@ -16,11 +16,14 @@ namespace Etcd.Configuration;
 /// </summary>
 public sealed partial class EtcdConfigurationProvider : ICandidateTarget
 {
+    private const string Blocking = "A listener or validator did not return while it was in use.";
+
     private static readonly TimeSpan CommitReadTimeout = TimeSpan.FromSeconds(2);
 
-    // Both are guarded by the gate.
+    // Guarded by the gate. OnBlocked changes them too, while the gate's holder cannot return from the application's code.
     private volatile Attempt? _running;
     private Attempt? _lastAttempt;
+    private Attempt? _abandoned;
 
     HostHealth? ICandidateTarget.Health => _host.Health;
 
@@ -31,6 +34,8 @@ public sealed partial class EtcdConfigurationProvider : ICandidateTarget
         await _gate.WaitAsync(cancellation).ConfigureAwait(false);
         try
         {
+            if (_abandoned is not null)
+                Show(null);
             // While it runs, each revision brings it up to date.
             if (_running is not null)
                 return (CandidateState.Running, null);
@@ -44,7 +49,7 @@ public sealed partial class EtcdConfigurationProvider : ICandidateTarget
             beforeUse();
             ConfigurationLog.CandidateUsed(_log, candidate.Id, Name);
             Show(attempt);
-            return _running is null ? (CandidateState.Refused, _lastAttempt!.Refusal) : (CandidateState.Running, null);
+            return _running is null ? (CandidateState.Refused, _lastAttempt!.Refusal ?? Blocking) : (CandidateState.Running, null);
         }
         finally
         {
@@ -124,6 +129,7 @@ public sealed partial class EtcdConfigurationProvider : ICandidateTarget
             {
                 StoreView changed = view.With(candidate.Changes.Select(change => (new EtcdKey(change.Key), ItemOf(change, view))));
                 SettingsSnapshot next = await BuildAsync(changed, isCandidate: true, cancellation).ConfigureAwait(false);
+                RequireComplete(changed, next.Values);
                 RequireValidCandidate(next);
                 attempt = attempt with { Candidate = candidate, Settings = next };
             }
@@ -153,13 +159,30 @@ public sealed partial class EtcdConfigurationProvider : ICandidateTarget
     /// <summary>Makes a state and a candidate visible in one step, and notifies the listeners if that changes a setting.</summary>
     private void Publish(ReloadState state, Attempt? attempt, bool isNew = false)
     {
-        (SettingsSnapshot before, Attempt? previous) = (Visible, _running);
+        // The listeners have not heard that an abandoned candidate is gone.
+        Attempt? previous = _abandoned ?? _running;
+        SettingsSnapshot before = previous?.Settings ?? _state.Settings;
+        if (_abandoned is not null)
+            (_lastAttempt, attempt, _abandoned) = (_abandoned with { Settings = null, Refusal = Blocking }, null, null);
         _running = attempt;
         Replace(state);
         if (previous is not null && attempt is null)
             ConfigurationLog.CandidateEnded(_log, previous.Candidate.Id, state.Revision);
         if ((isNew && previous is null) || Visible.ChangedSince(before).Any())
             Notify();
+    }
+
+    // Nothing can take the gate until that code returns, and it may hang because of the candidate.
+    private void OnBlocked()
+    {
+        if (_running is { } running)
+        {
+            (_abandoned, _running) = (running, null);
+            Replace(_state);
+            ConfigurationLog.CandidateRefused(_log, running.Candidate.Id, Blocking);
+        }
+
+        Report();
     }
 
     private void OnCandidateBrokeListener(Attempt running, Exception failure)

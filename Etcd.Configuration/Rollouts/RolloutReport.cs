@@ -20,6 +20,11 @@ internal enum CandidateState
 /// <param name="Provider">The ID by which a driver chooses it. A restarted instance has a new one.</param>
 internal sealed record RolloutReport(string Provider)
 {
+    private static readonly string ThisProcess = Guid.NewGuid().ToString("N")[..8];
+
+    /// <summary>Tells apart replicas that share an instance name.</summary>
+    public string? Process { get; init; }
+
     /// <summary>Why it cannot take part; null if it can.</summary>
     public string? Obstacle { get; init; }
 
@@ -41,6 +46,8 @@ internal sealed record RolloutReport(string Provider)
     public bool WasUnhealthy { get; init; }
 
     public IReadOnlyDictionary<string, SignalReport> Signals { get; init; } = ReadOnlyDictionary<string, SignalReport>.Empty;
+
+    public static RolloutReport Of(string provider) => new(provider) { Process = ThisProcess };
 }
 
 /// <param name="Current">The calls with the current settings, from up to a minute before the rollout.</param>

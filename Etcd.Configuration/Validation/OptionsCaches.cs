@@ -33,8 +33,8 @@ internal static class OptionsCaches
         private readonly Lock _gate = new();
         private volatile Entry? _entry;
 
-        // A trial uses a cached instance too, because the application's validators will.
-        public T Value => Cached ?? (Trial.IsRunning ? factory.Create(Options.DefaultName) : CreateOnce());
+        // A trial uses a cached instance too, because the application's validators will. A rollout's candidate may be taken back, so it is not kept.
+        public T Value => Cached ?? (Trial.IsRunning || validation.RunsCandidate ? factory.Create(Options.DefaultName) : CreateOnce());
 
         private T? Cached => _entry is { } entry && entry.Fallbacks == validation.Fallbacks ? entry.Instance : null;
 

@@ -31,6 +31,7 @@ internal sealed class OptionsValidation
 
     // Set during a check, which creates options itself, and permanently once the host is built.
     private bool _suspended;
+    private volatile EtcdConfigurationProvider[] _providers = [];
 
     private OptionsValidation(IServiceProvider services, IServiceCollection registrations)
     {
@@ -48,6 +49,8 @@ internal sealed class OptionsValidation
 
     /// <summary>How often settings were withdrawn while the host was built. Options from before that are outdated.</summary>
     public int Fallbacks { get; private set; }
+
+    public bool RunsCandidate => Array.Exists(_providers, static provider => provider.Status.RolloutId is not null);
 
     /// <summary>Makes the providers reject invalid revisions.</summary>
     public static void AddRejecting(IServiceCollection registrations)
@@ -86,7 +89,7 @@ internal sealed class OptionsValidation
         try
         {
             OptionsCheck check = Check(isBuilt ? [.. _probes.Values] : [_probes[options]], isWhole: isBuilt && _rejects);
-            EtcdConfigurationProvider[] providers = [.. _services.GetService<IConfiguration>()?.GetEtcdProviders() ?? []];
+            EtcdConfigurationProvider[] providers = _providers = [.. _services.GetService<IConfiguration>()?.GetEtcdProviders() ?? []];
             HostHealth? health = isBuilt && providers.Any(static p => p.NeedsHealth) ? _services.GetRequiredService<HostHealth>() : null;
             if (_rejects)
                 Validate(providers, WithFlags(check), isBuilt, health);

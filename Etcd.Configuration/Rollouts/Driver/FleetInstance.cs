@@ -20,13 +20,13 @@ internal sealed class FleetInstance(string rollout, IReadOnlyList<EtcdInstanceRe
     public string? Refusal => Parts.FirstOrDefault(part => part.Id == rollout && part.State == CandidateState.Refused) is { } part ? part.Reason ?? "" : null;
 
     public EtcdRolloutRole Role => Refusal is not null ? EtcdRolloutRole.Refused
+        : Health?.State == CandidateState.Running ? EtcdRolloutRole.Canary
         : Obstacle is not null ? EtcdRolloutRole.Outside
         : Parts.Any(part => part.Id != rollout) ? EtcdRolloutRole.Pending
-        : Parts.All(static part => part.State == CandidateState.Running) ? EtcdRolloutRole.Canary
         : EtcdRolloutRole.Current;
 
     /// <summary>The providers of one process report the same health, so one speaks for it.</summary>
-    public RolloutReport? Health => Parts.FirstOrDefault(part => part.Id == rollout);
+    public RolloutReport? Health => Parts.Where(part => part.Id == rollout).MinBy(static part => part.State != CandidateState.Running);
 
     public bool WasUnhealthy => Health?.WasUnhealthy == true || reports.Any(static r => (r.Reason ?? r.Problem) is not null);
 
@@ -43,7 +43,7 @@ internal sealed class FleetInstance(string rollout, IReadOnlyList<EtcdInstanceRe
         [
             .. reports.Where(report => string.Join('\n', report.Layers) is var layers
                     && (isAffected.TryGetValue(layers, out bool reads) ? reads : isAffected[layers] = keys.Any(report.Reads)))
-                .GroupBy(static report => (report.Service, report.Instance))
+                .GroupBy(static report => (report.Service, report.Instance, report.Rollout?.Process))
                 .Select(group => new FleetInstance(rollout, [.. group])),
         ];
     }

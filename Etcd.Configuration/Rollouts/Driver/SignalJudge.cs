@@ -43,8 +43,9 @@ internal sealed class SignalJudge
         return _strikes >= StrikesMax ? Evidence(before) : null;
     }
 
-    /// <returns>The evidence, if the stage as a whole was worse, even without its worst moment.</returns>
-    public string? Conclude(Calls before) => IsWorse(_stage.Canaries - _worstSample, _stage.Controls, before) ? Evidence(before) : null;
+    /// <returns>The evidence, if the stage as a whole was worse, even without its worst moment, unless that was nearly all of it.</returns>
+    public string? Conclude(Calls before) =>
+        IsWorse(_stage.Canaries - _worstSample is { Total: >= ReferenceMin } rest ? rest : _stage.Canaries, _stage.Controls, before) ? Evidence(before) : null;
 
     private static bool IsWorse(Calls canaries, Calls controls, Calls before)
     {

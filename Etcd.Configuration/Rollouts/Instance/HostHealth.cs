@@ -1,6 +1,7 @@
 using System.Diagnostics.Metrics;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Options;
 
 namespace Etcd.Configuration.Rollouts.Instance;
 
@@ -17,6 +18,7 @@ internal sealed class HostHealth : IDisposable
 
     private readonly IServiceProvider _services;
     private readonly MeterListener _listener = new();
+    private readonly Dictionary<string, Task<HealthStatus>> _running = [];
 
     public HostHealth(IServiceProvider services, EtcdRolloutSignals signals)
     {
@@ -35,28 +37,44 @@ internal sealed class HostHealth : IDisposable
 
     public EtcdRolloutSignals Signals { get; }
 
-    /// <summary>Runs the health checks, and returns those that are not healthy. Checks that hang or throw count as one unhealthy check.</summary>
+    /// <summary>Runs the health checks, and returns those that are not healthy. One that hangs or throws is unhealthy, and hides no other.</summary>
     public async Task<Dictionary<string, HealthStatus>> CheckAsync(TimeSpan timeout, CancellationToken cancellation)
     {
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        limit.CancelAfter(timeout);
-        CancellationToken token = limit.Token;
-        try
+        IEnumerable<string> names = _services.GetService<IOptions<HealthCheckServiceOptions>>()?.Value.Registrations.Select(static r => r.Name).Distinct() ?? [];
+        (string Name, HealthStatus Status)[] results = await Task.WhenAll(names.Select(async name =>
         {
-            HealthReport? report = _services.GetService<HealthCheckService>() is not { } checks ? null
-                : await Task.Run(() => checks.CheckHealthAsync(token), token).WaitAsync(token).ConfigureAwait(false);
-            return report?.Entries.Where(static e => e.Value.Status != HealthStatus.Healthy).ToDictionary(static e => e.Key, static e => e.Value.Status) ?? [];
-        }
-        catch (Exception) when (!cancellation.IsCancellationRequested)
-        {
-            return new() { [limit.IsCancellationRequested ? "(timeout)" : "(exception)"] = HealthStatus.Unhealthy };
-        }
+            Task<HealthStatus> check = Start(name, timeout);
+            await ((Task)check).WaitAsync(timeout, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            return (name, check.IsCompleted ? await check.ConfigureAwait(false) : HealthStatus.Unhealthy);
+        })).ConfigureAwait(false);
+        return results.Where(static r => r.Status != HealthStatus.Healthy).ToDictionary(static r => r.Name, static r => r.Status);
     }
 
     public void Dispose() => _listener.Dispose();
 
     private static bool IsProbe(string route) =>
         Array.Exists(Probes, probe => route.StartsWith(probe, StringComparison.OrdinalIgnoreCase) && (route.Length == probe.Length || route[probe.Length] == '/'));
+
+    // A check that ignores its token is not started again, or each sample would block another thread.
+    private Task<HealthStatus> Start(string name, TimeSpan timeout)
+    {
+        lock (_running)
+            return _running.GetValueOrDefault(name) is { IsCompleted: false } check ? check : _running[name] = Task.Run(() => RunAsync(name, timeout));
+    }
+
+    private async Task<HealthStatus> RunAsync(string name, TimeSpan timeout)
+    {
+        using var limit = new CancellationTokenSource(timeout);
+        try
+        {
+            return _services.GetService<HealthCheckService>() is not { } checks ? HealthStatus.Healthy
+                : (await checks.CheckHealthAsync(check => check.Name == name, limit.Token).ConfigureAwait(false)).Status;
+        }
+        catch (Exception)
+        {
+            return HealthStatus.Unhealthy;
+        }
+    }
 
     private void OnRequest(Instrument instrument, double seconds, ReadOnlySpan<KeyValuePair<string, object?>> tags, object? state)
     {

@@ -37,9 +37,10 @@ internal sealed class RolloutParticipant(
 
     // A restore or a rollback of the store can bring an old candidate back.
     private readonly Queue<(string Id, string Reason)> _ended = new();
-    private RolloutReport _report = new(reporter.ProviderId);
+    private RolloutReport _report = RolloutReport.Of(reporter.ProviderId);
     private Candidate? _candidate;
     private HealthSampler? _sampler;
+    private (bool IsChosen, bool IsControl) _baselineFor;
     private bool _isSampled;
     private long _confirmedAt;
 
@@ -102,7 +103,7 @@ internal sealed class RolloutParticipant(
         {
             End("It has run this candidate before.");
             await target.WithdrawAsync(mayBeCommitted: true, cancellation).ConfigureAwait(false);
-            (_report, _sampler, _isSampled) = (new(_report.Provider), null, false);
+            (_report, _sampler, _isSampled) = (RolloutReport.Of(_report.Provider), null, false);
         }
 
         _report = _report with { Obstacle = null };
@@ -120,11 +121,17 @@ internal sealed class RolloutParticipant(
     {
         bool isChosen = candidate.Canaries.Contains(_report.Provider);
         bool isControl = candidate.Controls.Contains(_report.Provider);
-        TimeSpan timeout = candidate.Patience / 2;
+        TimeSpan timeout = candidate.Patience / 4;
         bool isNew = _sampler is null || (_sampler.Health != target.Health && !IsRunning);
         HealthSampler sampler = _sampler = isNew ? new HealthSampler(target.Health) : _sampler!;
-        if (isNew || (isChosen && !IsRunning) || (isControl && !_isSampled))
+        if (sampler.Health is not null && (isNew || (_baselineFor != (isChosen, isControl) && (isChosen || isControl))))
+        {
+            // The checks may be slow, so the candidate is confirmed again before it is used.
             await sampler.TakeBaselineAsync(timeout, cancellation).ConfigureAwait(false);
+            _baselineFor = (isChosen, isControl);
+            _feed.Ring();
+            return;
+        }
 
         (CandidateState? state, string? reason) = await target.OfferAsync(candidate, isChosen ? sampler.Switch : null, cancellation).ConfigureAwait(false);
         _isSampled = isChosen || isControl;
@@ -181,7 +188,7 @@ internal sealed class RolloutParticipant(
     {
         if (failure.ErrorId != EtcdErrorId.PermissionDenied || _report.Obstacle is not null)
             return;
-        _report = _report with { Obstacle = $"its user may not read '{string.Join("', '", layers.Select(RolloutKeys.Mirror))}'" };
+        _report = _report with { Obstacle = $"its user may not read '{string.Join("', '", layers.Select(static layer => layer.EndsWith('/') ? RolloutKeys.Mirror(layer) : RolloutKeys.Candidate(layer)))}'" };
         ConfigurationLog.NoRollouts(log, _report.Obstacle);
     }
 }

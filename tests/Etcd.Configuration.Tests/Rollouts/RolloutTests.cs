@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Net;
 using Etcd.Client;
 using Etcd.Configuration.Tests.Suites;
@@ -10,6 +11,7 @@ using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
 
 namespace Etcd.Configuration.Tests.Rollouts;
 
@@ -71,6 +73,56 @@ public sealed class RolloutTests(OurEtcd etcd) : RolloutSuite, IClassFixture<Our
         await UntilReportsAsync(1);
 
         Assert.Equal(EtcdRolloutPhase.Committed, (await RollOutAsync("red", "1", TimeSpan.FromSeconds(1))).Phase);
+    }
+
+    [Fact]
+    public async Task A_check_that_hangs_neither_blocks_a_change_nor_hides_another_check()
+    {
+        _patience = TimeSpan.FromSeconds(8);
+        await PutAsync("Color", "red");
+        await StartHostAsync("a", static b => b.Services.AddHealthChecks().AddAsyncCheck("database", static () => new TaskCompletionSource<HealthCheckResult>().Task));
+        await UntilReportsAsync(1);
+
+        Assert.StartsWith("The health check 'paint' became worse", (await RollOutAsync("check", "1", Forever)).AbortReason);
+    }
+
+    [Fact]
+    public async Task A_canary_goes_back_while_its_listener_hangs()
+    {
+        using var hang = new ManualResetEventSlim();
+        await PutAsync("Color", "red");
+        IConfigurationRoot canary = Follow(static source => (source.ReportAs, source.StaleAfter) = ("orders", TimeSpan.FromSeconds(4)));
+        await UntilReportsAsync(1);
+        var seen = new ConcurrentQueue<string?>();
+        Record(canary, () =>
+        {
+            seen.Enqueue(canary["Color"]);
+            return hang.Wait(Patience, Token);
+        });
+
+        Task<EtcdRolloutProgress> rollout = RollOutAsync("blue", "1", Forever);
+        await UntilAsync(() => !seen.IsEmpty && canary["Color"] == "red");
+        hang.Set();
+
+        Assert.Contains("did not return", (await rollout).AbortReason);
+        await UntilAsync(() => seen.Last() == "red");
+    }
+
+    [Fact]
+    public async Task Options_that_are_first_read_on_a_canary_do_not_keep_the_candidate()
+    {
+        await PutAsync("Color", "red");
+        WebApplication app = await StartHostAsync("a", static b => b.Services.ValidateEtcdConfiguration().Configure<Paint>(b.Configuration));
+        await UntilReportsAsync(1);
+        Task<EtcdRolloutProgress> rollout = RollOutAsync("blue", "1", Forever);
+        await UntilStageAsync(1);
+        IOptions<Paint> options = app.Services.GetRequiredService<IOptions<Paint>>();
+        Assert.Equal("blue", options.Value.Color);
+
+        await Store.AbortRolloutAsync("bob", null, null, Token);
+        await rollout;
+
+        await UntilAsync(() => options.Value.Color == "red");
     }
 
     [Fact]

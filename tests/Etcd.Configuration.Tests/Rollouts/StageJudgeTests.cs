@@ -27,6 +27,19 @@ public sealed class StageJudgeTests
     public void A_change_that_fails_requests_is_rolled_back(double harm, int leastOf100) =>
         Assert.InRange(Enumerable.Range(0, 100).Count(seed => Run(seed, harm) is not null), leastOf100, 100);
 
+    [Fact]
+    public void A_batch_that_fails_at_once_fails_the_stage()
+    {
+        var judge = new SignalJudge();
+
+        Assert.Null(judge.Add(new Calls(500, 500), default, new Calls(500, 0)));
+        Assert.NotNull(judge.Conclude(new Calls(500, 0)));
+    }
+
+    [Fact]
+    public void Replicas_with_one_name_are_separate_instances() => Assert.Equal(2, FleetInstance.Of(
+        [.. "aab".Select(static (process, i) => new EtcdInstanceReport("orders", "same", ["c/"], 1) { Rollout = new($"{i}") { Process = $"{process}" } })], "r", ["c/k"]).Length);
+
     private static string? Run(int seed, double harm)
     {
         var random = new Random(seed);
