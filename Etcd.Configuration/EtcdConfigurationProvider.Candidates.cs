@@ -162,13 +162,14 @@ public sealed partial class EtcdConfigurationProvider : ICandidateTarget
         // The listeners have not heard that an abandoned candidate is gone.
         Attempt? previous = _abandoned ?? _running;
         SettingsSnapshot before = previous?.Settings ?? _state.Settings;
+        bool isOwed = _abandoned is not null;
         if (_abandoned is not null)
             (_lastAttempt, attempt, _abandoned) = (_abandoned with { Settings = null, Refusal = Blocking }, null, null);
         _running = attempt;
         Replace(state);
         if (previous is not null && attempt is null)
             ConfigurationLog.CandidateEnded(_log, previous.Candidate.Id, state.Revision);
-        if ((isNew && previous is null) || Visible.ChangedSince(before).Any())
+        if (isOwed || (isNew && previous is null) || Visible.ChangedSince(before).Any())
             Notify();
     }
 

@@ -23,7 +23,7 @@ internal sealed class DiagnosisReport
         [
             .. facts.Gaps,
             .. facts.Members.Where(m => facts.Find(m) is not { Last.Responds: true } && facts.IsUp(m))
-                .Select(m => $"{facts.NameOf(m.ID)}, which is connected to its peers, but cannot be reached from here at {string.Join(',', m.ClientURLs)}"),
+                .Select(m => $"{facts.NameOf(m.ID)}, which {(facts.LacksPeersWord ? "may be down: it" : "is connected to its peers, but")} cannot be reached from here at {string.Join(',', m.ClientURLs)}"),
         ];
     }
 

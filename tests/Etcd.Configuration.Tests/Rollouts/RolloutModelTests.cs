@@ -38,7 +38,8 @@ public sealed class RolloutModelTests
             await using var run = new Run(cluster, spareLinks, seed);
             ends.Add(await run.RunAsync());
         });
-        while (await Task.WhenAny(runs, Task.Delay(TimeSpan.FromSeconds(3), Token)) != runs)
+        // Each election renews all leases, so every other pause is long enough for that of a dead driver to expire.
+        for (int kills = 0; await Task.WhenAny(runs, Task.Delay(TimeSpan.FromSeconds(kills % 2 == 0 ? 2 : 10), Token)) != runs; kills++)
         {
             EtcdTestServer leader = await cluster.GetLeaderAsync(Token);
             await leader.KillAsync();

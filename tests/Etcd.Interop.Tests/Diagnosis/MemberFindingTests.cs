@@ -182,6 +182,18 @@ public sealed class MemberFindingTests
     }
 
     [Fact]
+    public async Task Without_metrics_an_unreachable_member_is_not_taken_for_dead()
+    {
+        await using var cluster = new DiagnosedCluster(3, $"--advertise-client-urls=http://127.0.0.1:{FreePorts.Take()}");
+        await cluster.StartAsync();
+        await cluster[0].LaunchAsync($"--listen-client-http-urls=http://127.0.0.1:{FreePorts.Take()}");
+        cluster.Ask(0);
+
+        await cluster.UntilAsync("only unreachable endpoints", static r => r.Codes.Distinct().SequenceEqual(["endpoint-unreachable"]) && r.Gaps.Any(
+            static gap => gap.Contains("may be down", StringComparison.Ordinal)));
+    }
+
+    [Fact]
     public async Task Behind_a_port_forward_the_peers_word_counts()
     {
         await using var cluster = new DiagnosedCluster(3, $"--advertise-client-urls=http://127.0.0.1:{FreePorts.Take()}");

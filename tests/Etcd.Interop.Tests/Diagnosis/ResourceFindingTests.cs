@@ -56,9 +56,10 @@ public sealed class ResourceFindingTests
         foreach (string role in roles.Take(roles.Length / 5))
             await cluster.RunAsync("role", "delete", role);
 
+        Assert.Contains("delete it last", report.Advice("memory-nearly-full"), StringComparison.Ordinal);
+        await cluster.RunAsync("put", "last", "key");
         await cluster.RunAsync("del", "--prefix", "keys/");
-        Assert.Contains("put any key", report.Advice("memory-nearly-full"), StringComparison.Ordinal);
-        await cluster.RunAsync("put", "any", "key");
+        await cluster.RunAsync("del", "last");
         await cluster.FollowAsync((await cluster.UntilAsync("memory-nearly-full")).Commands("memory-nearly-full"));
         await cluster.UntilHealthyAsync();
 

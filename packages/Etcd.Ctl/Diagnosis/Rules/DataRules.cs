@@ -18,7 +18,11 @@ internal static class DataRules
             yield return Finding.Error(
                 "corrupt",
                 $"The CORRUPT alarm is raised{(member == 0 ? "" : $" for {facts.NameOf(member)}")}, so writes fail.",
-                member == 0 || facts.Members.Count == 1 ? "Restore a backup: docs/troubleshooting.md#corruption" : "Replace that member: docs/members.md#replace-a-member",
+                "Copy the data directories first.",
+                member == 0 || facts.Members.Count == 1
+                    ? "Restore a backup: docs/troubleshooting.md#corruption"
+                    : "Replace that member: docs/members.md#replace-a-member. But the alarm names whoever differs from the leader. If the finding 'diverged', "
+                        + "or 'etcdctl endpoint hashkv --cluster', shows that the leader is the odd one out, replace the leader instead.",
                 new Step("Then disarm the alarm:", "etcdctl alarm disarm"));
         }
 

@@ -9,7 +9,7 @@ internal static class MemberRules
 {
     public static IEnumerable<Finding> OfEndpoints(ClusterFacts facts)
     {
-        foreach (EndpointFacts endpoint in facts.Endpoints.Where(static e => e is { IsGiven: true, Last.Responds: false }))
+        foreach (EndpointFacts endpoint in facts.Endpoints.Where(e => !e.Last.Responds && (e.IsGiven || facts.LacksPeersWord)))
         {
             // Then it is reported as a member.
             if (facts.Running.Any() && facts.Members.Any(m => facts.Find(m) == endpoint && !facts.IsUp(m)))

@@ -37,7 +37,7 @@ internal static class ResourceRules
 
         if (Fullest(facts, static o => (o.Metrics?.Value("etcd_server_memory_index_bytes"), o.Metrics?.Value("etcd_server_memory_index_limit_bytes"))) is { } index)
         {
-            const string Tombstones = "A compaction keeps the keys that its own revision deleted. So if the last write was a large delete, put any key, and diagnose again.";
+            const string Tombstones = "A compaction keeps the keys that its own revision deleted. So keep one key, delete it last by itself, and diagnose again.";
             yield return Finding.Warning("memory-nearly-full", $"The key index of {index}. At 100%, NOSPACE is raised.", compact, top, Tombstones, RaiseMemory);
         }
 

@@ -76,6 +76,9 @@ internal sealed class ClusterFacts
         .Concat(Running.SelectMany(static e => e.Last.Metrics?["etcd_cluster_member_connected"] ?? []).Select(static s => Observation.IdOf(s["member_id"])))
         .Except(Running.SelectMany(static e => e.Last.Connected.Append(e.Last.Id)));
 
+    /// <summary>Whether a member that cannot be reached from here may well be healthy: there is a leader, but no metrics say who is connected.</summary>
+    public bool LacksPeersWord => HasLeader && Running.All(static e => e.Last.Metrics is null);
+
     /// <summary>Zero if unknown.</summary>
     public int Voters => Members.Count > 0 ? Members.Count(static m => !m.IsLearner) : (int)(Running.Max(static e => e.Last.Metrics?.Value("etcd_cluster_voters")) ?? 0);
 
@@ -87,11 +90,11 @@ internal sealed class ClusterFacts
     /// <summary>Whether a member counts toward the quorum. If it cannot be reached from here, its peers' word counts.</summary>
     public bool IsUp(Member member) => Find(member) is { Last.Responds: true } found
         ? found is { Last: { IsRunning: true, HasLeader: true, Stall: null }, CommitFailure: null } && !Lags(found.Last)
-        : Running.Any(e => e.Last.HasLeader && e.Last.Connected.Contains(member.ID));
+        : LacksPeersWord || Running.Any(e => e.Last.HasLeader && e.Last.Connected.Contains(member.ID));
 
     /// <summary>How many more voters may fail; null if unknown.</summary>
-    public int? FailureTolerance() => Members.Count > 0
-        ? Members.Count(m => !m.IsLearner && IsUp(m)) - ((Voters / 2) + 1)
+    public int? FailureTolerance() => LacksPeersWord && Members.Any(m => Find(m) is not { Last.Responds: true }) ? null
+        : Members.Count > 0 ? Members.Count(m => !m.IsLearner && IsUp(m)) - ((Voters / 2) + 1)
         : (int?)Running.Max(static e => e.Last.Metrics?.Value("etcd_cluster_failure_tolerance"));
 
     public string NameOf(ulong id) => Members.FirstOrDefault(m => m.ID == id && m.Name.Length > 0)?.Name
