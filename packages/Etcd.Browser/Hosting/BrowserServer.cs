@@ -1,4 +1,5 @@
 using Etcd.Browser.Layout;
+using Etcd.Browser.Settings.Rollouts;
 using Etcd.Browser.SignIn;
 using Etcd.Browser.Stores;
 using Etcd.Browser.Times;
@@ -35,6 +36,7 @@ internal static class BrowserServer
             return new RevisionTimes(second => new RevisionClock(store.Client).AskAsync(second, CancellationToken.None));
         });
         builder.Services.AddSingleton(TimeProvider.System);
+        builder.Services.AddSingleton<RolloutRunner>();
         AddCookies(builder.Services, options);
 
         WebApplication app = builder.Build();

@@ -5,12 +5,13 @@ using Etcd.Configuration.Mapping;
 namespace Etcd.Browser.Settings;
 
 /// <summary>An unsaved edit of one key, which holds either a setting or a whole document.</summary>
-public sealed class SettingDraft(string folder)
+public sealed class SettingDraft : Draft
 {
-    private readonly string _originalFolder = folder;
+    private readonly string _originalFolder;
     private string? _originalText;
 
-    public string Folder { get; set; } = folder;
+    public SettingDraft(string folder)
+        : base(folder) => _originalFolder = folder;
 
     /// <summary>The key relative to the folder, with ':' for '/'.</summary>
     public string Name { get; set; } = "";
@@ -40,7 +41,7 @@ public sealed class SettingDraft(string folder)
     public static string KeyNameOf(EtcdEffectiveSetting setting) =>
         KeyPath.ToName(setting.Item.Key.ToString()[Layers.FolderOf(setting.Layer).Length..]);
 
-    public Task<EtcdSettingsPlan> PlanAsync(IEtcdClient client, CancellationToken cancellationToken)
+    public override Task<EtcdSettingsPlan> PlanAsync(IEtcdClient client, CancellationToken cancellationToken)
     {
         // A textarea turns CRLF into LF.
         bool lostCrlf = _originalText?.Contains("\r\n", StringComparison.Ordinal) == true && Text?.Contains('\r', StringComparison.Ordinal) == false;
@@ -49,8 +50,7 @@ public sealed class SettingDraft(string folder)
             .PlanEditAsync(new Dictionary<string, string?> { [SettingName] = text }, cancellationToken);
     }
 
-    /// <summary>Whether a plan replaces something other than what the edit started from.</summary>
-    public bool Overwrites(EtcdSettingsPlan plan) =>
+    public override bool Overwrites(EtcdSettingsPlan plan) =>
         plan.Changes.Any(change => IsOwnKey(change.Key) && change.OldValue != (Folder == _originalFolder ? _originalText : null));
 
     // A plan also deletes the rest of a list or flag that the edit replaces.

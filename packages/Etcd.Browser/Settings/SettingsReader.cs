@@ -1,3 +1,4 @@
+using Etcd.Browser.Settings.Flags;
 using Etcd.Client;
 using Etcd.Configuration;
 
@@ -15,10 +16,13 @@ internal sealed class SettingsReader(IEtcdClient client, IReadOnlyList<string> l
     private readonly string[] _folders = [.. layers.Select(Layers.FolderOf).Where(static folder => folder != "").Distinct()];
     private SettingsView? _last;
     private int _reads;
+    private int _forgotten;
+    private int _forgottenAtLast;
 
     /// <exception cref="EtcdConfigurationException">A layer is too large.</exception>
     public async Task<SettingsView> ReadAsync(CancellationToken cancellationToken)
     {
+        int forgotten = _forgotten;
         // Reports do not name a value format, so the key's extension decides.
         var source = new EtcdConfigurationSource();
         foreach (string layer in layers)
@@ -31,15 +35,19 @@ internal sealed class SettingsReader(IEtcdClient client, IReadOnlyList<string> l
         }
 
         IReadOnlyList<EtcdEffectiveSetting> settings = await source.ExplainAsync(client, cancellationToken);
-        Listing<HistoryItem> history = ++_reads % HistoryReusesMax != 0 && _last is { } last
+        Listing<HistoryItem> history = ++_reads % HistoryReusesMax != 0 && forgotten == _forgottenAtLast && _last is { } last
             && last.Settings.SelectMany(RevisionsOf).SequenceEqual(settings.SelectMany(RevisionsOf))
                 ? last.History
                 : await ReadHistoryAsync(cancellationToken);
         Listing<Instance> instances = await ReadInstancesAsync(cancellationToken);
         IEnumerable<EtcdInstanceReport> rejecting = instances.Items.Where(static i => i.State == InstanceState.Rejected).Select(static i => i.Report);
         IReadOnlyList<RejectedSetting> rejected = await Rejections.FindAsync(client, source, settings, rejecting, cancellationToken);
-        return _last = new(settings, instances, history) { Rejected = rejected };
+        _forgottenAtLast = forgotten;
+        return _last = new(settings, instances, history) { Rejected = rejected, Flags = StoredFlag.In(settings) };
     }
+
+    /// <summary>Makes the next read load the history. An aborted rollout adds to it without changing a key.</summary>
+    public void ForgetHistory() => _forgotten++;
 
     private static IEnumerable<long> RevisionsOf(EtcdEffectiveSetting? setting) =>
         setting is null ? [] : RevisionsOf(setting.Overrides).Append(setting.Item.ModRevision);

@@ -1,3 +1,4 @@
+using Etcd.Browser.Settings.Flags;
 using Etcd.Configuration;
 
 namespace Etcd.Browser.Settings;
@@ -30,4 +31,7 @@ public sealed record Listing<T>(IReadOnlyList<T> Items, string? Problem);
 internal sealed record SettingsView(IReadOnlyList<EtcdEffectiveSetting> Settings, Listing<Instance> Instances, Listing<HistoryItem> History)
 {
     public IReadOnlyList<RejectedSetting> Rejected { get; init; } = [];
+
+    /// <summary>The settings that are feature flags.</summary>
+    public IReadOnlyList<StoredFlag> Flags { get; init; } = [];
 }

@@ -6,14 +6,14 @@ internal static class Polling
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
 
     /// <summary>Reads and renders until cancelled.</summary>
-    public static async Task RunAsync(Func<Task> read, Action render, CancellationToken cancellationToken)
+    public static async Task RunAsync(Func<Task> read, Action render, CancellationToken cancellationToken, TimeSpan? interval = null)
     {
         using IDisposable untraced = Untraced.Begin();
         try
         {
             while (true)
             {
-                await Task.Delay(Interval, cancellationToken);
+                await Task.Delay(interval ?? Interval, cancellationToken);
                 await read();
                 render();
             }

@@ -15,9 +15,13 @@ internal sealed class Store(BrowserOptions options, Sessions sessions, Authentic
     private static readonly EtcdRangeOptions Question = new() { CountOnly = true, Timeout = TimeSpan.FromSeconds(5) };
 
     private EtcdClient? _client;
+    private EtcdClientOptions? _connection;
 
     /// <summary>The client.</summary>
     public EtcdClient Client => _client ?? throw new InvalidOperationException("The store was not opened.");
+
+    /// <summary>How the client connects, for work that outlives the page.</summary>
+    public EtcdClientOptions Connection => _connection ?? throw new InvalidOperationException("The store was not opened.");
 
     /// <summary>Who the person is for the store; null if it does not ask.</summary>
     public string? User { get; private set; }
@@ -49,7 +53,7 @@ internal sealed class Store(BrowserOptions options, Sessions sessions, Authentic
         EtcdClientOptions own = session is null ? options.Store : As(options.Store, session.User, session.Password);
         IsSharedUser = session is null && own.Username is not null;
         SignedOut = session?.Ended ?? CancellationToken.None;
-        _client ??= new EtcdClient(own, log);
+        _client ??= new EtcdClient(_connection = own, log);
         try
         {
             // Any request that is refused tells that authentication is on; the status itself is for administrators only.
@@ -60,12 +64,30 @@ internal sealed class Store(BrowserOptions options, Sessions sessions, Authentic
         catch (EtcdException e) when (e.ErrorId == EtcdErrorId.PermissionDenied && own.Username is not null)
         {
             User = own.Username;
-            Readable = await FindReadableAsync(User, cancellationToken);
+            Readable = await FindRangesAsync(User, EtcdPermissionType.Read, cancellationToken);
             return true;
         }
         catch (EtcdException e) when (e.ErrorId is EtcdErrorId.UserEmpty or EtcdErrorId.AuthFailed or EtcdErrorId.InvalidAuthToken or EtcdErrorId.PermissionDenied)
         {
             return false;
+        }
+    }
+
+    /// <summary>Returns the first prefix that the person may not write, if that is known. It only decides what to offer: the store enforces it.</summary>
+    public async Task<string?> FindReadOnlyAsync(IEnumerable<string> prefixes, CancellationToken cancellationToken)
+    {
+        try
+        {
+            if (User is null)
+                return null;
+
+            KeyRanges writable = await FindRangesAsync(User, EtcdPermissionType.Write, cancellationToken);
+            return prefixes.FirstOrDefault(prefix => !writable.Within(EtcdRange.Prefix(prefix)).Contains(EtcdRange.Prefix(prefix)));
+        }
+        catch (EtcdException)
+        {
+            // For example, authentication is off and the user does not exist.
+            return null;
         }
     }
 
@@ -88,7 +110,7 @@ internal sealed class Store(BrowserOptions options, Sessions sessions, Authentic
             await _client.DisposeAsync();
     }
 
-    private async Task<KeyRanges> FindReadableAsync(string user, CancellationToken cancellationToken)
+    private async Task<KeyRanges> FindRangesAsync(string user, EtcdPermissionType access, CancellationToken cancellationToken)
     {
         IReadOnlyList<string> roles = await Client.Auth.GetUserRolesAsync(user, cancellationToken: cancellationToken);
         if (roles.Contains(RootRole))
@@ -98,7 +120,7 @@ internal sealed class Store(BrowserOptions options, Sessions sessions, Authentic
         foreach (string role in roles)
         {
             ranges.AddRange((await Client.Auth.GetPermissionsAsync(role, cancellationToken: cancellationToken))
-                .Where(static p => p.Type != EtcdPermissionType.Write).Select(static p => p.Range));
+                .Where(p => p.Type == access || p.Type == EtcdPermissionType.ReadWrite).Select(static p => p.Range));
         }
 
         return new KeyRanges(ranges);

@@ -1,0 +1,139 @@
+using System.Text.Encodings.Web;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Etcd.Client;
+using Etcd.Configuration;
+using Etcd.Configuration.Mapping;
+
+namespace Etcd.Browser.Settings.Flags;
+
+/// <summary>An unsaved edit of a feature flag. In its own layer the flag keeps its form; elsewhere it gets a key per setting.</summary>
+public sealed class FlagDraft(string folder) : Draft(folder)
+{
+    private static readonly StringComparer Names = StringComparer.OrdinalIgnoreCase;
+
+    private StoredFlag? _stored;
+
+    // Of a flag with a key per setting: the text of each, by name.
+    private Dictionary<string, string?> _keys = new(Names);
+
+    // Of a flag in JSON: its key, and that key's text in three parts.
+    private SettingDraft? _document;
+    private (string Before, string Value, string After) _text;
+
+    public string Name { get; set; } = "";
+
+    /// <summary>Whether it goes into the Microsoft schema's list.</summary>
+    public bool IsListed { get; set; }
+
+    public FlagDefinition Flag { get; private set; } = new(null, isListed: false);
+
+    public bool IsNew => _stored is null;
+
+    public bool IsDeleted { get; set; }
+
+    private bool IsInPlace => _stored is not null && Folder == Layers.FolderOf(_stored.Layer);
+
+    /// <summary>Starts from the current text of a flag's keys.</summary>
+    /// <exception cref="EtcdConfigurationException">The flag is gone or malformed.</exception>
+    public static async Task<FlagDraft> OfAsync(IEtcdClient client, StoredFlag flag, CancellationToken cancellationToken)
+    {
+        var draft = new FlagDraft(Layers.FolderOf(flag.Layer)) { _stored = flag, Name = flag.Name, IsListed = flag.IsListed };
+        JsonNode? node = flag.IsFlat ? await draft.ReadKeysAsync(client, flag, cancellationToken) : await draft.ReadJsonAsync(client, flag, cancellationToken);
+        if (node is not JsonObject && Nodes.SwitchOf(node) is null)
+            throw new EtcdConfigurationException($"The flag '{flag.Name}' is gone, or has a form that this editor cannot change. Edit its settings instead.");
+
+        draft.Flag = new(node, flag.IsListed);
+        return draft;
+    }
+
+    public override async Task<EtcdSettingsPlan> PlanAsync(IEtcdClient client, CancellationToken cancellationToken)
+    {
+        // A broken filter must not keep anyone from turning its flag off.
+        if (!IsDeleted && Flag.IsOn && Flag.Filters.Select(static filter => filter.Problem).FirstOrDefault(static p => p is not null) is { } problem)
+            throw new EtcdConfigurationException(problem);
+
+        bool canBeSwitch = IsNew || _stored is { IsFlat: true, IsMarked: true };
+        JsonNode? node = IsDeleted ? null : Flag.ToNode(IsListed || Flag.IsMicrosoftSchema, canBeSwitch);
+        if (IsInPlace && _document is not null)
+        {
+            _document.Text = node is null ? null : _text.Before + Format(node) + _text.After;
+            return await _document.PlanAsync(client, cancellationToken);
+        }
+
+        Dictionary<string, string?> settings = IsInPlace ? ReplaceKeys(node) : await CreateKeysAsync(client, node!, cancellationToken);
+        return await new EtcdSettingsStore(client, Folder).PlanEditAsync(settings, cancellationToken);
+    }
+
+    public override bool Overwrites(EtcdSettingsPlan plan) => IsInPlace && _document is not null
+        ? _document.Overwrites(plan)
+        : plan.Changes.Any(change => change.OldValue != (IsInPlace ? _keys.GetValueOrDefault(NameOf(change)) : null));
+
+    // The provider ignores the line end that a shell adds.
+    private static string? ValueOf(string? text) => text?.TrimEnd('\r', '\n');
+
+    private string NameOf(EtcdSettingChange change) => KeyPath.ToName(change.Key[Folder.Length..]);
+
+    private async Task<JsonNode?> ReadKeysAsync(IEtcdClient client, StoredFlag flag, CancellationToken cancellationToken)
+    {
+        // A planned deletion yields the texts as providers decode them.
+        EtcdSettingsPlan deletion = await new EtcdSettingsStore(client, Folder)
+            .PlanEditAsync(flag.Settings.ToDictionary(static s => s.Name, static _ => (string?)null, Names), cancellationToken);
+        _keys = deletion.Changes.GroupBy(NameOf, Names).ToDictionary(
+            static keys => keys.Key, keys => keys.MaxBy(key => flag.Settings.Any(s => s.Item.Key.ToString() == key.Key))!.OldValue, Names);
+        return Nodes.Build(_keys.Select(static key => KeyValuePair.Create(key.Key, ValueOf(key.Value))), flag.Section);
+    }
+
+    private async Task<JsonNode?> ReadJsonAsync(IEtcdClient client, StoredFlag flag, CancellationToken cancellationToken)
+    {
+        _document = await SettingDraft.OfAsync(client, flag.Settings[0], cancellationToken);
+        _text = JsonText.Cut(flag.Settings[0], _document.Text!, flag.Section);
+        return Nodes.Parse(_text.Value);
+    }
+
+    // Unchanged settings are included, so that a concurrent change of any part of the flag is noticed.
+    private Dictionary<string, string?> ReplaceKeys(JsonNode? node)
+    {
+        var settings = _keys.ToDictionary(static key => key.Key, static _ => (string?)null, Names);
+        foreach ((string name, string value) in Nodes.Flatten(node, _stored!.Section))
+            settings[name] = ValueOf(_keys.GetValueOrDefault(name)) == value ? _keys[name] : value;
+        return settings;
+    }
+
+    private async Task<Dictionary<string, string?>> CreateKeysAsync(IEtcdClient client, JsonNode node, CancellationToken cancellationToken)
+    {
+        string name = Name.Trim();
+        if (name == "" || name.Contains(':', StringComparison.Ordinal))
+            throw new EtcdConfigurationException("A flag needs a name without ':'.");
+
+        var source = new EtcdConfigurationSource();
+        source.AddPrefix(Folder, EtcdValueFormat.ByExtension);
+        IReadOnlyList<EtcdEffectiveSetting> layer = await source.ExplainAsync(client, cancellationToken);
+        string section = $"{StoredFlag.DotnetSection}:{name}";
+        if (layer.Any(s => IsBelow(s, section) || (IsBelow(s, StoredFlag.MicrosoftSection) && s.Name.Split(':') is [_, _, _, var id] && Names.Equals(id, "id") && Names.Equals(s.Value, name))))
+            throw new EtcdConfigurationException($"'{Folder}' already has the flag '{name}'. Edit that one instead.");
+
+        if (IsListed)
+        {
+            section = Enumerable.Range(0, layer.Count + 1).Select(static index => $"{StoredFlag.MicrosoftSection}:{index}").First(entry => !layer.Any(s => IsBelow(s, entry)));
+            node = node as JsonObject ?? new JsonObject { ["enabled"] = Flag.IsOn };
+            node["id"] = name;
+        }
+
+        return Nodes.Flatten(node, section).ToDictionary(static s => s.Key, static s => (string?)s.Value, Names);
+
+        static bool IsBelow(EtcdEffectiveSetting setting, string section) => $"{setting.Name}:".StartsWith($"{section}:", StringComparison.OrdinalIgnoreCase);
+    }
+
+    /// <summary>Writes the flag on one line or several, as it was, and with the indentation of its place.</summary>
+    private string Format(JsonNode node)
+    {
+        if (JsonNode.DeepEquals(node, Nodes.Parse(_text.Value)))
+            return _text.Value;
+
+        var options = new JsonSerializerOptions { WriteIndented = _text.Value.Contains('\n', StringComparison.Ordinal), NewLine = "\n", Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+        string lineEnd = _text.Value.Contains('\r', StringComparison.Ordinal) ? "\r\n" : "\n";
+        string indentation = string.Concat(_text.Before[(_text.Before.LastIndexOf('\n') + 1)..].TakeWhile(static c => c is ' ' or '\t'));
+        return node.ToJsonString(options).Replace("\n", lineEnd + indentation, StringComparison.Ordinal);
+    }
+}
