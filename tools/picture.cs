@@ -71,11 +71,11 @@ await dialog.GetByLabel("Value").FillAsync("-5");
 await dialog.GetByText("Review").ClickAsync();
 await dialog.GetByLabel("Author").FillAsync("ann");
 await dialog.GetByText("Save").ClickAsync();
-await settings.GetByText("5 of 5 instances rejected").WaitForAsync();
+await settings.GetByText("6 of 6 instances rejected").WaitForAsync();
 await SaveAsync(settings, "settings");
 await settings.GetByRole(AriaRole.Button, new() { Name = "Revert" }).First.ClickAsync();
 await dialog.GetByText("Save").ClickAsync();
-await settings.GetByText("5 of 5 applied").WaitForAsync();
+await settings.GetByText("6 of 6 applied").WaitForAsync();
 return 0;
 
 static Task SaveAsync(IPage page, string name) => page.ScreenshotAsync(new() { Path = $"docs/images/{name}.png" });

@@ -8,8 +8,9 @@ internal static class SampleExtensions
     /// <summary>The resource with the page.</summary>
     public const string ShopName = "shop";
 
-    // Two of each show what they share: the locks of the orders, and the leadership of the schedulers.
-    private const int Instances = 2;
+    // Several instances show what they share: locks, leadership, and the stages of a rollout.
+    private const int OrdersInstances = 3;
+    private const int SchedulerInstances = 2;
 
     public static void AddSamples(this IDistributedApplicationBuilder builder, IResourceBuilder<EtcdClusterResource> cluster)
     {
@@ -25,7 +26,7 @@ internal static class SampleExtensions
             .WithLinks();
         PlainUrls.Use(shop.Resource);
 
-        for (int i = 0; i < Instances; i++)
+        for (int i = 0; i < OrdersInstances; i++)
         {
             IResourceBuilder<ProjectResource> orders = builder
                 .AddSample<Projects.Orders>(
@@ -33,7 +34,10 @@ internal static class SampleExtensions
                 .WithIconName("Cart")
                 .WithServer();
             PlainUrls.Use(orders.Resource);
+        }
 
+        for (int i = 0; i < SchedulerInstances; i++)
+        {
             builder.AddSample<Projects.Scheduler>($"scheduler-{i}", cluster, read: [], readWrite: ["outbox/", "shipped"], locks: ["scheduler"])
                 .WithIconName("CalendarClock");
         }

@@ -7,6 +7,7 @@ WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
 builder.AddServiceDefaults();
 builder.AddEtcdClient("etcd");
 builder.AddShopSettings();
+builder.Services.AddOptions<PaymentSettings>().BindConfiguration("Payment").ValidateDataAnnotations();
 builder.Services.AddSingleton<OrderBook>();
 
 // While this instance runs, the shop finds it as http://orders.
@@ -22,6 +23,10 @@ app.MapPut("/orders/{customer}/{id}", async Task<IResult> (string customer, stri
     {
         Receipt? receipt = await orders.PlaceAsync(customer, id, aborted);
         return receipt is null ? Results.StatusCode(StatusCodes.Status503ServiceUnavailable) : Results.Ok(receipt);
+    }
+    catch (PaymentRefusedException e)
+    {
+        return Results.Problem(e.Message, statusCode: StatusCodes.Status502BadGateway);
     }
     catch (EtcdException e) when (e.IsTransient || e.OutcomeUnknown)
     {

@@ -12,9 +12,14 @@ builder.AddEtcdClient("etcd");
 builder.AddShopSettings();
 builder.Services.AddEtcdServiceEndpointProvider();
 
-// An order that fails is sent again, to either instance of the orders service. It keeps its id, so it is placed once.
+// An order that fails is sent again, to any instance of the orders service. It keeps its id, so it is placed once.
 builder.Services.AddHttpClient(Customers.Orders, http => http.BaseAddress = new Uri("http://orders"));
-builder.Services.ConfigureAll<HttpStandardResilienceOptions>(http => http.Retry.Delay = TimeSpan.FromMilliseconds(100));
+builder.Services.ConfigureAll<HttpStandardResilienceOptions>(http =>
+{
+    http.Retry.Delay = TimeSpan.FromMilliseconds(100);
+    // All instances share one circuit breaker. At the default of 10%, one failing instance would stop the orders to the others.
+    http.CircuitBreaker.FailureRatio = 0.9;
+});
 
 builder.Services.AddSingleton<Audit>().AddSingleton<LastMinute>();
 builder.Services.AddSingleton<Customers>().AddHostedService(services => services.GetRequiredService<Customers>());

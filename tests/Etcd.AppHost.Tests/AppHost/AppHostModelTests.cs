@@ -49,7 +49,7 @@ public sealed class AppHostModelTests
         await using IDistributedApplicationTestingBuilder builder = await CreateAsync([]);
 
         ProjectResource[] samples = builder.Resources.OfType<ProjectResource>().ToArray();
-        Assert.Equal(["shop", "orders-0", "scheduler-0", "orders-1", "scheduler-1"], samples.Select(s => s.Name));
+        Assert.Equal(["shop", "orders-0", "orders-1", "orders-2", "scheduler-0", "scheduler-1"], samples.Select(s => s.Name));
         Assert.All(samples, s => Assert.Equal(["etcd"], s.Annotations.OfType<WaitAnnotation>().Select(wait => wait.Resource.Name)));
     }
 

@@ -45,7 +45,7 @@ public sealed class RunningAppHost : IAsyncLifetime
 
         Application = await builder.BuildAsync(limit.Token);
         await Application.StartAsync(limit.Token);
-        foreach (string name in new[] { "etcd", "etcd-0", "etcd-1", "etcd-2", "etcd-browser", "shop", "orders-0", "orders-1" })
+        foreach (string name in new[] { "etcd", "etcd-0", "etcd-1", "etcd-2", "etcd-browser", "shop", "orders-0", "orders-1", "orders-2" })
             await Application.ResourceNotifications.WaitForResourceHealthyAsync(name, limit.Token);
     }
 

@@ -15,7 +15,7 @@ namespace Etcd.AppHost.Tests.AppHost;
 
 /// <summary>What a user sees of the running application: the dashboard's page, traces, and whether the cluster is well.</summary>
 [Trait("Category", "CI")]
-public sealed class RunningAppHostTests(RunningAppHost app) : IClassFixture<RunningAppHost>
+public sealed partial class RunningAppHostTests(RunningAppHost app) : IClassFixture<RunningAppHost>
 {
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
@@ -127,7 +127,7 @@ public sealed class RunningAppHostTests(RunningAppHost app) : IClassFixture<Runn
 
     /// <summary>A caller that has no answer asks again, perhaps another instance.</summary>
     [Fact]
-    public async Task Both_instances_of_the_orders_service_number_a_customers_orders_and_place_each_once()
+    public async Task Two_instances_of_the_orders_service_number_a_customers_orders_and_place_each_once()
     {
         using HttpClient first = app.Application.CreateHttpClient("orders-0", "http");
         using HttpClient second = app.Application.CreateHttpClient("orders-1", "http");

@@ -31,7 +31,7 @@ public sealed partial class ShopSettingsTests
         ILocator instances = page.GetByRole(AriaRole.Region, new() { Name = "Instances" });
         ILocator history = page.GetByRole(AriaRole.Article).Filter(new() { HasText = "Shop/Price" });
         ILocator dialog = page.Locator("fluent-dialog-body");
-        await Expect(instances).ToContainTextAsync("5 of 5 applied");
+        await Expect(instances).ToContainTextAsync("6 of 6 applied");
         (await shop.PutAsync("/load", null, Cancel)).EnsureSuccessStatusCode();
 
         await page.GetByLabel("Edit Shop:Price").ClickAsync();
@@ -41,7 +41,7 @@ public sealed partial class ShopSettingsTests
         await dialog.GetByLabel("Comment").FillAsync("Winter sale");
         await dialog.GetByText("Save").ClickAsync();
 
-        foreach (string name in new[] { "orders-0", "orders-1", "scheduler-0", "scheduler-1", "shop" })
+        foreach (string name in new[] { "orders-0", "orders-1", "orders-2", "scheduler-0", "scheduler-1", "shop" })
             await Expect(browser.Row(name)).ToContainTextAsync(Rejection);
 
         Assert.Equal(25, (decimal)(await ShipMoreAsync(shop))["price"]!);
@@ -50,7 +50,7 @@ public sealed partial class ShopSettingsTests
         await history.First.GetByRole(AriaRole.Button, new() { Name = "Revert" }).ClickAsync();
         await dialog.GetByText("Save").ClickAsync();
 
-        await Expect(instances).ToContainTextAsync("5 of 5 applied");
+        await Expect(instances).ToContainTextAsync("6 of 6 applied");
         await Expect(history).ToContainTextAsync(["Revert revision", "Winter sale", "Seed from common.json"]);
         await Expect(history.Locator("b")).ToHaveTextAsync(["ann", "ann", "AppHost"]);
         await Expect(history.Locator("del")).ToHaveTextAsync(["-5", "25"]);

@@ -30,7 +30,9 @@ public sealed class ServiceGrantTests : IDisposable
         await using DistributedApplication application = await _builder.PrepareAsync();
 
         string[] layers = ["common", name, "Development", "Staging", "Production", "Local", "Laptop", "Testing"];
-        Assert.Equivalent(layers.Select(static layer => $"config/{layer}/").Append("services/"), Granted(EtcdPermissionType.Read), strict: true);
+        Assert.Equivalent(
+            layers.SelectMany(static layer => new[] { $"config/{layer}/", $"config@rollout/{layer}/" }).Append("services/"),
+            Granted(EtcdPermissionType.Read), strict: true);
         Assert.Equal(
             [$"config-status/{name}/", "elections/", "locks/", "rwlocks/", "semaphores/", "services/api/"], Granted(EtcdPermissionType.ReadWrite));
     }
@@ -46,7 +48,12 @@ public sealed class ServiceGrantTests : IDisposable
 
         Assert.Equal("Cart", (await service.EnvironmentAsync())[ServiceName]);
         Assert.Equal(
-            ["prices/", "services/", "settings/Cart/", "settings/Development/", "settings/Local/", "settings/Production/", "settings/Staging/", "settings/common/"],
+            [
+                "prices/", "services/",
+                "settings/Cart/", "settings/Development/", "settings/Local/", "settings/Production/", "settings/Staging/", "settings/common/",
+                "settings@rollout/Cart/", "settings@rollout/Development/", "settings@rollout/Local/", "settings@rollout/Production/",
+                "settings@rollout/Staging/", "settings@rollout/common/",
+            ],
             Granted(EtcdPermissionType.Read));
         Assert.Equal(
             ["carts/", "config-status/Cart/", "elections/a/", "locks/a/", "rwlocks/a%2F", "semaphores/a%2F", "services/cart/"],

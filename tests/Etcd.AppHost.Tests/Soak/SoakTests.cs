@@ -93,7 +93,7 @@ public sealed class SoakTests
 
     private static async Task AllHealthyAsync(DistributedApplication application)
     {
-        foreach (string name in new[] { "etcd", "etcd-0", "etcd-1", "etcd-2", "shop", "orders-0", "orders-1" })
+        foreach (string name in new[] { "etcd", "etcd-0", "etcd-1", "etcd-2", "shop", "orders-0", "orders-1", "orders-2" })
             await application.ResourceNotifications.WaitForResourceHealthyAsync(name, WaitBehavior.WaitOnResourceUnavailable, Cancel);
     }
 

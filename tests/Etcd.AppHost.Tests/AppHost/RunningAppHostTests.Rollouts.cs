@@ -1,0 +1,108 @@
+using System.Diagnostics;
+using System.Net;
+using System.Net.Http.Json;
+using System.Text.Json;
+using Aspire.Hosting.Testing;
+using Etcd.TestKit.Processes;
+using Microsoft.Playwright;
+using static Microsoft.Playwright.Assertions;
+
+namespace Etcd.AppHost.Tests.AppHost;
+
+public sealed partial class RunningAppHostTests
+{
+    private static readonly string[] s_orders = ["orders-0", "orders-1", "orders-2"];
+
+    /// <summary>The README's tour. Besides the shop's load, the test orders from each instance itself, to see which settings it runs.</summary>
+    [Fact]
+    [Needs("chromium")]
+    public async Task A_setting_that_fails_orders_reaches_one_instance_and_takes_itself_back_and_a_good_one_reaches_all()
+    {
+        SetDefaultExpectTimeout(Dashboard.Timeout);
+        using HttpClient shop = app.Application.CreateHttpClient("shop", "http");
+        await using Dashboard browser = await Dashboard.OpenAsync($"{app.Application.GetEndpoint("etcd-browser", "http")}settings?service=Orders");
+        IPage page = browser.Page;
+        page.SetDefaultTimeout(Dashboard.Timeout);
+        ILocator history = page.GetByRole(AriaRole.Article);
+        await Expect(page.GetByRole(AriaRole.Region, new() { Name = "Instances" })).ToContainTextAsync("6 of 6 applied");
+        using var enough = CancellationTokenSource.CreateLinkedTokenSource(Cancel);
+        try
+        {
+            // Only its health can end a stage that bakes for an hour.
+            await ReviewAsync(page, "CHF", bakeSeconds: 3600);
+            var clock = Stopwatch.StartNew();
+            Task<List<TimeSpan>[]> refusals = Task.WhenAll(s_orders.Select(name => OrderUntilAsync(name, clock, enough.Token)));
+            await StartUnderLoadAsync();
+            await Expect(history.First).ToContainTextAsync("Rollout aborted, nothing changed.");
+            await Task.WhenAll(s_orders.Select(name => WaitForCurrencyAsync(name, "EUR")));
+            await enough.CancelAsync();
+            await shop.DeleteAsync("/load", Cancel);
+
+            (string canary, List<TimeSpan> times) = Assert.Single(s_orders.Zip(await refusals), static instance => instance.Second.Count > 0);
+            await Expect(history.First).ToContainTextAsync($"HTTP requests of Orders {canary}");
+            await Expect(history.First.Locator("del, ins")).ToHaveTextAsync(["EUR", "CHF"]);
+            await Expect(history.First.GetByText("Revert")).ToHaveCountAsync(0);
+            await Expect(page.GetByRole(AriaRole.Region, new() { Name = "Rollout" }).GetByRole(AriaRole.Alert)).ToContainTextAsync(canary);
+            TestContext.Current.TestOutputHelper!.WriteLine(
+                $"{canary} refused orders for {(times[^1] - times[0]).TotalSeconds:0.0} s. {await history.First.InnerTextAsync()}");
+
+            await ReviewAsync(page, "USD", bakeSeconds: 0);
+            await StartUnderLoadAsync();
+            await Expect(history.First).ToContainTextAsync("Rolled out gradually.");
+            await Task.WhenAll(s_orders.Select(name => WaitForCurrencyAsync(name, "USD")));
+        }
+        finally
+        {
+            await enough.CancelAsync();
+            await shop.DeleteAsync("/load", CancellationToken.None);
+        }
+
+        // The load saturates a small machine, so it pauses while the dialog is filled in.
+        async Task StartUnderLoadAsync()
+        {
+            (await shop.PutAsync("/load", null, Cancel)).EnsureSuccessStatusCode();
+            await page.GetByText("Start rollout").ClickAsync();
+        }
+    }
+
+    private static async Task ReviewAsync(IPage page, string currency, int bakeSeconds)
+    {
+        ILocator dialog = page.Locator("fluent-dialog-body");
+        await page.GetByLabel("Edit Payment:Currency").ClickAsync();
+        await dialog.GetByLabel("Value").FillAsync(currency);
+        await dialog.GetByText("Review").ClickAsync();
+        await Expect(dialog).ToContainTextAsync("This change affects 3 instances of Orders.");
+        await dialog.GetByLabel("Roll out gradually").CheckAsync();
+        await dialog.GetByLabel("Bake time").FillAsync($"{bakeSeconds}");
+    }
+
+    /// <summary>Returns when the instance's payments were refused.</summary>
+    private async Task<List<TimeSpan>> OrderUntilAsync(string instance, Stopwatch clock, CancellationToken enough)
+    {
+        using HttpClient orders = app.Application.CreateHttpClient(instance, "http");
+        using var turns = new PeriodicTimer(TimeSpan.FromMilliseconds(100));
+        List<TimeSpan> refusals = [];
+        while (!enough.IsCancellationRequested && await turns.WaitForNextTickAsync(Cancel))
+        {
+            using HttpResponseMessage answer = await orders.PutAsync($"/orders/{instance}/{Guid.NewGuid():N}", null, Cancel);
+            // An election on a busy machine causes a 503, which has nothing to do with the setting.
+            if (!answer.IsSuccessStatusCode && answer.StatusCode != HttpStatusCode.ServiceUnavailable)
+                refusals.Add(clock.Elapsed);
+        }
+
+        return refusals;
+    }
+
+    private async Task WaitForCurrencyAsync(string instance, string currency)
+    {
+        using HttpClient orders = app.Application.CreateHttpClient(instance, "http");
+        using var limit = new CancellationTokenSource(CapturedProcess.Patience);
+        while (true)
+        {
+            using HttpResponseMessage answer = await orders.PutAsync($"/orders/{instance}/{Guid.NewGuid():N}", null, limit.Token);
+            if (answer.IsSuccessStatusCode && (await answer.Content.ReadFromJsonAsync<JsonElement>(limit.Token)).GetProperty("currency").GetString() == currency)
+                return;
+            await Task.Delay(50, limit.Token);
+        }
+    }
+}
