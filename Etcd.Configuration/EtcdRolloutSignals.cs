@@ -25,9 +25,14 @@ public sealed class EtcdRolloutSignals
     public void Record(string name, bool succeeded)
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
+        Add(name, new Calls(1, succeeded ? 0 : 1));
+    }
+
+    internal void Add(string name, Calls calls)
+    {
         if (!_counters.TryGetValue(name, out Counter? counter))
             counter = _counters.GetOrAdd(_counters.Count < NamesMax ? name : "other", static _ => new Counter());
-        counter.Add(new Calls(1, succeeded ? 0 : 1));
+        counter.Add(calls);
     }
 
     /// <summary>For each signal, all calls so far, and those of the last 30 to 60 seconds.</summary>

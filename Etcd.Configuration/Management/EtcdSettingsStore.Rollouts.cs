@@ -9,6 +9,7 @@ namespace Etcd.Configuration;
 public sealed partial class EtcdSettingsStore
 {
     private static readonly TimeSpan WatchInterval = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan WatchPatience = TimeSpan.FromMinutes(1);
 
     /// <summary>The prefix of the candidates. Editors need to read and write it. Applications need to read it to take part in rollouts.</summary>
     public string CandidatePrefix => RolloutKeys.Mirror(Prefix);
@@ -63,19 +64,34 @@ public sealed partial class EtcdSettingsStore
 
     /// <summary>
     /// Yields the rollout that is in progress twice a second, and last its end. Yields nothing if there is none. A check leaves no record, so
-    /// its end is not yielded.
+    /// its end is not yielded. Once it has seen a rollout, it waits out an outage of up to a minute.
     /// </summary>
     public async IAsyncEnumerable<EtcdRolloutProgress> WatchRolloutAsync([EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         EtcdRolloutProgress? last = null;
-        while (await GetRolloutProgressAsync(cancellationToken).ConfigureAwait(false) is { } progress && progress.Id == (last ?? progress).Id)
+        while (await ReadAsync(GetRolloutProgressAsync).ConfigureAwait(false) is { } progress && progress.Id == (last ?? progress).Id)
         {
             yield return last = progress;
             await Task.Delay(WatchInterval, _clock, cancellationToken).ConfigureAwait(false);
         }
 
         if (last is { Stages.Count: > 0 })
-            yield return RolloutRecords.EndOf(last, await GetHistoryAsync(cancellationToken).ConfigureAwait(false), "Its history was deleted.");
+            yield return RolloutRecords.EndOf(last, await ReadAsync(GetHistoryAsync).ConfigureAwait(false), "Its history was deleted.");
+
+        async Task<T> ReadAsync<T>(Func<CancellationToken, Task<T>> read)
+        {
+            for (long start = _clock.GetTimestamp(); ; await Task.Delay(WatchInterval, _clock, cancellationToken).ConfigureAwait(false))
+            {
+                try
+                {
+                    return await read(cancellationToken).ConfigureAwait(false);
+                }
+                catch (EtcdException e) when (last is not null && RolloutDriver.IsPassing(e) && _clock.GetElapsedTime(start) < WatchPatience)
+                {
+                    // The rollout may outlive this outage, and its end is in the history either way.
+                }
+            }
+        }
     }
 
     /// <summary>Aborts the rollout that is in progress. The instances go back at once, even if its driver hangs.</summary>

@@ -47,7 +47,7 @@ internal sealed class StatusReporter : IAsyncDisposable
         _key = $"{BookkeepingKeys.ReportPrefix}{source.ReportAs}/{instance}/{ProviderId}";
         _reported = new(source.ReportAs!, instance, [.. source.SelectKeys().Select(selection => selection.Layer)], Revision: -1)
         {
-            Rollout = RolloutReport.Of(ProviderId) with { Obstacle = source.ReloadOnChange ? null : "it does not follow changes" },
+            Rollout = RolloutReport.Of(ProviderId) with { Obstacle = source.ReloadOnChange ? null : "reloading is off" },
         };
         _running = RunAsync(_stopping.Token);
     }

@@ -1,3 +1,5 @@
+using Etcd.Configuration.Rollouts.Instance;
+
 namespace Etcd.Configuration.Rollouts.Driver;
 
 /// <summary>A process that reads a changed key, through one provider or several.</summary>
@@ -13,7 +15,7 @@ internal sealed class FleetInstance(string rollout, IReadOnlyList<EtcdInstanceRe
 
     public IEnumerable<string> Providers => Parts.Select(static part => part.Provider);
 
-    public string? Obstacle => Parts.Count < reports.Count ? "it runs an earlier release" : Parts.Select(static p => p.Obstacle).FirstOrDefault(static o => o is not null);
+    public string? Obstacle => Parts.Count < reports.Count ? "earlier release" : Parts.Select(static p => p.Obstacle).FirstOrDefault(static o => o is not null);
 
     public bool IsInAnotherRollout => Parts.Any(part => part.Id is not null && part.Id != rollout);
 
@@ -30,7 +32,8 @@ internal sealed class FleetInstance(string rollout, IReadOnlyList<EtcdInstanceRe
 
     public bool WasUnhealthy => Health?.WasUnhealthy == true || reports.Any(static r => (r.Reason ?? r.Problem) is not null);
 
-    public Calls Calls => Calls.Sum(Health?.Signals.Values.Select(s => Role == EtcdRolloutRole.Canary ? s.Candidate : s.Current) ?? []);
+    public Calls Calls => Calls.Sum(
+        Health?.Signals.Where(static s => s.Key != HostHealth.SlowHttp).Select(s => Role == EtcdRolloutRole.Canary ? s.Value.Candidate : s.Value.Current) ?? []);
 
     public bool Reads(string key) => reports.Any(report => report.Reads(key));
 

@@ -58,14 +58,14 @@ internal sealed partial class RolloutDriver(IEtcdClient client, EtcdSettingsStor
 
     private static string Instances(int count) => count == 1 ? "1 instance" : $"{count} instances";
 
-    private static bool IsPassing(EtcdException e) => e is EtcdUnavailableException or EtcdTimeoutException or EtcdCompactedException || e.IsTransient;
+    public static bool IsPassing(EtcdException e) => e is EtcdUnavailableException or EtcdTimeoutException or EtcdCompactedException || e.IsTransient;
 
     private void DescribeFleet()
     {
         string[] outsiders =
         [
             .. _fleet.Where(static i => i.Role == EtcdRolloutRole.Outside).GroupBy(static i => (i.Service, i.Obstacle))
-                .Select(static group => $"{Instances(group.Count())} of {group.Key.Service} cannot take part: {group.Key.Obstacle}."),
+                .Select(static group => $"{Instances(group.Count())} of {group.Key.Service} cannot take part ({group.Key.Obstacle})."),
         ];
         if (!Participants.Any())
         {
@@ -75,7 +75,7 @@ internal sealed partial class RolloutDriver(IEtcdClient client, EtcdSettingsStor
         }
 
         foreach (string outsider in outsiders)
-            Say($"Warning: {outsider} They get the change unchecked when it is committed.");
+            Say($"Warning: {outsider} The commit reaches such instances unchecked.");
         if (_progress.Keys.Where(key => !Participants.DistinctBy(static i => string.Join('\n', i.Layers)).Any(i => i.Reads(key))).ToArray() is [_, ..] unread)
             Say($"Warning: no instance that takes part reads {Names(unread)}.");
         Say($"Checking on {Instances(Participants.Count())} of {Names(Participants.Select(static i => i.Service).Distinct())}. "

@@ -1,3 +1,5 @@
+using Etcd.Configuration.Rollouts.Instance;
+
 namespace Etcd.Configuration.Rollouts.Driver;
 
 /// <summary>Judges the health of one service's canaries during one stage. It has no clock, and does no I/O.</summary>
@@ -19,7 +21,7 @@ internal sealed class StageJudge(string service, IEnumerable<FleetInstance> atSt
     /// <summary>Whether a canary's health check has just become worse, so that the stage must not end yet.</summary>
     public bool IsInDoubt { get; private set; }
 
-    public Calls Calls => Calls.Sum(_signals.Values.Select(static signal => signal.Canaries));
+    public Calls Calls => Calls.Sum(_signals.Where(static s => s.Key != HostHealth.SlowHttp).Select(static s => s.Value.Canaries));
 
     /// <returns>Why the rollout must be aborted; null if it need not.</returns>
     public string? Observe(FleetInstance[] canaries, FleetInstance[] controls)

@@ -19,6 +19,9 @@ internal sealed class CandidateFeed(IEtcdClient client, IReadOnlyList<string> la
     private (EtcdKey, long)[] _versions = [];
     private Candidate? _known;
 
+    /// <summary>False if the latest read proves that the candidate before it was not committed.</summary>
+    public bool MayBeCommitted { get; private set; }
+
     /// <summary>Ends the current or next <see cref="WaitAsync"/>. Any thread.</summary>
     public void Ring() => _bell.Writer.TryWrite(true);
 
@@ -38,11 +41,12 @@ internal sealed class CandidateFeed(IEtcdClient client, IReadOnlyList<string> la
     {
         // Not recorded, because no user made this request.
         using Activity unrecorded = new Activity("etcd.configuration.candidate").Start();
-        EtcdKeyValue[] items = await ReadAsync(keysOnly: true, timeout, cancellation).ConfigureAwait(false);
+        CandidateChange? witness = _known?.Changes.FirstOrDefault(change => layers.Any(layer => RolloutKeys.Covers(layer, change.Key)));
+        EtcdKeyValue[] items = await ReadAsync(keysOnly: true, witness, timeout, cancellation).ConfigureAwait(false);
         if (VersionsOf(items).SequenceEqual(_versions))
             return _known;
 
-        items = items.Length == 0 ? [] : await ReadAsync(keysOnly: false, timeout, cancellation).ConfigureAwait(false);
+        items = items.Length == 0 ? [] : await ReadAsync(keysOnly: false, witness, timeout, cancellation).ConfigureAwait(false);
         Candidate[] all = [.. items.OrderBy(static item => item.CreateRevision).Select(Parse).OfType<Candidate>()];
         _versions = VersionsOf(items);
         return _known = all is [var first, ..]
@@ -61,10 +65,14 @@ internal sealed class CandidateFeed(IEtcdClient client, IReadOnlyList<string> la
             ? candidate
             : null;
 
-    private async Task<EtcdKeyValue[]> ReadAsync(bool keysOnly, TimeSpan timeout, CancellationToken cancellation)
+    private async Task<EtcdKeyValue[]> ReadAsync(bool keysOnly, CandidateChange? witness, TimeSpan timeout, CancellationToken cancellation)
     {
         EtcdOp<EtcdRangeResult>[] reads = [.. _ranges.Select(range => EtcdOp.Get(range, new EtcdRangeOptions { KeysOnly = keysOnly }))];
-        EtcdTxnResult result = await client.Kv.CommitAsync(new EtcdTxn().Then([.. reads]), new EtcdCallOptions { Timeout = timeout }, cancellation).ConfigureAwait(false);
+        // A commit changes all of a candidate's keys, so one of them tells it from an abort.
+        EtcdOp<EtcdRangeResult>[] stored = witness is null ? [] : [EtcdOp.Get(witness.Key, new EtcdRangeOptions { KeysOnly = true })];
+        EtcdTxnResult result = await client.Kv.CommitAsync(new EtcdTxn().Then([.. reads, .. stored]), new EtcdCallOptions { Timeout = timeout }, cancellation)
+            .ConfigureAwait(false);
+        MayBeCommitted = witness is null || (result.ResultOf(stored[0]).Items is [var item] ? item.ModRevision : 0) != witness.BaseRevision;
         return [.. reads.SelectMany(read => result.ResultOf(read).Items)];
     }
 

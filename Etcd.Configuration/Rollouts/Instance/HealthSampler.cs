@@ -6,7 +6,7 @@ namespace Etcd.Configuration.Rollouts.Instance;
 /// <param name="health">The host's health; null without a host.</param>
 internal sealed class HealthSampler(HostHealth? health)
 {
-    private readonly Dictionary<string, (Calls All, Calls Recent)> _atStart = health?.Signals.Read() ?? [];
+    private readonly Dictionary<string, (Calls All, Calls Recent)> _atStart = health?.ReadSignals() ?? [];
     private Dictionary<string, (Calls All, Calls Recent)>? _atSwitch;
     private Dictionary<string, HealthStatus> _before = [];
 
@@ -20,12 +20,12 @@ internal sealed class HealthSampler(HostHealth? health)
     }
 
     /// <summary>Call just before the candidate becomes visible.</summary>
-    public void Switch() => _atSwitch ??= health?.Signals.Read() ?? [];
+    public void Switch() => _atSwitch ??= health?.ReadSignals() ?? [];
 
     public RolloutReport WithSignals(RolloutReport report) => report with
     {
         WasUnhealthy = _before.Count > 0,
-        Signals = (health?.Signals.Read() ?? []).ToDictionary(static signal => signal.Key, signal =>
+        Signals = (health?.ReadSignals() ?? []).ToDictionary(static signal => signal.Key, signal =>
         {
             (Calls all, Calls recent) = _atStart.GetValueOrDefault(signal.Key);
             Calls atSwitch = _atSwitch is null ? signal.Value.All : _atSwitch.GetValueOrDefault(signal.Key).All;

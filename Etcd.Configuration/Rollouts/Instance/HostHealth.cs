@@ -10,6 +10,9 @@ internal sealed class HostHealth : IDisposable
 {
     public const string Http = "HTTP requests";
 
+    /// <summary>The same requests again, failed if they are slow. Apart from the others, so that streams and long polls hide no 5xx.</summary>
+    public const string SlowHttp = "Responses within 5 s";
+
     // A client that gives up on a request that hangs leaves this status.
     private const int ClientClosedRequest = 499;
 
@@ -17,25 +20,34 @@ internal sealed class HostHealth : IDisposable
     private static readonly string[] Probes = ["/health", "/healthz", "/alive", "/livez", "/readyz", "/metrics"];
 
     private readonly IServiceProvider _services;
+    private readonly EtcdRolloutSignals _signals;
+    private readonly SlowRequests _slow;
     private readonly MeterListener _listener = new();
     private readonly Dictionary<string, Task<HealthStatus>> _running = [];
 
     public HostHealth(IServiceProvider services, EtcdRolloutSignals signals)
     {
         _services = services;
-        Signals = signals;
+        _signals = signals;
+        _slow = new SlowRequests(calls => signals.Add(SlowHttp, calls), TimeProvider.System);
         // Several hosts may share a process.
         object? scope = services.GetService<IMeterFactory>();
         _listener.InstrumentPublished = (instrument, listener) =>
         {
-            if (instrument is { Name: "http.server.request.duration", Meter.Name: "Microsoft.AspNetCore.Hosting" } && instrument.Meter.Scope == scope)
+            if (instrument is { Name: "http.server.request.duration" or "http.server.active_requests", Meter.Name: "Microsoft.AspNetCore.Hosting" } && instrument.Meter.Scope == scope)
                 listener.EnableMeasurementEvents(instrument);
         };
         _listener.SetMeasurementEventCallback<double>(OnRequest);
+        _listener.SetMeasurementEventCallback<long>(OnActiveRequests);
         _listener.Start();
     }
 
-    public EtcdRolloutSignals Signals { get; }
+    /// <inheritdoc cref="EtcdRolloutSignals.Read"/>
+    public Dictionary<string, (Calls All, Calls Recent)> ReadSignals()
+    {
+        _slow.Flush();
+        return _signals.Read();
+    }
 
     /// <summary>Runs the health checks, and returns those that are not healthy. One that hangs or throws is unhealthy, and hides no other.</summary>
     public async Task<Dictionary<string, HealthStatus>> CheckAsync(TimeSpan timeout, CancellationToken cancellation)
@@ -76,16 +88,27 @@ internal sealed class HostHealth : IDisposable
         }
     }
 
+    private void OnActiveRequests(Instrument instrument, long change, ReadOnlySpan<KeyValuePair<string, object?>> tags, object? state)
+    {
+        if (change > 0)
+            _slow.OnStarted();
+    }
+
     private void OnRequest(Instrument instrument, double seconds, ReadOnlySpan<KeyValuePair<string, object?>> tags, object? state)
     {
-        bool hasFailed = false;
+        // It has counted as slow, and may have begun under other settings.
+        if (seconds > SlowRequests.LimitSeconds)
+            return;
+
+        bool hasFailed = false, isProbe = false;
         foreach ((string name, object? value) in tags)
         {
-            if (name == "http.route" && value is string route && IsProbe(route))
-                return;
+            isProbe |= name == "http.route" && value is string route && IsProbe(route);
             hasFailed |= name == "http.response.status_code" && value is int and >= ClientClosedRequest;
         }
 
-        Signals.Record(Http, !hasFailed);
+        _slow.OnEnded(seconds, isTraffic: !isProbe);
+        if (!isProbe)
+            _signals.Record(Http, !hasFailed);
     }
 }

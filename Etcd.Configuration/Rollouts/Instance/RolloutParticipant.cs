@@ -57,7 +57,7 @@ internal sealed class RolloutParticipant(
     {
         if (!layers.All(RolloutKeys.HasMirror))
         {
-            reporter.Report(_report with { Obstacle = "it reads keys that are in no folder" });
+            reporter.Report(_report with { Obstacle = "a prefix or key outside any folder" });
             return;
         }
 
@@ -102,7 +102,7 @@ internal sealed class RolloutParticipant(
         if (candidate?.Id != _candidate?.Id)
         {
             End("It has run this candidate before.");
-            await target.WithdrawAsync(mayBeCommitted: true, cancellation).ConfigureAwait(false);
+            await target.WithdrawAsync(_feed.MayBeCommitted, cancellation).ConfigureAwait(false);
             (_report, _sampler, _isSampled) = (RolloutReport.Of(_report.Provider), null, false);
         }
 
@@ -188,7 +188,7 @@ internal sealed class RolloutParticipant(
     {
         if (failure.ErrorId != EtcdErrorId.PermissionDenied || _report.Obstacle is not null)
             return;
-        _report = _report with { Obstacle = $"its user may not read '{string.Join("', '", layers.Select(static layer => layer.EndsWith('/') ? RolloutKeys.Mirror(layer) : RolloutKeys.Candidate(layer)))}'" };
+        _report = _report with { Obstacle = $"no permission to read '{string.Join("', '", layers.Select(static layer => layer.EndsWith('/') ? RolloutKeys.Mirror(layer) : RolloutKeys.Candidate(layer)))}'; a grant is noticed within 30 s" };
         ConfigurationLog.NoRollouts(log, _report.Obstacle);
     }
 }

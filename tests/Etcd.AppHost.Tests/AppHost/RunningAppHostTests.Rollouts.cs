@@ -32,7 +32,9 @@ public sealed partial class RunningAppHostTests
             await ReviewAsync(page, "CHF", bakeSeconds: 3600);
             var clock = Stopwatch.StartNew();
             Task<List<TimeSpan>[]> refusals = Task.WhenAll(s_orders.Select(name => OrderUntilAsync(name, clock, enough.Token)));
-            await StartUnderLoadAsync();
+            // The load saturates a small machine, so it does not run while a dialog is filled in.
+            (await shop.PutAsync("/load", null, Cancel)).EnsureSuccessStatusCode();
+            await page.GetByText("Start rollout").ClickAsync();
             await Expect(history.First).ToContainTextAsync("Rollout aborted, nothing changed.");
             await Task.WhenAll(s_orders.Select(name => WaitForCurrencyAsync(name, "EUR")));
             await enough.CancelAsync();
@@ -47,7 +49,7 @@ public sealed partial class RunningAppHostTests
                 $"{canary} refused orders for {(times[^1] - times[0]).TotalSeconds:0.0} s. {await history.First.InnerTextAsync()}");
 
             await ReviewAsync(page, "USD", bakeSeconds: 0);
-            await StartUnderLoadAsync();
+            await page.GetByText("Start rollout").ClickAsync();
             await Expect(history.First).ToContainTextAsync("Rolled out gradually.");
             await Task.WhenAll(s_orders.Select(name => WaitForCurrencyAsync(name, "USD")));
         }
@@ -55,13 +57,6 @@ public sealed partial class RunningAppHostTests
         {
             await enough.CancelAsync();
             await shop.DeleteAsync("/load", CancellationToken.None);
-        }
-
-        // The load saturates a small machine, so it pauses while the dialog is filled in.
-        async Task StartUnderLoadAsync()
-        {
-            (await shop.PutAsync("/load", null, Cancel)).EnsureSuccessStatusCode();
-            await page.GetByText("Start rollout").ClickAsync();
         }
     }
 

@@ -66,6 +66,24 @@ public sealed class RolloutTests(OurEtcd etcd) : RolloutSuite, IClassFixture<Our
     }
 
     [Fact]
+    public async Task A_change_that_hangs_requests_is_taken_back()
+    {
+        var released = new TaskCompletionSource();
+        await PutAsync("Color", "red");
+        WebApplication app = await StartHostAsync("a", b => b.Services.AddSingleton(released));
+        await UntilReportsAsync(1);
+
+        Task<EtcdRolloutProgress> rollout = RollOutAsync("hang", "1", Forever);
+        List<Task> requests = [];
+        while (await Task.WhenAny(rollout, Task.Delay(100, Token)) != rollout)
+            requests.Add(RequestAsync(app));
+        released.SetResult();
+        await Task.WhenAll(requests);
+
+        Assert.StartsWith("Responses within 5 s of orders a: ", (await rollout).AbortReason);
+    }
+
+    [Fact]
     public async Task A_fault_from_before_does_not_block_a_change()
     {
         await PutAsync("Color", "check");
@@ -167,7 +185,7 @@ public sealed class RolloutTests(OurEtcd etcd) : RolloutSuite, IClassFixture<Our
     {
         await PutAsync("Color", "red");
         await Client.Kv.PutAsync($"config-status/old/a/{Prefix}", $$"""{"service":"old","instance":"a","layers":["{{Prefix}}"],"revision":2}""", null, Token);
-        Assert.Contains("1 instance of old cannot take part: it runs an earlier release", (await Assert.ThrowsAsync<EtcdConfigurationException>(() => RollOutAsync("blue", "1", default))).Message);
+        Assert.Contains("1 instance of old cannot take part (earlier release)", (await Assert.ThrowsAsync<EtcdConfigurationException>(() => RollOutAsync("blue", "1", default))).Message);
 
         Follow(static source => source.ReportAs = "orders");
         await UntilReportsAsync(2);
@@ -205,7 +223,7 @@ public sealed class RolloutTests(OurEtcd etcd) : RolloutSuite, IClassFixture<Our
             $"Endpoints={server.Url};Username=orders;Password=pw");
         var store = new EtcdSettingsStore(root, "config/");
         EtcdSettingsPlan plan = await store.PlanEditAsync(new Dictionary<string, string?> { ["common:A"] = "1", ["orders:B"] = "2", ["billing:Key"] = "hush" }, Token);
-        await UntilAsync(async () => await store.GetAffectedInstancesAsync(plan, Token) is [{ Problem: "its user may not read 'config@rollout/common/', 'config@rollout/orders/'" }]);
+        await UntilAsync(async () => await store.GetAffectedInstancesAsync(plan, Token) is [{ Problem: "no permission to read 'config@rollout/common/', 'config@rollout/orders/'; a grant is noticed within 30 s" }]);
 
         await GrantAsync("config@rollout/common/", "config@rollout/orders/");
         await UntilAsync(async () => await store.GetAffectedInstancesAsync(plan, Token) is [{ Role: EtcdRolloutRole.Pending }]);
@@ -251,8 +269,10 @@ public sealed class RolloutTests(OurEtcd etcd) : RolloutSuite, IClassFixture<Our
         configure?.Invoke(builder);
         WebApplication app = Keep(builder.Build());
         Record(settings, () => settings["Color"] == "listener" ? throw new InvalidOperationException() : 0);
-        app.MapGet("/", (EtcdRolloutSignals signals) =>
+        app.MapGet("/", async (EtcdRolloutSignals signals) =>
         {
+            if (settings["Color"] == "hang")
+                await app.Services.GetRequiredService<TaskCompletionSource>().Task;
             signals.Record("payments", settings["Color"] != "signal");
             return settings["Color"] == "http" ? throw new InvalidOperationException() : Results.Ok();
         });

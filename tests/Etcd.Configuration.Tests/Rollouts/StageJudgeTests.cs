@@ -1,5 +1,6 @@
 using Etcd.Configuration.Rollouts;
 using Etcd.Configuration.Rollouts.Driver;
+using Etcd.Configuration.Rollouts.Instance;
 
 namespace Etcd.Configuration.Tests.Rollouts;
 
@@ -34,6 +35,27 @@ public sealed class StageJudgeTests
 
         Assert.Null(judge.Add(new Calls(500, 500), default, new Calls(500, 0)));
         Assert.NotNull(judge.Conclude(new Calls(500, 0)));
+    }
+
+    [Fact]
+    public void Only_requests_that_do_not_end_in_time_are_slow()
+    {
+        var clock = new FakeTimeProvider();
+        Calls sum = default;
+        var requests = new SlowRequests(calls => sum += calls, clock);
+        for (int i = 0; i < 100; i++)
+        {
+            requests.OnStarted();
+            double seconds = i % 7 * 0.7;
+            clock.Advance(TimeSpan.FromSeconds(seconds));
+            if (i % 10 != 0)
+                requests.OnEnded(seconds, isTraffic: i % 10 != 1);
+            clock.Advance(TimeSpan.FromSeconds(i % 50 == 0 ? 1000 : 0.013));
+        }
+
+        clock.Advance(TimeSpan.FromSeconds(7));
+        requests.Flush();
+        Assert.Equal(new Calls(90, 10), sum);
     }
 
     [Fact]
