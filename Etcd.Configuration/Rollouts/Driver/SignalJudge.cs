@@ -4,13 +4,13 @@ namespace Etcd.Configuration.Rollouts.Driver;
 /// Decides whether one service's canaries fail more calls because of the candidate. They must be worse than their own past, so that a known
 /// fault blocks no fix, and worse than the controls, so that a shared outage is not blamed on it.
 /// </summary>
-internal sealed class SignalJudge
+/// <param name="failuresMin">Fewer failures than this are never significant.</param>
+internal sealed class SignalJudge(int failuresMin = 3)
 {
     // The G statistic for p of about 0.00005: the test is repeated every second.
     private const double Significance = 15;
     private const double RatioMin = 1.5;
     private const double ExcessMin = 0.01;
-    private const int FailuresMin = 3;
 
     // Failures come in bursts, so one bad moment aborts nothing by itself.
     private const int StrikesMax = 3;
@@ -47,13 +47,13 @@ internal sealed class SignalJudge
     public string? Conclude(Calls before) =>
         IsWorse(_stage.Canaries - _worstSample is { Total: >= ReferenceMin } rest ? rest : _stage.Canaries, _stage.Controls, before) ? Evidence(before) : null;
 
-    private static bool IsWorse(Calls canaries, Calls controls, Calls before)
+    private bool IsWorse(Calls canaries, Calls controls, Calls before)
     {
         Calls reference = before + controls;
         reference = reference with { Total = Math.Max(reference.Total, ReferenceMin) };
         // Near 100%, a ratio is out of reach; there the successes must halve.
         double usual = Math.Max(before.FailureRate, controls.FailureRate);
-        return canaries.Failed >= FailuresMin
+        return canaries.Failed >= failuresMin
             && canaries.FailureRate >= Math.Min(RatioMin * usual, (1 + usual) / 2) + ExcessMin
             && 2 * (LogLikelihood(canaries) + LogLikelihood(reference) - LogLikelihood(canaries + reference)) >= Significance;
     }

@@ -13,6 +13,9 @@ internal sealed class StageJudge(string service, IEnumerable<FleetInstance> atSt
     // Among hundreds of canaries, one always has a problem of its own.
     private const double BadShareMin = 0.1;
 
+    // A few streams or long polls that open by chance look like requests that hang.
+    private const int SlowRequestsMin = 10;
+
     private readonly Dictionary<string, SignalJudge> _signals = [];
     private readonly Dictionary<string, RolloutReport> _last = atStart.Select(static i => i.Health!).ToDictionary(static health => health.Provider);
     private readonly Dictionary<string, int> _badSamples = [];
@@ -31,7 +34,7 @@ internal sealed class StageJudge(string service, IEnumerable<FleetInstance> atSt
         foreach (string name in changed.Keys.Union(unchanged.Keys))
         {
             if (!_signals.TryGetValue(name, out SignalJudge? judge))
-                _signals[name] = judge = new SignalJudge();
+                _signals[name] = judge = name == HostHealth.SlowHttp ? new SignalJudge(SlowRequestsMin) : new SignalJudge();
             if (judge.Add(changed.GetValueOrDefault(name), unchanged.GetValueOrDefault(name), Before(name)) is { } evidence)
                 return Describe(name, evidence);
         }

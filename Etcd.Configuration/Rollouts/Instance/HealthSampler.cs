@@ -20,7 +20,11 @@ internal sealed class HealthSampler(HostHealth? health)
     }
 
     /// <summary>Call just before the candidate becomes visible.</summary>
-    public void Switch() => _atSwitch ??= health?.ReadSignals() ?? [];
+    public void Switch()
+    {
+        health?.IgnoreOpenRequests();
+        _atSwitch = health?.ReadSignals() ?? [];
+    }
 
     public RolloutReport WithSignals(RolloutReport report) => report with
     {

@@ -13,6 +13,8 @@ internal sealed class HostHealth : IDisposable
     /// <summary>The same requests again, failed if they are slow. Apart from the others, so that streams and long polls hide no 5xx.</summary>
     public const string SlowHttp = "Responses within 5 s";
 
+    private const string ActiveRequests = "http.server.active_requests";
+
     // A client that gives up on a request that hangs leaves this status.
     private const int ClientClosedRequest = 499;
 
@@ -22,6 +24,9 @@ internal sealed class HostHealth : IDisposable
     private readonly IServiceProvider _services;
     private readonly EtcdRolloutSignals _signals;
     private readonly SlowRequests _slow;
+
+    // Measurements do not name their request, but they are made in its flow.
+    private readonly AsyncLocal<SlowRequests.Request> _request = new();
     private readonly MeterListener _listener = new();
     private readonly Dictionary<string, Task<HealthStatus>> _running = [];
 
@@ -34,11 +39,11 @@ internal sealed class HostHealth : IDisposable
         object? scope = services.GetService<IMeterFactory>();
         _listener.InstrumentPublished = (instrument, listener) =>
         {
-            if (instrument is { Name: "http.server.request.duration" or "http.server.active_requests", Meter.Name: "Microsoft.AspNetCore.Hosting" } && instrument.Meter.Scope == scope)
+            if (instrument.Name is "http.server.request.duration" or ActiveRequests or "kestrel.upgraded_connections" && instrument.Meter.Scope == scope)
                 listener.EnableMeasurementEvents(instrument);
         };
         _listener.SetMeasurementEventCallback<double>(OnRequest);
-        _listener.SetMeasurementEventCallback<long>(OnActiveRequests);
+        _listener.SetMeasurementEventCallback<long>(OnCount);
         _listener.Start();
     }
 
@@ -61,6 +66,9 @@ internal sealed class HostHealth : IDisposable
         })).ConfigureAwait(false);
         return results.Where(static r => r.Status != HealthStatus.Healthy).ToDictionary(static r => r.Name, static r => r.Status);
     }
+
+    /// <summary>From now on, counts only requests that begin later.</summary>
+    public void IgnoreOpenRequests() => _slow.Restart();
 
     public void Dispose() => _listener.Dispose();
 
@@ -88,16 +96,18 @@ internal sealed class HostHealth : IDisposable
         }
     }
 
-    private void OnActiveRequests(Instrument instrument, long change, ReadOnlySpan<KeyValuePair<string, object?>> tags, object? state)
+    private void OnCount(Instrument instrument, long change, ReadOnlySpan<KeyValuePair<string, object?>> tags, object? state)
     {
-        if (change > 0)
-            _slow.OnStarted();
+        // A WebSocket is meant to stay open.
+        if (instrument.Name == ActiveRequests && change > 0)
+            _request.Value = _slow.Start();
+        else if (_request.Value is { } request)
+            _slow.End(request, isTraffic: instrument.Name == ActiveRequests);
     }
 
     private void OnRequest(Instrument instrument, double seconds, ReadOnlySpan<KeyValuePair<string, object?>> tags, object? state)
     {
-        // It has counted as slow, and may have begun under other settings.
-        if (seconds > SlowRequests.LimitSeconds)
+        if (_request.Value is not { } request || !_slow.IsCurrent(request))
             return;
 
         bool hasFailed = false, isProbe = false;
@@ -107,8 +117,9 @@ internal sealed class HostHealth : IDisposable
             hasFailed |= name == "http.response.status_code" && value is int and >= ClientClosedRequest;
         }
 
-        _slow.OnEnded(seconds, isTraffic: !isProbe);
-        if (!isProbe)
+        if (isProbe)
+            _slow.End(request, isTraffic: false);
+        else
             _signals.Record(Http, !hasFailed);
     }
 }

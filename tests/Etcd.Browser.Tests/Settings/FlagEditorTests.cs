@@ -68,6 +68,18 @@ public sealed class FlagEditorTests(FlagEditorTests.Member member) : IClassFixtu
         Assert.Contains(configuration.AsEnumerable(), static s => s.Key.EndsWith(":Owner", StringComparison.Ordinal) && s.Value == "ann");
     }
 
+    [Fact]
+    public async Task A_time_window_keeps_its_offset_and_so_its_weekdays()
+    {
+        await ImportAsync("""{"FeatureManagement":{"Beta":{"EnabledFor":[{"Name":"TimeWindow","Parameters":{"Start":"2024-01-01T07:00:00+08:00"}}]}}}""");
+
+        await EditAsync(static flag => flag.Filters[0].Start += TimeSpan.FromMinutes(30));
+
+        using var configuration = (ConfigurationRoot)Load();
+        Assert.Equal("2024-01-01T07:30:00+08:00", configuration["FeatureManagement:Beta:EnabledFor:0:Parameters:Start"]);
+        Assert.True(await IsOnAsync());
+    }
+
     [Theory]
     [InlineData(false, "FeatureManagement:Beta:EnabledFor:0:Parameters:Value")]
     [InlineData(true, "feature_management:feature_flags:1:conditions:client_filters:0:parameters:Value")]
@@ -163,7 +175,7 @@ public sealed class FlagEditorTests(FlagEditorTests.Member member) : IClassFixtu
     [InlineData("a:b", FilterKind.Other, "without ':'")]
     public async Task Invalid_input_is_refused_with_its_cause(string name, FilterKind kind, string cause)
     {
-        var draft = new FlagDraft(_layer) { Name = name, Flag = { IsOn = true } };
+        var draft = new FlagDraft(_layer) { Name = name };
         FlagFilter filter = draft.Flag.Add(kind);
         filter.Percentage = 101;
         filter.AddGroup();

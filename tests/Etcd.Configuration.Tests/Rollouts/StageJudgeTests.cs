@@ -43,13 +43,19 @@ public sealed class StageJudgeTests
         var clock = new FakeTimeProvider();
         Calls sum = default;
         var requests = new SlowRequests(calls => sum += calls, clock);
+        SlowRequests.Request earlier = requests.Start();
+        requests.Start();
+        requests.Restart();
+        requests.End(earlier, isTraffic: true);
         for (int i = 0; i < 100; i++)
         {
-            requests.OnStarted();
+            SlowRequests.Request request = requests.Start();
             double seconds = i % 7 * 0.7;
             clock.Advance(TimeSpan.FromSeconds(seconds));
             if (i % 10 != 0)
-                requests.OnEnded(seconds, isTraffic: i % 10 != 1);
+                requests.End(request, isTraffic: true);
+            if (i % 10 == 1)
+                requests.End(request, isTraffic: false);
             clock.Advance(TimeSpan.FromSeconds(i % 50 == 0 ? 1000 : 0.013));
         }
 

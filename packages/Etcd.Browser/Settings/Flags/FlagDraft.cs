@@ -13,6 +13,7 @@ public sealed class FlagDraft(string folder) : Draft(folder)
     private static readonly StringComparer Names = StringComparer.OrdinalIgnoreCase;
 
     private StoredFlag? _stored;
+    private string[] _storedFilters = [];
 
     // Of a flag with a key per setting: the text of each, by name.
     private Dictionary<string, string?> _keys = new(Names);
@@ -44,13 +45,15 @@ public sealed class FlagDraft(string folder) : Draft(folder)
             throw new EtcdConfigurationException($"The flag '{flag.Name}' is gone, or has a form that this editor cannot change. Edit its settings instead.");
 
         draft.Flag = new(node, flag.IsListed);
+        draft._storedFilters = [.. draft.Flag.Filters.Select(static filter => filter.Node.ToJsonString())];
         return draft;
     }
 
     public override async Task<EtcdSettingsPlan> PlanAsync(IEtcdClient client, CancellationToken cancellationToken)
     {
-        // A broken filter must not keep anyone from turning its flag off.
-        if (!IsDeleted && Flag.IsOn && Flag.Filters.Select(static filter => filter.Problem).FirstOrDefault(static p => p is not null) is { } problem)
+        // A filter that was already broken must not keep anyone from turning its flag off.
+        IEnumerable<FlagFilter> filters = Flag.Filters.Where(filter => Flag.IsOn || !_storedFilters.Contains(filter.Node.ToJsonString()));
+        if (!IsDeleted && filters.Select(static filter => filter.Problem).FirstOrDefault(static p => p is not null) is { } problem)
             throw new EtcdConfigurationException(problem);
 
         bool canBeSwitch = IsNew || _stored is { IsFlat: true, IsMarked: true };

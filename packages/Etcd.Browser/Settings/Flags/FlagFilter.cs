@@ -26,10 +26,10 @@ public sealed class FlagFilter(JsonNode node, bool isMicrosoftSchema)
     public double? Percentage { get => NumberOf(Get("Value")); set => Set("Value", value); }
 
     /// <summary>The start of a time window in UTC.</summary>
-    public DateTime? Start { get => TimeOf("Start"); set => Set("Start", value?.ToString("R")); }
+    public DateTime? Start { get => TimeOf("Start"); set => SetTime("Start", value); }
 
     /// <summary>The end of a time window in UTC.</summary>
-    public DateTime? End { get => TimeOf("End"); set => Set("End", value?.ToString("R")); }
+    public DateTime? End { get => TimeOf("End"); set => SetTime("End", value); }
 
     public bool Recurs => Get("Recurrence") is JsonObject;
 
@@ -109,8 +109,19 @@ public sealed class FlagFilter(JsonNode node, bool isMicrosoftSchema)
 
     private void SetGroups(IEnumerable<TargetedGroup> groups) => Set(GroupsPath, new JsonArray([.. groups.Select(static group => group.Node.DeepClone())]));
 
-    private DateTime? TimeOf(string name) =>
-        DateTimeOffset.TryParse(Nodes.TextOf(Get(name)), CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out DateTimeOffset time) ? time.UtcDateTime : null;
+    private DateTime? TimeOf(string name) => StoredTimeOf(name)?.UtcDateTime;
+
+    private DateTimeOffset? StoredTimeOf(string name) =>
+        DateTimeOffset.TryParse(Nodes.TextOf(Get(name)), CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out DateTimeOffset time) ? time : null;
+
+    // The weekdays of a recurrence are those of its start's offset, so the offset stays, also while one of the times is empty.
+    private void SetTime(string name, DateTime? utc)
+    {
+        TimeSpan offset = (StoredTimeOf(name) ?? StoredTimeOf(name == "Start" ? "End" : "Start"))?.Offset ?? TimeSpan.Zero;
+        Set(name, utc is not { } time ? null
+            : offset == TimeSpan.Zero || time.Year is 1 or 9999 ? time.ToString("R")
+            : new DateTimeOffset(time.Ticks, TimeSpan.Zero).ToOffset(offset).ToString("yyyy-MM-ddTHH:mm:sszzz", CultureInfo.InvariantCulture));
+    }
 
     private string LinesOf(string path) => string.Join('\n', Nodes.ItemsOf(Get(path)).Select(Nodes.TextOf));
 
