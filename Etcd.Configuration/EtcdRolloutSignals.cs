@@ -9,7 +9,7 @@ namespace Etcd.Configuration;
 /// </summary>
 /// <example>
 /// <code>
-/// signals.Record("payments", succeeded: response.IsApproved);
+/// static void OnCharged(EtcdRolloutSignals signals, bool isApproved) => signals.Record("payments", succeeded: isApproved);
 /// </code>
 /// </example>
 public sealed class EtcdRolloutSignals

@@ -4,13 +4,14 @@ namespace Etcd.Configuration.Rollouts.Driver;
 /// Decides whether one service's canaries fail more calls because of the candidate. They must be worse than their own past, so that a known
 /// fault blocks no fix, and worse than the controls, so that a shared outage is not blamed on it.
 /// </summary>
-/// <param name="failuresMin">Fewer failures than this are never significant.</param>
-internal sealed class SignalJudge(int failuresMin = 3)
+/// <param name="failuresMin">Fewer failures than this are not significant, unless they are most of the calls.</param>
+internal sealed class SignalJudge(int failuresMin = SignalJudge.FailuresMin)
 {
     // The G statistic for p of about 0.00005: the test is repeated every second.
     private const double Significance = 15;
     private const double RatioMin = 1.5;
     private const double ExcessMin = 0.01;
+    private const int FailuresMin = 3;
 
     // Failures come in bursts, so one bad moment aborts nothing by itself.
     private const int StrikesMax = 3;
@@ -53,7 +54,7 @@ internal sealed class SignalJudge(int failuresMin = 3)
         reference = reference with { Total = Math.Max(reference.Total, ReferenceMin) };
         // Near 100%, a ratio is out of reach; there the successes must halve.
         double usual = Math.Max(before.FailureRate, controls.FailureRate);
-        return canaries.Failed >= failuresMin
+        return canaries.Failed >= (canaries.FailureRate >= 0.5 ? FailuresMin : failuresMin)
             && canaries.FailureRate >= Math.Min(RatioMin * usual, (1 + usual) / 2) + ExcessMin
             && 2 * (LogLikelihood(canaries) + LogLikelihood(reference) - LogLikelihood(canaries + reference)) >= Significance;
     }

@@ -98,11 +98,16 @@ internal sealed class HostHealth : IDisposable
 
     private void OnCount(Instrument instrument, long change, ReadOnlySpan<KeyValuePair<string, object?>> tags, object? state)
     {
-        // A WebSocket is meant to stay open.
-        if (instrument.Name == ActiveRequests && change > 0)
+        bool isRequest = instrument.Name == ActiveRequests;
+        if (isRequest && change > 0)
             _request.Value = _slow.Start();
-        else if (_request.Value is { } request)
-            _slow.End(request, isTraffic: instrument.Name == ActiveRequests);
+
+        // A WebSocket is meant to stay open. It is an upgraded connection in HTTP/1.1, and a CONNECT in HTTP/2.
+        bool isSocket = !isRequest;
+        foreach ((string name, object? value) in tags)
+            isSocket |= name == "http.request.method" && value is "CONNECT";
+        if ((isSocket || change < 0) && _request.Value is { } request)
+            _slow.End(request, isTraffic: !isSocket);
     }
 
     private void OnRequest(Instrument instrument, double seconds, ReadOnlySpan<KeyValuePair<string, object?>> tags, object? state)
@@ -117,9 +122,10 @@ internal sealed class HostHealth : IDisposable
             hasFailed |= name == "http.response.status_code" && value is int and >= ClientClosedRequest;
         }
 
+        // Long polls would dilute the failure rate of all instances but a new canary, whose open requests are ignored.
         if (isProbe)
             _slow.End(request, isTraffic: false);
-        else
+        else if (hasFailed || seconds <= SlowRequests.LimitSeconds)
             _signals.Record(Http, !hasFailed);
     }
 }

@@ -8,7 +8,7 @@ namespace Etcd.Configuration.Rollouts.Instance;
 /// <param name="clock">The clock.</param>
 internal sealed class SlowRequests(Action<Calls> record, TimeProvider clock)
 {
-    private const int LimitSeconds = 5;
+    public const int LimitSeconds = 5;
 
     private readonly long _origin = clock.GetTimestamp();
     private readonly Lock _gate = new();
