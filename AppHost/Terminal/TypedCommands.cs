@@ -110,7 +110,8 @@ internal sealed class TypedCommands(
         {
             // Without a quorum, a service that revokes its leases takes longer to stop than Aspire waits. It would then stay stopped.
             Console.WriteLine($"{command} {resource.Name}: {result.Message} Starting it once it has stopped.");
-            await states.WaitForResourceAsync(resource.Name, KnownResourceStates.TerminalStates, cancellationToken);
+            // A process that Aspire has given up on stays "Unknown", even after it has ended.
+            await states.WaitForResourceAsync(resource.Name, [.. KnownResourceStates.TerminalStates, "Unknown"], cancellationToken);
             result = await commands.ExecuteCommandAsync(resource, KnownResourceCommands.StartCommand, cancellationToken);
         }
 
