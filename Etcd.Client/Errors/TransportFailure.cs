@@ -19,7 +19,9 @@ internal static class TransportFailure
     /// Whether the response was disposed of just as gRPC began to read it. gRPC does that on another thread when a call is cancelled, times out or
     /// loses its channel, and then reports the handler's complaint as an internal error.
     /// </summary>
-    public static bool IsDisposedResponse(Exception exception) => exception is InvalidOperationException { Source: "System.Net.Http" };
+    public static bool IsDisposedResponse(Exception exception) => exception is InvalidOperationException { Source: "System.Net.Http" }
+        // The runtime's helper throws this one, so its source is the runtime.
+        || (exception is ObjectDisposedException disposed && disposed.ObjectName.StartsWith("System.Net.", StringComparison.Ordinal));
 
     /// <summary>
     /// Whether the server has certainly not seen the request. The handler itself resends requests that a GOAWAY returns; if it fails after several

@@ -8,31 +8,40 @@ namespace Etcd.Client.Tests;
 /// </summary>
 public sealed class DisposedResponseTests(OurMember member) : IClassFixture<OurMember>
 {
-    [Fact]
-    public async Task It_is_a_cancellation_if_the_caller_has_cancelled()
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task It_is_a_cancellation_if_the_caller_has_cancelled(bool isDisposed)
     {
         var cancelled = new CancellationToken(canceled: true);
 
-        Exception? seen = Caller.Translate(await RaceAsync(), null, changes: true, cancelled);
+        Exception? seen = Caller.Translate(await RaceAsync(isDisposed), null, changes: true, cancelled);
 
         Assert.Equal(cancelled, Assert.IsType<OperationCanceledException>(seen).CancellationToken);
     }
 
-    [Fact]
-    public async Task Otherwise_it_is_transient_and_a_write_may_have_applied()
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Otherwise_it_is_transient_and_a_write_may_have_applied(bool isDisposed)
     {
-        EtcdUnavailableException seen = Assert.IsType<EtcdUnavailableException>(Caller.Translate(await RaceAsync(), null, changes: true, CancellationToken.None));
+        EtcdUnavailableException seen = Assert.IsType<EtcdUnavailableException>(
+            Caller.Translate(await RaceAsync(isDisposed), null, changes: true, CancellationToken.None));
 
         Assert.True(seen.IsTransient && seen.OutcomeUnknown);
     }
 
-    private async Task<RpcException> RaceAsync()
+    private async Task<RpcException> RaceAsync(bool isDisposed)
     {
         CancellationToken token = TestContext.Current.CancellationToken;
         using var http = new HttpClient();
         using HttpResponseMessage response = await http.GetAsync(new Uri(member.Url + "/version"), HttpCompletionOption.ResponseHeadersRead, token);
-        await response.Content.CopyToAsync(Stream.Null, token);
-        InvalidOperationException cause = await Assert.ThrowsAsync<InvalidOperationException>(() => response.Content.ReadAsStreamAsync(token));
+        // Disposal first takes the stream, then marks the content. Each step has its own exception.
+        if (isDisposed)
+            response.Content.Dispose();
+        else
+            await response.Content.CopyToAsync(Stream.Null, token);
+        InvalidOperationException cause = await Assert.ThrowsAnyAsync<InvalidOperationException>(() => response.Content.ReadAsStreamAsync(token));
         return new RpcException(new Status(StatusCode.Internal, "Error starting gRPC call.", cause));
     }
 }
