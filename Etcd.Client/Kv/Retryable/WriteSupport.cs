@@ -49,7 +49,14 @@ internal sealed class WriteSupport(Endpoint endpoint, TimeProvider time)
     public Task<(LogPosition? Position, EtcdException? Failure)> QueryAsync(RecentPosition recent, Metadata? headers)
     {
         lock (_gate)
-            return _query is { IsCompleted: false } ? _query : _query = SendQueryAsync(recent, headers);
+        {
+            if (_query is { IsCompleted: false })
+                return _query;
+            // A call may have ended since the writer looked.
+            if (_isConfirmed && recent.Value is { } position)
+                return Task.FromResult<(LogPosition?, EtcdException?)>((position, null));
+            return _query = SendQueryAsync(recent, headers);
+        }
     }
 
     private void Missing(TimeSpan recheck)
