@@ -90,8 +90,18 @@ internal sealed class MaintenanceClient(EtcdConnection connection) : IEtcdMainte
     public async ValueTask RaiseAlarmAsync(EtcdAlarm alarm, EtcdCallOptions? options, CancellationToken cancellationToken) =>
         await AlarmAsync(Methods.Alarm, AlarmRequest.Types.AlarmAction.Activate, alarm, options, cancellationToken).ConfigureAwait(false);
 
-    public ValueTask<IReadOnlyList<EtcdAlarm>> DisarmAlarmAsync(EtcdAlarm alarm, EtcdCallOptions? options, CancellationToken cancellationToken) =>
-        AlarmAsync(Methods.Alarm, AlarmRequest.Types.AlarmAction.Deactivate, alarm, options, cancellationToken);
+    public async ValueTask<IReadOnlyList<EtcdAlarm>> DisarmAlarmAsync(EtcdAlarm alarm, EtcdCallOptions? options, CancellationToken cancellationToken)
+    {
+        // The server disarms only an exact match.
+        IEnumerable<EtcdAlarm> matches = alarm is { MemberId: not 0, Type: not EtcdAlarmType.None }
+            ? [alarm]
+            : (await ListAlarmsAsync(options, cancellationToken).ConfigureAwait(false)).Where(active =>
+                (alarm.MemberId == 0 || active.MemberId == alarm.MemberId) && (alarm.Type == EtcdAlarmType.None || active.Type == alarm.Type));
+        var disarmed = new List<EtcdAlarm>();
+        foreach (EtcdAlarm match in matches)
+            disarmed.AddRange(await AlarmAsync(Methods.Alarm, AlarmRequest.Types.AlarmAction.Deactivate, match, options, cancellationToken).ConfigureAwait(false));
+        return disarmed;
+    }
 
     public async ValueTask MoveLeaderAsync(ulong memberId, EtcdCallOptions? options, CancellationToken cancellationToken)
     {
