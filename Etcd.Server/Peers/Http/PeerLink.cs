@@ -158,10 +158,18 @@ internal sealed class PeerLink : IAsyncDisposable
     /// <param name="reason">Logged.</param>
     public void OnRequestFailed(string reason)
     {
-        if (_readers is [{ IsOpen: true }, { IsOpen: true }] && _attached is [not null, not null])
+        if (AreStreamsOpen())
+        {
             PeerLog.InactiveAgain(_context.Log, Member.ToString(), reason);
-        else
-            Deactivate(reason);
+            return;
+        }
+
+        Deactivate(reason);
+        // The last stream may have opened since the check.
+        if (AreStreamsOpen())
+            Activate();
+
+        bool AreStreamsOpen() => _readers is [{ IsOpen: true }, { IsOpen: true }] && _attached is [not null, not null];
     }
 
     /// <summary>Reports that messages to it were lost.</summary>
