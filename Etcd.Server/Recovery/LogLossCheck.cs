@@ -1,3 +1,4 @@
+using Etcd.Server.Io;
 using Etcd.Server.Primitives;
 using Etcd.Server.Recovery.TakeOver;
 using Etcd.Server.Snapshots;
@@ -17,8 +18,16 @@ internal static class LogLossCheck
 
     /// <summary>Checks a member without a log. It is new unless one of the arguments proves that there was a log.</summary>
     public static void RefuseMissing(
-        MemberFolders folders, SnapshotDirectory snapshots, EtcdDatabaseFile database, StoreFolder store, LogIndex end)
+        IFileSystem files, MemberFolders folders, SnapshotDirectory snapshots, EtcdDatabaseFile database, StoreFolder store, LogIndex end)
     {
+        // Before the first checkpoint, this log is all the data there is.
+        if (Path.Combine(folders.Member, "wal") is var usual && WriteAheadLog.Exists(files, usual))
+        {
+            throw new WalException(
+                WalError.FileNotFound,
+                $"wal: there is no log in {folders.Wal}, but one in {usual}: --wal-dir has changed. Move that directory to {folders.Wal}, or remove the flag");
+        }
+
         if (database.IsEtcds && EtcdState.ReadDatabase(database) is not null)
         {
             throw new TakeOverException(

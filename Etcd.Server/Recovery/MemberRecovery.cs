@@ -149,7 +149,7 @@ internal static class MemberRecovery
         LogIndex end = LogEnd.Read(files, folders.Store);
         if (!WriteAheadLog.Exists(files, folders.Wal))
         {
-            LogLossCheck.RefuseMissing(folders, snapshots, database, store, end);
+            LogLossCheck.RefuseMissing(files, folders, snapshots, database, store, end);
             WriteAheadLog.Create(files, folders.Wal, new MemberMetadata(bootstrap.Id, bootstrap.ClusterId).Encode(), options).Dispose();
         }
 
