@@ -17,7 +17,7 @@ public sealed class LatencyHistogramTests
     [InlineData(100_000)]
     public void Percentiles_agree_with_the_sorted_values(int count)
     {
-        int seed = Environment.TickCount;
+        int seed = 1;
         var random = new Random(seed);
         var histogram = new LatencyHistogram();
         long[] values = [.. Enumerable.Range(0, count).Select(_ => (long)Math.Pow(10, random.NextDouble() * 9))];

@@ -17,9 +17,9 @@ internal sealed class AskedMember : IAsyncDisposable
     /// <summary>Starts one.</summary>
     public static async Task<AskedMember> StartAsync() => new(await InProcessMember.StartAsync());
 
-    /// <summary>Runs a command.</summary>
+    /// <summary>Runs a command, with timeouts that a busy machine meets.</summary>
     public Task<CommandResult> RunAsync(string[] arguments, string input = "") =>
-        Ctl.RunAsync(new EtcdctlCommand(), ["--endpoints", Endpoint, .. arguments], input);
+        Ctl.RunAsync(new EtcdctlCommand(), ["--endpoints", Endpoint, "--command-timeout=1m", "--dial-timeout=1m", .. arguments], input);
 
     /// <summary>Runs a command that is to succeed, and returns its stdout.</summary>
     public async Task<string> AskAsync(params string[] arguments)

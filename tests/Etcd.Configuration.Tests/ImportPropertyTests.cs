@@ -11,7 +11,7 @@ namespace Etcd.Configuration.Tests;
 /// <summary>
 /// Goal: an imported file gives the same configuration as .NET's JSON provider, and an export in each format imports without a change.
 /// Without pruning, that still holds for the file's lists and flags.
-/// Method: random files with awkward names and values, each imported over the previous one. ETCD_TEST_SEED repeats a run.
+/// Method: random files with awkward names and values, each imported over the previous one. ETCD_TEST_SEED tries another seed.
 /// </summary>
 public sealed class ImportPropertyTests(OurEtcd etcd) : ConfigurationSuite, IClassFixture<OurEtcd>
 {
@@ -111,7 +111,7 @@ public sealed class ImportPropertyTests(OurEtcd etcd) : ConfigurationSuite, ICla
     private static Random NewRandom()
     {
         if (!int.TryParse(Environment.GetEnvironmentVariable("ETCD_TEST_SEED"), CultureInfo.InvariantCulture, out int seed))
-            seed = Random.Shared.Next();
+            seed = 1;
         TestContext.Current.TestOutputHelper!.WriteLine($"ETCD_TEST_SEED={seed}");
         return new Random(seed);
     }

@@ -40,13 +40,16 @@ public sealed partial class RunningAppHostTests
             await enough.CancelAsync();
             await shop.DeleteAsync("/load", Cancel);
 
-            (string canary, List<TimeSpan> times) = Assert.Single(s_orders.Zip(await refusals), static instance => instance.Second.Count > 0);
-            await Expect(history.First).ToContainTextAsync($"HTTP requests of Orders {canary}");
+            // The shop's own load may cause the abort before one of these orders is refused.
+            await Expect(history.First).ToContainTextAsync("HTTP requests of Orders orders-");
+            string entry = await history.First.InnerTextAsync();
+            string canary = Assert.Single(s_orders, name => entry.Contains($"HTTP requests of Orders {name}", StringComparison.Ordinal));
+            Assert.DoesNotContain(s_orders.Zip(await refusals), instance => instance.First != canary && instance.Second.Count > 0);
             await Expect(history.First.Locator("del, ins")).ToHaveTextAsync(["EUR", "CHF"]);
             await Expect(history.First.GetByText("Revert")).ToHaveCountAsync(0);
             await Expect(page.GetByRole(AriaRole.Region, new() { Name = "Rollout" }).GetByRole(AriaRole.Alert)).ToContainTextAsync(canary);
-            TestContext.Current.TestOutputHelper!.WriteLine(
-                $"{canary} refused orders for {(times[^1] - times[0]).TotalSeconds:0.0} s. {await history.First.InnerTextAsync()}");
+            if ((await refusals).SingleOrDefault(static times => times.Count > 0) is { } refused)
+                TestContext.Current.TestOutputHelper!.WriteLine($"{canary} refused orders for {(refused[^1] - refused[0]).TotalSeconds:0.0} s. {entry}");
 
             await ReviewAsync(page, "USD", bakeSeconds: 0);
             await page.GetByText("Start rollout").ClickAsync();

@@ -205,7 +205,7 @@ public sealed class DiscoveryTests(OurMember member) : ClientSuite, IClassFixtur
         EtcdClient client = NewClient();
         var manager = new EtcdEndpointManager(client, "services/" + _service);
         WebApplication server = await StartRegisteredAsync(Url, services => services
-            .AddEtcdServiceRegistration(_service, static options => options.TimeToLive = TimeSpan.FromSeconds(3)));
+            .AddEtcdServiceRegistration(_service, static options => options.TimeToLive = TimeSpan.FromHours(1)));
         await UntilAsync(async () => (await manager.ListAsync(Token)).Endpoints.Count == 1);
         using IHost host = Build(Url);
         using HttpClient http = host.Services.GetRequiredService<IHttpClientFactory>().CreateClient("orders");
@@ -216,7 +216,7 @@ public sealed class DiscoveryTests(OurMember member) : ClientSuite, IClassFixtur
         await UntilAsync(async () => await client.Kv.GetAsync(key, null, Token) is not null);
 
         await server.StopAsync(Token);
-        Assert.Empty((await manager.ListAsync(Token)).Endpoints);
+        await UntilAsync(async () => (await manager.ListAsync(Token)).Endpoints.Count == 0);
     }
 
     [Fact]

@@ -88,7 +88,10 @@ public sealed class UserCodeTests(OurMember member) : ClientSuite, IClassFixture
         var release = new TaskCompletionSource();
         var script = new Script(place, _ => release.Task);
         IHost host = await LeadAsync(script, TimeSpan.FromSeconds(place == "start" ? 3 : 60));
-        await (place == "start" ? LoggedAsync(StartsSlowly) : script.AllRun.Task.WaitAsync(Patience, Token));
+        // If a stall costs the lease first, the service is reported as slow to stop instead.
+        await (place == "start"
+            ? UntilAsync(() => _logged.GetSnapshot().Any(static record => record.Id.Id is StartsSlowly or StopsSlowly))
+            : script.AllRun.Task.WaitAsync(Patience, Token));
 
         var stopping = Task.Run(() => host.StopAsync(Token), Token);
         await LoggedAsync(StopsSlowly);
@@ -134,8 +137,13 @@ public sealed class UserCodeTests(OurMember member) : ClientSuite, IClassFixture
         FaultProxy proxy = NewProxy();
         EtcdLocks locks = NewLocks(proxy.Url, new EtcdLocksOptions { ThrowIfUnavailable = throws });
         await locks.AcquireAsync(Prefix, Token);
-        Assert.Null(await locks.TryAcquireAsync(Prefix, timeout, Token));
-        Assert.DoesNotContain(_logged.GetSnapshot(), static record => record.Id.Id == Unavailable);
+        // The probe after a timeout has one second, so a stalled machine looks like an outage.
+        await UntilAsync(async () =>
+        {
+            _logged.Clear();
+            return await Record.ExceptionAsync(async () => Assert.Null(await locks.TryAcquireAsync(Prefix, timeout, Token))) is null
+                && _logged.GetSnapshot().All(static record => record.Id.Id != Unavailable);
+        });
 
         proxy.Hold(ProxyDirection.ToServer);
         Exception? failure = await Record.ExceptionAsync(async () => Assert.Null(await locks.TryAcquireAsync(Prefix, timeout, Token)));

@@ -9,10 +9,10 @@ public sealed class SignInAgainTests
     public async Task Streaming_commands_continue_after_a_restart()
     {
         await using InProcessMember member = await InProcessMember.StartAsync();
-        await RunAsync("--endpoints", member.Url, "user", "add", "root:secret");
-        await RunAsync("--endpoints", member.Url, "auth", "enable");
-        string[] root = ["--endpoints", member.Url, "--user", "root:secret"];
-        string lease = (await RunAsync([.. root, "lease", "grant", "6"])).Split(' ')[1];
+        await RunAsync("--endpoints", member.Url, "--command-timeout=1m", "user", "add", "root:secret");
+        await RunAsync("--endpoints", member.Url, "--command-timeout=1m", "auth", "enable");
+        string[] root = ["--endpoints", member.Url, "--user", "root:secret", "--command-timeout=1m", "--dial-timeout=1m"];
+        string lease = (await RunAsync([.. root, "lease", "grant", "30"])).Split(' ')[1];
         await RunAsync([.. root, "put", "e/1", "before"]);
         await using var watch = new RunningCommand([.. root, "watch", "e/1", "--rev=2"]);
         await using var interactive = new RunningCommand([.. root, "watch", "-i"]);
@@ -32,7 +32,7 @@ public sealed class SignInAgainTests
             Assert.Equal(["PUT", "e/1", value], await watch.ReadAsync(3));
             Assert.Equal(["PUT", "e/1", value], await interactive.ReadAsync(3));
             Assert.Equal(["e/1", value], await observer.ReadAsync(2));
-            Assert.Equal([$"lease {lease} keepalived with TTL(6)"], await keeper.ReadAsync(1));
+            Assert.Equal([$"lease {lease} keepalived with TTL(30)"], await keeper.ReadAsync(1));
         }
     }
 

@@ -96,12 +96,12 @@ public sealed class RolloutTests(OurEtcd etcd) : RolloutSuite, IClassFixture<Our
     [Fact]
     public async Task A_check_that_hangs_neither_blocks_a_change_nor_hides_another_check()
     {
-        _patience = TimeSpan.FromSeconds(8);
+        _patience = TimeSpan.FromSeconds(20);
         await PutAsync("Color", "red");
         await StartHostAsync("a", static b => b.Services.AddHealthChecks().AddAsyncCheck("database", static () => new TaskCompletionSource<HealthCheckResult>().Task));
         await UntilReportsAsync(1);
 
-        Assert.StartsWith("The health check 'paint' became worse", (await RollOutAsync("check", "1", Forever)).AbortReason);
+        Assert.StartsWith("The health check 'paint' became worse", (await RollOutAsync("check", "1", Forever).WaitAsync(3 * Patience, Token)).AbortReason);
     }
 
     [Fact]
@@ -164,7 +164,7 @@ public sealed class RolloutTests(OurEtcd etcd) : RolloutSuite, IClassFixture<Our
     [InlineData(false)]
     public async Task Whoever_is_cut_off_the_canary_goes_back(bool isDriver)
     {
-        _patience = TimeSpan.FromSeconds(5);
+        _patience = TimeSpan.FromSeconds(12);
         FaultProxy proxy = NewProxy();
         await PutAsync("Color", "red");
         IConfigurationRoot canary = Follow(static source => (source.ReportAs, source.InstanceName) = ("orders", "a"), isDriver ? null : proxy.Url);
@@ -195,7 +195,7 @@ public sealed class RolloutTests(OurEtcd etcd) : RolloutSuite, IClassFixture<Our
     [Fact]
     public async Task An_instance_takes_part_in_one_rollout_at_a_time()
     {
-        _patience = TimeSpan.FromSeconds(8);
+        _patience = TimeSpan.FromSeconds(20);
         await PutAsync("Color", "red");
         IConfigurationRoot instance = (await StartAsync("orders"))[0];
         Task<EtcdRolloutProgress> first = RollOutAsync("blue", "1", Forever);

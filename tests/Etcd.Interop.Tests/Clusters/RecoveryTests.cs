@@ -26,9 +26,7 @@ public sealed class RecoveryTests : IAsyncLifetime
         _cluster.Flags = ["--auto-bootstrap", $"--archive={Archive}"];
         await _cluster.StartAsync(Deployment.All);
         await _cluster.PutAsync(0, "early", 3);
-        // Members that stop within their first second have not seen their lineage yet.
-        foreach (string bookmark in Deployment.All.Select(i => Path.Combine(_cluster.Volume(i), "member", "archive")))
-            await _cluster[0].WaitUntilAsync(bookmark, () => new(File.Exists(bookmark) && File.ReadAllText(bookmark) is [not '\n', ..]), Cancel);
+        await UntilArchivedAsync();
     }
 
     public ValueTask DisposeAsync() => _cluster.DisposeAsync();
@@ -82,6 +80,7 @@ public sealed class RecoveryTests : IAsyncLifetime
         _cluster.Flags = [$"--archive={Archive}"];
         await _cluster.StartAsync(Deployment.All);
         await _cluster.PutAsync(0, "accident", 9);
+        await UntilArchivedAsync();
         await LoseAllAsync();
         _cluster.Flags = ["--auto-bootstrap", $"--archive={Archive}", AutoRestore];
         Array.ForEach(Deployment.All, i => _cluster.Launch(i));
@@ -132,7 +131,7 @@ public sealed class RecoveryTests : IAsyncLifetime
     [Fact]
     public async Task The_archive_is_taken_if_it_is_newer_than_the_survivor()
     {
-        await RefusesAsync("has a quorum", "--gone=m0,m2", "--yes");
+        await RefusesAsync("a quorum", "--gone=m0,m2", "--yes");
         await _cluster.KillAsync(1);
         await _cluster.PutAsync(0, "late", 88);
         await _cluster.StopAsync(0, 2);
@@ -160,6 +159,7 @@ public sealed class RecoveryTests : IAsyncLifetime
         var corrupt = new AlarmRequest { Action = AlarmRequest.Types.AlarmAction.Activate, Alarm = AlarmType.Corrupt, MemberID = (await _cluster.StatusAsync(0)).Header.MemberId };
         await _cluster.CallAsync(1, (channel, call) => new Maintenance.MaintenanceClient(channel).AlarmAsync(corrupt, call));
         await _cluster.KillAsync(0, 2);
+        await UntilMetricAsync(1, "etcd_server_has_leader 0");
 
         CommandResult result = await RecoversAsync("--gone=m0,m2");
         Assert.Contains("Source:  m1", result.Stdout, StringComparison.Ordinal);
@@ -180,6 +180,7 @@ public sealed class RecoveryTests : IAsyncLifetime
     public async Task A_majority_that_returns_alone_learns_of_the_recovery_from_the_archive()
     {
         await _cluster.StopAsync(0, 2);
+        await UntilMetricAsync(1, "etcd_server_has_leader 0");
         await RecoversAsync("--gone=m0,m2");
         await _cluster.PutAsync(1, "recovered", 2);
         await _cluster.StopAsync(1);
@@ -187,6 +188,8 @@ public sealed class RecoveryTests : IAsyncLifetime
         Array.ForEach([0, 2], i => _cluster.Launch(i));
         int withdrawn = 0;
         await _cluster[0].WaitUntilAsync("a withdrawal", () => new(HasWithdrawn(withdrawn = 0) || HasWithdrawn(withdrawn = 2)), Cancel);
+        // Its peer port reopens after that line.
+        await UntilMetricAsync(withdrawn, "etcd_server_state{state=\"diverged\"} 1");
 
         // The operator keeps the old data after all. It must neither repeat revisions, nor withdraw again.
         await _cluster.KillAsync(2 - withdrawn);
@@ -258,4 +261,14 @@ public sealed class RecoveryTests : IAsyncLifetime
         Assert.True(result.ExitCode == 0 && !result.Stdout.Contains("Still joining", StringComparison.Ordinal), result.ToString());
         return result;
     }
+
+    // Members that stop within their first second have not seen their lineage yet.
+    private async Task UntilArchivedAsync()
+    {
+        foreach (string bookmark in Deployment.All.Select(i => Path.Combine(_cluster.Volume(i), "member", "archive")))
+            await _cluster[0].WaitUntilAsync(bookmark, () => new(File.Exists(bookmark) && File.ReadAllText(bookmark) is [not '\n', ..]), Cancel);
+    }
+
+    private Task UntilMetricAsync(int member, string line) =>
+        _cluster[member].WaitUntilAsync(line, async () => (await _cluster.PageAsync(member, "metrics"))?.Split('\n').Contains(line) == true, Cancel);
 }

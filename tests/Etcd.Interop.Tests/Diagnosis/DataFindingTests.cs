@@ -19,7 +19,8 @@ public sealed class DataFindingTests
     [Trait("Category", "CI")]
     public async Task A_member_with_other_data_is_found_before_and_after_the_alarm_and_is_replaced()
     {
-        await using var cluster = new DiagnosedCluster(3, "--feature-gates=InitialCorruptCheck=false", "--compact-hash-check-time=500ms", "--strict-reconfig-check=false");
+        await using var cluster = new DiagnosedCluster(
+            3, "--feature-gates=InitialCorruptCheck=false", "--corrupt-check-time=0s", "--compact-hash-check-time=500ms", "--strict-reconfig-check=false");
         string[] snapshots = await Task.WhenAll(SnapshotAsync("right"), SnapshotAsync("wrong"));
         await Task.WhenAll(cluster.Members.Select(async member =>
         {
@@ -39,7 +40,8 @@ public sealed class DataFindingTests
         await cluster.RunAsync("put", "other", "v");
         await cluster.RunAsync("compact", "--physical", "3");
         Report report = await cluster.UntilAsync("corrupt", "diverged");
-        Assert.Contains("for etcd-2", report.Summary("corrupt"), StringComparison.Ordinal);
+        // A check that runs before all members have compacted raises an alarm that names nobody.
+        await cluster.UntilAsync("an alarm for etcd-2", static r => r.ToString().Contains("is raised for etcd-2", StringComparison.Ordinal));
 
         string id = (await cluster.RunAsync("member", "list")).Split('\n').Single(static line => line.Contains("etcd-2", StringComparison.Ordinal)).Split(',')[0];
         await cluster[2].WipeAsync();

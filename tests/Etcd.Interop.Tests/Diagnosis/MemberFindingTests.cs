@@ -48,7 +48,8 @@ public sealed class MemberFindingTests
         await cluster[4].DisposeAsync();
         cluster.Ask(0);
 
-        Report report = await cluster.UntilAsync("member-down", "no-failure-tolerance");
+        Report report = await cluster.UntilAsync("a shrink", static r => r.Codes is ["member-down", "no-failure-tolerance"]
+            && r.Commands("member-down")[0].Contains("shrink", StringComparison.Ordinal));
         Assert.Equal("etcdctl member shrink --keep etcd-0,etcd-1,etcd-2", report.Commands("member-down")[0].Replace("'", "", StringComparison.Ordinal));
         await cluster.FollowAsync(report.Commands("member-down")[0]);
 
@@ -66,7 +67,8 @@ public sealed class MemberFindingTests
         Assert.StartsWith("Add a third voter", (await cluster.UntilAsync("no-failure-tolerance")).Advice("no-failure-tolerance"), StringComparison.Ordinal);
 
         await cluster.AnnounceAsync(cluster[2], "--learner");
-        Assert.Contains("has never started", (await cluster.UntilAsync("member-down", "no-failure-tolerance")).Summary("member-down"), StringComparison.Ordinal);
+        await cluster.UntilAsync("a member that has never started", static r => r.Codes is ["member-down", "no-failure-tolerance"]
+            && r.Summary("member-down").Contains("has never started", StringComparison.Ordinal));
         await cluster[2].LaunchAsync();
         cluster.Ask(2);
         Report atLearner = await cluster.UntilAsync("learner", "no-failure-tolerance");

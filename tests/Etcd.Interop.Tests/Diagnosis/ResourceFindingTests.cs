@@ -22,7 +22,7 @@ public sealed class ResourceFindingTests
 
         await FillAsync(client, static i => $"large/{i}");
         Assert.Contains("large/", await cluster.FollowAsync((await cluster.UntilAsync("no-space", "quota-nearly-full")).Commands("no-space")), StringComparison.Ordinal);
-        await cluster.FollowAsync((await cluster.UntilAsync("quota-nearly-full")).Commands("quota-nearly-full"));
+        await cluster.FollowAsync((await cluster.UntilAsync("a full store", static r => r is { Codes: ["quota-nearly-full"], Gaps: [] })).Commands("quota-nearly-full"));
         await cluster[0].LaunchAsync("--quota-backend-bytes=8388608");
         await cluster.UntilHealthyAsync();
 

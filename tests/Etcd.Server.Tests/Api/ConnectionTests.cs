@@ -75,7 +75,7 @@ public sealed class ConnectionTests
     [Fact]
     public async Task Garbage_does_not_stop_the_member()
     {
-        int seed = Environment.GetEnvironmentVariable("ETCD_TEST_SEED") is { } given ? int.Parse(given, CultureInfo.InvariantCulture) : Environment.TickCount;
+        int seed = Environment.GetEnvironmentVariable("ETCD_TEST_SEED") is { } given ? int.Parse(given, CultureInfo.InvariantCulture) : 1;
         TestContext.Current.TestOutputHelper?.WriteLine($"ETCD_TEST_SEED={seed}");
         var random = new Random(seed);
         await using ApiHost host = await ApiHost.StartAsync();

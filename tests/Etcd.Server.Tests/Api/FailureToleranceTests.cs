@@ -1,3 +1,4 @@
+using Etcd.Protocol.Errors;
 using Etcd.Server.Api.Metrics;
 using Etcd.Server.Peers.Http;
 using Etcd.Server.Tests.Clusters;
@@ -33,7 +34,19 @@ public sealed class FailureToleranceTests
         Assert.Equal(1, page["etcd_cluster_member_connected", leader.Member.MemberId.ToString(), leader.Name]);
 
         foreach (RunningMember gone in followers[..2])
-            await leader.DoAsync("a removal", () => leader.Member.Api.Changes.RemoveAsync(gone.Member.MemberId, Cancel));
+        {
+            await leader.DoAsync("a removal", async () =>
+            {
+                try
+                {
+                    await leader.Member.Api.Changes.RemoveAsync(gone.Member.MemberId, Cancel);
+                }
+                catch (EtcdErrorException e) when (e.Error == EtcdErrors.MemberNotFound)
+                {
+                    // An attempt that timed out has committed.
+                }
+            });
+        }
 
         await UntilAllReportAsync(cluster, voters: 3, tolerance: 1);
         await cluster.KillAsync(followers[2].Name);

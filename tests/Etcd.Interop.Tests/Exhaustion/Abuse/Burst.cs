@@ -150,7 +150,7 @@ internal sealed class Burst : IAsyncDisposable
             if (reads)
                 await response.Content.CopyToAsync(Stream.Null, _ended.Token);
         }
-        catch (Exception e) when (e is HttpRequestException or IOException or OperationCanceledException or ObjectDisposedException)
+        catch (Exception e) when (e is HttpRequestException or IOException or OperationCanceledException or InvalidOperationException)
         {
             // Refused, evicted, or ended by the test.
         }
