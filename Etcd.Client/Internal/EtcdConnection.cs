@@ -29,6 +29,7 @@ internal sealed class EtcdConnection : IAsyncDisposable
         _anonymous = new Caller(Pool, new TokenSource(new CallHeaders(null), null), Options, contact, Log);
         Caller = new Caller(Pool, _tokens, Options, contact, Log);
         WatchHubs = new WatchHubs(this);
+        Lines = new LineWatches(this);
         Leases = new KeepAliveHub(this);
         _syncing = Options.EndpointSyncInterval is { } interval ? SyncAsync(interval, _ending.Token) : Task.CompletedTask;
     }
@@ -48,6 +49,8 @@ internal sealed class EtcdConnection : IAsyncDisposable
     public KeepAliveHub Leases { get; }
 
     public LocalLocks LocalLocks { get; } = new();
+
+    public LineWatches Lines { get; }
 
     /// <summary>Cancelled when the client is disposed of.</summary>
     public CancellationToken Ending => _ending.Token;

@@ -37,7 +37,7 @@ internal sealed partial class KvClient
     }
 
     // In a mixed cluster, some members know the times and others do not.
-    private async ValueTask<RevisionAtResponse> AskForTimeAsync(RevisionAtRequest request, EtcdCallOptions? options, CancellationToken cancellation)
+    internal async ValueTask<RevisionAtResponse> AskForTimeAsync(RevisionAtRequest request, EtcdCallOptions? options, CancellationToken cancellation)
     {
         try
         {

@@ -102,6 +102,15 @@ public sealed class EtcdSession : IAsyncDisposable
         }
     }
 
+    /// <summary>The value for a lock's key.</summary>
+    /// <param name="places">The places of a semaphore; 0 for other locks.</param>
+    internal EtcdValue DescribeHolder(int places = 0) =>
+        _connection.Options.LockHolder is { } text ? text : LockHolder.OfThisProcess(Time.GetUtcNow(), places);
+
+    /// <summary>Waits until the key is at the front of the line.</summary>
+    internal ValueTask WaitInLineAsync(Line line, LineKey own, CancellationToken cancellation) =>
+        _connection.Lines.WaitAsync(_prefix, line, own, cancellation);
+
     /// <summary>Waits until no other caller with this lease uses the key.</summary>
     internal ValueTask<IDisposable> EnterAsync(EtcdKey key, CancellationToken cancellation) =>
         _connection.LocalLocks.EnterAsync(LeaseId, _prefix.Append(key), cancellation);

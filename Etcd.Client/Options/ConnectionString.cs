@@ -33,6 +33,7 @@ internal static partial class ConnectionString
         ["RequireLeader"] = static (o, v) => o.RequireLeader = bool.Parse(v),
         ["MaxReceiveMessageSize"] = static (o, v) => o.MaxReceiveMessageSize = int.Parse(v, CultureInfo.InvariantCulture),
         ["MaxSendMessageSize"] = static (o, v) => o.MaxSendMessageSize = int.Parse(v, CultureInfo.InvariantCulture),
+        ["LockHolder"] = static (o, v) => o.LockHolder = v,
         ["CaFile"] = static (o, v) => Tls(o).CaFile = v,
         ["CertFile"] = static (o, v) => Tls(o).CertFile = v,
         ["KeyFile"] = static (o, v) => Tls(o).KeyFile = v,

@@ -107,6 +107,12 @@ public sealed class EtcdClientOptions
     /// </summary>
     public long WatchBufferBytes { get; set; } = 16 * 1024 * 1024;
 
+    /// <summary>
+    /// The value of this client's lock keys, which tells operators who holds a lock. Null (the default) for the service, host, process ID and time of
+    /// the request; empty to store nothing. At most 1,024 characters. Everyone who may take a lock can read its value.
+    /// </summary>
+    public string? LockHolder { get; set; }
+
     /// <summary>The clock for lease renewals and retry delays. The default is the system's.</summary>
     public TimeProvider TimeProvider { get; set; } = TimeProvider.System;
 
@@ -152,6 +158,8 @@ public sealed class EtcdClientOptions
             problems.Add("WatchBufferEvents and WatchBufferBytes must be positive.");
         if (MaxReceiveMessageSize is < 1 || MaxSendMessageSize is < 1)
             problems.Add("MaxReceiveMessageSize and MaxSendMessageSize must be positive.");
+        if (LockHolder is { Length: > 1024 })
+            problems.Add("LockHolder must not be longer than 1,024 characters.");
         if (TimeProvider is null)
             problems.Add("TimeProvider is null.");
         if (Retry is null)

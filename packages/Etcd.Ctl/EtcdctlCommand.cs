@@ -33,7 +33,7 @@ internal sealed class EtcdctlCommand : ProgramCommand
             new GetCommand(), new PutCommand(), new DelCommand(), new TxnCommand(), new CompactionCommand(), new RollbackCommand(), new WatchCommand(), LeaseCommands.Create(),
             ConfigCommand.CreateFamily(),
             .. ClusterCommands.All,
-            new LockCommand(), new ElectCommand(),
+            new LockCommand(), new ElectCommand(), LocksCommands.Create(),
             .. UserCommands.All,
             .. UtilityCommands.All,
             new VersionCommand(Name, CommandGroups.Utility), new OptionsCommand(CommandGroups.Utility), new CompletionCommand(Name, CommandGroups.Utility),

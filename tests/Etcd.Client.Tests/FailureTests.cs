@@ -92,7 +92,8 @@ public abstract class FailureTests : ClientSuite
         [
             client, client.Kv, client.Watch, client.Leases, client.Cluster, client.Maintenance, client.Auth,
             new EtcdMutex(session, below + "mutex"), new EtcdReadWriteLock(session, below + "rw"), new EtcdSemaphore(session, below + "semaphore", 2),
-            Keep(new EtcdLocks(client)),
+            Keep(new EtcdLocks(client)), new EtcdLockInspector(client), new EtcdLockInfo(below + "mutex", EtcdLockKind.Mutex, null, []),
+            new EtcdLockEntry(below + "mutex/7", new EtcdLeaseId(7), 7, EtcdLockState.Holding, false, "", null),
             new EtcdElection(session, below + "election"), Keep(await new EtcdElection(session, below + "led").CampaignAsync("me", Token)),
             new EtcdBarrier(client, below + "barrier"), await EnteredAsync(session, below),
             new EtcdQueue(client, below + "queue"), new EtcdPriorityQueue(client, below + "priorities"),

@@ -99,3 +99,13 @@ public sealed class RollbackTests(OurMember member) : RollbackSuite, IClassFixtu
 {
     protected override string Url => member.Url;
 }
+
+public sealed class HandoffTests(OurMember member) : HandoffSuite, IClassFixture<OurMember>
+{
+    protected override string Url => member.Url;
+}
+
+public sealed class LockInspectionTests(OurMember member) : LockInspectionSuite, IClassFixture<OurMember>
+{
+    protected override string Url => member.Url;
+}

@@ -25,6 +25,7 @@ var root = new RootCommand("Benchmarks for the server, the SDK and the Raft core
     FailoverCommand.Create(),
     FaultsCommand.Create(),
     LeaderCommand.Create(),
+    LocksCommand.Create(),
     CandidateCommand.Create(),
     WatchCommand.Create(),
     StoreCommand.Create(),

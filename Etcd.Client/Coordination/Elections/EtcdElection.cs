@@ -43,7 +43,7 @@ public sealed class EtcdElection
         _session = session;
         _name = name;
         _key = EtcdMutex.KeyOf(session, name);
-        _line = new Line(session.Client, RangeOf(name));
+        _line = new Line(session.Client, name.Append("/"));
     }
 
     /// <summary>Gets the leader's key and proclamation; null if there is no leader.</summary>
@@ -119,11 +119,11 @@ public sealed class EtcdElection
         var own = new LineKey(_session, _key, await _session.EnterAsync(_key, cancellation).ConfigureAwait(false));
         try
         {
-            LineLook look = await own.CreateAsync(EtcdCompare.NotExists(_key), value, _line.Look(), cancellation).ConfigureAwait(false);
+            LineLook look = await own.CreateAsync(EtcdCompare.NotExists(_key), value, _line.Count(), cancellation).ConfigureAwait(false);
             var leadership = new EtcdLeadership(_session, own, look.Found?.ModRevision ?? own.Revision);
             if (look.Found is { } found && found.Value != value)
                 await leadership.ProclaimAsync(value, cancellation).ConfigureAwait(false);
-            if (!_line.IsFront(look.Others, own.Revision))
+            if (!_line.IsShort(look.Others, _key))
                 await own.WaitAsync(_line, cancellation).ConfigureAwait(false);
             own.MonitorAsHolder(_line);
             return leadership;

@@ -24,6 +24,8 @@ internal sealed class LineKey(EtcdSession session, EtcdKey key, IDisposable? hol
 
     public EtcdKey Key => key;
 
+    public EtcdLeaseId Lease => session.LeaseId;
+
     /// <summary>The revision that created the key; 0 until known.</summary>
     public long Revision { get; private set; }
 
@@ -103,23 +105,18 @@ internal sealed class LineKey(EtcdSession session, EtcdKey key, IDisposable? hol
 
     /// <summary>Waits until the key is at the front of the line.</summary>
     /// <exception cref="EtcdSessionLostException">The key was lost meanwhile.</exception>
-    public ValueTask WaitAsync(Line line, CancellationToken cancellation) => WaitAsync(token => line.WaitAsync(Revision, token), cancellation);
+    public async ValueTask WaitAsync(Line line, CancellationToken cancellation)
+    {
+        await WaitUnlessLostAsync(token => session.WaitInLineAsync(line, this, token), cancellation).ConfigureAwait(false);
+        if (IsLost)
+            throw Lose();
+    }
 
     /// <summary>Runs a wait that only counts if the key outlasts it.</summary>
     /// <exception cref="EtcdSessionLostException">The key was lost meanwhile.</exception>
     public async ValueTask WaitAsync(Func<CancellationToken, ValueTask> wait, CancellationToken cancellation)
     {
-        Monitor();
-        using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellation, LostToken);
-        try
-        {
-            await wait(ending.Token).ConfigureAwait(false);
-        }
-        catch (OperationCanceledException) when (_loss.IsSet && !cancellation.IsCancellationRequested)
-        {
-            throw Lose();
-        }
-
+        await WaitUnlessLostAsync(wait, cancellation).ConfigureAwait(false);
         await RequireAsync(cancellation).ConfigureAwait(false);
     }
 
@@ -151,6 +148,20 @@ internal sealed class LineKey(EtcdSession session, EtcdKey key, IDisposable? hol
             Removed();
         else
             _ = RemoveLaterAsync();
+    }
+
+    private async ValueTask WaitUnlessLostAsync(Func<CancellationToken, ValueTask> wait, CancellationToken cancellation)
+    {
+        Monitor();
+        using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellation, LostToken);
+        try
+        {
+            await wait(ending.Token).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (_loss.IsSet && !cancellation.IsCancellationRequested)
+        {
+            throw Lose();
+        }
     }
 
     private async ValueTask<EtcdTxnResult> CommitCreateAsync(EtcdTxn create, CancellationToken cancellation)

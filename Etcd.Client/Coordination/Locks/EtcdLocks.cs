@@ -90,6 +90,15 @@ public sealed class EtcdLocks : IEtcdLocks, IAsyncDisposable
         return TakeAsync(key, (session, wait, token) => new EtcdSemaphore(session, key, places).TryAcquireAsync(wait, token), timeout, cancellationToken);
     }
 
+    /// <inheritdoc/>
+    public ValueTask<EtcdLock> AcquireSemaphoreAsync(string name, int places, CancellationToken cancellationToken = default) =>
+        AcquirePlaceAsync(name, places, cancellationToken);
+
+    /// <inheritdoc/>
+    public ValueTask<EtcdLock?> TryAcquireSemaphoreAsync(
+        string name, int places, TimeSpan timeout = default, CancellationToken cancellationToken = default) =>
+        TryAcquirePlaceAsync(name, places, timeout, cancellationToken);
+
     /// <summary>Releases all locks and ends the session. Never throws: if the cluster cannot be reached, the locks expire.</summary>
     public ValueTask DisposeAsync() => _sessions.DisposeAsync();
 

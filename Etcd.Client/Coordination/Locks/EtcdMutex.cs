@@ -22,7 +22,6 @@ public sealed class EtcdMutex
 {
     private readonly EtcdSession _session;
     private readonly EtcdKey _key;
-    private readonly EtcdRange _range;
     private readonly Line _line;
 
     /// <summary>Creates a handle to a lock. Sends no request.</summary>
@@ -33,8 +32,7 @@ public sealed class EtcdMutex
         ArgumentNullException.ThrowIfNull(session);
         _session = session;
         _key = KeyOf(session, name);
-        _range = EtcdRange.Prefix(name.Append("/"));
-        _line = new Line(session.Client, _range, isFlat: true);
+        _line = new Line(session.Client, name.Append("/"), isFlat: true);
     }
 
     /// <summary>Waits for the lock and takes it.</summary>
@@ -58,8 +56,8 @@ public sealed class EtcdMutex
         var own = new LineKey(_session, _key, await _session.EnterAsync(_key, cancellation).ConfigureAwait(false));
         try
         {
-            LineLook look = await own.CreateAsync(EtcdCompare.NotExists(_key), default, _line.Look(), cancellation).ConfigureAwait(false);
-            if (!_line.IsFront(look.Others, own.Revision))
+            LineLook look = await own.CreateAsync(EtcdCompare.NotExists(_key), _session.DescribeHolder(), _line.Count(), cancellation).ConfigureAwait(false);
+            if (!_line.IsShort(look.Others, _key))
                 await own.WaitAsync(_line, cancellation).ConfigureAwait(false);
             return new EtcdLock(own, _line);
         }
@@ -78,8 +76,8 @@ public sealed class EtcdMutex
         var own = new LineKey(_session, _key, hold);
         try
         {
-            EtcdCompare nobody = EtcdCompare.CreateRevision(_range).EqualTo(0);
-            LineLook look = await own.CreateAsync(nobody, default, _line.Look(), cancellation).ConfigureAwait(false);
+            EtcdCompare nobody = EtcdCompare.CreateRevision(_line.Range).EqualTo(0);
+            LineLook look = await own.CreateAsync(nobody, _session.DescribeHolder(), _line.Look(), cancellation).ConfigureAwait(false);
             if (own.Revision != 0 && _line.IsFront(look.Others, own.Revision))
                 return new EtcdLock(own, _line);
             if (look.Others.Items is [{ } first] && !_line.Contains(first.Key) && await TryJoinAsync(own, cancellation).ConfigureAwait(false))
@@ -98,7 +96,7 @@ public sealed class EtcdMutex
     // A condition cannot leave out the keys of locks with longer names, so join the line and see who is before.
     private async ValueTask<bool> TryJoinAsync(LineKey own, CancellationToken cancellation)
     {
-        await own.CreateAsync(EtcdCompare.NotExists(_key), default, _line.Look(), cancellation).ConfigureAwait(false);
+        await own.CreateAsync(EtcdCompare.NotExists(_key), _session.DescribeHolder(), _line.Count(), cancellation).ConfigureAwait(false);
         if (!await _line.IsFrontAsync(own.Revision, cancellation).ConfigureAwait(false))
             return false;
         await own.RequireAsync(cancellation).ConfigureAwait(false);

@@ -25,8 +25,8 @@ public sealed class EtcdReadWriteLock
     public EtcdReadWriteLock(EtcdSession session, EtcdKey name)
     {
         ArgumentNullException.ThrowIfNull(session);
-        var writers = new Line(session.Client, EtcdRange.Prefix(name.Append("/write/")));
-        var all = new Line(session.Client, EtcdRange.Prefix(name.Append("/")));
+        var writers = new Line(session.Client, name.Append("/write/"));
+        var all = new Line(session.Client, name.Append("/"));
         _readers = new SharedLine(session, name.Append("/read"), writers);
         _writers = new SharedLine(session, name.Append("/write"), all);
     }

@@ -25,7 +25,7 @@ public sealed class EtcdSemaphore
         ArgumentNullException.ThrowIfNull(session);
         ArgumentOutOfRangeException.ThrowIfLessThan(places, 1);
         Places = places;
-        _line = new SharedLine(session, name, new Line(session.Client, EtcdRange.Prefix(name.Append("/")), places));
+        _line = new SharedLine(session, name, new Line(session.Client, name.Append("/"), places), places);
     }
 
     /// <summary>The maximum number of holders.</summary>

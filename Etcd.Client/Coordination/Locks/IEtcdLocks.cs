@@ -19,7 +19,10 @@ namespace Etcd.Client;
 public interface IEtcdLocks
 {
     /// <summary>Waits for a lock and takes it; first come, first served.</summary>
-    /// <param name="name">The lock's name. <c>etcdctl lock locks/NAME</c> and an <see cref="EtcdMutex"/> of that name exclude its holder too.</param>
+    /// <param name="name">
+    /// The lock's name. Its keys are below <c>locks/</c>, so "report" is the same lock as <c>etcdctl lock locks/report</c> and an
+    /// <see cref="EtcdMutex"/> named "locks/report".
+    /// </param>
     /// <param name="cancellationToken">Cancels the wait, which gives up the place in the line.</param>
     ValueTask<EtcdLock> AcquireAsync(string name, CancellationToken cancellationToken = default);
 
@@ -67,4 +70,14 @@ public interface IEtcdLocks
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>The place; null if none became free in time.</returns>
     ValueTask<EtcdLock?> TryAcquirePlaceAsync(string name, int places, TimeSpan timeout = default, CancellationToken cancellationToken = default);
+
+    /// <summary>Takes one of the places of a semaphore; first come, first served. The same as <see cref="AcquirePlaceAsync"/>.</summary>
+    /// <inheritdoc cref="AcquirePlaceAsync"/>
+    ValueTask<EtcdLock> AcquireSemaphoreAsync(string name, int places, CancellationToken cancellationToken = default) =>
+        AcquirePlaceAsync(name, places, cancellationToken);
+
+    /// <summary>Takes a place of a semaphore if one becomes free within the timeout. The same as <see cref="TryAcquirePlaceAsync"/>.</summary>
+    /// <inheritdoc cref="TryAcquirePlaceAsync"/>
+    ValueTask<EtcdLock?> TryAcquireSemaphoreAsync(string name, int places, TimeSpan timeout = default, CancellationToken cancellationToken = default) =>
+        TryAcquirePlaceAsync(name, places, timeout, cancellationToken);
 }

@@ -4,7 +4,8 @@ namespace Etcd.Client;
 /// <param name="session">The session that holds the locks.</param>
 /// <param name="folder">The folder of the keys, without a trailing slash.</param>
 /// <param name="line">The line that each key waits in.</param>
-internal sealed class SharedLine(EtcdSession session, EtcdKey folder, Line line)
+/// <param name="places">The places of a semaphore, for the keys' values; 0 for other locks.</param>
+internal sealed class SharedLine(EtcdSession session, EtcdKey folder, Line line, int places = 0)
 {
     /// <summary>Takes the lock; null if the timeout elapsed.</summary>
     public ValueTask<EtcdLock?> TakeAsync(TimeSpan timeout, CancellationToken cancellation) =>
@@ -16,8 +17,9 @@ internal sealed class SharedLine(EtcdSession session, EtcdKey folder, Line line)
         var own = new LineKey(session, key, null);
         try
         {
-            LineLook look = await own.CreateAsync(EtcdCompare.NotExists(key), default, line.Look(), cancellation).ConfigureAwait(false);
-            if (line.IsFront(look.Others, own.Revision))
+            LineLook look = await own.CreateAsync(
+                EtcdCompare.NotExists(key), session.DescribeHolder(places), wait ? line.Count() : line.Look(), cancellation).ConfigureAwait(false);
+            if (wait ? line.IsShort(look.Others, key) : line.IsFront(look.Others, own.Revision))
                 return new EtcdLock(own, line);
             if (wait)
             {

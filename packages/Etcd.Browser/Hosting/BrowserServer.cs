@@ -3,6 +3,7 @@ using Etcd.Browser.Settings.Rollouts;
 using Etcd.Browser.SignIn;
 using Etcd.Browser.Stores;
 using Etcd.Browser.Times;
+using Etcd.Client;
 using Microsoft.AspNetCore.Authentication.Cookies;
 using Microsoft.AspNetCore.DataProtection;
 using Microsoft.FluentUI.AspNetCore.Components;

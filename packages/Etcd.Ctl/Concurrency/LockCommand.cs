@@ -6,6 +6,7 @@ using Etcd.CommandLine.Parsing;
 using Etcd.Ctl.Connection;
 using Etcd.Ctl.Output;
 using Etcd.Protocol.Etcdserverpb;
+using Google.Protobuf;
 
 namespace Etcd.Ctl.Concurrency;
 
@@ -55,6 +56,8 @@ internal sealed class LockCommand : ClientCommand
             return;
         }
 
+        // Scripts expect an empty value, as etcd's etcdctl prints it. "locks list" shows the holder.
+        key.Kvs[0].Value = ByteString.Empty;
         server.Answer(RangeOutput.Answer(key, server.Style));
         if (await SessionKeys.WaitAsync(held.LostToken, interruption.Token))
             throw new CommandFailedException(ExitCodes.Error, await SessionKeys.CauseOfLossAsync(session));

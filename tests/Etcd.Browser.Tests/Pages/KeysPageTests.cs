@@ -300,7 +300,7 @@ public sealed class KeysPageTests(ShownStore store) : IClassFixture<ShownStore>
 
         await page.GetByRole(AriaRole.Link, new() { Name = "Back to the tree" }).TapAsync();
         await Expect(page.Row("color")).ToBeInViewportAsync();
-        foreach (string other in new[] { "leases", "users", "members" })
+        foreach (string other in new[] { "locks", "leases", "users", "members" })
         {
             await page.GotoAsync($"{store.Address}/{other}");
             await Expect(page.GetByRole(AriaRole.Heading).First).ToBeVisibleAsync();

@@ -1,4 +1,4 @@
-using Etcd.Browser.Times;
+using Etcd.Client;
 using Etcd.Protocol.Historypb;
 
 namespace Etcd.Browser.Tests.Times;

@@ -192,7 +192,7 @@ public abstract class RollbackSuite : ClientSuite
     [Fact]
     public async Task Keeping_leases_spares_locks_that_change_hands_during_the_rollback()
     {
-        EtcdClient client = NewClient();
+        EtcdClient client = NewClient(configure: own => own.LockHolder = "");
         await using EtcdSession session = await client.Leases.CreateSessionAsync(TimeSpan.FromMinutes(5), Token);
         EtcdLeaseId lease = (await client.Leases.GrantAsync(TimeSpan.FromMinutes(5), cancellationToken: Token)).Id;
         var mutex = new EtcdMutex(session, Prefix + "lock");

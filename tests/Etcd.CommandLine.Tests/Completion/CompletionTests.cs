@@ -10,7 +10,7 @@ public sealed class CompletionTests
     [Theory]
     [InlineData("wa", "watch\tWatches keys for changes\n:4\n")]
     [InlineData("lease |gr", "grant\tGrants a lease with a TTL in seconds\n:4\n")]
-    [InlineData("--endpoints a |lo", "lock\tAcquires a named lock\n:4\n")]
+    [InlineData("--endpoints a |lo", "lock\tAcquires a named lock\nlocks\tShows who holds locks and leads elections, and evicts holders\n:4\n")]
     [InlineData("get --write-out |j", "json\n:4\n")]
     [InlineData("get -w |f", "fields\n:4\n")]
     [InlineData("get --write-out=j", "json\n:4\n")]

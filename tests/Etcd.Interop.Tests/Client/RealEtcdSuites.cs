@@ -42,6 +42,18 @@ public sealed class RealNamedLockTests(RealMember etcd) : NamedLockSuite, IClass
 }
 
 [Needs("etcd")]
+public sealed class RealHandoffTests(RealMember etcd) : HandoffSuite, IClassFixture<RealMember>
+{
+    protected override string Url => etcd.Address;
+}
+
+[Needs("etcd")]
+public sealed class RealLockInspectionTests(RealMember etcd) : LockInspectionSuite, IClassFixture<RealMember>
+{
+    protected override string Url => etcd.Address;
+}
+
+[Needs("etcd")]
 public sealed class RealDistributedLockTests(RealMember etcd) : DistributedLockSuite, IClassFixture<RealMember>
 {
     protected override string Url => etcd.Address;

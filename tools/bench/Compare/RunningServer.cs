@@ -133,7 +133,7 @@ internal sealed class RunningServer : IDisposable
         return agreed ? _members[Array.FindIndex(all, status => status!.Id == status.Leader)] : null;
     }
 
-    private static int[] FreePorts(int count)
+    internal static int[] FreePorts(int count)
     {
         var listeners = Enumerable.Range(0, count).Select(_ => new TcpListener(IPAddress.Loopback, 0)).ToList();
         try

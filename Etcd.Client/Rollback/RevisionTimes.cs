@@ -1,11 +1,11 @@
-using Etcd.Client;
 using Etcd.Protocol.Historypb;
 
-namespace Etcd.Browser.Times;
+namespace Etcd.Client;
 
 /// <summary>
 /// Finds when revisions were written. A store tells only which revision was the newest at a time, so this narrows the time down question by question. What one
-/// search has learnt helps the others, also those that run beside it. Used from one thread at a time, as a page is.
+/// search has learnt helps the others, also those that run beside it. Used from one thread at a time, so it stays on
+/// the caller's context. The key browser compiles this file too.
 /// </summary>
 /// <param name="ask">Asks the store for the beginning of a second; 0 for now. Null if it knows no times.</param>
 internal sealed class RevisionTimes(Func<long, Task<RevisionAtResponse?>> ask)
@@ -29,7 +29,7 @@ internal sealed class RevisionTimes(Func<long, Task<RevisionAtResponse?>> ask)
     {
         try
         {
-            return await SearchAsync(revision, isRough, cancellationToken) is { } second ? DateTimeOffset.FromUnixTimeSeconds(second) : null;
+            return await SearchAsync(revision, isRough, cancellationToken).ConfigureAwait(true) is { } second ? DateTimeOffset.FromUnixTimeSeconds(second) : null;
         }
         catch (EtcdException)
         {
@@ -44,7 +44,7 @@ internal sealed class RevisionTimes(Func<long, Task<RevisionAtResponse?>> ask)
         {
             if (_now is null || _now.Revision < revision)
             {
-                _now = await AskAsync(0, cancellationToken);
+                _now = await AskAsync(0, cancellationToken).ConfigureAwait(true);
                 if (_now is { OldestTime: > 0 })
                     Learn(_now);
             }
@@ -56,7 +56,7 @@ internal sealed class RevisionTimes(Func<long, Task<RevisionAtResponse?>> ask)
             (long? before, long after) = Narrow(revision, now.Time + 1);
             if (before is not { } start)
             {
-                if (after <= now.OldestTime || !Learn(await AskAsync(now.OldestTime, cancellationToken)))
+                if (after <= now.OldestTime || !Learn(await AskAsync(now.OldestTime, cancellationToken).ConfigureAwait(true)))
                     return null;
 
                 continue;
@@ -68,7 +68,7 @@ internal sealed class RevisionTimes(Func<long, Task<RevisionAtResponse?>> ask)
             // Most of what people look at was written lately. So the middle is that of the ages' sizes.
             long end = now.Time + 2;
             long middle = end - (long)Math.Round(Math.Sqrt((double)(end - after) * (end - start)));
-            if (!Learn(await AskAsync(Math.Clamp(middle, start + 1, after - 1), cancellationToken)))
+            if (!Learn(await AskAsync(Math.Clamp(middle, start + 1, after - 1), cancellationToken).ConfigureAwait(true)))
                 return null;
         }
     }
@@ -111,7 +111,7 @@ internal sealed class RevisionTimes(Func<long, Task<RevisionAtResponse?>> ask)
 
         try
         {
-            return await answer.WaitAsync(cancellationToken);
+            return await answer.WaitAsync(cancellationToken).ConfigureAwait(true);
         }
         finally
         {

@@ -1,0 +1,176 @@
+using System.Diagnostics.CodeAnalysis;
+
+namespace Etcd.Client;
+
+/// <summary>
+/// A copy of a <see cref="Line"/>, kept by one watch for all waiters of a client. A handoff then costs one commit and no read: the event of the
+/// holder's delete wakes the next key. Safe for concurrent use.
+/// </summary>
+/// <remarks>
+/// The copy is always the line as it was at one revision. New keys join at the back, so a key that was at the front stays there, and a copy that lags
+/// can only delay a waiter. It never decides that a key is lost, since it may be of a cluster that has been replaced; a read does.
+/// </remarks>
+/// <param name="line">The line.</param>
+/// <param name="connection">The client's connection.</param>
+/// <param name="linger">How long the watch stays open without waiters.</param>
+/// <param name="closed">Called once no more waiters are accepted.</param>
+[SuppressMessage("Design", "CA1001:Types that own disposable fields should be disposable", Justification = "It closes itself. The source has no timer.")]
+internal sealed class LineWatch(Line line, EtcdConnection connection, TimeSpan linger, Action<LineWatch>? closed)
+{
+    private static readonly TimeSpan RetryDelayMax = TimeSpan.FromMilliseconds(500);
+    private static readonly EtcdWatchOptions Changes = new() { OnCompaction = EtcdCompactionPolicy.ListAgain, ReportCreated = true };
+
+    private readonly Lock _gate = new();
+    private readonly Dictionary<EtcdKey, (long Revision, EtcdLeaseId Lease)> _keys = [];
+    private readonly SortedSet<(long Revision, EtcdKey Key)> _order = [];
+    private readonly Dictionary<LineKey, TaskCompletionSource<bool>> _waiters = [];
+    private readonly CancellationTokenSource _closing = new();
+    private ITimer? _idle;
+    private long _revision;
+    private bool _isStarted;
+    private bool _isComplete;
+    private bool _isClosed;
+
+    /// <summary>Adds a waiter, which must call <see cref="Leave"/>.</summary>
+    /// <returns>
+    /// Null if this watch is closed. Otherwise a task that ends with the key's turn: true if the key is at the front, false if the copy lacks it.
+    /// </returns>
+    public Task<bool>? TryJoin(LineKey own)
+    {
+        lock (_gate)
+        {
+            if (_isClosed)
+                return null;
+            var front = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
+            _waiters.Add(own, front);
+            Wake();
+            if (!_isStarted)
+            {
+                _isStarted = true;
+                // It outlives the first waiter, whose trace it must not join.
+                ThreadPool.UnsafeQueueUserWorkItem(static watch => _ = watch.RunAsync(), this, preferLocal: false);
+            }
+
+            return front.Task;
+        }
+    }
+
+    public void Leave(LineKey own)
+    {
+        lock (_gate)
+        {
+            _waiters.Remove(own);
+            if (_waiters.Count != 0 || _isClosed)
+                return;
+            if (linger > TimeSpan.Zero)
+            {
+                _idle ??= connection.Time.CreateTimer(static watch => ((LineWatch)watch!).Close(null), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+                _idle.Change(linger, Timeout.InfiniteTimeSpan);
+                return;
+            }
+        }
+
+        Close(null);
+    }
+
+    /// <param name="failure">What the waiters get; null to close only if there are none.</param>
+    private void Close(Exception? failure)
+    {
+        lock (_gate)
+        {
+            if (_isClosed || (failure is null && _waiters.Count != 0))
+                return;
+            _isClosed = true;
+            _idle?.Dispose();
+            foreach (TaskCompletionSource<bool> front in _waiters.Values)
+            {
+                // Reading it marks it as observed, for a waiter that has just given up.
+                if (front.TrySetException(failure!))
+                    _ = front.Task.Exception;
+            }
+        }
+
+        closed?.Invoke(this);
+        _ = _closing.CancelAsync();
+    }
+
+    private async Task RunAsync()
+    {
+        var backoff = new Backoff(connection.Options.Retry, connection.Time);
+        try
+        {
+            while (true)
+            {
+                try
+                {
+                    await FollowAsync(_closing.Token).ConfigureAwait(false);
+                }
+                catch (EtcdException e) when (e.IsTransient)
+                {
+                    // The waiters' sessions decide how long an outage may last.
+                    await backoff.WaitAsync(RetryDelayMax, _closing.Token).ConfigureAwait(false);
+                }
+            }
+        }
+        catch (Exception e)
+        {
+            Close(e);
+        }
+    }
+
+    private async Task FollowAsync(CancellationToken cancellation)
+    {
+        int connections = 0;
+        await foreach (EtcdWatchBatch batch in line.Client.Watch.GetThenWatchAsync(line.Range, Changes, cancellation).ConfigureAwait(false))
+        {
+            if (batch.StartsSnapshot)
+                connections = 0;
+            if (batch.Kind != EtcdWatchBatchKind.Created)
+                Apply(batch);
+            // A resumed watch cannot detect a restored cluster that has the same id and has passed the old revision.
+            else if (++connections > 1)
+                return;
+        }
+    }
+
+    private void Apply(EtcdWatchBatch batch)
+    {
+        lock (_gate)
+        {
+            if (batch.StartsSnapshot)
+            {
+                _keys.Clear();
+                _order.Clear();
+                _isComplete = false;
+            }
+
+            foreach (EtcdWatchEvent change in batch.Events)
+            {
+                if (_keys.Remove(change.Key, out (long Revision, EtcdLeaseId) old))
+                    _order.Remove((old.Revision, change.Key));
+                if (change.Type != EtcdEventType.Put || !line.Contains(change.Key))
+                    continue;
+                // The key is a slice of a response, which it would keep alive.
+                EtcdKey key = change.Key.Span.ToArray();
+                _keys.Add(key, (change.KeyValue.CreateRevision, change.KeyValue.Lease));
+                _order.Add((change.KeyValue.CreateRevision, key));
+            }
+
+            _revision = batch.Revision;
+            _isComplete |= batch.EndsSnapshot;
+            Wake();
+        }
+    }
+
+    private void Wake()
+    {
+        if (!_isComplete)
+            return;
+        long last = _order.Count < line.Places ? long.MaxValue : _order.ElementAt(line.Places - 1).Revision;
+        foreach ((LineKey own, TaskCompletionSource<bool> front) in _waiters)
+        {
+            if (own.Revision <= last && own.Revision <= _revision)
+                front.TrySetResult(!line.Contains(own.Key) || _keys.GetValueOrDefault(own.Key) == (own.Revision, own.Lease));
+        }
+    }
+}

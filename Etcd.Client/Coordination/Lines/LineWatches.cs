@@ -1,0 +1,61 @@
+using System.Collections.Concurrent;
+
+namespace Etcd.Client;
+
+/// <summary>The <see cref="LineWatch"/> of each line that callers of one client wait in. Safe for concurrent use.</summary>
+internal sealed class LineWatches(EtcdConnection connection)
+{
+    // Under contention, the next caller is back long before that, and needs neither a read nor a new watch.
+    private static readonly TimeSpan Linger = TimeSpan.FromSeconds(1);
+
+    private readonly ConcurrentDictionary<Name, LineWatch> _open = [];
+
+    /// <summary>Waits until the key is at the front of the line.</summary>
+    /// <param name="prefix">The namespace of the line's client.</param>
+    /// <param name="line">The line.</param>
+    /// <param name="own">The key, which has been created.</param>
+    /// <param name="cancellation">Cancels the wait.</param>
+    /// <exception cref="EtcdSessionLostException">The key is lost.</exception>
+    public async ValueTask WaitAsync(EtcdKey prefix, Line line, LineKey own, CancellationToken cancellation)
+    {
+        // A reader's key is not in the writers' line. No event tells it that a shared copy is recent enough, or that its key still exists.
+        bool isInLine = line.Contains(own.Key);
+        for (bool isShared = isInLine; ; isShared = false)
+        {
+            bool isFront = await AwaitTurnAsync(prefix, line, own, isShared, cancellation).ConfigureAwait(false);
+            if (!isFront || !isInLine)
+                await own.RequireAsync(cancellation).ConfigureAwait(false);
+            if (isFront)
+                return;
+        }
+    }
+
+    private async ValueTask<bool> AwaitTurnAsync(EtcdKey prefix, Line line, LineKey own, bool isShared, CancellationToken cancellation)
+    {
+        var name = new Name(prefix, line.Folder, line.Places, line.IsFlat);
+        LineWatch watch;
+        Task<bool>? front;
+        do
+        {
+            watch = isShared
+                ? _open.GetOrAdd(name, _ => new LineWatch(line, connection, Linger, Forget))
+                : new LineWatch(line, connection, TimeSpan.Zero, null);
+            if ((front = watch.TryJoin(own)) is null)
+                Forget(watch);
+        }
+        while (front is null);
+
+        try
+        {
+            return await front.WaitAsync(cancellation).ConfigureAwait(false);
+        }
+        finally
+        {
+            watch.Leave(own);
+        }
+
+        void Forget(LineWatch closed) => _open.TryRemove(KeyValuePair.Create(name, closed));
+    }
+
+    private readonly record struct Name(EtcdKey Prefix, EtcdKey Folder, int Places, bool IsFlat);
+}

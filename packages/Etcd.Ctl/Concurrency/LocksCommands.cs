@@ -1,0 +1,91 @@
+using Etcd.Client;
+using Etcd.CommandLine;
+using Etcd.CommandLine.Commands;
+using Etcd.CommandLine.Output;
+using Etcd.Ctl.Connection;
+using Etcd.Ctl.Keys;
+
+namespace Etcd.Ctl.Concurrency;
+
+/// <summary>The <c>locks</c> commands, which etcd's etcdctl does not have.</summary>
+internal static class LocksCommands
+{
+    public static CommandFamily Create() => new(
+        "locks <subcommand>", "Shows who holds locks and leads elections, and evicts holders", CommandGroups.Concurrency, new ListCommand(), new EvictCommand())
+    {
+        RejectsUnknownCommands = true,
+    };
+
+    private sealed class ListCommand() : ClientCommand("list [prefix]", "Lists locks and elections with their holders and waiters")
+    {
+        public override string Details => """
+            Lists the locks and elections of all clients, also those of Go's. It reads all key names below the prefix, so give one in a large store.
+
+            Callers in one process share a key while they wait for a lock, so they are listed once.
+            """;
+
+        public override async Task RunAsync(Invocation call, CancellationToken cancellation)
+        {
+            if (call.Arguments.Count > 1)
+                throw new CommandFailedException(ExitCodes.BadArguments, $"expected: locks {Usage}");
+
+            await using var server = ServerConnection.Open(call);
+            var inspector = new EtcdLockInspector(server.Client);
+            var range = EtcdRange.Prefix(RawText.Encode(call.Arguments.Count == 0 ? "" : call.Arguments[0]));
+            IReadOnlyList<EtcdLockInfo> locks = await inspector.ListAsync(range, cancellation);
+            var times = new Dictionary<EtcdKey, EtcdHoldTime?>();
+            foreach (EtcdLockInfo info in locks)
+            {
+                foreach (EtcdLockEntry entry in info.Entries)
+                    times[entry.Key] = await inspector.FindHoldTimeAsync(info, entry, cancellation);
+            }
+
+            server.Answer(LocksOutput.Of(locks, times, DateTimeOffset.UtcNow));
+        }
+    }
+
+    private sealed class EvictCommand() : ClientCommand("evict <name or key>", "Takes a lock or a leadership away from its holder")
+    {
+        public override string Details => """
+            Deletes the holder's key, so that the next waiter gets the lock at once. The evicted process is told within a second, and may still be
+            working until it stops; its fenced writes fail immediately.
+
+            With a name, evicts whoever holds the lock now. With a key from "locks list", evicts only that holder or waiter.
+            """;
+
+        public override async Task RunAsync(Invocation call, CancellationToken cancellation)
+        {
+            if (call.Arguments is not [{ Length: > 0 } typed])
+                throw new CommandFailedException(ExitCodes.BadArguments, $"expected: locks {Usage}");
+            // Checked before anything is deleted.
+            if (call.Get(GlobalFlags.Of(call).WriteOut) is not ("simple" or "json") and var format)
+                throw new CommandFailedException(ExitCodes.BadFeature, $"{format} not supported as output format");
+
+            await using var server = ServerConnection.Open(call);
+            var inspector = new EtcdLockInspector(server.Client);
+            (EtcdKey name, EtcdLockEntry entry) = await FindAsync(inspector, RawText.Encode(typed), cancellation);
+            if (!await inspector.EvictAsync(entry, cancellation))
+                throw new CommandFailedException(ExitCodes.Error, $"nobody was evicted: {LocksOutput.OwnerOf(entry)} had already released {KeyText.Of(name)}");
+            server.Answer(new Answer
+            {
+                Simple = output => output.WriteLine($"Evicted {LocksOutput.OwnerOf(entry)} from {KeyText.Of(name)}"),
+                Json = json => json.Object(null, () => json.Text("evicted", entry.Key.ToString())),
+            });
+        }
+
+        private static async Task<(EtcdKey Name, EtcdLockEntry Entry)> FindAsync(EtcdLockInspector inspector, EtcdKey typed, CancellationToken cancellation)
+        {
+            if (await inspector.ListAsync(EtcdRange.Single(typed), cancellation) is [{ } owned])
+                return (owned.Name, owned.Entries[0]);
+
+            IReadOnlyList<EtcdLockInfo> below = await inspector.ListAsync(EtcdRange.Prefix(typed.Append("/")), cancellation);
+            EtcdLockEntry[] holders = [.. below.Where(info => info.Name == typed).SelectMany(info => info.Entries).Where(entry => entry.State != EtcdLockState.Waiting)];
+            return holders switch
+            {
+                [var only] => (typed, only),
+                [] => throw new CommandFailedException(ExitCodes.Error, $"nobody holds {KeyText.Of(typed)}; \"locks list\" shows the full names"),
+                _ => throw new CommandFailedException(ExitCodes.Error, $"{KeyText.Of(typed)} has several holders; give the key of one, from \"locks list\""),
+            };
+        }
+    }
+}
