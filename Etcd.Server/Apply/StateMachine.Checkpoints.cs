@@ -18,7 +18,7 @@ internal sealed partial class StateMachine
     // How often to check for finished disk work when no entries are applied.
     private static readonly TimeSpan DiskPoll = TimeSpan.FromMilliseconds(2);
 
-    private const string DamagedText = "the store is damaged";
+    private const string DamagedText = "the store is corrupt";
 
     // After a full disk, retry once 1/RetryShare of the entries for a checkpoint have been applied.
     private const long RetryShare = 10;

@@ -20,7 +20,7 @@ internal sealed record ArchivePlace(string Name, string S3Endpoint)
         if (IsS3)
             new S3Target(Name, S3Endpoint, CancellationToken.None).Dispose();
         else if (Name.Contains("://", StringComparison.Ordinal))
-            throw new FormatException($"\"{Name}\" is neither a folder nor s3://bucket/prefix");
+            throw new FormatException($"\"{Name}\" is neither a directory nor s3://bucket/prefix");
     }
 
     /// <summary>Opens the archive. Does not look whether there is any.</summary>

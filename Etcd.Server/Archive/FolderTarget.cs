@@ -133,7 +133,7 @@ internal sealed class FolderTarget(IFileSystem files, string folder, string writ
             return;
 
         if (directory == PathOf(""))
-            throw new DirectoryNotFoundException($"the archive's folder {directory} does not exist");
+            throw new DirectoryNotFoundException($"the archive directory {directory} does not exist");
 
         string parent = Path.GetDirectoryName(directory)!;
         CreateBelowRoot(parent);

@@ -28,7 +28,7 @@ internal static class Gzip
         }
         catch (InvalidDataException e)
         {
-            throw new InvalidDataException($"{name} is damaged: it is not valid gzip data", e);
+            throw new InvalidDataException($"{name} is corrupt: it is not valid gzip data", e);
         }
     }
 

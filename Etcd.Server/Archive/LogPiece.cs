@@ -75,11 +75,11 @@ internal static class LogPiece
             }
 
             if (outcome == ReadOutcome.Torn || entries.Count == 0 || entries[^1].Index != name.Last)
-                return (entries, $"{name} is damaged: it ends too early");
+                return (entries, $"{name} is corrupt: it ends too early");
         }
         catch (WalException e)
         {
-            return (entries, $"{name} is damaged: {e.Message}");
+            return (entries, $"{name} is corrupt: {e.Message}");
         }
 
         return (entries, null);

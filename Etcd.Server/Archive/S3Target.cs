@@ -37,7 +37,7 @@ internal sealed class S3Target : IArchiveTarget
             throw new FormatException($"\"{place}\" names no bucket; use s3://bucket/prefix");
 
         if (endpoint.Length > 0 && !(Uri.TryCreate(endpoint, UriKind.Absolute, out Uri? url) && url.Scheme is "http" or "https"))
-            throw new FormatException($"\"{endpoint}\" is no URL of an S3 store; use https://host:port");
+            throw new FormatException($"\"{endpoint}\" is not an S3 endpoint URL; use https://host:port");
 
         _bucket = parts[0];
         _prefix = parts.Length > 1 && parts[1].Trim('/') is { Length: > 0 } prefix ? prefix + "/" : "";

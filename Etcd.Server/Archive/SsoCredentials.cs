@@ -10,7 +10,7 @@ namespace Etcd.Server.Archive;
 /// <summary>The credentials of an SSO profile, from the token that <c>aws sso login</c> has cached. A failure names that command.</summary>
 internal sealed class SsoCredentials(SSOAWSCredentials profile) : AWSCredentials
 {
-    public const string LoginAdvice = "the SSO profile gives no credentials; run \"aws sso login\"";
+    public const string LoginAdvice = "the SSO profile has no credentials; run \"aws sso login\"";
 
     /// <summary>Whether the selected profile, or one from which it assumes a role, uses SSO.</summary>
     public static bool IsConfigured()

@@ -50,7 +50,7 @@ internal sealed record StateDescription(int Parts, long Bytes)
         catch (Exception e) when (
             e is JsonException or InvalidOperationException or KeyNotFoundException or FormatException or OverflowException or ArgumentException)
         {
-            throw new InvalidDataException($"{name} is damaged: {e.Message}", e);
+            throw new InvalidDataException($"{name} is corrupt: {e.Message}", e);
         }
     }
 

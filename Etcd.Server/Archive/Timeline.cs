@@ -80,7 +80,7 @@ internal sealed record Timeline(TimelineName Name, IReadOnlyList<StateName> Stat
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException or KeyNotFoundException or FormatException)
         {
-            throw new InvalidDataException($"{name.Description} is damaged: {e.Message}", e);
+            throw new InvalidDataException($"{name.Description} is corrupt: {e.Message}", e);
         }
     }
 

@@ -14,7 +14,7 @@ internal sealed record RecoverOptions
             (o, v) => o with { Gone = [.. o.Gone, .. v.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)] }),
         new("yes", "false", "Recover. Without it, only show what would happen.", (o, v) => o with { IsConfirmed = FlagValues.Bool(v) }, IsBool: true),
         new("timeline", "", "The archive's timeline to use, if the archive has several histories of this cluster.", (o, v) => o with { Timeline = v }),
-        new("to", "", "The revision to restore, if the end of the archive is damaged.", (o, v) => o with { To = Revision(v) }),
+        new("to", "", "The revision to restore, if the end of the archive is corrupt.", (o, v) => o with { To = Revision(v) }),
         new("without-archive", "false", "Compare only the members. This loses writes that only the archive has.",
             (o, v) => o with { WithoutArchive = FlagValues.Bool(v) }, IsBool: true),
     ];

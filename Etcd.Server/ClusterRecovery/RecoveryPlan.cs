@@ -73,8 +73,8 @@ internal sealed record RecoveryPlan(Sighting First, RecoveryOrder Order)
         {
             Refuse(
                 survivors.Where(static s => s.Report!.Condition == MemberCondition.Diverged),
-                "{0} has another history than the other members, and maybe than the archive. To keep its data, stop the other members that have data, "
-                + "and add --without-archive. To give it up, stop it and name it in --gone");
+                "{0} has a different history from the other members, and perhaps from the archive. To keep its data, stop the other members that have data, "
+                + "and add --without-archive. To discard it, stop it and name it in --gone");
         }
 
         if (to != 0 && archive is null)

@@ -67,7 +67,7 @@ internal sealed class RecoveryRun(ServerOptions options, IFileSystem files, Reco
             scratch.State,
             scratch.Store.NewImport,
             scratch.Maintain,
-            static damage => throw new RecoveryException($"this member's data is damaged: {damage}. To recover without it, stop it and name it in --gone"),
+            static damage => throw new RecoveryException($"this member's data is corrupt: {damage}. To recover without it, stop it and name it in --gone"),
             static _ => true);
         scratch.Save(end);
     }

@@ -37,7 +37,7 @@ internal static class RecoveryText
         { Condition: MemberCondition.Empty } => "no data",
         { Condition: MemberCondition.Starting } => "starting",
         { Condition: MemberCondition.Recovering } => "recovering",
-        { Condition: MemberCondition.Damaged } report => $"damaged: {report.Damage}",
+        { Condition: MemberCondition.Damaged } report => $"corrupt: {report.Damage}",
         var report => $"revision {report.Revision}{(report.Unapplied > 0 ? $" and {report.Unapplied} more log entries" : "")}, "
             + $"log index {report.Index}, term {report.Term}, member {new MemberId(report.Member)}"
             + report.Condition switch

@@ -93,7 +93,7 @@ internal sealed class Restores(RestoreParts parts) : IRestores
     {
         using IncomingState incoming = await ReceiveAsync(content, bytes, cancellation);
         if (incoming.Sha256 != name.Sha256)
-            throw new RestoreException(RestoreRefusal.Damaged, "another snapshot has arrived than was announced");
+            throw new RestoreException(RestoreRefusal.Damaged, "the received snapshot is not the announced one");
 
         // Only then this member knows whether the state is still wanted.
         await parts.Node.WhenApplied(name.Id).WaitAsync(cancellation);
@@ -182,7 +182,7 @@ internal sealed class Restores(RestoreParts parts) : IRestores
     {
         RequireKnown();
         if (parts.Node.IsDamaged || parts.Store.IsDamaged)
-            throw new RestoreException(RestoreRefusal.NotNow, "this member's store is damaged and has to be repaired first");
+            throw new RestoreException(RestoreRefusal.NotNow, "this member's store is corrupt and must be repaired first");
 
         if (Others().FirstOrDefault(m => parts.Peers.ActiveFor(m.Id) is null) is { } away)
             throw new RestoreException(RestoreRefusal.NotNow, $"member {NameOf(away)} cannot be reached, and all members must have the snapshot");
@@ -283,7 +283,7 @@ internal sealed class Restores(RestoreParts parts) : IRestores
     private static void Cancel(CancellationTokenSource source) => source.Cancel();
 
     private static RestoreException Superseded() =>
-        new(RestoreRefusal.NotNow, "another snapshot is being prepared by now, or the members have changed");
+        new(RestoreRefusal.NotNow, "another snapshot is now being prepared, or the members have changed");
 
     private async Task<PreparedState> LoadAsync(LogIndex id, CancellationToken cancellation)
     {
@@ -414,7 +414,7 @@ internal sealed class Restores(RestoreParts parts) : IRestores
                 return null;
             case InsufficientMemoryException e:
                 parts.Refusals.Refuse(Admission.Refusal.State, Method);
-                return new RestoreException(RestoreRefusal.NoSpace, $"no memory for the snapshot beside the present keys: {e.Message}", e);
+                return new RestoreException(RestoreRefusal.NoSpace, $"no memory for the snapshot beside the current keys: {e.Message}", e);
             case FileSystemException { Error: FileSystemError.NoSpace } e:
                 return new RestoreException(RestoreRefusal.NoSpace, e.Message, e);
             case FileSystemException { Error: FileSystemError.Device } e:

@@ -32,7 +32,7 @@ internal static class LogLossCheck
         {
             throw new TakeOverException(
                 $"found etcd's database {database.FilePath}, but no log in {folders.Wal}: the log is lost, or --wal-dir differs from etcd's",
-                $"To restore the database into a new folder, run {ProgramName.Server} snapshot restore {database.FilePath} --skip-hash-check --data-dir NEW");
+                $"To restore the database into a new data directory, run {ProgramName.Server} snapshot restore {database.FilePath} --skip-hash-check --data-dir NEW");
         }
 
         string? proof = snapshots.HasAny() ? $"there is a snapshot in {folders.Snapshots}"
@@ -58,7 +58,7 @@ internal static class LogLossCheck
         {
             throw new WalException(
                 WalError.CutShort,
-                $"wal: the log in {folders.Wal} ends at index {log.LastIndex}, but according to {folders.Store} it had reached {end}: it was truncated, or is older than the rest of the folder. {Remedy}");
+                $"wal: the log in {folders.Wal} ends at index {log.LastIndex}, but according to {folders.Store} it had reached {end}: it was truncated, or is older than the rest of the data directory. {Remedy}");
         }
 
         if (!hasState && log.Snapshots.FindLast(m => m.Index > LogIndex.Zero && m.Index <= log.HardState.Commit) is { } mark)

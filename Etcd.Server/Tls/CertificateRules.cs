@@ -58,7 +58,7 @@ internal sealed record CertificateRules(IReadOnlyList<string> Names, IReadOnlyLi
 
         static byte[] Decode(string pem) => PemEncoding.TryFind(pem, out PemFields fields)
             ? Convert.FromBase64String(pem[fields.Base64Data])
-            : throw new CryptographicException("a PEM block is damaged");
+            : throw new CryptographicException("a PEM block is malformed");
     }
 
     /// <summary>The issuer follows an optional version and the signature algorithm (RFC 5280, section 5.1).</summary>

@@ -95,7 +95,7 @@ internal sealed class PointRestore(ReadingParts parts, ArchivePoint point, long 
 
         last = null;
         _failure ??= !search.HasNextWrite && !isDisputed ? EndedEarly(start, replay) : new IOException(
-            $"the archive cannot tell which revision was the newest at {point}: a member's clock was wrong, or a member of etcd took writes. "
+            $"the archive cannot tell which revision was the newest at {point}: a member's clock was wrong, or an etcd member accepted writes. "
             + $"Restore by revision instead; that time is near revision {search.Revision}");
         return null;
     }

@@ -22,6 +22,6 @@ internal static class StateContent
         }
 
         if (bytes != state.Bytes)
-            throw new InvalidDataException($"{timeline.Name.States}{name} is damaged: it has {bytes} bytes instead of {state.Bytes}");
+            throw new InvalidDataException($"{timeline.Name.States}{name} is corrupt: it has {bytes} bytes instead of {state.Bytes}");
     }
 }

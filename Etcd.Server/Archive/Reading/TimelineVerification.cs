@@ -51,7 +51,7 @@ internal sealed class TimelineVerification(ReadingParts parts, Timeline timeline
     private static int Compare(MvccStore store, StateName state, StateDescription description, string source)
     {
         if (store.CurrentRevision != state.Revision)
-            throw new InvalidDataException($"{source} brings back revision {store.CurrentRevision} instead of {state.Revision}");
+            throw new InvalidDataException($"{source} restores revision {store.CurrentRevision} instead of {state.Revision}");
 
         store.HashKv(state.Revision, out HistoryHash hash, out _);
         if (hash.CompactRevision != description.CompactRevision)
@@ -60,7 +60,7 @@ internal sealed class TimelineVerification(ReadingParts parts, Timeline timeline
         foreach ((MemberId member, uint expected) in description.Hashes)
         {
             if (expected != hash.Hash)
-                throw new InvalidDataException($"{source} brings back revision {state.Revision} with hash {hash.Hash}, but member {member} had {expected}");
+                throw new InvalidDataException($"{source} restores revision {state.Revision} with hash {hash.Hash}, but member {member} had {expected}");
         }
 
         return description.Hashes.Count;
@@ -79,7 +79,7 @@ internal sealed class TimelineVerification(ReadingParts parts, Timeline timeline
                 Compare(replayed.Store, state, description, "the log");
 
             int members = Compare(loaded.Store, state, description, "the state");
-            string result = members == 0 ? "readable; no member could give a hash" : $"as {members} member{(members == 1 ? "" : "s")} had it";
+            string result = members == 0 ? "readable; no member reported a hash" : $"as {members} member{(members == 1 ? "" : "s")} had it";
             tell($"revision {state.Revision}: {result}");
         }
         catch (InvalidDataException e)

@@ -14,7 +14,7 @@ internal static partial class ArchiveLog
     [LoggerMessage(1122, LogLevel.Information, "archived a full state")]
     public static partial void ArchivedState(ILogger log, string timeline, ulong index, long revision, string took);
 
-    [LoggerMessage(1123, LogLevel.Warning, "the archive cannot be written; this will be retried, and writes go on")]
+    [LoggerMessage(1123, LogLevel.Warning, "the archive cannot be written; this will be retried, and writes continue")]
     public static partial void Troubled(ILogger log, string error);
 
     [LoggerMessage(1124, LogLevel.Information, "the archive is written again")]

@@ -36,6 +36,6 @@ internal sealed class ArchiveView(ArchiveParts parts)
     private DirectoryNotFoundException Vanished(string how)
     {
         parts.Status.Lost();
-        return new DirectoryNotFoundException($"the archive's folder {parts.Place.Name} {how} to start a full copy");
+        return new DirectoryNotFoundException($"the archive directory {parts.Place.Name} {how} to start a full copy");
     }
 }

@@ -35,6 +35,6 @@ internal static partial class ListenerLog
         "this version of Kestrel is not known; if it still has the fault of dotnet/aspnetcore issue 53736, a response that follows a long one can be lost")]
     public static partial void KestrelUnknown(ILogger logger, string error);
 
-    [LoggerMessage(9106, LogLevel.Warning, "this version of Kestrel is not known; the thread pool serves all calls, which takes more processor time at small loads")]
+    [LoggerMessage(9106, LogLevel.Warning, "this version of Kestrel is not known; the thread pool serves all calls, which takes more CPU time under light load")]
     public static partial void CallsStayOnPool(ILogger logger, string error);
 }

@@ -140,7 +140,7 @@ internal sealed class AutoBootstrap
         { ClusterId: 0 } => "it has not agreed to a new cluster",
         var given when given.ClusterId != _planned?.Self.ClusterId => "it has another --initial-cluster or --initial-cluster-token",
         // With stale DNS records, two names can lead to one member.
-        var given when given.Member != reply.From.Id => "another member answers at its address",
+        var given when given.Member != reply.From.Id => "another member responds at its address",
         _ => null,
     };
 
@@ -148,7 +148,7 @@ internal sealed class AutoBootstrap
         ? $"joining needs a quorum; if most members have lost their data, run \"{ProgramName.Server} recover\""
         : _planned is null ? "this member only joins a running cluster"
         : IsHeld && replies.All(static r => r.Given is not null) ? Guard!.Advice
-        : "a new cluster needs every member to answer that it has no data";
+        : "a new cluster needs every member to confirm that it has no data";
 
     private async Task<ClusterBootstrap?> TryJoinAsync(FirstStartReply[] replies, List<string> obstacles, CancellationToken cancellation)
     {

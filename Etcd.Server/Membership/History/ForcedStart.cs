@@ -72,7 +72,7 @@ internal static class ForcedStart
 
             // Only a voter with a leader can tell whether a member is retired.
             if (withData.Values.Any(static answer => answer.IsRetired is not null) || (withData.Count > 0 && withData.Count + 1 > (others.Length + 1) / 2))
-                return $"a quorum answers: {string.Join(", ", withData.Keys.Order(StringComparer.Ordinal))} can run with data. To replace that data, stop them first";
+                return $"a quorum responds: {string.Join(", ", withData.Keys.Order(StringComparer.Ordinal))} can run with data. To replace that data, stop them first";
 
             await Task.Delay(Pause, parts.Clock, cancellation);
         }

@@ -92,7 +92,7 @@ internal sealed class HistoryCheck(MemberId self, CommittedTerms terms, ClusterS
             if (others.Length > 0 && voters.Length - others.Length <= voters.Length / 2)
             {
                 string where = contradicted is { } span ? $", in or after term {span.Term} (index {span.First})" : "";
-                stop(new WrongHistoryException(HistoryFault.Diverged, $"members {string.Join(", ", others)} have committed other entries than member {self}{where}"));
+                stop(new WrongHistoryException(HistoryFault.Diverged, $"members {string.Join(", ", others)} have committed entries that differ from those of member {self}{where}"));
             }
 
             return false;

@@ -82,7 +82,7 @@ internal sealed class StateInstaller(SharedParts shared)
         catch (Exception e)
         {
             // The state is now unknown, so the node ends; the waiter for the replacement must not hang.
-            replacement.Fail(new IOException("the state could not be put in place", e));
+            replacement.Fail(new IOException("the state could not be installed", e));
             throw;
         }
 

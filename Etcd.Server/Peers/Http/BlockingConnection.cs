@@ -25,7 +25,7 @@ internal sealed class BlockingConnection(Socket socket) : NetworkStream(socket, 
         {
             // A reader never ends, and a pool that cannot grow has no thread to spare.
             if (Thread.CurrentThread.IsThreadPoolThread)
-                throw new IOException("the system allows no further thread");
+                throw new IOException("the system's thread limit is reached");
 
             Thread.CurrentThread.Name = "etcd-peer";
             s_reading = cancellation;

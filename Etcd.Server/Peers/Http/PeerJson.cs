@@ -170,7 +170,7 @@ internal static class PeerJson
                 [.. urls.EnumerateArray().Select(static u => u.GetString()!)],
                 Bool(document.RootElement, "begun"),
                 IdOrNone(document.RootElement, "pending"))
-            : throw new JsonException("urls must be texts");
+            : throw new JsonException("urls must be strings");
     }
 
     /// <summary>Encodes the answer to it; the cluster's id is in a header.</summary>

@@ -20,7 +20,7 @@ namespace Etcd.Server.Peers.Services;
 internal sealed class MemberReplacement(
     MemberNode node, ClusterState cluster, MemberChanges changes, IPeerTransport peers, FirstStarts starts, LogIndex recovered) : IDisposable
 {
-    private const string NoMajority = "of two members, the one that is left is no majority";
+    private const string NoMajority = "of two members, the remaining one is not a majority";
 
     private readonly SemaphoreSlim _gate = new(1);
 

@@ -61,8 +61,8 @@ internal sealed record EtcdLogState(Term TermAtIndex, ClusterState.Snapshot Memb
         if (hasClientsKeys || log.Entries.Exists(IsClients))
         {
             throw new TakeOverException(
-                "the folder has keys of the v2 API (--enable-v2), which this server does not support",
-                "Start etcd 3.5 on the folder, copy the v2 keys that you need (ETCDCTL_API=2 etcdctl ls --recursive lists them), and delete all of them");
+                "the data directory has keys of the v2 API (--enable-v2), which this server does not support",
+                "Start etcd 3.5 on the directory, copy the v2 keys that you need (ETCDCTL_API=2 etcdctl ls --recursive lists them), and delete all of them");
         }
 
         RequireKnown(folders, log.Entries.Where(e => e.Index > index));
@@ -76,7 +76,7 @@ internal sealed record EtcdLogState(Term TermAtIndex, ClusterState.Snapshot Memb
 
     private static TakeOverException Refuse(string cause, Exception? inner = null) => new(
         cause,
-        $"Restore a snapshot into a new folder: {ProgramName.Server} snapshot restore FILE --data-dir NEW. With --skip-hash-check, FILE can be etcd's database, but entries that are only in the log are lost",
+        $"Restore a snapshot into a new data directory: {ProgramName.Server} snapshot restore FILE --data-dir NEW. With --skip-hash-check, FILE can be etcd's database, but entries that are only in the log are lost",
         inner);
 
     // The log's snapshot record decides who votes, if it says so (since 3.5).

@@ -11,7 +11,7 @@ namespace Etcd.Server.Recovery.TakeOver;
 internal sealed class EtcdState
 {
     private static readonly string OtherSource =
-        $"If the cluster has other members, remove this one and add it again. Otherwise restore a snapshot into a new folder: {ProgramName.Server} snapshot restore FILE --data-dir NEW";
+        $"If the cluster has other members, remove this one and add it again. Otherwise restore a snapshot into a new data directory: {ProgramName.Server} snapshot restore FILE --data-dir NEW";
 
     private readonly EtcdLogState _log;
 
@@ -68,7 +68,7 @@ internal sealed class EtcdState
         {
             throw new TakeOverException(
                 $"etcd's database {database.FilePath} has data, but not the index of the last applied log entry",
-                $"To restore the database into a new folder, run {ProgramName.Server} snapshot restore {database.FilePath} --skip-hash-check --data-dir NEW");
+                $"To restore the database into a new data directory, run {ProgramName.Server} snapshot restore {database.FilePath} --skip-hash-check --data-dir NEW");
         }
 
         var log = EtcdLogState.Read(files, folders, found.Index, found.Members, own);

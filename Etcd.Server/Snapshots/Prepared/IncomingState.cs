@@ -63,7 +63,7 @@ internal sealed class IncomingState : IDisposable
         if (_held < HashBytes || !hash.AsSpan().SequenceEqual(_tail))
         {
             throw new InvalidDataException(
-                $"the snapshot of {Length} bytes does not end with its SHA-256: it is damaged or incomplete, or was not saved by a snapshot command");
+                $"the snapshot of {Length} bytes does not end with its SHA-256: it is corrupt or incomplete, or was not saved by a snapshot command");
         }
 
         Sha256 = Convert.ToHexStringLower(hash);

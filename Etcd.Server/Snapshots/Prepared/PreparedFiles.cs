@@ -77,7 +77,7 @@ internal sealed class PreparedFiles(IFileSystem files, string folder)
     {
         using Stream content = OpenDatabase(PathOf(name));
         if (checksHash && HashOf(content, cancellation) != name.Sha256)
-            throw new InvalidDataException($"{PathOf(name)} is damaged: it does not match its SHA-256");
+            throw new InvalidDataException($"{PathOf(name)} is corrupt: it does not match its SHA-256");
 
         var import = StateImport.Read(content, into, cancellation);
         if (import.Revision > Limits.PreparedRevisionMax)

@@ -45,7 +45,7 @@ internal static class ExportCommand
         string data = Path.GetFullPath(options.DataDir);
         string target = Path.GetFullPath(file);
         if (options.DataDir.Length == 0 || !files.DirectoryExists(Path.Combine(data, "member")))
-            throw new IOException($"--data-dir \"{options.DataDir}\" is not the data folder of a member");
+            throw new IOException($"--data-dir \"{options.DataDir}\" is not the data directory of a member");
 
         if (files.FileExists(target) || files.DirectoryExists(target))
             throw new IOException($"\"{file}\" exists");
@@ -55,13 +55,13 @@ internal static class ExportCommand
         CheckpointMark end = StateSalvage.Collect(
             files, Folders(data, options), scratch.State, scratch.Store.NewImport, () => scratch.Store.RunDiskOnce(), OnDamage, Includes);
         scratch.Save(end);
-        string found = damages == 0 ? "no damage found" : $"{damages} damaged places, see above";
+        string found = damages == 0 ? "no corruption found" : $"{damages} corrupt regions, see above";
         tell($"exported revision {scratch.Store.CurrentRevision} at index {end.Index} to {file}; {found}");
 
         void OnDamage(string what)
         {
             damages++;
-            tell("damaged: " + what);
+            tell("corrupt: " + what);
         }
 
         bool Includes(IReadOnlyList<Entry> uncommitted)

@@ -93,7 +93,7 @@ internal static class RestoreCommand
         help.Append("Creates the data directory for a member of a new cluster from a snapshot of this server or of etcd.\n\n");
         Append(help, RestoreOptions.Flags);
         help.Append($"\nUsage: {ProgramName.Server} snapshot export FILE --data-dir DIR [flags]\n\n");
-        help.Append("Exports all undamaged data of a stopped member to a snapshot, and lists the damage.\n\n");
+        help.Append("Exports all intact data of a stopped member to a snapshot, and lists what is corrupt.\n\n");
         Append(help, ExportOptions.Flags);
         return help.ToString();
     }

@@ -125,7 +125,7 @@ internal static class StateSalvage
 
         var owner = MemberMetadata.Decode(log.Metadata.Span);
         return store?.Owner is { } stored && stored != (owner.ClusterId, owner.Member)
-            ? throw new IOException($"the log in {folders.Wal} belongs to another member or cluster than {folders.Store}: check --wal-dir")
+            ? throw new IOException($"the log in {folders.Wal} belongs to a different member or cluster than {folders.Store}: check --wal-dir")
             : owner.Member;
     }
 

@@ -100,7 +100,7 @@ internal sealed class RecoveredState
         }
         catch (InvalidProtocolBufferException e)
         {
-            throw new InvalidDataException($"a key's record is damaged: {e.Message}", e);
+            throw new InvalidDataException($"a key's record is corrupt: {e.Message}", e);
         }
     }
 

@@ -98,7 +98,7 @@ internal static class StoreSalvage
         }
         catch (StoreException e)
         {
-            tell($"the head of a file, by which nothing is lost: {e.Message}");
+            tell($"a file header (no data is lost): {e.Message}");
         }
 
         return file;
@@ -116,7 +116,7 @@ internal static class StoreSalvage
             ReadOnlySpan<byte> record = data.AsSpan(at, KeyValueCodec.FirstLength(data.AsSpan(at)));
             if (record.IsEmpty || !KeyValueCodec.TryRead(record, out KeyValueFields fields) || fields.ModRevision < Math.Max(last.Main, run.First.Main))
             {
-                tell($"all records behind revision {last.Main}, up to the next run: {why}");
+                tell($"all records after revision {last.Main}, up to the next run: {why}");
                 return false;
             }
 

@@ -34,7 +34,7 @@ internal sealed class ManifestFiles(FolderFiles files)
     public void Begin()
     {
         if (!files.Read(StoreFormat.Manifest).AsSpan().SequenceEqual(_found))
-            throw new StoreException(StoreError.Locked, "store: another process has just written to the folder", files.FolderPath);
+            throw new StoreException(StoreError.Locked, "store: another process has just written to the directory", files.FolderPath);
 
         // After a crash between the two writes, the copy names files that are about to be deleted, so it could not replace a damaged manifest.
         if (_found.Length > 0 && Damage is null && !IsCopy(_found))

@@ -226,7 +226,7 @@ internal sealed class StoreFolder : IDisposable
     }
 
     private void TakeLock() => _lock = _files.FileSystem.TryLockOrCreate(_files.PathOf(StoreFormat.Lock))
-        ?? throw new StoreException(StoreError.Locked, "store: another process has the folder", FolderPath);
+        ?? throw new StoreException(StoreError.Locked, "store: another process is using the directory", FolderPath);
 
     private void DeleteLeftovers()
     {

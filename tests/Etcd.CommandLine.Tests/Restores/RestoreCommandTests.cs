@@ -288,7 +288,7 @@ public sealed class RestoreCommandTests : IAsyncLifetime
 
         CommandResult result = await RunAsync(["restore", _temp.File("bad.db"), "--backup", _temp.File("saved.db"), .. isDryRun ? new[] { "--dry-run" } : []]);
         Assert.Equal((1, ""), (result.ExitCode, result.Stdout));
-        Assert.Contains(" does not end with its SHA-256: it is damaged ", result.Stderr, StringComparison.Ordinal);
+        Assert.Contains(" does not end with its SHA-256: it is corrupt ", result.Stderr, StringComparison.Ordinal);
         Assert.False(File.Exists(_temp.File("saved.db")));
         Assert.Equal(New, await KeysAsync());
     }

@@ -193,7 +193,7 @@ public sealed class RecoveryTests : IAsyncLifetime
 
         // The operator keeps the old data after all. It must neither repeat revisions, nor withdraw again.
         await _cluster.KillAsync(2 - withdrawn);
-        await RefusesAsync("has another history", $"--gone=m1,m{2 - withdrawn}", "--yes");
+        await RefusesAsync("has a different history", $"--gone=m1,m{2 - withdrawn}", "--yes");
         await RecoversAsync($"--gone=m1,m{2 - withdrawn}", "--without-archive");
         await _cluster[withdrawn].WaitForLineAsync("a new one begins", Cancel);
         Assert.Equal((3, 0), (await _cluster.CountAsync(withdrawn, "early"), await _cluster.CountAsync(withdrawn, "recovered")));

@@ -29,7 +29,7 @@ public sealed class ArchivePointTests
             _archive.Disk.FlipBits(path, 0, 0xff);
 
         (long before, ArchivePoint then) = writes[lost - 1];
-        Assert.Contains(isDeleted ? "has a gap" : "is damaged", Assert.Single(_archive.Verify()), StringComparison.Ordinal);
+        Assert.Contains(isDeleted ? "has a gap" : "is corrupt", Assert.Single(_archive.Verify()), StringComparison.Ordinal);
         Assert.EndsWith($"--to {before}", _archive.Refusal(ArchivePoint.End), StringComparison.Ordinal);
         Assert.EndsWith($"--to {before}", _archive.Refusal(writes[lost].Time), StringComparison.Ordinal);
         Assert.Equal(before, _archive.RevisionAt(ArchivePoint.AtRevision(before)));

@@ -78,8 +78,8 @@ public sealed class RecoveryPlanTests
         Sighting diverged = Running(1, 2, 60);
         diverged = diverged with { Report = diverged.Report! with { Condition = MemberCondition.Diverged } };
 
-        Refuses("m1 has another history", () => RecoveryPlan.Of([diverged, Empty(2)], Archive(3, 50), to: 0, newMember: 9));
-        Refuses("m1 has another history", () => RecoveryPlan.Of([diverged, Running(2, 3, 50)], null, to: 0, newMember: 9));
+        Refuses("m1 has a different history", () => RecoveryPlan.Of([diverged, Empty(2)], Archive(3, 50), to: 0, newMember: 9));
+        Refuses("m1 has a different history", () => RecoveryPlan.Of([diverged, Running(2, 3, 50)], null, to: 0, newMember: 9));
         Assert.Equal("m1", RecoveryPlan.Of([diverged, Empty(2)], null, to: 0, newMember: 9).First.Name);
     }
 

@@ -74,7 +74,7 @@ public sealed class LostDiskTests
         Assert.Equal(2, leader.Member.Members.Count);
     }
 
-    /// <summary>Of two, the one that is left is no majority, and may be the one that lacks writes.</summary>
+    /// <summary>Of two, the remaining one is not a majority, and may be the one that lacks writes.</summary>
     [Fact]
     public async Task One_of_two_is_not_replaced()
     {
@@ -86,7 +86,7 @@ public sealed class LostDiskTests
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(Cancel);
         Task<RunningMember> lost = cluster.StartAsync("m2", cancellation: stop.Token);
         await InProcessCluster.UntilAsync("the reason", () => log.GetSnapshot().Any(static r =>
-            r.GetStructuredStateValue("errors")?.Contains("of two members, the one that is left is no majority", StringComparison.Ordinal) == true));
+            r.GetStructuredStateValue("errors")?.Contains("of two members, the remaining one is not a majority", StringComparison.Ordinal) == true));
         await stop.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => lost);
     }

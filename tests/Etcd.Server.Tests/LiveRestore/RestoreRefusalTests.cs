@@ -34,10 +34,10 @@ public sealed class RestoreRefusalTests
         [
             ([], "the snapshot of 0 bytes does not end with its SHA-256"),
             (whole[..20], "the snapshot of 20 bytes does not end with its SHA-256"),
-            (whole[..^1], "does not end with its SHA-256: it is damaged or incomplete"),
-            (whole[..(whole.Length / 2)], "does not end with its SHA-256: it is damaged or incomplete"),
-            (database, "does not end with its SHA-256: it is damaged or incomplete"),
-            (changed, "does not end with its SHA-256: it is damaged or incomplete"),
+            (whole[..^1], "does not end with its SHA-256: it is corrupt or incomplete"),
+            (whole[..(whole.Length / 2)], "does not end with its SHA-256: it is corrupt or incomplete"),
+            (database, "does not end with its SHA-256: it is corrupt or incomplete"),
+            (changed, "does not end with its SHA-256: it is corrupt or incomplete"),
             // The hash is right, and the content is not.
             (SavedSnapshot.WithHash([]), ""),
             (SavedSnapshot.WithHash("not a database, but long enough to have a beginning"u8.ToArray()), ""),

@@ -91,8 +91,8 @@ public sealed class ArchiveTests : IDisposable
         byte[] content = await File.ReadAllBytesAsync(piece, Cancel);
         content[content.Length / 2] ^= 0xff;
         await File.WriteAllBytesAsync(piece, content, Cancel);
-        await Utl.FailAsync(1, $"{Path.GetFileName(piece)} is damaged", "archive", "verify", Archive);
-        await Utl.FailAsync(1, $"{Path.GetFileName(piece)} is damaged", restore);
+        await Utl.FailAsync(1, $"{Path.GetFileName(piece)} is corrupt", "archive", "verify", Archive);
+        await Utl.FailAsync(1, $"{Path.GetFileName(piece)} is corrupt", restore);
         Assert.False(Path.Exists(target));
     }
 

@@ -28,7 +28,7 @@ public sealed class ExportTests
         SimDisk disk = LeftFolder.Load(name);
         Found found = Export(disk);
         Assert.Equal((revision, hash), (found.Revision, found.Hash));
-        Assert.Contains("no damage found", Assert.Single(_told), StringComparison.Ordinal);
+        Assert.Contains("no corruption found", Assert.Single(_told), StringComparison.Ordinal);
         Assert.Equal(["backup.db", "data"], disk.List("/"));
         Assert.Equal(found, LeftFolder.Start(disk));
     }
@@ -39,7 +39,7 @@ public sealed class ExportTests
         SimDisk disk = LeftFolder.Load("89f29ba");
         disk.FlipBits(Records, 100_000, 1);
         Found found = Export(disk);
-        int lost = _told.Count(line => line.Contains("damaged: key \"k/0", StringComparison.Ordinal));
+        int lost = _told.Count(line => line.Contains("corrupt: key \"k/0", StringComparison.Ordinal));
         Assert.InRange(lost, 1, 200);
         Assert.Equal(Whole.Revision, found.Revision);
         Assert.InRange(found.Keys, Whole.Keys - lost, Whole.Keys);
@@ -72,7 +72,7 @@ public sealed class ExportTests
         disk.FlipBits(Segment, LogBytes.EndOfEntry(disk.ReadAll(Segment), 12_400) + 20, 1);
         Found found = Export(disk);
         Assert.InRange(found.Revision, 12_300, 12_432);
-        Assert.Contains(_told, line => line.Contains("damaged: the log after index 12400", StringComparison.Ordinal));
+        Assert.Contains(_told, line => line.Contains("corrupt: the log after index 12400", StringComparison.Ordinal));
     }
 
     [Fact]
