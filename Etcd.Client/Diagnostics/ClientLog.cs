@@ -59,7 +59,7 @@ internal static partial class ClientLog
     [LoggerMessage(43, LogLevel.Error, "A callback of a LostToken failed.")]
     public static partial void LossCallbackFailed(ILogger log, Exception error);
 
-    [LoggerMessage(60, LogLevel.Warning, "Failed to release what lease {Lease} holds; retrying until that succeeds or the lease ends.")]
+    [LoggerMessage(60, LogLevel.Warning, "Failed to release what lease {Lease} holds; retrying until that succeeds or the lease expires.")]
     public static partial void ReleaseFailed(ILogger log, EtcdLeaseId lease);
 
     [LoggerMessage(61, LogLevel.Warning, "Lease {Lease} lost the lock or candidacy that it created at revision {Revision}: {Reason}")]

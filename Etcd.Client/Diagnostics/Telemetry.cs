@@ -37,7 +37,7 @@ internal static class Telemetry
         "etcd.client.lease.active", "{lease}", "Leases being kept alive.");
 
     private static readonly Counter<long> LostLeases = Meter.CreateCounter<long>(
-        "etcd.client.lease.lost", "{lease}", "Leases that ended or were not renewed in time.");
+        "etcd.client.lease.lost", "{lease}", "Leases that expired, were revoked or were not renewed in time.");
 
     private static readonly Counter<long> KeepAliveFailures = Meter.CreateCounter<long>(
         "etcd.client.lease.keepalive.failures", "{renewal}", "Lease renewals that timed out.");

@@ -86,7 +86,7 @@ internal static class ErrorMapper
 
     /// <summary>Adds to a timeout why the attempts before it failed.</summary>
     public static EtcdException TimedOut(EtcdException timeout, EtcdException reason) =>
-        Make(Failure.Of(timeout) with { Message = $"{timeout.Message} An attempt before failed: {reason.Message}" });
+        Make(Failure.Of(timeout) with { Message = $"{timeout.Message} An earlier attempt failed: {reason.Message}" });
 
     /// <summary>Creates the exception for an attempt that was cancelled because its endpoint hangs.</summary>
     public static EtcdException Hung(string endpoint, bool changes) => Make(new Failure
@@ -159,7 +159,7 @@ internal static class ErrorMapper
         return Make(new Failure
         {
             Message = code == StatusCode.DeadlineExceeded
-                ? $"No answer from {endpoint} within the timeout."
+                ? $"No response from {endpoint} within the timeout."
                 : $"{exception.Status.Detail}{LimitOf(exception.Status.Detail)} ({code}, {endpoint})",
             Code = lost ? StatusCode.Unavailable : code,
             Cause = exception,

@@ -21,7 +21,7 @@ public sealed class EtcdClusterChangedException : EtcdException
     internal EtcdClusterChangedException(ulong expected, ulong found, string? endpoint)
         : base(new Failure
         {
-            Message = $"Cluster {found:x} answered instead of cluster {expected:x}.",
+            Message = $"Cluster {found:x} responded instead of cluster {expected:x}.",
             Code = Grpc.Core.StatusCode.FailedPrecondition,
             Endpoint = endpoint,
         })

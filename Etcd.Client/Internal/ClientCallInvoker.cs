@@ -50,7 +50,7 @@ internal sealed class ClientCallInvoker(EtcdConnection connection, string? endpo
     /// <summary>etcd has no such method.</summary>
     public override AsyncClientStreamingCall<TRequest, TResponse> AsyncClientStreamingCall<TRequest, TResponse>(
         Method<TRequest, TResponse> method, string? host, CallOptions options) =>
-        throw new NotSupportedException("No method of etcd takes a stream and gives one answer.");
+        throw new NotSupportedException("No method of etcd takes a stream and returns a single response.");
 
     private async Task<TResponse> CallAsync<TRequest, TResponse>(
         Method<TRequest, TResponse> method, CallOptions options, TRequest request, CancellationTokenSource disposal)

@@ -30,7 +30,7 @@ internal sealed class SentOnceHandler(HttpMessageHandler inner) : DelegatingHand
         protected override Task SerializeToStreamAsync(Stream stream, TransportContext? context)
         {
             if (_sent)
-                throw new IOException("The server has handed the stream back.");
+                throw new IOException("The server has refused the stream.");
             _sent = true;
             return _content.CopyToAsync(stream, context);
         }

@@ -29,7 +29,7 @@ internal sealed partial class KvClient
         {
             throw Unknown(
                 $"The newest revision at {TimeText(found.Time)} was one from {found.Revision} to {found.LatestRevision}; members of etcd or of an older version "
-                    + "took requests then, and do not say when. Give a revision instead of a time.",
+                    + "served requests then, and record no times. Give a revision instead of a time.",
                 StatusCode.FailedPrecondition);
         }
 

@@ -133,7 +133,7 @@ internal sealed class LeaseClient(EtcdConnection connection, EtcdKey prefix, IEt
                 endpoint.Streams.AsyncDuplexStreamingCall(Methods.LeaseKeepAlive, null, options);
             await call.RequestStream.TryWriteAsync(new LeaseKeepAliveRequest { ID = lease.Value }, options.CancellationToken).ConfigureAwait(false);
             if (!await call.ResponseStream.MoveNext(CancellationToken.None).ConfigureAwait(false))
-                throw new RpcException(new Status(StatusCode.Unavailable, "The stream ended before an answer came."));
+                throw new RpcException(new Status(StatusCode.Unavailable, "The stream ended without a response."));
             return call.ResponseStream.Current;
         }
     }

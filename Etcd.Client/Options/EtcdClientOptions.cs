@@ -183,12 +183,12 @@ public sealed class EtcdClientOptions
     private void CheckCredentials(List<string> problems)
     {
         if (Username is null != Password is null)
-            problems.Add("Username and Password belong together: set both or neither.");
+            problems.Add("Set both Username and Password, or neither.");
         if (Username is { Length: 0 })
             problems.Add("Username is empty.");
         int ways = (Username is null ? 0 : 1) + (Token is null ? 0 : 1) + (TokenProvider is null ? 0 : 1);
         if (ways > 1)
-            problems.Add("Username, Token and TokenProvider exclude each other: set only one of them.");
+            problems.Add("Username, Token and TokenProvider are mutually exclusive: set only one of them.");
     }
 
     private void CheckTimes(List<string> problems)

@@ -43,7 +43,7 @@ public sealed class EtcdTlsOptions
     internal void Check(List<string> problems)
     {
         if (CertFile is null != KeyFile is null)
-            problems.Add("Tls.CertFile and Tls.KeyFile belong together: set both or neither.");
+            problems.Add("Set both Tls.CertFile and Tls.KeyFile, or neither.");
         if (CertFile is not null && ClientCertificate is not null)
             problems.Add("Tls.ClientCertificate and Tls.CertFile are both set; the client uses one of them.");
         if (ClientCertificate is { HasPrivateKey: false })

@@ -46,7 +46,7 @@ internal sealed class RollbackTrace(IEtcdClient client, RollbackComparison compa
         }
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
         {
-            throw new EtcdException("The members do not tell which changes they have made.");
+            throw new EtcdException("The members do not report which changes they have applied.");
         }
         finally
         {

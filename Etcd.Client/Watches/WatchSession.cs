@@ -134,7 +134,7 @@ internal sealed class WatchSession(CancellationTokenSource ending)
     public Task WriteAsync(IClientStreamWriter<WatchRequest> stream, CancellationToken cancellation) =>
         stream.WriteAllAsync(_requests.Reader, cancellation);
 
-    private static EtcdException NotAsked() => new("The member answered a watch request that was not sent.");
+    private static EtcdException NotAsked() => new("The member responded to a watch request that was not sent.");
 
     private void Cancel(long id) =>
         _requests.Writer.TryWrite(new WatchRequest { CancelRequest = new WatchCancelRequest { WatchId = id } });

@@ -79,7 +79,7 @@ public static class EtcdOptimisticExtensions
             found.More ? found.Items[^1].Key.Successor() : default(EtcdKey?));
     }
 
-    private static ArgumentException OtherPrefix(string name) => new("The key to continue at does not have the prefix.", name);
+    private static ArgumentException OtherPrefix(string name) => new("The continuation key does not begin with the prefix.", name);
 
     private static async ValueTask<EtcdOptimisticResult> CommitAsync(
         IEtcdKv kv, EtcdKey key, long expectedRevision, EtcdOp change, EtcdOptimisticOptions? options, CancellationToken cancellation)

@@ -11,7 +11,7 @@ public sealed class EtcdBehindException : EtcdException
     internal EtcdBehindException(long seen, long found, bool isTransient)
         : base(new Failure
         {
-            Message = $"The store answered at revision {found}, which is older than revision {seen}, seen before.",
+            Message = $"The store responded at revision {found}, which is older than revision {seen}, which was seen earlier.",
             Code = isTransient ? StatusCode.Unavailable : StatusCode.DataLoss,
             IsTransient = isTransient,
         })

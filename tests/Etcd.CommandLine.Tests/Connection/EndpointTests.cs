@@ -56,7 +56,7 @@ public sealed class EndpointTests
             "https://127.0.0.1:0", options => options with { CertFile = certificate.File, KeyFile = certificate.Key });
         CommandResult refused = await Ctl.RunAsync("--endpoints", member.Url, "--cacert", other.File, "get", "a");
         Assert.Equal(1, refused.ExitCode);
-        Assert.Contains("Its authority must be in the file of --cacert", refused.Stderr, StringComparison.Ordinal);
+        Assert.Contains("Its CA must be in the file of --cacert", refused.Stderr, StringComparison.Ordinal);
         Assert.Equal(new CommandResult(0, "", ""), await Ctl.RunAsync("--endpoints", member.Url, "--cacert", authority.File, "get", "a"));
     }
 

@@ -99,7 +99,7 @@ public sealed class RealMaintenanceTests(RealMember etcd) : MaintenanceSuite, IC
     {
         await using EtcdSnapshotStream snapshot = await Client.Maintenance.SnapshotAsync(cancellationToken: Token);
         EtcdException e = await Assert.ThrowsAsync<EtcdException>(async () => await Client.Maintenance.PrepareRestoreAsync(snapshot, cancellationToken: Token));
-        Assert.EndsWith("cannot restore into the running cluster. Restore the snapshot into new data folders instead.", e.Message, StringComparison.Ordinal);
+        Assert.EndsWith("cannot restore into the running cluster. Restore the snapshot into new data directories instead.", e.Message, StringComparison.Ordinal);
     }
 }
 
