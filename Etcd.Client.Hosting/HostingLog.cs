@@ -26,10 +26,10 @@ internal static partial class HostingLog
     [LoggerMessage(106, LogLevel.Error, "Service {Service} of '{Election}' failed while stopping.")]
     public static partial void StopFailed(ILogger log, string service, string election, Exception error);
 
-    [LoggerMessage(107, LogLevel.Warning, "Cannot take part in the election '{Election}', because etcd does not answer; retrying: {Reason}")]
+    [LoggerMessage(107, LogLevel.Warning, "Cannot take part in the election '{Election}', because etcd does not respond; retrying: {Reason}")]
     public static partial void CutOff(ILogger log, string election, string reason);
 
-    [LoggerMessage(108, LogLevel.Information, "Takes part in the election '{Election}' again.")]
+    [LoggerMessage(108, LogLevel.Information, "Taking part in the election '{Election}' again.")]
     public static partial void TakesPartAgain(ILogger log, string election);
 
     [LoggerMessage(109, LogLevel.Debug, "Another attempt to take part in the election '{Election}' failed: {Reason}")]
@@ -44,7 +44,7 @@ internal static partial class HostingLog
     [LoggerMessage(120, LogLevel.Warning, "Failed to watch the endpoints of '{Service}'; keeping the known ones and retrying: {Reason}")]
     public static partial void DiscoveryFailed(ILogger log, EtcdKey service, string reason);
 
-    [LoggerMessage(121, LogLevel.Information, "Watches the endpoints of '{Service}' again.")]
+    [LoggerMessage(121, LogLevel.Information, "Watching the endpoints of '{Service}' again.")]
     public static partial void DiscoveryIsBack(ILogger log, EtcdKey service);
 
     [LoggerMessage(122, LogLevel.Debug, "Another attempt to watch the endpoints of '{Service}' failed: {Reason}")]
