@@ -265,6 +265,6 @@ public sealed class EtcdConfigurationSource : IConfigurationSource
     private static void Require([DoesNotReturnIf(false)] bool holds, string otherwise)
     {
         if (!holds)
-            throw new InvalidOperationException("The configuration source of etcd is incomplete: " + otherwise);
+            throw new InvalidOperationException("The etcd configuration source is incomplete: " + otherwise);
     }
 }

@@ -101,7 +101,7 @@ internal static partial class ConfigurationLog
         + "To let variables win, call Configuration.AddEnvironmentVariables() after adding etcd.")]
     public static partial void OverridesConnectionString(ILogger log, string name);
 
-    [LoggerMessage(52, LogLevel.Warning, "A YAML tag in the key '{Key}' is ignored, and its value is read as it stands: {Reason}")]
+    [LoggerMessage(52, LogLevel.Warning, "A YAML tag in the key '{Key}' is ignored, and its value is read literally: {Reason}")]
     public static partial void TagIgnored(ILogger log, string key, string reason);
 
     [LoggerMessage(60, LogLevel.Information, "Using the candidate of rollout {Rollout} for {Keys}.")]

@@ -20,5 +20,5 @@ internal sealed class StoreReplacedException : Exception
 
     /// <summary>Another cluster answered.</summary>
     public static StoreReplacedException ByAnotherCluster(ulong known, ulong found) => new(string.Create(
-        CultureInfo.InvariantCulture, $"Cluster {found:x} answered instead of cluster {known:x}."));
+        CultureInfo.InvariantCulture, $"Cluster {found:x} responded instead of cluster {known:x}."));
 }

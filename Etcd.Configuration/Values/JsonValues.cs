@@ -29,7 +29,7 @@ internal static class JsonValues
         catch (InvalidOperationException)
         {
             // The parser accepts escapes such as \uD800, but no text can hold them.
-            throw new FormatException("it has an escape that is no character");
+            throw new FormatException("it has an invalid escape sequence");
         }
     }
 

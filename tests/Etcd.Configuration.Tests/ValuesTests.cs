@@ -44,7 +44,7 @@ public sealed class ValuesTests
     [InlineData("""{ "a": 1, "A": 2 }""", "it has 'A' twice (names ignore case)")]
     [InlineData("""{ "a": { "b": 1 }, "a:b": 2 }""", "it has 'a:b' twice")]
     [InlineData("{} {}", "it is not valid JSON at line 1, byte 4")]
-    [InlineData("""{ "a": "\ud800" }""", "it has an escape that is no character")]
+    [InlineData("""{ "a": "\ud800" }""", "it has an invalid escape sequence")]
     public void Json_that_is_wrong_says_where_and_shows_nothing(string json, string message) =>
         Assert.Equal(message, Assert.Throws<FormatException>(() => Json(json)).Message);
 

@@ -59,7 +59,7 @@ public sealed class WipedStoreTests : ConfigurationSuite
         await UntilAsync(() => provider.Status.Problem is EtcdConfigurationException);
 
         Assert.Equal(("blue 9", "1"), (root["Color"], root["Size"]));
-        Assert.Equal(anotherCluster, _watchFailures.Any(failure => failure.Message.Contains("answered instead of", StringComparison.Ordinal)));
+        Assert.Equal(anotherCluster, _watchFailures.Any(failure => failure.Message.Contains("responded instead of", StringComparison.Ordinal)));
         Assert.NotEmpty(_watchFailures);
         Assert.True(_loadFailures.First() is { IsReload: true, Exception: EtcdConfigurationException });
         HealthReportEntry health = await CheckAsync(root);
