@@ -139,7 +139,7 @@ public sealed class EtcdTestCluster : IAsyncDisposable
             ? [.. (await File.ReadAllLinesAsync(PeerPortsFile, cancellation).ConfigureAwait(false)).Select(int.Parse)]
             : null;
         if (known is not null && known.Length != count)
-            throw new InvalidOperationException($"The data in {_directory} is that of {known.Length} members, not of {count}.");
+            throw new InvalidOperationException($"The data in {_directory} belongs to {known.Length} members, not {count}.");
         for (int attempt = 1; ; attempt++)
         {
             int[] ports = FreePorts.Any(2 * count);
