@@ -83,8 +83,8 @@ internal sealed class ClusterWatcher(DistributedApplicationModel model, Resource
         // The resource list shows this property in its Source column.
         (CustomResourceKnownProperties.Source, report.Leader is { } leader ? $"Leader: {leader.Member.Name}" : "No leader"),
         ("Leader", report.Leader?.Member.Name ?? "none"),
-        ("Members that serve", string.Create(CultureInfo.InvariantCulture, $"{report.Serving} of {report.Votes}")),
-        ("Members that may still be lost", report.MayBeLost),
+        ("Available members", string.Create(CultureInfo.InvariantCulture, $"{report.Serving} of {report.Votes}")),
+        ("Failure tolerance", report.MayBeLost),
         ("Why it is unhealthy", report.Failure),
         ("Problems", report.Failure is null && report.Problems.Any() ? string.Join("; ", report.Problems) : null),
         ("Revision", report.Members.Max(static m => m.Status?.Header.Revision)),

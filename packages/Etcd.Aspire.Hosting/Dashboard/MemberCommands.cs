@@ -40,7 +40,7 @@ internal static class MemberCommands
                 "remove",
                 "Remove",
                 "Delete",
-                $"Remove {it.Name} from the cluster? Its process ends, and its data is deleted.",
+                $"Remove {it.Name} from the cluster? Its process stops, and its data is deleted.",
                 async (services, cancellationToken) =>
                 {
                     await services.GetRequiredService<MemberChanges>().RemoveAsync(it, cancellationToken);
@@ -58,7 +58,7 @@ internal static class MemberCommands
                 "pause",
                 "Pause",
                 "Pause",
-                $"Pause {it.Name}? It keeps its connections and answers nothing, like a machine that hangs.",
+                $"Pause {it.Name}? It keeps its connections and does not respond, like a machine that hangs.",
                 async (services, _) =>
                 {
                     await MemberProcess.PauseAsync(it, services.GetRequiredService<ResourceNotificationService>());
@@ -73,7 +73,7 @@ internal static class MemberCommands
                 async (services, _) =>
                 {
                     await MemberProcess.ResumeAsync(it, services.GetRequiredService<ResourceNotificationService>());
-                    return $"{it.Name} goes on";
+                    return $"{it.Name} has resumed";
                 },
                 static state => state == MemberProcess.Paused ? ResourceCommandState.Enabled : ResourceCommandState.Hidden);
     }

@@ -26,7 +26,7 @@ internal sealed class MemberChanges(
         EtcdMemberResource added = cluster.Places.Except(cluster.Members).FirstOrDefault(m => MemberPorts.TryTake(m, folders[cluster].PortClaims))
             ?? throw new DistributedApplicationException(cluster.Members.Count == cluster.Places.Count
                 ? $"{cluster.Name} has {cluster.Members.Count} members already, which is the most that this package starts."
-                : "The ports that were set aside for another member are in use.");
+                : "The ports reserved for another member are in use.");
         await JoinAsync(added, cancellationToken);
         return added;
     }

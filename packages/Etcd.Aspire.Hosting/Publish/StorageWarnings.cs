@@ -6,7 +6,7 @@ internal static class StorageWarnings
     private const string BindData =
         "Call ConfigureMembers(m => m.WithPersistentVolume(kubernetes.AddPersistentVolume($\"{m.Resource.Name}-data\"))).";
 
-    private const string UnfitForContainerApps = "Azure Container Apps is unfit for members: its volumes are SMB shares, and an update runs "
+    private const string UnfitForContainerApps = "Azure Container Apps is unsuitable for members: its volumes are SMB shares, and an update runs "
         + "the old and the new replica of a member at once.";
 
     private const string UseChart = "Install the Helm chart (deploy/chart) on Kubernetes instead, and refer to it with AddConnectionString.";

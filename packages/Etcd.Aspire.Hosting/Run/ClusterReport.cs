@@ -29,7 +29,7 @@ internal sealed record ClusterReport(IReadOnlyList<MemberReport> Members)
     public string? Failure =>
         Members.FirstOrDefault(static m => m.RejectsCredentials) is { } member ? $"{member.Member.Name} {member.Problem}. {PasswordRemedy}"
         : Serving < Needed ? $"{Serving} of {Votes} members serve, and {Needed} are needed: {string.Join("; ", Problems)}."
-        : Has(NoSpace) ? $"Writes are refused, because the space is used up: {string.Join("; ", Problems)}. Compact, defragment each member, then disarm the alarm."
+        : Has(NoSpace) ? $"Writes are refused, because the store is full: {string.Join("; ", Problems)}. Compact, defragment each member, then disarm the alarm."
         : Has(Corrupt) ? $"Requests are refused, because members have different data: {string.Join("; ", Problems)}."
         : null;
 

@@ -33,7 +33,7 @@ internal sealed record MemberReport(EtcdMemberResource Member, EtcdMemberStatus?
         Member.IsPaused ? "is paused: its process is suspended"
         : Member.IsRemoved ? "was removed from the cluster"
         : RejectsCredentials ? Member.Parent.PasswordParameter is null ? "requires a password" : "rejects the password"
-        : Status is null ? "does not answer"
+        : Status is null ? "does not respond"
         : Stall is { } stall ? $"is stalled{stall[EtcdErrors.MemberStalled.Text.Length..]}"
         : Status.Leader == 0 ? "has no leader"
         : Alarms is [_, ..] alarms ? $"raised the alarm {string.Join(", ", alarms)}"

@@ -28,7 +28,7 @@ internal sealed class ClusterFolder : IDisposable
         catch (IOException e)
         {
             throw new DistributedApplicationException(
-                $"Another AppHost uses the etcd data in {path}. Stop that one, or choose another folder. In a test, call UseTemporaryEtcd().", e);
+                $"Another AppHost uses the etcd data in {path}. Stop that one, or choose another data directory. In a test, call UseTemporaryEtcd().", e);
         }
     }
 

@@ -93,14 +93,14 @@ internal static partial class ClusterStart
         if (missing < 0)
         {
             throw new DistributedApplicationException(
-                $"The etcd data in {folder.Path} belongs to {Count(stored.Count)} and cannot be started with {Count(cluster.Members.Count)}. Start {stored.Count} and remove members in the dashboard, delete the folder, or choose another one.");
+                $"The etcd data in {folder.Path} belongs to {Count(stored.Count)} and cannot be started with {Count(cluster.Members.Count)}. Start {stored.Count} and remove members in the dashboard, delete the directory, or choose another one.");
         }
 
         string[] names = [.. stored.Select(static m => m.Split('=')[0])];
         if (names.Except(cluster.Places.Select(static m => m.Name)).Any())
         {
             throw new DistributedApplicationException(
-                $"The etcd data in {folder.Path} belongs to {string.Join(',', names)}, and {cluster.Name} would start without it. Give the cluster its old name, delete the folder, or choose another one.");
+                $"The etcd data in {folder.Path} belongs to {string.Join(',', names)}, and {cluster.Name} would start without it. Give the cluster its old name, delete the directory, or choose another one.");
         }
 
         cluster.SetMembers(m => names.Contains(m.Name));
@@ -110,8 +110,8 @@ internal static partial class ClusterStart
 
     private static DistributedApplicationException NeedsItsAddresses(string path, IReadOnlyList<string> stored, string scheme) =>
         stored.All(m => m.Contains($"={scheme}://", StringComparison.Ordinal))
-            ? new($"The members whose data is in {path} know each other by other ports: {string.Join(',', stored)}. Start them on those, delete the folder, or choose another one.")
-            : new($"The members whose data is in {path} know each other by other addresses: {string.Join(',', stored)}. Start them {(scheme == "https" ? "without" : "with")} TLS, delete the folder, or choose another one.");
+            ? new($"The members whose data is in {path} know each other by other ports: {string.Join(',', stored)}. Start them on those, delete the directory, or choose another one.")
+            : new($"The members whose data is in {path} know each other by other addresses: {string.Join(',', stored)}. Start them {(scheme == "https" ? "without" : "with")} TLS, delete the directory, or choose another one.");
 
     private static string Count(int members) => members == 1 ? "1 member" : $"{members} members";
 

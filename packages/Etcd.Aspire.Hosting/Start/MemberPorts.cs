@@ -109,7 +109,7 @@ internal static class MemberPorts
                 return row;
         }
 
-        throw new DistributedApplicationException($"No {2 * count} ports in a row are free for etcd.");
+        throw new DistributedApplicationException($"No {2 * count} consecutive ports are free for etcd.");
     }
 
     /// <summary>Claims all of these ports and the ones above them, or none.</summary>

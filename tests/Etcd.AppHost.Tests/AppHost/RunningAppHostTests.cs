@@ -148,7 +148,7 @@ public sealed partial class RunningAppHostTests(RunningAppHost app) : IClassFixt
     public async Task Members_and_the_cluster_show_how_they_are_and_take_commands()
     {
         ResourceNotificationService states = app.Application.ResourceNotifications;
-        await states.WaitForResourceAsync("etcd", static e => Shown(e, "Leader") is string and not "none" && Shown(e, "Members that may still be lost") is 1, Cancel);
+        await states.WaitForResourceAsync("etcd", static e => Shown(e, "Leader") is string and not "none" && Shown(e, "Failure tolerance") is 1, Cancel);
 
         await RunAsync("etcd-1", "lead");
         await states.WaitForResourceAsync("etcd-1", static e => Shown(e, "Role") is "leader" && Shown(e, "Revision") is long, Cancel);

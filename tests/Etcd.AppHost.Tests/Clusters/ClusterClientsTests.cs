@@ -18,7 +18,7 @@ public sealed class ClusterClientsTests
     {
         ClusterReport report = await AskAsync(_builder.AddParameter("password", secret: true), FreePorts.TakeRow(1));
 
-        Assert.Equal(["etcd-0 does not answer"], report.Problems);
+        Assert.Equal(["etcd-0 does not respond"], report.Problems);
     }
 
     [Theory]

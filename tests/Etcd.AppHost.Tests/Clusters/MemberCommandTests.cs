@@ -21,7 +21,7 @@ public sealed class MemberCommandTests(RunningClusters clusters)
         Assert.StartsWith("single-1 is the new member", await RunAsync("single", "add-member"), StringComparison.Ordinal);
 
         await WaitAsync("single-1", static e => !e.Snapshot.IsHidden && Shown(e, "Role") is "follower");
-        await WaitAsync("single", static e => Shown(e, "Members that serve") is "2 of 2");
+        await WaitAsync("single", static e => Shown(e, "Available members") is "2 of 2");
         Assert.Equal(2, clusters.SingleCluster.Members.Count);
         Assert.Equal(2, (await clusters.ConnectionStringAsync(clusters.SingleCluster)).Split(',').Length);
         await using (var added = new EtcdClient(new EtcdClientOptions { Endpoints = { clusters.SingleCluster.Members[1].Client.Url } }))
@@ -31,7 +31,7 @@ public sealed class MemberCommandTests(RunningClusters clusters)
         Assert.Equal("single-1 is removed; single has 1 left", await RunAsync("single-1", "remove"));
 
         await WaitAsync("single-1", static e => e.Snapshot.IsHidden);
-        await WaitAsync("single", static e => Shown(e, "Members that serve") is "1 of 1");
+        await WaitAsync("single", static e => Shown(e, "Available members") is "1 of 1");
         Assert.False(Directory.Exists(folder));
     }
 
@@ -101,15 +101,15 @@ public sealed class MemberCommandTests(RunningClusters clusters)
             await WaitAsync("store-0", static e => e.Snapshot.State?.Text == "Paused" && Shown(e, "Role") is null);
             await WaitAsync(
                 "store",
-                static e => Shown(e, "Problems") is "store-0 is paused: its process is suspended" && Shown(e, "Members that may still be lost") is 0 && Shown(e, "Leader") is not "store-0");
+                static e => Shown(e, "Problems") is "store-0 is paused: its process is suspended" && Shown(e, "Failure tolerance") is 0 && Shown(e, "Leader") is not "store-0");
         }
         finally
         {
-            Assert.Equal("store-0 goes on", await RunAsync("store-0", "resume"));
+            Assert.Equal("store-0 has resumed", await RunAsync("store-0", "resume"));
         }
 
         await WaitUntilHealthyAsync("store-0");
-        await WaitAsync("store", static e => Shown(e, "Problems") is null && Shown(e, "Members that serve") is "3 of 3");
+        await WaitAsync("store", static e => Shown(e, "Problems") is null && Shown(e, "Available members") is "3 of 3");
     }
 
     [Fact]

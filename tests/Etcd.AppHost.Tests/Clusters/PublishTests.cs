@@ -114,8 +114,8 @@ public sealed partial class PublishTests : IDisposable
     [InlineData("pvc", "etcd-0-data etcd-1-data", "^$")]
     [InlineData("pvc", "etcd-0-data", "^Members CANNOT START on the claims for etcd-1-data: .* fsGroup")]
     [InlineData("emptyDir", "etcd-0-data", "^DATA LOSS: no persistent volume backs etcd-1-data\\. ")]
-    [InlineData("containerApps", "", "^DATA LOSS: Azure Container Apps is unfit .* SMB .* threshold of 300\\. Install the Helm chart [^:]*$")]
-    [InlineData("unknown", "", "^DATA LOSS unless .* Azure Container Apps is unfit .* Helm chart")]
+    [InlineData("containerApps", "", "^DATA LOSS: Azure Container Apps is unsuitable .* SMB .* threshold of 300\\. Install the Helm chart [^:]*$")]
+    [InlineData("unknown", "", "^DATA LOSS unless .* Azure Container Apps is unsuitable .* Helm chart")]
     public async Task Storage_that_members_would_lose_or_cannot_use_gets_a_warning(string target, string bound, string expected)
     {
         await PublishAsync(builder => AddCluster(builder, target).ConfigureMembers(member =>

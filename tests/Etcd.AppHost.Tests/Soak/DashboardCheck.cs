@@ -60,7 +60,7 @@ internal sealed class DashboardCheck(DistributedApplication application, EtcdMem
                 int leader = Array.FindIndex(all, m => Role(m.Status) == "leader");
                 Compare(LeaderOfCluster, leader < 0 ? "none" : members[leader].Name, Shown("etcd", "Leader"));
                 int serving = all.Count(m => m.Status is { Leader: > 0 });
-                Compare(ServingOfCluster, $"{serving} of {members.Length}", Shown("etcd", "Members that serve"));
+                Compare(ServingOfCluster, $"{serving} of {members.Length}", Shown("etcd", "Available members"));
                 Compare(HealthOfCluster, serving > members.Length / 2 ? "Healthy" : "Unhealthy", Health(State("etcd")));
             }
         }
