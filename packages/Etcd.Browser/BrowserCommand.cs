@@ -132,7 +132,7 @@ internal sealed class BrowserCommand : RootCommand
             return 1;
         }
 
-        Console.WriteLine($"The store is shown at {string.Join(", ", page.Urls)}. Ctrl+C ends this.");
+        Console.WriteLine($"The key browser is listening on {string.Join(", ", page.Urls)}. Press Ctrl+C to stop.");
         await page.WaitForShutdownAsync(cancellationToken);
         return 0;
     }
