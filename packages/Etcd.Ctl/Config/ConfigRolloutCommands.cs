@@ -67,7 +67,7 @@ internal sealed class ConfigPromoteCommand : ConfigCommand
 
         server.Answer(new Answer
         {
-            Simple = output => output.WriteLine("Requested. The rollout goes on if this stage is healthy; \"config watch\" follows it."),
+            Simple = output => output.WriteLine("Requested. The rollout continues if this stage is healthy; \"config watch\" follows it."),
             Json = json => json.Object(null, () => json.Bool("requested", true)),
         });
     }

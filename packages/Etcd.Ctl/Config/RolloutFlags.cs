@@ -10,7 +10,7 @@ internal sealed class RolloutFlags
 {
     public Flag<bool> Check { get; } = Flag.Switch("check", "only ask the running instances whether they accept the change");
 
-    public Flag<string> Stages { get; } = Flag.Text("stages", "roll out gradually, to so many instances of each service in turn, such as 1,25%,100%");
+    public Flag<string> Stages { get; } = Flag.Text("stages", "roll out gradually, to this many instances of each service in turn, such as 1,25%,100%");
 
     public Flag<TimeSpan> Bake { get; } = Flag.Duration("bake", "with --stages: how long each stage is observed", new EtcdRolloutOptions().Bake);
 

@@ -55,14 +55,14 @@ public sealed class RestoreCommandTests : IAsyncLifetime
     {
         string saved = _temp.File("it's.db");
         string plan = await SucceedAsync("restore", _temp.File("old.db"), "--backup", saved, "--dry-run");
-        Assert.Matches(@"^would replace revision 4 by revision 2 of \d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ, with 1 key\n.*\nthe present state would be saved in .*it's\.db\n$", plan);
+        Assert.Matches(@"^would replace revision 4 by revision 2 of \d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ, with 1 key\n.*\nthe current state would be saved in .*it's\.db\n$", plan);
         Assert.Equal(New, await KeysAsync());
 
         string[] steps = (await SucceedAsync("restore", _temp.File("old.db"), "--backup", saved)).Split('\n');
         Assert.Equal(
             [
                 "all members have revision 2 with 1 key",
-                $"saved the present state, revision 4, in {saved}",
+                $"saved the current state, revision 4, in {saved}",
                 "restored: revision 6 has the keys of revision 2",
                 $"to go back: etcdctl --endpoints={_member.Url} restore "
                     + (OperatingSystem.IsWindows() ? $"\"{saved}\"" : $"'{saved.Replace("'", @"'\''", StringComparison.Ordinal)}'"),
@@ -164,7 +164,7 @@ public sealed class RestoreCommandTests : IAsyncLifetime
         {
             ending.Token.ThrowIfCancellationRequested();
             string told = await SucceedAsync("restore", _temp.File("old.db"), "--backup", _temp.File($"busy{++round}.db"));
-            lost = Regex.Match(told, @"^revisions (\d+) to \d+ were written after the present state was saved, and are lost$", RegexOptions.Multiline);
+            lost = Regex.Match(told, @"^revisions (\d+) to \d+ were written after the current state was saved, and are lost$", RegexOptions.Multiline);
         }
         while (!lost.Success);
 
@@ -178,13 +178,13 @@ public sealed class RestoreCommandTests : IAsyncLifetime
     public async Task The_archive_brings_a_revision_back_and_keeps_the_one_before()
     {
         string[] restore = ["restore", "--archive", Archive, "--scratch-dir", _temp.Path, "--to"];
-        Assert.Matches(@"with 1 key\n.*\nthe archive has the present state\n$", await SucceedAsync([.. restore, "2", "--dry-run"]));
+        Assert.Matches(@"with 1 key\n.*\nthe archive has the current state\n$", await SucceedAsync([.. restore, "2", "--dry-run"]));
 
         string[] steps = (await SucceedAsync([.. restore, "2"])).Split('\n');
         Assert.Equal(
             [
                 "all members have revision 2 with 1 key",
-                "the archive has the present state, revision 4",
+                "the archive has the current state, revision 4",
                 "restored: revision 6 has the keys of revision 2",
                 $"to go back: etcdctl --endpoints={_member.Url} restore --archive {(OperatingSystem.IsWindows() ? $"\"{Archive}\"" : Archive)} --to 4",
                 "",
@@ -237,7 +237,7 @@ public sealed class RestoreCommandTests : IAsyncLifetime
             await File.WriteAllTextAsync(piece, "damaged", TestContext.Current.CancellationToken);
 
         CommandResult refused = await RunAsync(["restore", "--archive", Archive, "--to", "1"]);
-        Assert.StartsWith("Error: the archive could not bring the present state back", refused.Stderr, StringComparison.Ordinal);
+        Assert.StartsWith("Error: the archive could not restore the current state", refused.Stderr, StringComparison.Ordinal);
         Assert.Equal(New, await KeysAsync());
     }
 
@@ -248,7 +248,7 @@ public sealed class RestoreCommandTests : IAsyncLifetime
         string[] restore = [$"--endpoints={other.Url}", "restore", "--archive", Archive, "--to", "2"];
         CommandResult refused = await Ctl.RunAsync(restore);
         Assert.Equal(
-            "Error: the archive has nothing of the running cluster. --backup FILE saves the present state to a file instead, and --no-backup does not keep it\n",
+            "Error: the archive has nothing of the running cluster. --backup FILE saves the current state to a file instead, and --no-backup does not keep it\n",
             refused.Stderr);
 
         CommandResult restored = await Ctl.RunAsync([.. restore, "--backup", _temp.File("empty.db")]);
@@ -257,8 +257,8 @@ public sealed class RestoreCommandTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData(128, "restore needs either one argument <filename>, or --archive with a folder or s3://bucket/prefix")]
-    [InlineData(128, "restore needs either one argument <filename>, or --archive with a folder or s3://bucket/prefix", "old.db", "--archive", "archive", "--to", "2")]
+    [InlineData(128, "restore needs either one argument <filename>, or --archive with a directory or s3://bucket/prefix")]
+    [InlineData(128, "restore needs either one argument <filename>, or --archive with a directory or s3://bucket/prefix", "old.db", "--archive", "archive", "--to", "2")]
     [InlineData(128, "restore --archive needs --to with a revision, a duration or a time", "--archive", "archive")]
     [InlineData(128, "--to \"noon\" is no revision (1042), duration (10m) or time (2026-05-01T14:00:00Z, 14:00)", "--archive", "archive", "--to", "noon")]
     [InlineData(128, "--to needs --archive", "old.db", "--to", "2")]

@@ -9,7 +9,7 @@ namespace Etcd.Ctl.Cluster.Restores;
 /// <param name="arguments">The arguments that name it, up to the revision.</param>
 internal sealed class ArchiveWayBack(ClusterArchive archive, string arguments) : IWayBack
 {
-    private const string Advice = "--backup FILE saves the present state to a file instead, and --no-backup does not keep it";
+    private const string Advice = "--backup FILE saves the current state to a file instead, and --no-backup does not keep it";
 
     // After an error, the leader pauses for 30 s at most. After a restore, it writes the whole state first.
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(5);
@@ -23,7 +23,7 @@ internal sealed class ArchiveWayBack(ClusterArchive archive, string arguments) :
     public string? File => null;
 
     /// <inheritdoc/>
-    public string Plan => "the archive has the present state";
+    public string Plan => "the archive has the current state";
 
     /// <inheritdoc/>
     public async Task CheckAsync(long revision, CancellationToken cancellation)
@@ -35,7 +35,7 @@ internal sealed class ArchiveWayBack(ClusterArchive archive, string arguments) :
 
         // The restore destroys the cluster's own copy, so a listing is not proof enough.
         if (await archive.FindDamageAsync(cancellation) is { } damage)
-            throw new CommandFailedException(ExitCodes.Error, $"the archive could not bring the present state back: {damage}. {Advice}");
+            throw new CommandFailedException(ExitCodes.Error, $"the archive could not restore the current state: {damage}. {Advice}");
 
         _before = await archive.FindEndAsync(cancellation);
     }
@@ -48,7 +48,7 @@ internal sealed class ArchiveWayBack(ClusterArchive archive, string arguments) :
             throw Behind(revision);
 
         Kept = "the archive";
-        return $"the archive has the present state, revision {GoText.Number(revision)}";
+        return $"the archive has the current state, revision {GoText.Number(revision)}";
     }
 
     /// <inheritdoc/>
@@ -63,5 +63,5 @@ internal sealed class ArchiveWayBack(ClusterArchive archive, string arguments) :
     public string ArgumentsAfter(long replacedRevision) => arguments + GoText.Number(replacedRevision);
 
     private static CommandFailedException Behind(long revision) =>
-        new(ExitCodes.Error, $"the archive does not get the present revision {GoText.Number(revision)}; the leader's log says why. {Advice}");
+        new(ExitCodes.Error, $"the archive has not received the current revision {GoText.Number(revision)}; the leader's log says why. {Advice}");
 }

@@ -35,7 +35,7 @@ internal sealed class FileWayBack : IWayBack
     public string? File => _path;
 
     /// <inheritdoc/>
-    public string Plan => $"the present state would be saved in {_path}";
+    public string Plan => $"the current state would be saved in {_path}";
 
     private string PartPath => _path + ".part";
 
@@ -67,7 +67,7 @@ internal sealed class FileWayBack : IWayBack
                 _revision = (await new KV.KVClient(_server.At(endpoint)).RangeAsync(request, cancellationToken: cancellation)).Header.Revision;
                 await SaveAsync(_server.Settings.AddressOf(endpoint), cancellation);
                 Kept = _path;
-                return $"saved the present state, revision {GoText.Number(_revision)}, in {_path}";
+                return $"saved the current state, revision {GoText.Number(_revision)}, in {_path}";
             }
             catch (EtcdException e)
             {
@@ -91,7 +91,7 @@ internal sealed class FileWayBack : IWayBack
             using var database = EtcdDatabase.Open(_path, LockWait.Default);
             long last = DatabaseStatus.Of(database).Revision;
             return last < replacedRevision
-                ? $"revisions {GoText.Number(last + 1)} to {GoText.Number(replacedRevision)} were written after the present state was saved, and are lost"
+                ? $"revisions {GoText.Number(last + 1)} to {GoText.Number(replacedRevision)} were written after the current state was saved, and are lost"
                 : null;
         }
         catch (Exception e) when (e is IOException or InvalidDataException or UnauthorizedAccessException)
@@ -130,7 +130,7 @@ internal sealed class FileWayBack : IWayBack
     }
 
     private IOException NotSaved(Exception cause) =>
-        new($"could not save the present state in {_path} ({cause.Message}). Choose another place with --backup", cause);
+        new($"could not save the current state in {_path} ({cause.Message}). Choose another path with --backup", cause);
 
     private async Task SaveAsync(string address, CancellationToken cancellation)
     {

@@ -84,7 +84,7 @@ internal sealed class RestoreCommand : ClientCommand
             throw new CommandFailedException(ExitCodes.BadFeature, $"{format} not supported as output format");
 
         if (call.Has(_place) ? call.Arguments.Count > 0 || call.Get(_place).Length == 0 : call.Arguments.Count != 1)
-            throw Refuse("restore needs either one argument <filename>, or --archive with a folder or s3://bucket/prefix");
+            throw Refuse("restore needs either one argument <filename>, or --archive with a directory or s3://bucket/prefix");
 
         if (call.Has(_place))
         {

@@ -25,7 +25,7 @@ internal static class RestoreOutput
             output.WriteLine(isExact
                 ? "leases and their keys, such as locks, would be replaced too"
                 : "live leases and their keys would be kept, and the snapshot's leased keys would not be revived (see --exact)");
-            output.WriteLine(back?.Plan ?? "the present state would not be kept");
+            output.WriteLine(back?.Plan ?? "the current state would not be kept");
         },
         Json = json => json.Object(null, () =>
         {
@@ -37,7 +37,7 @@ internal static class RestoreOutput
             WriteSource(json, source);
         }),
         Table = () => new TextTable(
-            ["revision", "time", "keys", "present revision", "exact"],
+            ["revision", "time", "keys", "current revision", "exact"],
             [
                 [
                     GoText.Number(target.Revision), target.Time is { } time ? TimeText(time) : "", GoText.Number(target.TotalKey),
