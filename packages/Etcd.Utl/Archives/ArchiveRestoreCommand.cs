@@ -68,7 +68,7 @@ internal sealed class ArchiveRestoreCommand : ConsoleCommand
             if (_archive.ParsedTo(call) is { Revision: 0, Time: null })
             {
                 throw new CommandFailedException(
-                    ExitCodes.BadArguments, $"a duration would give each member another state; use --to {point} on all of them");
+                    ExitCodes.BadArguments, $"a duration would give each member a different state; use --to {point} on all of them");
             }
 
             if (point.IsEnd)

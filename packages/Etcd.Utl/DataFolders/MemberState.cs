@@ -184,7 +184,7 @@ internal sealed class MemberState : IDatabase
         LogIndex last = new(Mark.Index.Value + (ulong)log.Entries.Count);
         LogIndex reached = folder.IsEtcds ? default : LogEnd.Read(folder.Files, folder.Folders.Store);
         if (last < reached)
-            throw new IOException($"the log in {folder.Folders.Wal} ends at index {last}, but it had reached {reached}: it was cut short");
+            throw new IOException($"the log in {folder.Folders.Wal} ends at index {last}, but it had reached {reached}: it was truncated");
 
         // LOG-END names a committed entry, and after a crash it is usually ahead of the log's own commit index.
         LogIndex commit = reached > HardState.Commit ? reached : HardState.Commit;
@@ -209,7 +209,7 @@ internal sealed class MemberState : IDatabase
     {
         string wal = folder.Folders.Wal;
         if (_storeOwner is { } store && store != (Owner.ClusterId, Owner.Member))
-            throw new IOException($"the log in {wal} belongs to another member or cluster than {folder.FolderPath}: check --wal-dir");
+            throw new IOException($"the log in {wal} belongs to a different member or cluster than {folder.FolderPath}: check --wal-dir");
 
         if (Mark.Index == default && WriteAheadLog.ValidSnapshots(folder.Files, wal) is [.., { Index.Value: > 0 } origin])
         {

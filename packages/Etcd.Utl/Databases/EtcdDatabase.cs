@@ -92,7 +92,7 @@ internal sealed class EtcdDatabase : IDatabase
         catch (InvalidDataException e)
         {
             throw new InvalidDataException(
-                $"{path} does not end with its SHA-256: it is damaged or incomplete, or was not saved by a snapshot command", e);
+                $"{path} does not end with its SHA-256: it is corrupt or incomplete, or was not saved by a snapshot command", e);
         }
     }
 

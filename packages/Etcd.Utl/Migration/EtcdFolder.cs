@@ -95,7 +95,7 @@ internal static class EtcdFolder
 
             var command = CommandReader.Read(entry.Data);
             if (CommandFields.IsOwn(command.Field))
-                throw new InvalidDataException($"a restore was under way. {SettleAdvice}");
+                throw new InvalidDataException($"a restore was in progress. {SettleAdvice}");
 
             if (command.Field != CommandFields.ClusterVersionSet)
                 continue;

@@ -66,7 +66,7 @@ internal sealed class MigrateCommand : ConsoleCommand
     private void ChangeEtcds(Invocation call, DataFolder folder, Version target)
     {
         if (call.Has(_output))
-            throw new CommandFailedException(ExitCodes.BadArguments, "--output-dir is for folders of Etcd.Server; a folder of etcd is changed in its place");
+            throw new CommandFailedException(ExitCodes.BadArguments, "--output-dir is only for Etcd.Server data directories; an etcd data directory is migrated in place");
 
         Version before = SchemaMigration.Run(folder, target, call.Get(_force), UtlCommand.WaitOf(call), Progress.Of(call));
         call.Terminal.Error.WriteLine(before == target ? $"storage version up-to-date: {target}" : $"updated storage version: {before} before, {target} now");
@@ -76,10 +76,10 @@ internal sealed class MigrateCommand : ConsoleCommand
     {
         string output = call.Get(_output);
         if (output.Length == 0)
-            throw new CommandFailedException(ExitCodes.BadArguments, $"{folder.FolderPath} is a folder of Etcd.Server: name a new folder for etcd with --output-dir");
+            throw new CommandFailedException(ExitCodes.BadArguments, $"{folder.FolderPath} is an Etcd.Server data directory: name a new directory for etcd with --output-dir");
 
         if (call.Has(_force))
-            throw new CommandFailedException(ExitCodes.BadArguments, "--force is for folders of etcd");
+            throw new CommandFailedException(ExitCodes.BadArguments, "--force is only for etcd data directories");
 
         if (target > Highest)
             throw new CommandFailedException(ExitCodes.BadArguments, $"target version \"{target}\" not supported. Maximal \"{Highest}\"");
@@ -117,7 +117,7 @@ internal sealed class MigrateCommand : ConsoleCommand
 
         string names = string.Join(", ", members.Select(m => m.Name.Length > 0 ? m.Name : m.Id.ToString()));
         yield return clusterVersion == $"{target}.0"
-            ? $"The cluster has {members.Count} members: {names}. Do the same with one after the other; the others can go on running."
+            ? $"The cluster has {members.Count} members: {names}. Migrate them one at a time; the others can keep running."
             : $"The cluster has {members.Count} members: {names}. Stop all, run this command for each with the same --target-version, and start etcd only then.";
     }
 }

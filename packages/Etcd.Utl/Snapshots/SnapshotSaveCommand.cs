@@ -13,7 +13,7 @@ namespace Etcd.Utl.Snapshots;
 internal sealed class SnapshotSaveCommand : ConsoleCommand
 {
     private readonly FolderFlags _folder = new();
-    private readonly Flag<bool> _skipDamaged = Flag.Switch("skip-damaged", "save the intact data and list the damage");
+    private readonly Flag<bool> _skipDamaged = Flag.Switch("skip-damaged", "save the intact data and list what is corrupt");
 
     public SnapshotSaveCommand()
         : base("save <filename> --data-dir {data dir} [options]", "Saves a stopped member's data to a snapshot")

@@ -28,13 +28,13 @@ internal sealed class FolderCheck(DataFolder folder, bool includesUncommitted, A
     {
         CheckLog();
         foreach (string path in new SnapshotDirectory(folder.Files, folder.Folders.Snapshots).FindDamaged())
-            Report($"{path}: it is no snapshot, or its checksum does not match");
+            Report($"{path}: it is not a snapshot, or its checksum does not match");
 
         if (!folder.IsEtcds)
             CheckStore();
 
         CheckState();
-        output(_damages == 0 ? "no damage found" : string.Create(CultureInfo.InvariantCulture, $"{_damages} damaged"));
+        output(_damages == 0 ? "no corruption found" : string.Create(CultureInfo.InvariantCulture, $"{_damages} corrupt"));
         return _damages;
     }
 
@@ -44,7 +44,7 @@ internal sealed class FolderCheck(DataFolder folder, bool includesUncommitted, A
         if (log.Damage is not null)
             Report($"the log after index {log.Last}: {log.Damage.Message}");
         else
-            Tell($"log: {log.Files} files, up to index {log.Last} of term {log.LastTerm}{(log.IsTorn ? "; its last write was cut off, which a start repairs" : "")}");
+            Tell($"log: {log.Files} files, up to index {log.Last} of term {log.LastTerm}{(log.IsTorn ? "; its last write is torn, which the next start repairs" : "")}");
     }
 
     private void CheckStore()
@@ -88,6 +88,6 @@ internal sealed class FolderCheck(DataFolder folder, bool includesUncommitted, A
     private void Report(string what)
     {
         _damages++;
-        output("damaged: " + what);
+        output("corrupt: " + what);
     }
 }

@@ -11,7 +11,7 @@ internal sealed class VerifyCommand : ConsoleCommand
     private readonly FolderFlags _folder = new();
 
     public VerifyCommand()
-        : base("verify", "Verifies every checksum in a data directory and reports damage")
+        : base("verify", "Verifies every checksum in a data directory and reports corruption")
     {
         Add(_folder.DataDir);
         Add(_folder.WalDir);

@@ -95,7 +95,7 @@ public sealed class MoveToEtcdTests
         foreach (ClusterMember member in cluster.Members)
         {
             await member.TerminateAsync(Token);
-            Assert.Contains("one after the other", await ReplaceAsync(member), StringComparison.Ordinal);
+            Assert.Contains("one at a time", await ReplaceAsync(member), StringComparison.Ordinal);
             await Load.PutAsync(cluster, "without " + member.Name, 50, Token);
             await cluster.StartAsync(Token);
         }
@@ -111,7 +111,7 @@ public sealed class MoveToEtcdTests
     }
 
     [Theory]
-    [InlineData("3.5", "one after the other")]
+    [InlineData("3.5", "one at a time")]
     [InlineData("3.7", "Stop all")]
     public async Task The_advice_works_for_a_cluster_without_writes_and_with_separate_logs(string version, string procedure)
     {

@@ -126,7 +126,7 @@ public sealed class UtlInteropTests : IDisposable
         Assert.False(Path.Exists(target));
         Task<string> waiting = UtlProgram.RunAsync("verify", "--data-dir", member.DataFolder, "--timeout", "0");
         await member.TerminateAsync(Token);
-        Assert.Contains("no damage found", await waiting, StringComparison.Ordinal);
+        Assert.Contains("no corruption found", await waiting, StringComparison.Ordinal);
     }
 
     private static string[] Names(string folder) =>

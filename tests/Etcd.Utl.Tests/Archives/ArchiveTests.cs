@@ -81,7 +81,7 @@ public sealed class ArchiveTests : IDisposable
         await Utl.FailAsync(128, "--s3-endpoint needs", [.. restore, "--s3-endpoint", "http://127.0.0.1:1"]);
         await Utl.FailAsync(128, "--bump-revision needs", "archive", "restore", Archive, "--snapshot", target, "--bump-revision=9", "--mark-compacted");
         await Utl.FailAsync(
-            128, "each member another state", [.. restore, "--to", "1s", "--initial-cluster", "default=http://localhost:2380,b=http://localhost:2381"]);
+            128, "each member a different state", [.. restore, "--to", "1s", "--initial-cluster", "default=http://localhost:2380,b=http://localhost:2381"]);
         await Utl.FailAsync(1, "the archive has no timeline x", [.. restore, "--timeline", "x"]);
         await Utl.FailAsync(1, "not empty", "archive", "restore", Archive, "--data-dir", _temp.File("data"));
         Assert.False(Path.Exists(target));

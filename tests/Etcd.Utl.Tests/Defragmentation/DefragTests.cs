@@ -40,7 +40,7 @@ public sealed class DefragTests
         string hash = await Utl.SucceedAsync("hashkv", folder.DataDir);
         await Utl.SucceedAsync("defrag", "--data-dir", folder.DataDir);
         Assert.Equal(hash, await Utl.SucceedAsync("hashkv", folder.DataDir));
-        Assert.Contains("no damage found", await Utl.SucceedAsync("verify", "--data-dir", folder.DataDir), StringComparison.Ordinal);
+        Assert.Contains("no corruption found", await Utl.SucceedAsync("verify", "--data-dir", folder.DataDir), StringComparison.Ordinal);
     }
 
     /// <summary>A member that was killed after it had agreed on a compaction, and before it deleted anything.</summary>

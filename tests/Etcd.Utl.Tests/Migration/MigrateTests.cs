@@ -19,7 +19,7 @@ public sealed class MigrateTests
         }
 
         // The member still goes on from there.
-        Assert.Contains("no damage found", await Utl.SucceedAsync("verify", "--data-dir", folder.DataDir), StringComparison.Ordinal);
+        Assert.Contains("no corruption found", await Utl.SucceedAsync("verify", "--data-dir", folder.DataDir), StringComparison.Ordinal);
     }
 
     [Theory]
@@ -61,7 +61,7 @@ public sealed class MigrateTests
         string database = Path.Combine(output, "member", "snap", "db");
         Assert.Equal("4145871619, 12433, 9000\n", await Utl.SucceedAsync("hashkv", database));
         Assert.Equal(recorded, (await Utl.SucceedAsync("snapshot", "status", database)).TrimEnd('\n').Split(", ")[4]);
-        Assert.Contains("no damage found", await Utl.SucceedAsync("verify", "--data-dir", output), StringComparison.Ordinal);
+        Assert.Contains("no corruption found", await Utl.SucceedAsync("verify", "--data-dir", output), StringComparison.Ordinal);
         await Utl.FailAsync(1, $"{output} is not empty", "migrate", "--data-dir", folder.DataDir, "--target-version", target, "--output-dir", output);
     }
 
@@ -96,10 +96,10 @@ public sealed class MigrateTests
     {
         using var ours = new LeftFolder(LeftFolder.OfThisServer);
         using var etcds = new LeftFolder("etcd-restored");
-        await Utl.FailAsync(128, "name a new folder for etcd with --output-dir", "migrate", "--data-dir", ours.DataDir, "--target-version", "3.5");
+        await Utl.FailAsync(128, "name a new directory for etcd with --output-dir", "migrate", "--data-dir", ours.DataDir, "--target-version", "3.5");
         await Utl.FailAsync(
-            128, "--force is for folders of etcd", "migrate", "--data-dir", ours.DataDir, "--target-version", "3.5", "--output-dir", ours.Beside("x"), "--force");
+            128, "--force is only for etcd data directories", "migrate", "--data-dir", ours.DataDir, "--target-version", "3.5", "--output-dir", ours.Beside("x"), "--force");
         await Utl.FailAsync(
-            128, "--output-dir is for folders of Etcd.Server", "migrate", "--data-dir", etcds.DataDir, "--target-version", "3.5", "--output-dir", etcds.Beside("x"));
+            128, "--output-dir is only for Etcd.Server data directories", "migrate", "--data-dir", etcds.DataDir, "--target-version", "3.5", "--output-dir", etcds.Beside("x"));
     }
 }

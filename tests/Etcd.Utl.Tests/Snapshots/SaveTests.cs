@@ -38,7 +38,7 @@ public sealed class SaveTests
         await Utl.FailAsync(1, "0000000000000001.seg", "snapshot", "save", file, "--data-dir", folder.DataDir);
         Assert.Equal(["data"], Directory.EnumerateFileSystemEntries(folder.Beside("")).Select(Path.GetFileName));
         string said = await Utl.SucceedAsync("snapshot", "save", file, "--data-dir", folder.DataDir, "--skip-damaged");
-        Assert.Contains("damaged: key \"k/0", said, StringComparison.Ordinal);
+        Assert.Contains("corrupt: key \"k/0", said, StringComparison.Ordinal);
         Assert.StartsWith("12433", (await Utl.SucceedAsync("snapshot", "status", file)).Split(", ")[1], StringComparison.Ordinal);
     }
 
@@ -104,8 +104,8 @@ public sealed class SaveTests
         string file = folder.Beside("backup.db");
         await Utl.SucceedAsync("snapshot", "save", file, "--data-dir", folder.DataDir);
         folder.Damage(file, (await File.ReadAllBytesAsync(file, TestContext.Current.CancellationToken)).AsSpan().IndexOf("k/0"u8));
-        await Utl.FailAsync(1, "is damaged", "snapshot", "status", file);
-        await Utl.FailAsync(1, "is damaged", "hashkv", file);
+        await Utl.FailAsync(1, "is corrupt", "snapshot", "status", file);
+        await Utl.FailAsync(1, "is corrupt", "hashkv", file);
     }
 
     [Fact]
@@ -145,7 +145,7 @@ public sealed class SaveTests
         await using (FileStream stream = File.OpenWrite(file))
             stream.SetLength(stream.Length + bytes);
 
-        await Utl.FailAsync(1, "is damaged", "snapshot", "status", file);
+        await Utl.FailAsync(1, "is corrupt", "snapshot", "status", file);
     }
 
     private static Task<CommandResult[]> RunTogetherAsync(IReadOnlyList<string[]> commands)

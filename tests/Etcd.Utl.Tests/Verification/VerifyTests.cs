@@ -20,12 +20,12 @@ public sealed class VerifyTests
     public async Task A_changed_byte_is_found_and_its_file_named(string name, string file, long offset)
     {
         using var folder = new LeftFolder(name);
-        Assert.Contains("no damage found", await Utl.SucceedAsync("verify", "--data-dir", folder.DataDir), StringComparison.Ordinal);
+        Assert.Contains("no corruption found", await Utl.SucceedAsync("verify", "--data-dir", folder.DataDir), StringComparison.Ordinal);
         folder.Damage(file, offset);
         IReadOnlyList<string> before = folder.Content();
         CommandResult result = await Utl.RunAsync("verify", "--data-dir", folder.DataDir);
         Assert.Equal(1, result.ExitCode);
-        Assert.Contains(result.Stdout.Split('\n'), l => l.StartsWith("damaged: ", StringComparison.Ordinal) && l.Contains(Path.GetFileName(file), StringComparison.Ordinal));
+        Assert.Contains(result.Stdout.Split('\n'), l => l.StartsWith("corrupt: ", StringComparison.Ordinal) && l.Contains(Path.GetFileName(file), StringComparison.Ordinal));
         Assert.Equal(before, folder.Content());
     }
 
@@ -50,7 +50,7 @@ public sealed class VerifyTests
             stream.SetLength(end - 3);
 
         string said = await Utl.SucceedAsync("verify", "--data-dir", folder.DataDir);
-        Assert.Contains("its last write was cut off", said, StringComparison.Ordinal);
-        Assert.Contains("no damage found", said, StringComparison.Ordinal);
+        Assert.Contains("its last write is torn", said, StringComparison.Ordinal);
+        Assert.Contains("no corruption found", said, StringComparison.Ordinal);
     }
 }
