@@ -33,7 +33,7 @@ public readonly partial record struct HistoryPoint(long Revision, DateTimeOffset
 
         return DurationOf(text) is { Ticks: > 0 } ago
             ? new HistoryPoint(0, null, ago)
-            : throw Refuse($"{given} is no revision (1042), duration (10m) or time (2026-05-01T14:00:00Z, 14:00)");
+            : throw Refuse($"{given} is not a revision (1042), duration (10m) or time (2026-05-01T14:00:00Z, 14:00)");
     }
 
     private static DateTimeOffset PastInstant(TypedTime time, string given, TimeProvider clock) => time.Instants(clock) switch

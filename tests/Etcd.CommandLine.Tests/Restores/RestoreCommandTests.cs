@@ -260,7 +260,7 @@ public sealed class RestoreCommandTests : IAsyncLifetime
     [InlineData(128, "restore needs either one argument <filename>, or --archive with a directory or s3://bucket/prefix")]
     [InlineData(128, "restore needs either one argument <filename>, or --archive with a directory or s3://bucket/prefix", "old.db", "--archive", "archive", "--to", "2")]
     [InlineData(128, "restore --archive needs --to with a revision, a duration or a time", "--archive", "archive")]
-    [InlineData(128, "--to \"noon\" is no revision (1042), duration (10m) or time (2026-05-01T14:00:00Z, 14:00)", "--archive", "archive", "--to", "noon")]
+    [InlineData(128, "--to \"noon\" is not a revision (1042), duration (10m) or time (2026-05-01T14:00:00Z, 14:00)", "--archive", "archive", "--to", "noon")]
     [InlineData(128, "--to needs --archive", "old.db", "--to", "2")]
     [InlineData(4, "fields not supported as output format", "old.db", "--no-backup", "-w", "fields")]
     [InlineData(128, "`--backup` and `--no-backup` cannot be set at the same time, choose one", "old.db", "--backup", "x.db", "--no-backup")]

@@ -60,8 +60,8 @@ public sealed class RollbackCommandTests : IAsyncLifetime
     [Theory]
     [InlineData("Error: rollback needs one argument as key and an optional argument as range_end, or --all", "--to", "4")]
     [InlineData("Error: rollback needs --to with a revision, a duration or a time", "--prefix", "config/")]
-    [InlineData("Error: --to \"yesterday\" is no revision (1042), duration (10m) or time (2026-05-01T14:00:00Z, 14:00)", "--all", "--to", "yesterday")]
-    [InlineData("Error: --to \"0\" is no revision (1042), duration (10m) or time (2026-05-01T14:00:00Z, 14:00)", "--all", "--to", "0")]
+    [InlineData("Error: --to \"yesterday\" is not a revision (1042), duration (10m) or time (2026-05-01T14:00:00Z, 14:00)", "--all", "--to", "yesterday")]
+    [InlineData("Error: --to \"0\" is not a revision (1042), duration (10m) or time (2026-05-01T14:00:00Z, 14:00)", "--all", "--to", "0")]
     [InlineData("Error: --exclude needs a prefix", "--all", "--to", "4", "--exclude", "")]
     [InlineData(
         "Error: --exclude \"new\" is outside the keys to roll back; give the prefix from the start of the key",

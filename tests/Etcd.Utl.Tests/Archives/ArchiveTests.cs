@@ -75,9 +75,9 @@ public sealed class ArchiveTests : IDisposable
         string[] restore = ["archive", "restore", Archive, "--data-dir", target];
         await Utl.FailAsync(1, $"the archive does not have revision {last + 1}; it has revisions 1 to {last}", [.. restore, "--to", $"{last + 1}"]);
         await Utl.FailAsync(1, "the archive does not have 2001-", [.. restore, "--to", "2001-01-01 12:00"]);
-        await Utl.FailAsync(128, "is no revision (1042), duration (10m) or time", [.. restore, "--to", "yesterday"]);
+        await Utl.FailAsync(128, "is not a revision (1042), duration (10m) or time", [.. restore, "--to", "yesterday"]);
         await Utl.FailAsync(128, "requires either --data-dir or --snapshot", "archive", "restore", Archive);
-        await Utl.FailAsync(128, "is no revision", [.. restore, "--to", ""]);
+        await Utl.FailAsync(128, "is not a revision", [.. restore, "--to", ""]);
         await Utl.FailAsync(128, "--s3-endpoint needs", [.. restore, "--s3-endpoint", "http://127.0.0.1:1"]);
         await Utl.FailAsync(128, "--bump-revision needs", "archive", "restore", Archive, "--snapshot", target, "--bump-revision=9", "--mark-compacted");
         await Utl.FailAsync(
