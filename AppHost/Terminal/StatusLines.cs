@@ -42,7 +42,7 @@ internal sealed class StatusLines(DistributedApplicationModel model, ResourceNot
         }
         catch (EtcdException)
         {
-            return "does not answer";
+            return "does not respond";
         }
     }
 }
