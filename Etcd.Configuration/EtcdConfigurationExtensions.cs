@@ -23,7 +23,7 @@ public static class EtcdConfigurationExtensions
     /// </param>
     /// <example>
     /// <code>
-    /// builder.Configuration.AddEtcd("http://localhost:2379", "config/orders/", optional: true, reloadOnChange: true);
+    /// builder.Configuration.AddEtcd("http://localhost:2379", "config/Orders/", optional: true, reloadOnChange: true);
     /// </code>
     /// </example>
     public static IConfigurationBuilder AddEtcd(
@@ -43,7 +43,7 @@ public static class EtcdConfigurationExtensions
 
     /// <summary>
     /// Adds settings in layers: for all applications, for the environment, and for this service. With the prefix <c>config/</c>, they are below
-    /// <c>config/common/</c>, <c>config/Production/</c> and <c>config/orders/</c>. Later ones override earlier ones. All are read at the same revision,
+    /// <c>config/common/</c>, <c>config/Production/</c> and <c>config/Orders/</c>. Later ones override earlier ones. All are read at the same revision,
     /// and a transaction that changes several is one reload.
     /// </summary>
     /// <param name="builder">The configuration.</param>

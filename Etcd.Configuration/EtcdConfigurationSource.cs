@@ -19,7 +19,7 @@ namespace Etcd.Configuration;
 /// builder.Configuration.AddEtcd(source =>
 /// {
 ///     source.ConnectionString = "Endpoints=http://a:2379,http://b:2379;Username=app;Password=secret";
-///     source.AddPrefix("config/common/").AddPrefix("config/orders/");
+///     source.AddPrefix("config/common/").AddPrefix("config/Orders/");
 ///     source.ReloadOnChange = true;
 ///     source.LastKnownGoodFile = "/var/lib/orders/settings.json";
 /// });
@@ -155,7 +155,7 @@ public sealed class EtcdConfigurationSource : IConfigurationSource
 
     /// <summary>
     /// Adds the folders for all applications, for the environment and for this service, in this order: with the prefix <c>config/</c>, these are
-    /// <c>config/common/</c>, <c>config/Production/</c> and <c>config/orders/</c>. Later ones override earlier ones; each may be missing.
+    /// <c>config/common/</c>, <c>config/Production/</c> and <c>config/Orders/</c>. Later ones override earlier ones; each may be missing.
     /// </summary>
     /// <param name="prefix">
     /// The prefix that the folders have in common. <see cref="KeyDelimiter"/> separates it from their names, so set that first.

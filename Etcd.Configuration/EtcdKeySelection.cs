@@ -6,7 +6,7 @@ namespace Etcd.Configuration;
 /// <example>
 /// <code>
 /// source.Selections.Add(EtcdKeySelection.Prefix("config/common/"));
-/// source.Selections.Add(EtcdKeySelection.Prefix("config/orders/", EtcdValueFormat.ByExtension));
+/// source.Selections.Add(EtcdKeySelection.Prefix("config/Orders/", EtcdValueFormat.ByExtension));
 /// source.Selections.Add(EtcdKeySelection.Key("config/orders.json", EtcdValueFormat.Json));
 /// </code>
 /// </example>

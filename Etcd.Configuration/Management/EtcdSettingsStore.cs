@@ -9,7 +9,7 @@ namespace Etcd.Configuration;
 /// </summary>
 /// <example>
 /// <code>
-/// var store = new EtcdSettingsStore(client, "config/orders/");
+/// var store = new EtcdSettingsStore(client, "config/Orders/");
 /// EtcdSettingsPlan plan = await store.PlanImportAsync(EtcdSettingsFile.Read("appsettings.json"));
 /// await store.ApplyAsync(plan, "alice", "Raise the limit");
 /// </code>

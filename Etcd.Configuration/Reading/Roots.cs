@@ -7,7 +7,7 @@ namespace Etcd.Configuration.Reading;
 internal static class Roots
 {
     /// <summary>
-    /// Returns the ranges that are not contained in another one, so that <c>config/</c> and <c>config/orders/</c> share a watch. With a single range,
+    /// Returns the ranges that are not contained in another one, so that <c>config/</c> and <c>config/Orders/</c> share a watch. With a single range,
     /// a change is enough to get from one revision to the next.
     /// </summary>
     public static EtcdRange[] Of(IReadOnlyList<SelectedKeys> selections) =>

@@ -9,10 +9,10 @@ namespace Etcd.Configuration.Rollouts;
 /// </summary>
 /// <example>
 /// <code language="text">
-/// config@rollout/orders/@candidate     leased: a Candidate with the changes below config/orders/
-/// config@history/orders/@rollout       leased: the RolloutStatus, for other terminals
-/// config@history/orders/@promote       leased: the number of a stage to end, or "all"
-/// config@history/orders/@ID@aborted    a history entry that the commit deletes. It counts once the status is gone, so a killed driver leaves one too
+/// config@rollout/Orders/@candidate     leased: a Candidate with the changes below config/Orders/
+/// config@history/Orders/@rollout       leased: the RolloutStatus, for other terminals
+/// config@history/Orders/@promote       leased: the number of a stage to end, or "all"
+/// config@history/Orders/@ID@aborted    a history entry that the commit deletes. It counts once the status is gone, so a killed driver leaves one too
 /// </code>
 /// </example>
 internal static class RolloutKeys

@@ -35,7 +35,7 @@ internal static class Examples
 
     public static void Connect(WebApplicationBuilder builder)
     {
-        builder.Configuration.AddEtcd("http://localhost:2379", "config/orders/", optional: true, reloadOnChange: true);
+        builder.Configuration.AddEtcd("http://localhost:2379", "config/Orders/", optional: true, reloadOnChange: true);
         builder.Services.Configure<PaintOptions>(builder.Configuration.GetSection("Paint"));
     }
 
@@ -45,7 +45,7 @@ internal static class Examples
         {
             source.ConnectionString = "Endpoints=http://a:2379,http://b:2379;Username=app;Password=secret";
             source.AddPrefix("config/common/");
-            source.AddPrefix("config/orders/", EtcdValueFormat.ByExtension);
+            source.AddPrefix("config/Orders/", EtcdValueFormat.ByExtension);
             source.AddKey("config/orders.json", EtcdValueFormat.Json);
             source.AddPrefix("flags/", section: "Features");
             source.ReloadOnChange = true;
@@ -171,7 +171,7 @@ internal static class Examples
     {
         builder.AddEtcdConfiguration(
             "etcd",
-            settings => settings.Prefixes.Add("config/orders/"),
+            settings => settings.Prefixes.Add("config/Orders/"),
             source => source.OnLoadException = context => Console.Error.WriteLine(context.Exception.Message));
     }
 

@@ -6,10 +6,10 @@ namespace Etcd.Configuration.Management;
 /// </summary>
 /// <example>
 /// <code language="text">
-/// config/orders/Limit                  a setting
-/// config@history/orders/Limit@value    its last recorded value, which reveals outside changes after a compaction
-/// config@history/orders/@ID@change     an EtcdSettingsHistoryEntry as JSON; revision 0 stands for this key's create revision
-/// config@history/orders/@seed          the last seed as JSON: a hash per setting
+/// config/Orders/Limit                  a setting
+/// config@history/Orders/Limit@value    its last recorded value, which reveals outside changes after a compaction
+/// config@history/Orders/@ID@change     an EtcdSettingsHistoryEntry as JSON; revision 0 stands for this key's create revision
+/// config@history/Orders/@seed          the last seed as JSON: a hash per setting
 /// </code>
 /// </example>
 internal static class HistoryKeys

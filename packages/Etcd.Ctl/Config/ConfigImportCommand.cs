@@ -30,9 +30,9 @@ internal sealed class ConfigImportCommand : ConfigWriteCommand
         With --stages, all instances validate the change, and then more and more of them run it. It is committed only if they stay
         healthy. Otherwise, or if this command is killed, they go back. --check stops after the validation.
 
-          etcdctl config import config/orders/ appsettings.json --stages 1,25%,100% --bake 2m
-          etcdctl config import config/orders/ appsettings.json --prune --dry-run
-          etcdctl config import config/orders/ appsettings.json --prune --wait -m "Raise the limit"
+          etcdctl config import config/Orders/ appsettings.json --stages 1,25%,100% --bake 2m
+          etcdctl config import config/Orders/ appsettings.json --prune --dry-run
+          etcdctl config import config/Orders/ appsettings.json --prune --wait -m "Raise the limit"
         """;
 
     protected override async Task<EtcdSettingsPlan> PlanAsync(Invocation call, EtcdSettingsStore store, CancellationToken cancellation)

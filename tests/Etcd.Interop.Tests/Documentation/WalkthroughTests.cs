@@ -32,18 +32,18 @@ public sealed class WalkthroughTests
         page.Folder.Write("appsettings.json", """{ "Shop": { "Limit": 50 } }""");
         await StartWithKeyAsync(page);
         var source = new EtcdConfigurationSource { ConnectionString = page.Endpoint, ReloadOnChange = true, ReportAs = "orders" };
-        source.AddPrefix("config/orders/");
-        await page.RunAsync("etcdctl put config/orders/Shop/Limit 10");
+        source.AddPrefix("config/Orders/");
+        await page.RunAsync("etcdctl put config/Orders/Shop/Limit 10");
         using var application = (ConfigurationRoot)new ConfigurationBuilder().Add(source).Build();
         await page.RetryAsync("etcdctl get --prefix config-status/", output: "orders");
 
         Assert.Contains("1 of 1", await page.FollowAsync(until: "revert"), StringComparison.Ordinal);
         Assert.Equal("50", application["Shop:Limit"]);
 
-        string imported = await page.RunAsync("etcdctl get config/orders/Shop/Limit -w json");
+        string imported = await page.RunAsync("etcdctl get config/Orders/Shop/Limit -w json");
         page.Placeholders["42"] = JsonNode.Parse(imported)!["kvs"]![0]!["mod_revision"]!.ToString();
         await page.FollowAsync();
-        Assert.Equal("10", await page.RunAsync("etcdctl get config/orders/Shop/Limit --print-value-only"));
+        Assert.Equal("10", await page.RunAsync("etcdctl get config/Orders/Shop/Limit --print-value-only"));
     }
 
     [Fact]
