@@ -27,12 +27,21 @@ public sealed class EtcdTxn
     internal bool OnlyReads => _then.TrueForAll(op => op.OnlyReads) && _else.TrueForAll(op => op.OnlyReads);
 
     /// <summary>Adds conditions. Without any, the Then operations run.</summary>
+    /// <param name="conditions">The conditions. All must hold, including those of earlier calls.</param>
+    /// <returns>This transaction, for chaining.</returns>
+    /// <exception cref="ArgumentNullException">A condition is null.</exception>
     public EtcdTxn If(params ReadOnlySpan<EtcdCompare> conditions) => Add(_conditions, conditions);
 
     /// <summary>Adds operations to run if all conditions hold.</summary>
+    /// <param name="operations">The operations. They run in order, after those of earlier calls.</param>
+    /// <returns>This transaction, for chaining.</returns>
+    /// <exception cref="ArgumentNullException">An operation is null.</exception>
     public EtcdTxn Then(params ReadOnlySpan<EtcdOp> operations) => Add(_then, operations);
 
     /// <summary>Adds operations to run if any condition fails.</summary>
+    /// <param name="operations">The operations. They run in order, after those of earlier calls.</param>
+    /// <returns>This transaction, for chaining.</returns>
+    /// <exception cref="ArgumentNullException">An operation is null.</exception>
     public EtcdTxn Else(params ReadOnlySpan<EtcdOp> operations) => Add(_else, operations);
 
     /// <summary>A copy without serializable reads. It reuses the operation objects, so their results can be found.</summary>
@@ -113,7 +122,7 @@ public sealed class EtcdTxnResult
         _prefixLength = prefixLength;
     }
 
-    /// <summary>The member that answered. Its revision is the transaction's, if the transaction changed anything.</summary>
+    /// <summary>The member that responded. Its revision is the transaction's, if the transaction changed anything.</summary>
     public EtcdHeader Header => EtcdHeader.From(_message.Header);
 
     /// <summary>The revision of the transaction, or of the store if nothing was changed.</summary>
@@ -123,6 +132,9 @@ public sealed class EtcdTxnResult
     public bool Succeeded => _message.Succeeded;
 
     /// <summary>Gets the result of an operation.</summary>
+    /// <typeparam name="TResult">The type of the result.</typeparam>
+    /// <param name="operation">The same object that was added to the transaction.</param>
+    /// <returns>The operation's result.</returns>
     /// <exception cref="ArgumentException">The operation did not run: it belongs to the other branch or to another transaction.</exception>
     public TResult ResultOf<TResult>(EtcdOp<TResult> operation)
     {

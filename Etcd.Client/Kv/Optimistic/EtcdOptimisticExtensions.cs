@@ -15,6 +15,11 @@ public static class EtcdOptimisticExtensions
     /// </param>
     /// <param name="options">Options for the call; null for the defaults.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
+    /// <returns>
+    /// The result. If the key has changed, nothing is written and <see cref="EtcdOptimisticResult.Succeeded"/> is false; that does not throw.
+    /// </returns>
+    /// <exception cref="EtcdLeaseNotFoundException">The lease in the options does not exist.</exception>
+    /// <exception cref="EtcdException">The store is full (<c>NoSpace</c>). The request is too large (<c>RequestTooLarge</c>).</exception>
     /// <example>
     /// <code>
     /// var get = new EtcdOptimisticOptions { GetOnFailure = true };
@@ -38,6 +43,9 @@ public static class EtcdOptimisticExtensions
     /// <param name="expectedRevision">The expected revision of its last change (<see cref="EtcdKeyValue.ModRevision"/>).</param>
     /// <param name="options">Options for the call; null for the defaults.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
+    /// <returns>
+    /// The result. If the key has changed, nothing is deleted and <see cref="EtcdOptimisticResult.Succeeded"/> is false; that does not throw.
+    /// </returns>
     public static ValueTask<EtcdOptimisticResult> OptimisticDeleteAsync(
         this IEtcdKv kv, EtcdKey key, long expectedRevision, EtcdOptimisticOptions? options = null, CancellationToken cancellationToken = default) =>
         CommitAsync(kv, key, expectedRevision, EtcdOp.Delete(key), options, cancellationToken);
@@ -46,7 +54,13 @@ public static class EtcdOptimisticExtensions
     /// Lists one part of a prefix in one request, for callers that also hand the list on in parts. To read all of it, use
     /// <see cref="IEtcdKv.ListPagesAsync"/>.
     /// </summary>
+    /// <param name="kv">The store.</param>
+    /// <param name="prefix">The prefix of the keys.</param>
+    /// <param name="options">The limit, the revision and the key to continue at; null for all keys at the latest revision.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <returns>The keys of this part, the revision that they were read at, and the key to continue at if more follow.</returns>
     /// <exception cref="EtcdCompactedException">The revision was compacted: restart the listing.</exception>
+    /// <exception cref="ArgumentException">The limit is negative, or the continuation key does not begin with the prefix.</exception>
     /// <example>
     /// <code>
     /// EtcdListPart first = await client.Kv.ListPartAsync("pods/", new EtcdListPartOptions { Limit = 500 });
