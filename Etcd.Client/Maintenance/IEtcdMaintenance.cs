@@ -103,10 +103,10 @@ public interface IEtcdMaintenance
     ValueTask RaiseAlarmAsync(EtcdAlarm alarm, EtcdCallOptions? options = null, CancellationToken cancellationToken = default);
 
     /// <summary>Disarms an alarm.</summary>
-    /// <param name="alarm">The alarm, exactly as <see cref="ListAlarmsAsync"/> returns it.</param>
+    /// <param name="alarm">The alarm. Member 0 matches any member, and <see cref="EtcdAlarmType.None"/> any kind.</param>
     /// <param name="options">Options for the call; null for the defaults.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>The alarm that was disarmed; empty if it was not active.</returns>
+    /// <returns>The alarms that were disarmed; empty if no active one matches.</returns>
     ValueTask<IReadOnlyList<EtcdAlarm>> DisarmAlarmAsync(EtcdAlarm alarm, EtcdCallOptions? options = null, CancellationToken cancellationToken = default);
 
     /// <summary>

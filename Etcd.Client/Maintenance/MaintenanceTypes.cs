@@ -8,14 +8,14 @@ namespace Etcd.Client;
 public sealed record EtcdHashKv(EtcdHeader Header, uint Hash, long HashRevision, long CompactRevision);
 
 /// <summary>An alarm of a member.</summary>
-/// <param name="MemberId">The member's id; 0 if the alarm names no member.</param>
+/// <param name="MemberId">The member's id; 0 if the alarm names no member, and for any member when disarming.</param>
 /// <param name="Type">The kind of alarm.</param>
 public readonly record struct EtcdAlarm(ulong MemberId, EtcdAlarmType Type);
 
 /// <summary>The kind of an alarm.</summary>
 public enum EtcdAlarmType
 {
-    /// <summary>No alarm. Raising or disarming it has no effect.</summary>
+    /// <summary>No alarm; when disarming, any kind.</summary>
     None,
 
     /// <summary>The store has exceeded its quota, so the cluster accepts no writes that need more space.</summary>
