@@ -68,6 +68,9 @@ internal static partial class ClientLog
     [LoggerMessage(62, LogLevel.Warning, "A lock was not acquired within {Timeout} because etcd is unavailable, not because it is held: {Reason}")]
     public static partial void LockUnavailable(ILogger log, TimeSpan timeout, string reason);
 
+    [LoggerMessage(63, LogLevel.Warning, "The waiters of a lock cannot read its line, and keep trying: {Reason}")]
+    public static partial void LineUnreadable(ILogger log, string reason);
+
     [LoggerMessage(EventId = 80, Message = "Failed to watch the endpoints of '{Service}'; keeping the known ones and retrying: {Reason}")]
     public static partial void ResolverFailed(ILogger log, LogLevel level, EtcdKey service, string reason);
 }

@@ -20,12 +20,13 @@ internal static class LogLossCheck
     public static void RefuseMissing(
         IFileSystem files, MemberFolders folders, SnapshotDirectory snapshots, EtcdDatabaseFile database, StoreFolder store, LogIndex end)
     {
-        // Before the first checkpoint, this log is all the data there is.
-        if (Path.Combine(folders.Member, "wal") is var usual && WriteAheadLog.Exists(files, usual))
+        // Before the first checkpoint, such a log is all the data there is. The second place is where mv puts it if the target exists.
+        string[] likely = [Path.Combine(folders.Member, "wal"), Path.Combine(folders.Wal, "wal")];
+        if (likely.FirstOrDefault(place => WriteAheadLog.Exists(files, place)) is { } other)
         {
             throw new WalException(
                 WalError.FileNotFound,
-                $"wal: there is no log in {folders.Wal}, but one in {usual}: --wal-dir has changed. Move that directory to {folders.Wal}, or remove the flag");
+                $"wal: there is no log in {folders.Wal}, but one in {other}: --wal-dir has changed. Move its files to {folders.Wal}, or correct the flag");
         }
 
         if (database.IsEtcds && EtcdState.ReadDatabase(database) is not null)

@@ -25,6 +25,7 @@ internal static class LocksCommand
     [
         new("one caller", 1, false), new("100 callers, a lock each", 100, false),
         new("10 callers, one lock", 10, true), new("100 callers, one lock", 100, true), new("1,000 callers, one lock", 1000, true),
+        new("100 sessions, one lock", 100, true, HasOwnSessions: true), new("1,000 sessions, one lock", 1000, true, HasOwnSessions: true),
     ];
 
     private static readonly Option<string[]> Systems = Values.Names("--systems", "systems to measure", "ours", "etcd", "postgresql", "redis");
@@ -64,7 +65,7 @@ internal static class LocksCommand
         using var servers = new PeerServers();
         int count = typed.GetValue(Clients);
         IDistributedLockProvider[] clients = await (system == "redis" ? servers.StartRedisAsync(count, stop) : servers.StartPostgresAsync(count, stop)).ConfigureAwait(false);
-        return await MeasureAsync(clients, [.. Loads.Where(load => load.Callers <= PeerCallersMax)], null, typed, stop).ConfigureAwait(false);
+        return await MeasureAsync(clients, [.. Loads.Where(load => load is { Callers: <= PeerCallersMax, HasOwnSessions: false })], null, typed, stop).ConfigureAwait(false);
     }
 
     private static async Task<Dictionary<string, string>> MeasureClusterAsync(string system, ParseResult typed, CancellationToken stop)
@@ -73,7 +74,8 @@ internal static class LocksCommand
         using var server = RunningServer.StartHealthy(side, 3, WorkFolder.Create(ServerOptions.WorkFolderOf(typed)), "locks", stop);
         string endpoints = string.Join(',', server.Members.Select(member => $"http://127.0.0.1:{member.Port}"));
         EtcdClient[] clients = [.. Enumerable.Range(0, typed.GetValue(Clients)).Select(_ => new EtcdClient(endpoints))];
-        EtcdLocks[] locks = [.. clients.Select(client => new EtcdLocks(client))];
+        // Sessions are opened on first use, so the loads that share four of them leave the others alone.
+        EtcdLocks[] locks = [.. Enumerable.Range(0, Loads.Max(load => load.Callers)).Select(i => new EtcdLocks(clients[i % clients.Length]))];
         try
         {
             return await MeasureAsync([.. locks.Select(own => new EtcdDistributedSynchronizationProvider(own))], Loads, clients[0], typed, stop).ConfigureAwait(false);
@@ -95,7 +97,7 @@ internal static class LocksCommand
         {
             foreach (LockLoad load in loads)
             {
-                (double rate, TimeSpan wait) = await load.MeasureAsync(clients, duration, stop).ConfigureAwait(false);
+                (double rate, TimeSpan wait) = await load.MeasureAsync(load.HasOwnSessions ? clients : clients[..typed.GetValue(Clients)], duration, stop).ConfigureAwait(false);
                 figures.Add((pass, load.Title, rate, wait));
             }
 

@@ -31,8 +31,11 @@ public sealed class EtcdLockInspector
         _times = new HoldTimes(client);
     }
 
-    /// <summary>Lists the locks that are held, by name, as they were at one revision.</summary>
-    /// <param name="range">Where to look. All key names in it are read, so narrow it in a large store. It should contain each lock whole.</param>
+    /// <summary>Lists the locks that have holders or waiters, by name. It takes several reads, so a busy lock may have moved on meanwhile.</summary>
+    /// <param name="range">
+    /// Where to look. All key names in it are read, so narrow it in a large store. The key of a lease that was given a small ID by hand is
+    /// recognized only if it is the whole range.
+    /// </param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <exception cref="EtcdException">The range cannot be read.</exception>
     public async ValueTask<IReadOnlyList<EtcdLockInfo>> ListAsync(EtcdRange range, CancellationToken cancellationToken = default)
@@ -40,19 +43,31 @@ public sealed class EtcdLockInspector
         var found = new List<(LockKey Form, EtcdKeyValue Stored)>();
         await foreach (EtcdPage page in _client.Kv.ListPagesAsync(range, new EtcdListOptions { KeysOnly = true }, cancellationToken).ConfigureAwait(false))
         {
-            var then = new EtcdRangeOptions { Revision = page.Revision };
-            foreach (EtcdKeyValue[] some in page.Items.Where(MayBeOfLock).Chunk(ReadsPerTxn))
+            // A server may omit the lease from a keys-only response. The condition keeps the values of ordinary keys on the server.
+            foreach (EtcdKeyValue[] some in page.Items.Where(item => MayBeOfLock(item.Key, range.IsSingle)).Chunk(ReadsPerTxn))
             {
-                EtcdOp<EtcdRangeResult>[] reads = [.. some.Select(item => EtcdOp.Get(EtcdRange.Single(item.Key), then))];
-                EtcdTxnResult result = await _client.Kv.CommitAsync(new EtcdTxn().Then([.. reads]), null, cancellationToken).ConfigureAwait(false);
-                found.AddRange(reads.SelectMany(read => result.ResultOf(read).Items)
+                EtcdOp<EtcdRangeResult>[] reads = [.. some.Select(item => EtcdOp.Get(item.Key))];
+                EtcdOp<EtcdTxnResult>[] ifLeased = [.. some.Select((item, i) => EtcdOp.Txn(new EtcdTxn().If(EtcdCompare.Lease(item.Key).NotEqualTo(0)).Then(reads[i])))];
+                EtcdTxnResult result = await _client.Kv.CommitAsync(new EtcdTxn().Then([.. ifLeased]), null, cancellationToken).ConfigureAwait(false);
+                found.AddRange(ifLeased.Select(result.ResultOf).SelectMany((one, i) => one.Succeeded ? one.ResultOf(reads[i]).Items : [])
                     .Select(stored => (Form: LockKey.Parse(stored.Key)!.Value, Stored: stored))
                     .Where(key => key.Form.Accepts(key.Stored.Lease)));
             }
         }
 
-        return [.. found.GroupBy(key => (key.Form.Name, key.Form.Kind)).OrderBy(line => line.Key)
-            .Select(line => Describe([.. line.OrderBy(key => key.Stored.CreateRevision)]))];
+        var locks = new List<EtcdLockInfo>();
+        IEnumerable<(LockKey Form, EtcdKeyValue Stored)[]> lines = found.GroupBy(key => (key.Form.Name, key.Form.Kind)).OrderBy(line => line.Key)
+            .Select(line => line.OrderBy(key => key.Stored.CreateRevision).ToArray());
+        // Locks count every key in their folder, so only the folder tells who is ahead.
+        foreach ((LockKey Form, EtcdKeyValue Stored)[][] some in lines.Chunk(ReadsPerTxn))
+        {
+            EtcdOp<EtcdRangeResult>[] reads = [.. some.Select(line => EtcdOp.Get(
+                EtcdRange.Prefix(line[0].Form.Name.Append("/")), new EtcdRangeOptions { KeysOnly = true, MaxCreateRevision = line[^1].Stored.CreateRevision }))];
+            EtcdTxnResult result = await _client.Kv.CommitAsync(new EtcdTxn().Then([.. reads]), null, cancellationToken).ConfigureAwait(false);
+            locks.AddRange(some.Select((line, i) => LockLines.Describe(line, result.ResultOf(reads[i]).Items)));
+        }
+
+        return locks;
     }
 
     /// <summary>Finds for how long a holder has had its lock, from the store's history and the time in its key.</summary>
@@ -83,33 +98,6 @@ public sealed class EtcdLockInspector
         return (await _client.Kv.CommitAsync(evict, null, cancellationToken).ConfigureAwait(false)).Succeeded;
     }
 
-    // A server may omit the lease from a keys-only response.
-    private static bool MayBeOfLock(EtcdKeyValue item) => LockKey.Parse(item.Key) is { } form
-        && (form.Accepts(item.Lease) || (item.Lease.IsNone && (form.Kind != EtcdLockKind.Mutex || form.Lease.Value is < 0 or >= GeneratedLeaseMin)));
-
-    private static EtcdLockInfo Describe((LockKey Form, EtcdKeyValue Stored)[] line)
-    {
-        LockHolder?[] holders = [.. line.Select(key => LockHolder.Parse(key.Stored.Value))];
-        (EtcdKey name, EtcdLockKind kind, _, _) = line[0].Form;
-        if (kind == EtcdLockKind.Mutex && IsElection(name, line.Select((key, i) => holders[i] is null && !key.Stored.Value.IsEmpty)))
-            kind = EtcdLockKind.Election;
-        int? places = kind == EtcdLockKind.Semaphore ? holders.Select(holder => holder?.Places).FirstOrDefault(count => count is not null) : null;
-        int readers = line.TakeWhile(key => key.Form.IsReader).Count();
-        int front = Math.Max(1, places ?? readers);
-        EtcdLockState behind = kind == EtcdLockKind.Semaphore && places is null ? EtcdLockState.Unknown : EtcdLockState.Waiting;
-        return new EtcdLockInfo(name, kind, places, [.. line.Select((key, i) => new EtcdLockEntry(
-            key.Stored.Key,
-            key.Stored.Lease,
-            key.Stored.CreateRevision,
-            i < front ? EtcdLockState.Holding : behind,
-            key.Form.IsReader,
-            holders[i]?.ToString() ?? key.Stored.Value.ToString(),
-            holders[i]?.Requested))]);
-    }
-
-    // The folders of IEtcdLocks and of hosted elections decide. Elsewhere, a value that is not a holder's is a proclamation.
-    private static bool IsElection(EtcdKey name, IEnumerable<bool> hasOtherValue) =>
-        name.ToString().Split('/').SkipLast(1).FirstOrDefault(folder => folder is "locks" or "elections") is { } known
-            ? known == "elections"
-            : hasOtherValue.All(static has => has);
+    private static bool MayBeOfLock(EtcdKey key, bool isAskedFor) =>
+        LockKey.Parse(key) is { } form && (isAskedFor || form.Kind != EtcdLockKind.Mutex || form.Lease.Value is < 0 or >= GeneratedLeaseMin);
 }

@@ -29,7 +29,16 @@ internal sealed class HoldTimes
     {
         if (_known.TryGetValue((holder.Key, holder.FencingRevision), out EtcdHoldTime? time))
             return time;
-        time = await SearchAsync(info, holder, cancellation).ConfigureAwait(false);
+        try
+        {
+            time = await SearchAsync(info, holder, cancellation).ConfigureAwait(false);
+        }
+        catch (EtcdException e) when (e.IsTransient)
+        {
+            // Who holds the lock matters most when the cluster is busy. The next call searches again.
+            return holder.RequestedAt is { } requested ? new EtcdHoldTime(requested, EtcdHoldTimeBound.AtMost) : null;
+        }
+
         if (_known.Count >= KnownMax)
             _known.Clear();
         return _known[(holder.Key, holder.FencingRevision)] = time;

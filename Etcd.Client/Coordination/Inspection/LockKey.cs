@@ -21,6 +21,10 @@ internal readonly partial record struct LockKey(EtcdKey Name, EtcdLockKind Kind,
         string last = Encoding.ASCII.GetString(key.Span[(slash + 1)..]);
         if (UniqueName().IsMatch(last))
         {
+            // IEtcdLocks puts semaphores of any name into this folder.
+            ReadOnlySpan<byte> parent = folder.Span[..Math.Max(0, folder.Span.LastIndexOf((byte)'/'))];
+            if (parent[(parent.LastIndexOf((byte)'/') + 1)..].SequenceEqual("semaphores"u8))
+                return new LockKey(folder, EtcdLockKind.Semaphore, false, default);
             bool isReader = folder.Span.EndsWith("/read"u8);
             if (isReader || folder.Span.EndsWith("/write"u8))
                 return new LockKey(folder.Memory[..folder.Span.LastIndexOf((byte)'/')], EtcdLockKind.ReadWrite, isReader, default);

@@ -27,6 +27,12 @@ public enum EtcdLockState
 
     /// <summary>It belongs to a semaphore whose keys do not say how many places there are.</summary>
     Unknown,
+
+    /// <summary>
+    /// It is not recognizable as this lock's key, but newer keys wait for it: other data below the lock's name, a key that has lost its lease, or
+    /// that of a lock with a longer name.
+    /// </summary>
+    Blocking,
 }
 
 /// <summary>How a measured duration relates to the true one.</summary>

@@ -97,16 +97,20 @@ internal sealed class LineWatch(Line line, EtcdConnection connection, TimeSpan l
     private async Task RunAsync()
     {
         var backoff = new Backoff(connection.Options.Retry, connection.Time);
+        bool isFailing = false;
         try
         {
             while (true)
             {
                 try
                 {
-                    await FollowAsync(_closing.Token).ConfigureAwait(false);
+                    await FollowAsync(OnConnected, _closing.Token).ConfigureAwait(false);
                 }
                 catch (EtcdException e) when (e.IsTransient)
                 {
+                    if (!isFailing)
+                        ClientLog.LineUnreadable(connection.Log, e.Message);
+                    isFailing = true;
                     // The waiters' sessions decide how long an outage may last.
                     await backoff.WaitAsync(RetryDelayMax, _closing.Token).ConfigureAwait(false);
                 }
@@ -116,9 +120,15 @@ internal sealed class LineWatch(Line line, EtcdConnection connection, TimeSpan l
         {
             Close(e);
         }
+
+        void OnConnected()
+        {
+            backoff.Reset();
+            isFailing = false;
+        }
     }
 
-    private async Task FollowAsync(CancellationToken cancellation)
+    private async Task FollowAsync(Action connected, CancellationToken cancellation)
     {
         int connections = 0;
         await foreach (EtcdWatchBatch batch in line.Client.Watch.GetThenWatchAsync(line.Range, Changes, cancellation).ConfigureAwait(false))
@@ -130,6 +140,8 @@ internal sealed class LineWatch(Line line, EtcdConnection connection, TimeSpan l
             // A resumed watch cannot detect a restored cluster that has the same id and has passed the old revision.
             else if (++connections > 1)
                 return;
+            else
+                connected();
         }
     }
 

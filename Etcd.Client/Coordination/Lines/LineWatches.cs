@@ -18,11 +18,19 @@ internal sealed class LineWatches(EtcdConnection connection)
     /// <exception cref="EtcdSessionLostException">The key is lost.</exception>
     public async ValueTask WaitAsync(EtcdKey prefix, Line line, LineKey own, CancellationToken cancellation)
     {
+        // The count includes locks with longer names. If only those are there, watching all of them would be wasted.
+        var name = new Name(prefix, line.Folder, line.Places, line.IsFlat);
+        if (line.IsFlat && !_open.ContainsKey(name) && await line.IsFrontAsync(own.Revision, cancellation).ConfigureAwait(false))
+        {
+            await own.RequireAsync(cancellation).ConfigureAwait(false);
+            return;
+        }
+
         // A reader's key is not in the writers' line. No event tells it that a shared copy is recent enough, or that its key still exists.
         bool isInLine = line.Contains(own.Key);
         for (bool isShared = isInLine; ; isShared = false)
         {
-            bool isFront = await AwaitTurnAsync(prefix, line, own, isShared, cancellation).ConfigureAwait(false);
+            bool isFront = await AwaitTurnAsync(name, line, own, isShared, cancellation).ConfigureAwait(false);
             if (!isFront || !isInLine)
                 await own.RequireAsync(cancellation).ConfigureAwait(false);
             if (isFront)
@@ -30,9 +38,8 @@ internal sealed class LineWatches(EtcdConnection connection)
         }
     }
 
-    private async ValueTask<bool> AwaitTurnAsync(EtcdKey prefix, Line line, LineKey own, bool isShared, CancellationToken cancellation)
+    private async ValueTask<bool> AwaitTurnAsync(Name name, Line line, LineKey own, bool isShared, CancellationToken cancellation)
     {
-        var name = new Name(prefix, line.Folder, line.Places, line.IsFlat);
         LineWatch watch;
         Task<bool>? front;
         do

@@ -18,6 +18,9 @@ internal static class LocksCommands
 
     private sealed class ListCommand() : ClientCommand("list [prefix]", "Lists locks and elections with their holders and waiters")
     {
+        // Each takes several requests.
+        private const int SearchesMax = 500;
+
         public override string Details => """
             Lists the locks and elections of all clients, also those of Go's. It reads all key names below the prefix, so give one in a large store.
 
@@ -33,11 +36,14 @@ internal static class LocksCommands
             var inspector = new EtcdLockInspector(server.Client);
             var range = EtcdRange.Prefix(RawText.Encode(call.Arguments.Count == 0 ? "" : call.Arguments[0]));
             IReadOnlyList<EtcdLockInfo> locks = await inspector.ListAsync(range, cancellation);
-            var times = new Dictionary<EtcdKey, EtcdHoldTime?>();
-            foreach (EtcdLockInfo info in locks)
+            var times = new Dictionary<EtcdLockEntry, EtcdHoldTime?>();
+            int searches = 0;
+            foreach ((EtcdLockInfo info, EtcdLockEntry entry) in locks.SelectMany(info => info.Entries.Select(entry => (info, entry))))
             {
-                foreach (EtcdLockEntry entry in info.Entries)
-                    times[entry.Key] = await inspector.FindHoldTimeAsync(info, entry, cancellation);
+                if (entry.State != EtcdLockState.Holding)
+                    continue;
+                times[entry] = ++searches <= SearchesMax ? await inspector.FindHoldTimeAsync(info, entry, cancellation)
+                    : entry.RequestedAt is { } requested ? new EtcdHoldTime(requested, EtcdHoldTimeBound.AtMost) : null;
             }
 
             server.Answer(LocksOutput.Of(locks, times, DateTimeOffset.UtcNow));
@@ -76,12 +82,15 @@ internal static class LocksCommands
         private static async Task<(EtcdKey Name, EtcdLockEntry Entry)> FindAsync(EtcdLockInspector inspector, EtcdKey typed, CancellationToken cancellation)
         {
             if (await inspector.ListAsync(EtcdRange.Single(typed), cancellation) is [{ } owned])
-                return (owned.Name, owned.Entries[0]);
+                return (owned.Name, owned.Entries.First(entry => entry.Key == typed));
 
             IReadOnlyList<EtcdLockInfo> below = await inspector.ListAsync(EtcdRange.Prefix(typed.Append("/")), cancellation);
-            EtcdLockEntry[] holders = [.. below.Where(info => info.Name == typed).SelectMany(info => info.Entries).Where(entry => entry.State != EtcdLockState.Waiting)];
+            EtcdLockEntry[] entries = [.. below.Where(info => info.Name == typed).SelectMany(info => info.Entries)];
+            EtcdLockEntry[] holders = [.. entries.Where(entry => entry.State is EtcdLockState.Holding or EtcdLockState.Unknown)];
             return holders switch
             {
+                [] when entries.FirstOrDefault(entry => entry.State == EtcdLockState.Blocking) is { } other => throw new CommandFailedException(
+                    ExitCodes.Error, $"{KeyText.Of(typed)} is blocked by the key {KeyText.Of(other.Key)}, which may be other data; look at it with \"get\", and delete it with \"del\""),
                 [var only] => (typed, only),
                 [] => throw new CommandFailedException(ExitCodes.Error, $"nobody holds {KeyText.Of(typed)}; \"locks list\" shows the full names"),
                 _ => throw new CommandFailedException(ExitCodes.Error, $"{KeyText.Of(typed)} has several holders; give the key of one, from \"locks list\""),

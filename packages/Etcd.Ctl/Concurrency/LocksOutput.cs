@@ -8,7 +8,7 @@ namespace Etcd.Ctl.Concurrency;
 /// <summary>Prints locks with their holders and waiters.</summary>
 internal static class LocksOutput
 {
-    public static Answer Of(IReadOnlyList<EtcdLockInfo> locks, Dictionary<EtcdKey, EtcdHoldTime?> times, DateTimeOffset now) => new()
+    public static Answer Of(IReadOnlyList<EtcdLockInfo> locks, Dictionary<EtcdLockEntry, EtcdHoldTime?> times, DateTimeOffset now) => new()
     {
         Simple = output =>
         {
@@ -19,7 +19,7 @@ internal static class LocksOutput
                 output.WriteLine($"{KeyText.Of(info.Name)} ({KindOf(info)}{(info.Places is { } places ? $" of {places}" : "")})");
                 foreach (EtcdLockEntry entry in info.Entries)
                 {
-                    string time = TimeOf(entry, times[entry.Key], now) is { Length: > 0 } text ? " for " + text : "";
+                    string time = TimeOf(entry, times.GetValueOrDefault(entry), now) is { Length: > 0 } text ? " for " + text : "";
                     output.WriteLine($"  {StateOf(info, entry)}{time}: {OwnerOf(entry)}; fence {GoText.Number(entry.FencingRevision)}, key {KeyText.Of(entry.Key)}");
                 }
             }
@@ -28,7 +28,7 @@ internal static class LocksOutput
             ["name", "kind", "state", "for", "owner", "fence", "key"],
             locks.SelectMany(info => info.Entries.Select(entry => (string[])
             [
-                KeyText.Of(info.Name), KindOf(info), StateOf(info, entry), TimeOf(entry, times[entry.Key], now), OwnerOf(entry),
+                KeyText.Of(info.Name), KindOf(info), StateOf(info, entry), TimeOf(entry, times.GetValueOrDefault(entry), now), OwnerOf(entry),
                 GoText.Number(entry.FencingRevision), KeyText.Of(entry.Key),
             ]))),
         Json = json => json.Object(null, () => json.List("locks", locks, (_, info) =>
@@ -36,18 +36,19 @@ internal static class LocksOutput
             json.Text("name", info.Name.ToString());
             json.Text("kind", KindOf(info));
             json.Number("places", info.Places ?? 0);
-            json.List("entries", info.Entries, (_, entry) => Write(json, entry, times[entry.Key]));
+            json.List("entries", info.Entries, (_, entry) => Write(json, entry, times.GetValueOrDefault(entry)));
         }, always: true)),
     };
 
-    public static string OwnerOf(EtcdLockEntry entry) => entry.Owner.Length == 0 ? $"lease {entry.Lease}" : KeyText.Of(entry.Owner);
+    public static string OwnerOf(EtcdLockEntry entry) =>
+        entry.State == EtcdLockState.Blocking ? "another key" : entry.Owner.Length == 0 ? $"lease {entry.Lease}" : KeyText.Of(entry.Owner);
 
     private static void Write(GoJson json, EtcdLockEntry entry, EtcdHoldTime? held)
     {
         json.Text("key", entry.Key.ToString());
         json.Text("lease", entry.Lease.ToString());
         json.Number("fence", entry.FencingRevision);
-        json.Text("state", entry.State switch { EtcdLockState.Holding => "holding", EtcdLockState.Waiting => "waiting", _ => "unknown" });
+        json.Text("state", entry.State switch { EtcdLockState.Holding => "holding", EtcdLockState.Waiting => "waiting", EtcdLockState.Blocking => "blocking", _ => "unknown" });
         json.Bool("reader", entry.IsReader);
         json.Text("owner", entry.Owner);
         json.Text("requested", Stamp(entry.RequestedAt));
@@ -66,10 +67,11 @@ internal static class LocksOutput
     };
 
     private static string StateOf(EtcdLockInfo info, EtcdLockEntry entry) =>
-        (info.Kind != EtcdLockKind.ReadWrite ? "" : entry.IsReader ? "reader " : "writer ") + entry.State switch
+        (info.Kind != EtcdLockKind.ReadWrite || entry.State == EtcdLockState.Blocking ? "" : entry.IsReader ? "reader " : "writer ") + entry.State switch
         {
             EtcdLockState.Holding => info.Kind == EtcdLockKind.Election ? "leads" : "holds",
             EtcdLockState.Waiting => "waits",
+            EtcdLockState.Blocking => "blocks",
             _ => "holds or waits",
         };
 

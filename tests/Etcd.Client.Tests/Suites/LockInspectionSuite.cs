@@ -44,6 +44,31 @@ public abstract class LockInspectionSuite : CoordinationSuite
     }
 
     [Fact]
+    public async Task Whatever_is_ahead_a_waiter_is_never_shown_as_the_holder()
+    {
+        EtcdSession session = await NewSessionAsync();
+        await Own.Kv.PutAsync("detached/694da2c71d9a2503", "", cancellationToken: Token);
+        _ = new EtcdMutex(session, Prefix + "detached").LockAsync(Token).AsTask();
+        await new EtcdElection(session, Prefix + "elections/a/b").CampaignAsync("inner", Token);
+        _ = new EtcdElection(session, Prefix + "elections/a").CampaignAsync("outer", Token).AsTask();
+        EtcdLocks locks = NewLocks();
+        await locks.AcquireReadAsync("schema", Token);
+        _ = locks.AcquireWriteAsync("schema", Token).AsTask();
+        await locks.AcquireSemaphoreAsync("write", 2, Token);
+        await locks.AcquireSemaphoreAsync("write", 2, Token);
+        await UntilKeysAsync(Prefix, 8);
+        var inspector = new EtcdLockInspector(Own);
+
+        Assert.Equal(
+            [
+                "detached: Blocking Waiting", "elections/a: Blocking Waiting", "elections/a/b: Holding", "rwlocks/schema: Holding Waiting",
+                "semaphores/write: Holding Holding",
+            ],
+            (await inspector.ListAsync(EtcdRange.All, Token)).Select(info => $"{info.Name}: {string.Join(' ', info.Entries.Select(entry => entry.State))}"));
+        Assert.Equal(EtcdLockState.Waiting, Assert.Single(await inspector.ListAsync(EtcdRange.Prefix("rwlocks/schema/write"), Token)).Entries[^1].State);
+    }
+
+    [Fact]
     public async Task Without_a_holder_in_its_keys_a_semaphore_shows_only_what_is_certain()
     {
         EtcdLocks locks = NewLocks(holder: "");

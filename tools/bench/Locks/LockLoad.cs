@@ -8,7 +8,8 @@ namespace Etcd.Bench.Locks;
 /// <param name="Title">The row's title.</param>
 /// <param name="Callers">The number of callers, which are spread over the clients.</param>
 /// <param name="IsShared">Whether they all want the same lock.</param>
-internal sealed record LockLoad(string Title, int Callers, bool IsShared)
+/// <param name="HasOwnSessions">Whether each has a key in the line. Callers that share a session wait in their process, behind one key.</param>
+internal sealed record LockLoad(string Title, int Callers, bool IsShared, bool HasOwnSessions = false)
 {
     /// <returns>Acquisitions per second, and the longest wait.</returns>
     /// <exception cref="LoadFailedException">Two callers held one lock.</exception>
