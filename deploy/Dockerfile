@@ -1,12 +1,13 @@
 # etcd, etcdctl and etcdutl as native programs (docs/deploy.md). Build from the repository's root:
-#   docker build -f deploy/Dockerfile -t etcd-dotnet:0.1.0 .
+#   docker build -f deploy/Dockerfile --build-arg COMMIT=$(git rev-parse HEAD) -t etcd-dotnet:0.2.0 .
 ARG SDK_IMAGE=mcr.microsoft.com/dotnet/sdk:10.0-noble-aot
 # Needs OpenSSL, CA certificates, and a glibc at least as new as the SDK image's.
 ARG BASE_IMAGE=mcr.microsoft.com/dotnet/runtime-deps:10.0-noble-chiseled
 
 FROM ${SDK_IMAGE} AS build
+ARG COMMIT=unknown
 COPY . /source
-RUN mkdir /programs && tar -xzf "$(bash /source/tools/archive)" --strip-components=1 -C /programs
+RUN mkdir /programs && tar -xzf "$(SourceRevisionId=$COMMIT bash /source/tools/archive)" --strip-components=1 -C /programs
 
 # To skip the build, replace this stage with an unpacked archive: --build-context programs=DIRECTORY
 FROM scratch AS programs
@@ -15,7 +16,10 @@ COPY --from=build /programs /
 FROM ${BASE_IMAGE} AS base
 
 FROM base
+ARG COMMIT=unknown
 LABEL org.opencontainers.image.title="etcd-dotnet" \
+      org.opencontainers.image.version="0.2.0" \
+      org.opencontainers.image.revision="${COMMIT}" \
       org.opencontainers.image.description="An etcd v3 server written in C#" \
       org.opencontainers.image.licenses="MIT"
 # A new named volume inherits the owner of its mount point. The base image has no mkdir, so copy an empty directory.

@@ -17,7 +17,7 @@ x-environment: &environment
 
 # No depends_on between members: a new cluster waits for all of them.
 x-member: &member
-  image: ${ETCD_IMAGE:-etcd-dotnet:0.1.0}
+  image: ${ETCD_IMAGE:-etcd-dotnet:0.2.0}
   restart: unless-stopped
   stop_grace_period: 30s
   read_only: true

@@ -64,7 +64,7 @@ jobs:
         run: |
           version=${GITHUB_REF_NAME#v}
           tar -xzf "artifacts/release/etcd-$version-$TARGET.tar.gz" -C "$RUNNER_TEMP"
-          docker build -f deploy/Dockerfile --build-context "programs=$RUNNER_TEMP/etcd-$version-$TARGET" -t "etcd-dotnet:$version" .
+          docker build -f deploy/Dockerfile --build-arg "COMMIT=$GITHUB_SHA" --build-context "programs=$RUNNER_TEMP/etcd-$version-$TARGET" -t "etcd-dotnet:$version" .
           docker run --rm --read-only "etcd-dotnet:$version" etcd --version
           docker save "etcd-dotnet:$version" | gzip >"artifacts/release/image-$version-$TARGET.tar.gz"
       - uses: actions/upload-artifact@v6

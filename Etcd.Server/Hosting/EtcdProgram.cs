@@ -55,6 +55,7 @@ internal static class EtcdProgram
             Console.WriteLine($"etcd Version: {EtcdVersion.Server}");
             Console.WriteLine($"Server: Etcd.Server for .NET {Environment.Version}");
             Console.WriteLine($"OS/Arch: {RuntimeInformation.RuntimeIdentifier}");
+            Console.WriteLine($"Release: {Release.Text}");
             return 0;
         }
 

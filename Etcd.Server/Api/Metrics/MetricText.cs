@@ -11,11 +11,15 @@ internal sealed class MetricText
     public const string ContentType = "text/plain; version=0.0.4; charset=utf-8";
 
     private readonly SortedDictionary<string, StringBuilder> _families = new(StringComparer.Ordinal);
+    private readonly List<Figure> _figures = [];
     private StringBuilder _current = new();
     private string _head = "";
 
     /// <summary>The names of all families, including those without samples, which the page omits.</summary>
     public IEnumerable<string> Families => _families.Keys;
+
+    /// <summary>The figures that were written, for the reference page.</summary>
+    public IReadOnlyList<Figure> Figures => _figures;
 
     /// <summary>Writes a figure, if it has a name here.</summary>
     public void Write(Figure figure)
@@ -23,6 +27,7 @@ internal sealed class MetricText
         if (figure.Name is not { } name)
             return;
 
+        _figures.Add(figure);
         Begin(name, figure.Help, figure.Type.ToString().ToLowerInvariant());
         foreach (Sample sample in figure.Samples)
         {

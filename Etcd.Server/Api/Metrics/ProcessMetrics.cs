@@ -4,7 +4,7 @@ using Etcd.Server.Primitives;
 
 namespace Etcd.Server.Api.Metrics;
 
-/// <summary>Metrics of this process: those of Prometheus' process collector, two of etcd's own, and the logger's.</summary>
+/// <summary>Metrics of this process: those of Prometheus' process collector, two of etcd's own, the release and the logger's.</summary>
 internal static class ProcessMetrics
 {
     private const string Descriptors = "/proc/self/fd";
@@ -23,6 +23,11 @@ internal static class ProcessMetrics
             "process_start_time_seconds",
             "Start time of the process since unix epoch in seconds.",
             new DateTimeOffset(process.StartTime.ToUniversalTime(), TimeSpan.Zero).ToUnixTimeMilliseconds() / 1000.0);
+        text.Write(new Figure(
+            FigureType.Gauge,
+            "etcd_server_build_info",
+            "1, with this server's own release and commit as labels.",
+            static () => [new(1, ("release", Release.Version), ("commit", Release.Commit))]));
         text.Counter(
             "etcd_server_logger_dropped_lines_total",
             "The total number of log lines dropped because an output was blocked or failing.",

@@ -11,6 +11,8 @@ internal static class EffectiveSettings
     public static IReadOnlyList<KeyValuePair<string, object?>> Of(ServerOptions o, string version) =>
     [
         new("etcd-version", version),
+        new("release", Release.Version),
+        new("commit", Release.Commit),
         new("runtime", $".NET {Environment.Version}"),
         new("max-cpu-available", Environment.ProcessorCount),
         .. Place(o),

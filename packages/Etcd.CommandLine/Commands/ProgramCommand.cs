@@ -3,6 +3,7 @@ using Etcd.CommandLine.Help;
 using Etcd.CommandLine.Parsing;
 using Etcd.CommandLine.Variables;
 using Etcd.Server.Hosting;
+using Etcd.Server.Primitives;
 
 namespace Etcd.CommandLine.Commands;
 
@@ -57,6 +58,14 @@ public abstract class ProgramCommand : ConsoleCommand
             if (input is [Proposals.Command or Proposals.CommandWithoutDescriptions, ..])
             {
                 Proposals.Write(this, [.. input.Skip(1)], terminal, hasDescriptions: input[0] == Proposals.Command);
+                return ExitCodes.Success;
+            }
+
+            // The command "version" stays as scripts expect it from etcd's tools.
+            if (input is ["--version"])
+            {
+                terminal.Output.WriteLine($"{Name} of Etcd.Aspire {Release.Text}");
+                terminal.Output.Flush();
                 return ExitCodes.Success;
             }
 

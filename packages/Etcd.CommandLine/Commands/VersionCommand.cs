@@ -8,6 +8,9 @@ public sealed class VersionCommand(string program, CommandGroup? group = null) :
     private const string Version = "3.7.1";
 
     /// <inheritdoc/>
+    public override string Details => $"Shows the version of etcd's {program} that this program follows. \"{program} --version\" shows its own release.";
+
+    /// <inheritdoc/>
     public override Task RunAsync(Invocation call, CancellationToken cancellation)
     {
         call.Terminal.Output.WriteLine($"{program} version: {Version}\nAPI version: {Version[..Version.LastIndexOf('.')]}");

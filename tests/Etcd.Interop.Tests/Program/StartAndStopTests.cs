@@ -22,6 +22,7 @@ public sealed partial class StartAndStopTests
 
         Assert.Equal(0, result.ExitCode);
         Assert.Contains("etcd Version: 3.7.1", result.Stdout.Split('\n'));
+        Assert.Matches(@"\nRelease: \d+\.\d+\.\d+\S* \(commit ([0-9a-f]{8}|unknown)\)", result.Stdout);
     }
 
     [Fact]

@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
 using Etcd.Protocol.Etcdserverpb;
-using Etcd.Server.Admission;
 using Etcd.Server.Api.Metrics;
 using Etcd.Server.Hosting;
 using Etcd.Server.Hosting.Flags;
