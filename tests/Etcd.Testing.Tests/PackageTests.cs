@@ -12,10 +12,12 @@ namespace Etcd.Testing.Tests;
 /// </summary>
 public sealed class PackageTests
 {
+    private const string OldId = "Etcd.Configuration";
+
     private static readonly string[] Shipped =
     [
-        "Etcd.Aspire.Hosting", "Etcd.Browser", "Etcd.Client", "Etcd.Client.Hosting", "Etcd.Configuration", "Etcd.Configuration.Hosting", "Etcd.Ctl",
-        "Etcd.DataProtection", "Etcd.DistributedLock", "Etcd.Protocol", "Etcd.Server", "Etcd.Testing", "Etcd.Utl",
+        "Etcd.Aspire.Hosting", "Etcd.Browser", "Etcd.Client", "Etcd.Client.Configuration", "Etcd.Client.Hosting", OldId, "Etcd.Configuration.Hosting",
+        "Etcd.Ctl", "Etcd.DataProtection", "Etcd.DistributedLock", "Etcd.Protocol", "Etcd.Server", "Etcd.Testing", "Etcd.Utl",
     ];
 
     // Programs for "dotnet tool install", with the names of their files. They bring all that they are built on.
@@ -32,7 +34,8 @@ public sealed class PackageTests
         string[] packed = [.. filter.RootElement.GetProperty("solution").GetProperty("projects").EnumerateArray()
             .Select(project => project.GetString()!.Replace('\\', '/'))];
 
-        Assert.Equal(Shipped, packed.Select(Path.GetFileNameWithoutExtension).Order(StringComparer.Ordinal));
+        Assert.Equal(Shipped, packed.Select(project =>
+            Property(XDocument.Load(Path.Combine(Repository.Root, project)), "PackageId") ?? Path.GetFileNameWithoutExtension(project)).Order(StringComparer.Ordinal));
         Assert.Equal(packed.Order(StringComparer.Ordinal), FindPackable().Order(StringComparer.Ordinal));
         Assert.All(packed, project =>
         {
@@ -60,7 +63,7 @@ public sealed class PackageTests
         // A cache of its own: the user's may have packages of this version from an earlier pack.
         string program = consumer.WriteProgram(
             $"<RestorePackagesPath>{Path.Combine(consumer.Folder, "cache")}</RestorePackagesPath>",
-            string.Concat(new[] { "Etcd.Client", "Etcd.Configuration", "Etcd.Testing" }
+            string.Concat(new[] { "Etcd.Client", OldId, "Etcd.Testing" }
                 .Select(id => $"""<PackageReference Include="{id}" Version="{Version}" />""")));
         string settings = Path.Combine(program, "nuget.config");
         await File.WriteAllTextAsync(settings, "<configuration />", TestContext.Current.CancellationToken);
@@ -73,12 +76,14 @@ public sealed class PackageTests
     {
         string[] ids = [.. Directory.EnumerateFiles(packages, "*.nupkg").Select(file => IdOf(file, ".nupkg")).Order(StringComparer.Ordinal)];
         Assert.Equal(Shipped, ids);
+        // That one has no content. The program proves that it brings the new one.
+        ids = [.. ids.Where(id => id != OldId)];
         Assert.Equal(ids, Directory.EnumerateFiles(packages, "*.snupkg").Select(file => IdOf(file, ".snupkg")).Order(StringComparer.Ordinal));
         Assert.All(ids, id =>
         {
             using ZipArchive package = ZipFile.OpenRead(Path.Combine(packages, $"{id}.{Version}.nupkg"));
             HashSet<string> entries = [.. package.Entries.Select(entry => entry.FullName)];
-            string assembly = Tools.TryGetValue(id, out string? command) ? $"tools/net10.0/any/{command}" : $"lib/net10.0/{id}";
+            string assembly = Tools.TryGetValue(id, out string? command) ? $"tools/net10.0/any/{command}" : $"lib/net10.0/{(id == "Etcd.Client.Configuration" ? OldId : id)}";
             Assert.Superset(new HashSet<string> { "README.md", "LICENSE", "NOTICE", "icon.png", assembly + ".dll" }, entries);
             Assert.True(command is not null || entries.Contains(assembly + ".xml"), id);
             using ZipArchive symbols = ZipFile.OpenRead(Path.Combine(packages, $"{id}.{Version}.snupkg"));
