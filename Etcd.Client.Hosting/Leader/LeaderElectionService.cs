@@ -1,7 +1,6 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
-using OpenTelemetry;
 
 namespace Etcd.Client.Hosting;
 
@@ -18,13 +17,6 @@ internal sealed class LeaderElectionService(
 
     // Timers are limited to about 49 days, but a leadership may last for years.
     private static readonly TimeSpan LongestWait = TimeSpan.FromDays(1);
-
-    // The leader renews its lease this often in a time to live: once a second at the default.
-    // The default 12 s then cover an 8 s outage, after 1 s since the last renewal, 1 s for clock drift and 2 s to stop the services.
-    private const int Renewals = 12;
-
-    // A renewal that takes longer than this part of the time to live is given up, so that the next one can go to another endpoint.
-    private const int RenewalTimeoutPart = 6;
 
     private readonly CandidacyLog _candidacy = new(state.Name, log);
 
@@ -131,42 +123,9 @@ internal sealed class LeaderElectionService(
         }
     }
 
-    // The session renews its lease after each third of the time to live, so an outage may begin when a third is already used up. These renewals leave
-    // nearly all of it. Each of them also counts for the session.
     private async Task RenewAsync(EtcdSession session, CancellationTokenSource ending)
     {
-        TimeSpan interval = Options.TimeToLive / Renewals;
-        while (true)
-        {
-            await Task.Delay(interval < LongestWait ? interval : LongestWait, time, ending.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            if (ending.IsCancellationRequested)
-                return;
-            if (!await TryRenewAsync(session, ending.Token).ConfigureAwait(false))
-                await ending.CancelAsync().ConfigureAwait(false);
-        }
-    }
-
-    /// <returns>False if the lease is gone.</returns>
-    private async Task<bool> TryRenewAsync(EtcdSession session, CancellationToken ending)
-    {
-        // One span per second would bury the application's own.
-        using IDisposable quiet = SuppressInstrumentationScope.Begin();
-        using var limit = new CancellationTokenSource(Options.TimeToLive / RenewalTimeoutPart, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, ending);
-        try
-        {
-            EtcdLeaseKeeper keeper = await state.Client.Leases.KeepAliveAsync(session.LeaseId, either.Token).ConfigureAwait(false);
-            await keeper.DisposeAsync().ConfigureAwait(false);
-            return true;
-        }
-        catch (EtcdLeaseNotFoundException)
-        {
-            return false;
-        }
-        catch (Exception)
-        {
-            // The next renewal follows soon, and EndInTimeAsync stops the services before it is too late.
-            return true;
-        }
+        if (!await EagerRenewals.RunAsync(session, Options.TimeToLive, time, ending.Token).ConfigureAwait(false))
+            await ending.CancelAsync().ConfigureAwait(false);
     }
 }

@@ -109,3 +109,13 @@ public sealed class LockInspectionTests(OurMember member) : LockInspectionSuite,
 {
     protected override string Url => member.Url;
 }
+
+public sealed class PartitionTests(OurMember member) : PartitionSuite, IClassFixture<OurMember>
+{
+    protected override string Url => member.Url;
+}
+
+public sealed class ScheduleTests(OurMember member) : ScheduleSuite, IClassFixture<OurMember>
+{
+    protected override string Url => member.Url;
+}

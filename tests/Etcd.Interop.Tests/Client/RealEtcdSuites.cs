@@ -116,3 +116,15 @@ public sealed class RealRollbackTests(RealMember etcd) : RollbackSuite, IClassFi
         Assert.Equal("This server does not know when revisions were written. Give a revision instead of a time.", e.Message);
     }
 }
+
+[Needs("etcd")]
+public sealed class RealPartitionTests(RealMember etcd) : PartitionSuite, IClassFixture<RealMember>
+{
+    protected override string Url => etcd.Address;
+}
+
+[Needs("etcd")]
+public sealed class RealScheduleTests(RealMember etcd) : ScheduleSuite, IClassFixture<RealMember>
+{
+    protected override string Url => etcd.Address;
+}

@@ -1,0 +1,55 @@
+using Etcd.Client.Hosting;
+using Microsoft.Extensions.Options;
+
+namespace Microsoft.Extensions.DependencyInjection;
+
+/// <summary>Adds groups of partitions to an application's services.</summary>
+public static class EtcdPartitionsExtensions
+{
+    /// <summary>
+    /// Shares numbered partitions evenly among the running instances. Each has at most one owner at a time. Also adds the health check
+    /// <c>Etcd.Partitions_NAME</c>, and <see cref="IEtcdPartitions"/> with the name as key; the first group is also available without a key.
+    /// </summary>
+    /// <param name="services">The application's services.</param>
+    /// <param name="name">The group's name. Its keys are below <c>partitions/NAME/</c>.</param>
+    /// <param name="count">The number of partitions, at most 4,096. An instance waits while others run with a different count.</param>
+    /// <param name="configure">Sets the options; null to keep the defaults.</param>
+    /// <returns>A builder for adding the services. The application does not start without one.</returns>
+    /// <example>
+    /// <code>
+    /// builder.AddEtcdClient("etcd");
+    /// builder.Services.AddEtcdPartitions("outbox", 64).AddPartitionService&lt;OutboxSender&gt;();
+    /// </code>
+    /// </example>
+    public static EtcdPartitionsBuilder AddEtcdPartitions(
+        this IServiceCollection services, string name, int count, Action<EtcdPartitionOptions>? configure) =>
+        Add(services, name, PartitionSet.Numbered(count), configure);
+
+    /// <summary>Shares numbered partitions evenly among the running instances, with the default options.</summary>
+    public static EtcdPartitionsBuilder AddEtcdPartitions(this IServiceCollection services, string name, int count) =>
+        Add(services, name, PartitionSet.Numbered(count), null);
+
+    /// <summary>Shares named partitions, such as regions, evenly among the running instances.</summary>
+    /// <param name="services">The application's services.</param>
+    /// <param name="name">The group's name. Its keys are below <c>partitions/NAME/</c>.</param>
+    /// <param name="partitions">Up to 4,096 distinct names of up to 128 bytes, in any order. An instance waits while others run with different names.</param>
+    /// <param name="configure">Sets the options; null to keep the defaults.</param>
+    /// <returns>A builder for adding the services. The application does not start without one.</returns>
+    public static EtcdPartitionsBuilder AddEtcdPartitions(
+        this IServiceCollection services, string name, IEnumerable<string> partitions, Action<EtcdPartitionOptions>? configure) =>
+        Add(services, name, PartitionSet.Named(partitions), configure);
+
+    /// <summary>Shares named partitions evenly among the running instances, with the default options.</summary>
+    public static EtcdPartitionsBuilder AddEtcdPartitions(this IServiceCollection services, string name, IEnumerable<string> partitions) =>
+        Add(services, name, PartitionSet.Named(partitions), null);
+
+    private static EtcdPartitionsBuilder Add(IServiceCollection services, string name, PartitionSet set, Action<EtcdPartitionOptions>? configure)
+    {
+        ArgumentNullException.ThrowIfNull(services);
+        ArgumentException.ThrowIfNullOrEmpty(name);
+        WorkRegistration.AddService<IEtcdPartitions, PartitionGroup>(services, name, $"{set.Id} partitions", "Etcd.Partitions", provider =>
+            new PartitionGroup(name, set, provider.GetRequiredService<IOptionsMonitor<EtcdPartitionOptions>>().Get(name), provider));
+        WorkRegistration.AddOptions(services, name, configure);
+        return new EtcdPartitionsBuilder(services, name);
+    }
+}

@@ -1,0 +1,69 @@
+using Microsoft.Extensions.DependencyInjection;
+
+namespace Etcd.Client.Hosting;
+
+/// <summary>Runs and restarts the services of a partition. Only <see cref="Start"/> runs under the gate.</summary>
+internal sealed partial class PartitionGroup
+{
+    private void Start(Slot slot, EtcdKeyValue key)
+    {
+        Work work = Add(key, $"partition {slot.Name} of '{Name}'");
+        EtcdPartition partition = slot.Partition = new EtcdPartition(work, slot.Name, slot.Index, _slots.Length);
+        // Each in a task of its own, since a service may block its thread.
+        work.Start(() => Task.WhenAll(_serviceTypes.Select(type => Task.Run(() => KeepRunningAsync(type, work, partition)))));
+    }
+
+    private async Task KeepRunningAsync(Type type, Work work, EtcdPartition partition)
+    {
+        int failures = 0;
+        string? failure = null;
+        while (!work.IsEnding)
+        {
+            long started = Time.GetTimestamp();
+            Exception? error;
+            using (failure is null ? null : Time.CreateTimer(f => work.ClearFailure((string?)f), failure, Options.TimeToLive, Timeout.InfiniteTimeSpan))
+                error = await RunOnceAsync(type, work, partition).ConfigureAwait(false);
+            if (error is null)
+                return;
+
+            failures = IsWithin(started, Options.TimeToLive) ? failures + 1 : 1;
+            work.SetFailure(failure = $"{type.Name} failed with {error.GetType().Name}");
+            _failures.Add(1, _tag);
+            WorkLog.ServiceFailed(Log, type.Name, work.Title, error);
+            if (failures > _options.MaxRestarts)
+                GiveUp(work, _slots[partition.Index], failures);
+
+            double seconds = Math.Min(Options.RetryDelay.TotalSeconds * Math.Pow(2, failures - 1), Options.TimeToLive.TotalSeconds);
+            await Task.Delay(TimeSpan.FromSeconds(seconds), Time, work.StoppingToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    /// <returns>Null if the service stopped because it was asked to.</returns>
+    private async Task<Exception?> RunOnceAsync(Type type, Work work, EtcdPartition partition)
+    {
+        try
+        {
+            AsyncServiceScope scope = Scopes.CreateAsyncScope();
+            await using (scope.ConfigureAwait(false))
+                await ((IPartitionService)scope.ServiceProvider.GetRequiredService(type)).RunAsync(partition, work.StoppingToken).ConfigureAwait(false);
+            return work.IsEnding ? null : new InvalidOperationException("RunAsync returned before its stoppingToken had fired.");
+        }
+        catch (Exception e)
+        {
+            // Any other cancellation, such as the timeout of an HttpClient, is a failure.
+            return e is OperationCanceledException && work.IsEnding ? null : e;
+        }
+    }
+
+    private void GiveUp(Work work, Slot slot, int failures)
+    {
+        lock (Gate)
+        {
+            if (_members.Length < 2 || work.IsEnding)
+                return;
+            slot.GivenUpAt = Time.GetTimestamp();
+            WorkLog.GivesUp(Log, work.Title, failures);
+            work.Stop();
+        }
+    }
+}

@@ -1,0 +1,208 @@
+using System.Diagnostics.Metrics;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace Etcd.Client.Hosting;
+
+/// <summary>
+/// Claims this instance's share of a group's partitions, and hands over what exceeds it. A partition's key is created only if it is absent, and
+/// deleted only after its services have stopped.
+/// </summary>
+internal sealed partial class PartitionGroup : WorkService, IEtcdPartitions
+{
+    // etcd takes 128 operations in a transaction by default.
+    private const int BatchMax = 64;
+
+    // An adopted partition is kept for this many TTLs, unless the members change. Offering it again sooner would leave it unowned most of the time.
+    private const int AdoptionTimesToLive = 25;
+
+    private readonly PartitionSet _set;
+    private readonly PartitionKeys _keys;
+    private readonly Slot[] _slots;
+    private readonly EtcdPartitionOptions _options;
+    private readonly Type[] _serviceTypes;
+    private readonly KeyValuePair<string, object?> _tag;
+    private readonly Counter<long> _failures;
+    private EtcdLeaseId[] _members = [];
+    private string[] _unowned = [];
+    private int _loggedCount = -1;
+
+    public PartitionGroup(string name, PartitionSet set, EtcdPartitionOptions options, IServiceProvider services)
+        : base($"the partitions '{name}'", PartitionKeys.Of(name), options, services)
+    {
+        (Name, _set, _options, _keys) = (name, set, options, new PartitionKeys(name, set.Id));
+        _slots = [.. set.Names.Select((partition, index) => new Slot(index, partition, _keys.Owner(partition)))];
+        _serviceTypes = [.. services.GetKeyedServices<PartitionServiceType>(name).Select(static service => service.Type).Distinct()];
+        if (_serviceTypes is [])
+            throw new InvalidOperationException($"The partitions '{name}' have no service. Call AddPartitionService.");
+
+        _tag = new("etcd.partitions.group", name);
+        _failures = Meter.CreateCounter<long>("etcd.client.partitions.failures", "{failure}", "Failures of partition services.");
+        Observe("owned", "Partitions that this instance works on.", () => Owned.Count);
+        Observe("unowned", "Partitions of the group that no instance owns.", () => IsConnected ? _unowned.Length : null);
+        Observe("failing", "Partitions whose service on this instance fails or does not stop.", () => Works.Values.Count(static w => w.Problem is not null));
+    }
+
+    public string Name { get; }
+
+    public IReadOnlyList<EtcdPartition> Owned
+    {
+        get
+        {
+            lock (Gate)
+                return [.. _slots.Where(slot => WorkOf(slot) is { IsEnding: false }).Select(static slot => slot.Partition!)];
+        }
+    }
+
+    public ValueTask<EtcdPartitionGroupStatus?> GetStatusAsync(CancellationToken cancellationToken) =>
+        Client.GetPartitionGroupAsync(Name, cancellationToken);
+
+    protected override IEnumerable<string> FindProblems() => _unowned is []
+        ? []
+        : [$"{_unowned.Length} of {_slots.Length} partitions have no owner: {string.Join(", ", _unowned.Take(10))}{(_unowned.Length > 10 ? ", ..." : ".")}"];
+
+    protected override WorkStep? Plan()
+    {
+        EtcdKeyValue? self = View.Find(_keys.Member(Lease));
+        EtcdKeyValue?[] owners = [.. _slots.Select(slot => View.Find(slot.Key))];
+        Note(owners, isMember: self is not null);
+        foreach (Slot slot in _slots.Where(slot => owners[slot.Index]?.Lease == Lease && WorkOf(slot) is null))
+            Start(slot, owners[slot.Index]!);
+
+        // Leave first, so that the others' shares grow before the partitions become free.
+        if (IsLeaving)
+            return self is null ? Release(owners) ?? Publish(owners) : WorkStep.Delete(self);
+        if (!MayWork)
+            return Release(owners);
+        if (self?.Lease != Lease)
+            return Release(owners) ?? Join();
+
+        var share = PartitionShare.Of(Lease, _members, [.. owners.Select(static owner => owner?.Lease)]);
+        StopSurplus(share.Quota);
+        return Release(owners) ?? Claim(share, self) ?? Publish(owners);
+    }
+
+    private Work? WorkOf(Slot slot) => Works.GetValueOrDefault(slot.Key);
+
+    private bool IsWithin(long? since, TimeSpan time) => since is { } timestamp && Time.GetElapsedTime(timestamp) < time;
+
+    private void Note(EtcdKeyValue?[] owners, bool isMember)
+    {
+        EtcdLeaseId[] members = [.. View.Leased(_keys.Members).Select(static member => member.Lease).Distinct()];
+        bool haveChanged = !members.AsSpan().SequenceEqual(_members);
+        _members = members;
+        _unowned = [.. _slots.Where(slot => owners[slot.Index] is null or { Lease.IsNone: true }).Select(static slot => slot.Name)];
+        long now = Time.GetTimestamp();
+        foreach (Slot slot in _slots)
+        {
+            slot.UnownedSince = isMember && owners[slot.Index] is null ? slot.UnownedSince ?? now : null;
+            if (haveChanged)
+                slot.AdoptedAt = null;
+        }
+
+        int owned = owners.Count(owner => owner?.Lease == Lease);
+        if (_unowned is [] && owned != _loggedCount)
+        {
+            _loggedCount = owned;
+            WorkLog.Owns(Log, owned, _slots.Length, Name, members.Length);
+        }
+    }
+
+    // Partition 3 of 64 has other work than partition 3 of 128, so two sets must never have keys at the same time.
+    private WorkStep Join()
+    {
+        var all = EtcdRange.Prefix(PartitionKeys.Of(Name));
+        var own = EtcdRange.Prefix(_keys.Set);
+        if (View.All.Where(key => !own.Contains(key.Key)).MinBy(static key => key.Key) is { } other)
+        {
+            throw new WorkBlockedException(other.Lease.IsNone
+                ? $"The key {other.Key} does not belong to the group. Delete it."
+                : $"It has {_set.Id} partitions, but other instances run with {other.Key.ToString().Split('/')[2]}. It joins once they have all stopped.");
+        }
+
+        var member = new PartitionMember(Options.Instance, _set.IsNamed ? _set.Names : null);
+        return new(new EtcdTxn()
+            .If(IsEmpty(all.Start, own.Start), IsEmpty(own.End, all.End))
+            .Then(PutLeased(_keys.Member(Lease), WorkJson.Write(member, WorkJson.Default.PartitionMember))));
+
+        static EtcdCompare IsEmpty(EtcdKey start, EtcdKey end) => EtcdCompare.CreateRevision(EtcdRange.Between(start, end)).EqualTo(0);
+    }
+
+    // The newest go first: in a rolling deployment, the same few partitions then absorb the moves.
+    private void StopSurplus(int quota)
+    {
+        IEnumerable<Work> kept = _slots
+            .Where(slot => !IsWithin(slot.AdoptedAt, Options.TimeToLive * AdoptionTimesToLive))
+            .Select(WorkOf).OfType<Work>().Where(static work => !work.StoppingToken.IsCancellationRequested);
+        foreach (Work work in kept.OrderBy(static work => work.FencingRevision).Skip(quota))
+            work.Stop();
+    }
+
+    private WorkStep? Release(EtcdKeyValue?[] owners) =>
+        owners.Where((owner, index) => WorkOf(_slots[index]) is { HasStopped: true } work && work.Holds(owner)).Take(BatchMax).ToArray() is [_, ..] stopped
+            ? WorkStep.Delete(stopped!)
+            : null;
+
+    // A partition that stays unowned is adopted by anyone: its assignee has given it up, is cut off, or is a version that computes other shares.
+    private WorkStep? Claim(PartitionShare share, EtcdKeyValue self)
+    {
+        Slot[] claimed = [.. share.Offered.Select(index => _slots[index]).Where(MayClaim).Take(BatchMax)];
+        bool adopts = claimed is [];
+        if (adopts)
+            claimed = [.. _slots.Where(slot => slot.UnownedSince is not null && !IsWithin(slot.UnownedSince, Options.TimeToLive / 2) && MayClaim(slot)).Take(BatchMax)];
+        if (claimed is [])
+            return null;
+
+        foreach (Slot slot in claimed)
+            slot.AdoptedAt = adopts ? Time.GetTimestamp() : null;
+        EtcdTxn transaction = new EtcdTxn()
+            .If([EtcdCompare.CreateRevision(self.Key).EqualTo(self.CreateRevision), .. claimed.Select(static slot => EtcdCompare.NotExists(slot.Key))])
+            .Then([.. claimed.Select(slot => PutLeased(slot.Key, OwnerValue(null)))]);
+        return new(transaction, adopts ? () => WorkLog.Adopted(Log, claimed.Length, Name) : null);
+
+        // Services of a lost claim may still be running.
+        bool MayClaim(Slot slot) => WorkOf(slot) is null && !IsWithin(slot.GivenUpAt, Options.TimeToLive);
+    }
+
+    // Shows operators which partitions fail or do not stop. The key keeps its create revision, which is the fence.
+    private WorkStep? Publish(EtcdKeyValue?[] owners)
+    {
+        EtcdValue well = OwnerValue(null);
+        (Work Work, EtcdValue Value)[] changed =
+        [
+            .. (from slot in _slots
+                let work = WorkOf(slot)
+                where work is not null && work.Holds(owners[slot.Index])
+                let value = work.Problem is { } problem ? OwnerValue(problem) : well
+                where value != owners[slot.Index]!.Value
+                select (work, value)).Take(BatchMax),
+        ];
+        return changed is []
+            ? null
+            : new(new EtcdTxn().If([.. changed.Select(static c => c.Work.StillHeld)]).Then([.. changed.Select(c => PutLeased(c.Work.Key, c.Value))]));
+    }
+
+    private EtcdValue OwnerValue(string? problem) => WorkJson.Write(new PartitionOwner(Options.Instance, problem), WorkJson.Default.PartitionOwner);
+
+    private void Observe(string name, string description, Func<int?> read) => Meter.CreateObservableGauge<int>(
+        $"etcd.client.partitions.{name}",
+        () =>
+        {
+            lock (Gate)
+                return read() is { } value ? [new Measurement<int>(value, _tag)] : Array.Empty<Measurement<int>>();
+        },
+        "{partition}",
+        description);
+
+    /// <summary>What this instance remembers of a partition. Times are timestamps.</summary>
+    private sealed record Slot(int Index, string Name, EtcdKey Key)
+    {
+        /// <summary>The claim of its latest work.</summary>
+        public EtcdPartition? Partition { get; set; }
+
+        public long? UnownedSince { get; set; }
+
+        public long? AdoptedAt { get; set; }
+
+        public long? GivenUpAt { get; set; }
+    }
+}

@@ -1,0 +1,65 @@
+namespace Etcd.Client.Hosting;
+
+/// <summary>Options for a schedule. By default, runs neither overlap nor repeat, and an outage is made up for by one run.</summary>
+public sealed class EtcdScheduleOptions : EtcdWorkOptions
+{
+    /// <summary>What to do about occurrences that no instance claimed in time. The default is <see cref="EtcdMissedPolicy.RunLatest"/>.</summary>
+    public EtcdMissedPolicy Missed { get; set; }
+
+    /// <summary>How late an occurrence may start before it counts as missed. At least a second; the default is one minute.</summary>
+    public TimeSpan MissedAfter { get; set; } = TimeSpan.FromMinutes(1);
+
+    /// <summary>What to do about an occurrence that is due during a run. The default is <see cref="EtcdOverlapPolicy.Skip"/>.</summary>
+    public EtcdOverlapPolicy Overlap { get; set; }
+
+    /// <summary>What to do after a crash, shutdown or lost claim during a run. The default is <see cref="EtcdInterruptionPolicy.Skip"/>.</summary>
+    public EtcdInterruptionPolicy Interruption { get; set; }
+
+    /// <summary>How long a run may take before it is cancelled, up to 30 days; null (the default) for no limit.</summary>
+    public TimeSpan? Timeout { get; set; }
+
+    internal override IEnumerable<string> FindProblems()
+    {
+        foreach (string problem in base.FindProblems())
+            yield return problem;
+        if (!Enum.IsDefined(Missed) || !Enum.IsDefined(Overlap) || !Enum.IsDefined(Interruption))
+            yield return "Missed, Overlap and Interruption must be named policies.";
+        if (MissedAfter < TimeSpan.FromSeconds(1))
+            yield return "MissedAfter must be at least a second.";
+        if (Timeout <= TimeSpan.Zero || Timeout > TimeSpan.FromDays(30))
+            yield return "Timeout must be positive and at most 30 days, or null.";
+    }
+}
+
+/// <summary>What a schedule does about occurrences that no instance claimed in time.</summary>
+public enum EtcdMissedPolicy
+{
+    /// <summary>Run the latest one, and skip the others.</summary>
+    RunLatest,
+
+    /// <summary>Skip them all.</summary>
+    Skip,
+}
+
+/// <summary>What a schedule does about an occurrence that is due while a run is in progress on any instance.</summary>
+public enum EtcdOverlapPolicy
+{
+    /// <summary>Skip it.</summary>
+    Skip,
+
+    /// <summary>Start it when the run ends. If it is missed by then, <see cref="EtcdScheduleOptions.Missed"/> applies.</summary>
+    Wait,
+
+    /// <summary>Start it anyway, unless 32 runs are in progress.</summary>
+    Allow,
+}
+
+/// <summary>What a schedule does after a run was interrupted.</summary>
+public enum EtcdInterruptionPolicy
+{
+    /// <summary>Record it and continue with the next occurrence, so that the job starts at most once for each.</summary>
+    Skip,
+
+    /// <summary>Run the occurrence once more, on any instance. The job must be idempotent.</summary>
+    RunAgain,
+}

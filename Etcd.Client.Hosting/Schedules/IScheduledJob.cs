@@ -1,0 +1,22 @@
+namespace Etcd.Client.Hosting;
+
+/// <summary>A job that one instance runs for each occurrence of a schedule, each time in a scope of its own.</summary>
+/// <example>
+/// <code>
+/// internal sealed class NightlyReport(IEtcdClient etcd) : IScheduledJob
+/// {
+///     public async Task RunAsync(EtcdOccurrence occurrence, CancellationToken stoppingToken) => await etcd.Kv.CommitAsync(
+///         new EtcdTxn().If(occurrence.StillHeld).Then(EtcdOp.Put($"reports/{occurrence.Time:yyyy-MM-dd}", "done")), null, stoppingToken);
+/// }
+/// </code>
+/// </example>
+public interface IScheduledJob
+{
+    /// <summary>Runs the job. Returning counts as success. An exception is logged and recorded, and the run is not repeated.</summary>
+    /// <param name="occurrence">The occurrence, with its fence.</param>
+    /// <param name="stoppingToken">
+    /// Fires when the application stops, the run times out, or the claim is or may soon be lost. Throw <see cref="OperationCanceledException"/> if
+    /// that leaves the work unfinished.
+    /// </param>
+    Task RunAsync(EtcdOccurrence occurrence, CancellationToken stoppingToken);
+}

@@ -1,0 +1,50 @@
+namespace Etcd.Client.Hosting;
+
+/// <summary>The options that schedules and partitions share.</summary>
+public abstract class EtcdWorkOptions
+{
+    private const int StopPart = 6;
+
+    private TimeSpan? _stopTimeout;
+
+    private protected EtcdWorkOptions()
+    {
+    }
+
+    /// <summary>The name under which this instance is shown. The default is the machine's name and the process id.</summary>
+    public string Instance { get; set; } = $"{Environment.MachineName}/{Environment.ProcessId}";
+
+    /// <summary>
+    /// How long the other instances wait for one that died. With the default <see cref="StopTimeout"/>, work continues through outages of etcd of up
+    /// to two thirds of it. In whole seconds, up to a day; the default is 12 seconds.
+    /// </summary>
+    public TimeSpan TimeToLive { get; set; } = TimeSpan.FromSeconds(12);
+
+    /// <summary>
+    /// How long work gets to stop before that is logged as an error. If renewals fail, it is told to stop this long before its claim can be lost.
+    /// The default is a sixth of <see cref="TimeToLive"/>, which is 2 seconds. At most half of it.
+    /// </summary>
+    public TimeSpan StopTimeout
+    {
+        get => _stopTimeout ?? TimeToLive / StopPart;
+        set => _stopTimeout = value;
+    }
+
+    /// <summary>How long to wait after a failed call to etcd, and before the first restart of a partition's service. The default is one second.</summary>
+    public TimeSpan RetryDelay { get; set; } = TimeSpan.FromSeconds(1);
+
+    /// <summary>The service key of the client to use; null (the default) for the client without a key.</summary>
+    public string? ClientKey { get; set; }
+
+    internal virtual IEnumerable<string> FindProblems()
+    {
+        if (string.IsNullOrEmpty(Instance))
+            yield return "Instance must not be empty.";
+        if (TimeToLive < TimeSpan.FromSeconds(1) || TimeToLive > TimeSpan.FromDays(1))
+            yield return "TimeToLive must be between a second and a day.";
+        if (StopTimeout <= TimeSpan.Zero || StopTimeout > TimeToLive / 2)
+            yield return "StopTimeout must be positive, and at most half of TimeToLive.";
+        if (RetryDelay <= TimeSpan.Zero || RetryDelay > TimeSpan.FromDays(1))
+            yield return "RetryDelay must be positive, and at most a day.";
+    }
+}

@@ -1,0 +1,94 @@
+namespace Etcd.Client.Hosting;
+
+/// <summary>A copy of a group's keys at one revision, which one watch keeps current. Use it only under the gate.</summary>
+/// <param name="gate">Guards the copy.</param>
+/// <param name="changed">Called under the gate after each change, so that no change goes unseen.</param>
+internal sealed class WorkView(Lock gate, Action changed)
+{
+    private static readonly EtcdWatchOptions Changes = new() { ReportCreated = true };
+
+    private Dictionary<EtcdKey, EtcdKeyValue> _keys = [];
+    private long _revision;
+    private long _written;
+
+    /// <summary>Whether the copy is loaded, and includes this instance's last write.</summary>
+    public bool IsCurrent => _revision != 0 && _revision >= _written;
+
+    /// <summary>Why the keys cannot be read at present; null if they can.</summary>
+    public EtcdException? Failure { get; private set; }
+
+    public IEnumerable<EtcdKeyValue> All => _keys.Values;
+
+    public EtcdKeyValue? Find(EtcdKey key) => _keys.GetValueOrDefault(key);
+
+    /// <summary>The keys with a prefix and a lease, oldest first.</summary>
+    public EtcdKeyValue[] Leased(EtcdKey prefix) =>
+        [.. All.Where(key => key.Key.StartsWith(prefix) && !key.Lease.IsNone).OrderBy(static key => key.CreateRevision)];
+
+    /// <summary>Notes a write that changed one of the keys.</summary>
+    public void Expect(long revision) => _written = revision;
+
+    /// <summary>Follows the keys until cancelled, or until a read is refused. An outage does not end it: the session's TTL decides that.</summary>
+    public async Task FollowAsync(IEtcdClient client, EtcdRange range, Func<CancellationToken, Task> pause, CancellationToken cancellation)
+    {
+        while (true)
+        {
+            try
+            {
+                await FollowOnceAsync(client, range, cancellation).ConfigureAwait(false);
+            }
+            catch (EtcdException e) when (e is EtcdCompactedException or EtcdClusterChangedException)
+            {
+                // Compacted or restored: read again.
+            }
+            catch (EtcdException e) when (e.IsTransient)
+            {
+                lock (gate)
+                    Failure = e;
+                await pause(cancellation).ConfigureAwait(false);
+            }
+        }
+    }
+
+    private async Task FollowOnceAsync(IEtcdClient client, EtcdRange range, CancellationToken cancellation)
+    {
+        long writtenBefore;
+        lock (gate)
+            writtenBefore = _written;
+        Dictionary<EtcdKey, EtcdKeyValue> keys = [];
+        int connections = 0;
+        await foreach (EtcdWatchBatch batch in client.Watch.GetThenWatchAsync(range, Changes, cancellation).ConfigureAwait(false))
+        {
+            // A resumed watch cannot detect a restored cluster that has the same id and has passed the old revision.
+            if (batch.Kind == EtcdWatchBatchKind.Created && ++connections > 1)
+                return;
+            lock (gate)
+            {
+                Apply(batch, keys);
+                // The read includes all earlier writes, even if a restore has rewound the revision.
+                if (batch.EndsSnapshot && _written == writtenBefore)
+                    _written = 0;
+                if (batch.EndsSnapshot || batch.Kind == EtcdWatchBatchKind.Events)
+                {
+                    (_keys, _revision, Failure) = (keys, batch.Revision, null);
+                    changed();
+                }
+            }
+        }
+
+        throw new ObjectDisposedException(nameof(IEtcdClient));
+    }
+
+    private static void Apply(EtcdWatchBatch batch, Dictionary<EtcdKey, EtcdKeyValue> keys)
+    {
+        if (batch.StartsSnapshot)
+            keys.Clear();
+        foreach (EtcdWatchEvent change in batch.Events)
+        {
+            if (change.Type == EtcdEventType.Put)
+                keys[change.Key] = change.KeyValue;
+            else
+                keys.Remove(change.Key);
+        }
+    }
+}

@@ -1,0 +1,104 @@
+using System.Collections.Concurrent;
+using Etcd.Client.Hosting;
+
+namespace Etcd.Client.Tests.Work;
+
+/// <summary>Records every claim that user code was given, and checks the invariants of <see cref="WorkModel"/>. Safe for concurrent use.</summary>
+internal sealed class WorkLedger
+{
+    private static readonly TimeSpan SkewMax = TimeSpan.FromSeconds(20);
+
+    private readonly Lock _gate = new();
+    private readonly List<(EtcdPartition Partition, Func<bool> IsFrozen)> _serving = [];
+    private readonly List<EtcdClaim> _claims = [];
+    private readonly HashSet<EtcdClaim> _refused = [];
+    private readonly List<(long From, long To)> _rewound = [];
+    private readonly ConcurrentQueue<string> _violations = [];
+    private readonly ConcurrentDictionary<string, int> _counts = [];
+
+    public bool AllowsOverlap { get; set; }
+
+    public IReadOnlyDictionary<string, int> Counts => _counts;
+
+    public void Count(string what) => _counts.AddOrUpdate(what, 1, static (_, count) => count + 1);
+
+    /// <summary>Notes that a restore has undone the revisions between these.</summary>
+    public void Rewound(long from, long to)
+    {
+        _rewound.Add((from, to));
+        Count("restores");
+    }
+
+    /// <summary>A partition's service. Its predecessor must have stopped or know of its loss, unless that one's process is frozen or dead.</summary>
+    public async Task ServeAsync(EtcdPartition partition, Func<bool> isFrozen, CancellationToken stopping)
+    {
+        lock (_gate)
+        {
+            if (!isFrozen() && !partition.IsLost && _serving.Any(s => s.Partition.Index == partition.Index && !s.IsFrozen() && !s.Partition.IsLost))
+                _violations.Enqueue($"two services run for partition {partition.Name}");
+            _serving.Add((partition, isFrozen));
+            _claims.Add(partition);
+        }
+
+        Count("partition claims");
+        await Task.Delay(Timeout.Infinite, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await Task.Yield();
+        lock (_gate)
+            _serving.Remove((partition, isFrozen));
+    }
+
+    public void Ran(EtcdOccurrence occurrence, DateTimeOffset now)
+    {
+        // An instance's clock is advanced just before the true one.
+        if (occurrence.Time > now + SkewMax + TimeSpan.FromSeconds(10))
+            _violations.Enqueue($"{occurrence.Time} ran at {now}");
+        lock (_gate)
+            _claims.Add(occurrence);
+        Count("occurrences");
+    }
+
+    /// <summary>Tries every fence ever issued at one revision, as if no holder had ever stopped writing.</summary>
+    /// <returns>The claims that pass.</returns>
+    public async Task<EtcdClaim[]> CheckFencesAsync(IEtcdClient client, CancellationToken cancellation)
+    {
+        EtcdClaim[] claims;
+        lock (_gate)
+            claims = [.. _claims];
+        // Nested, to stay within the limit of operations.
+        EtcdOp<EtcdTxnResult>[][] tries = [.. claims.Select(static claim => EtcdOp.Txn(new EtcdTxn().If(claim.StillHeld))).Chunk(32)];
+        EtcdOp<EtcdTxnResult>[] chunks = [.. tries.Select(static chunk => EtcdOp.Txn(new EtcdTxn().Then(chunk)))];
+        EtcdTxnResult result = await client.Kv.CommitAsync(new EtcdTxn().Then(chunks), null, cancellation);
+        EtcdClaim[] passing = [.. claims.Where((_, i) => result.ResultOf(chunks[i / 32]).ResultOf(tries[i / 32][i % 32]).Succeeded)];
+
+        Assert.Empty(_violations);
+        Assert.DoesNotContain(passing, _refused.Contains);
+        foreach (EtcdClaim _ in claims.Except(passing).Where(_refused.Add))
+            Count("refused by the fence");
+        foreach (EtcdClaim claim in passing.Where(claim => claim is EtcdPartition || !AllowsOverlap))
+        {
+            Assert.DoesNotContain(claims, other =>
+                other != claim && (other as EtcdPartition)?.Index == (claim as EtcdPartition)?.Index && other.FencingRevision >= claim.FencingRevision);
+        }
+
+        return passing;
+    }
+
+    /// <summary>Each occurrence has one first run and at most one repeat, apart from those whose claims a restore has undone.</summary>
+    public void CheckOccurrences()
+    {
+        EtcdOccurrence[] runs;
+        lock (_gate)
+            runs = [.. _claims.OfType<EtcdOccurrence>().Where(static run => !run.IsTriggered).OrderBy(static run => run.FencingRevision)];
+        Assert.All(runs, static run => Assert.Equal(0, run.Time.Second % 30));
+        foreach (IGrouping<(DateTimeOffset, bool), EtcdOccurrence> same in runs.GroupBy(static run => (run.Time, run.IsRepeat)))
+        {
+            foreach ((EtcdOccurrence first, EtcdOccurrence again) in same.Zip(same.Skip(1)))
+            {
+                Assert.True(
+                    _rewound.Any(span => span.From < first.FencingRevision && first.FencingRevision < span.To && span.To < again.FencingRevision),
+                    $"{same.Key} was claimed at revisions {first.FencingRevision} and {again.FencingRevision}");
+                Count("claimed again after a restore");
+            }
+        }
+    }
+}

@@ -1,0 +1,97 @@
+using Etcd.Client.Hosting;
+using Etcd.Client.Tests.Suites;
+using Etcd.TestKit;
+using Etcd.TestKit.Members;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace Etcd.Client.Tests.Work;
+
+/// <summary>Goal: a store that refuses requests or loses responses is reported, and stops no work that has its claim. Method: a member for each test.</summary>
+public sealed class WorkRefusalTests : WorkSuite
+{
+    private string _url = "";
+
+    protected override string Url => _url;
+
+    [Fact]
+    public async Task The_group_prefixes_are_all_the_permissions_needed_and_a_missing_one_is_named()
+    {
+        _url = Keep(await InProcessMember.StartAsync(configure: static options => options with { BcryptCost = 4 })).Url;
+        await Client.Auth.AddUserAsync("root", "root", cancellationToken: Token);
+        await Client.Auth.GrantRoleAsync("root", "root", cancellationToken: Token);
+        await Client.Auth.AddUserAsync("app", "app", cancellationToken: Token);
+        await Client.Auth.AddRoleAsync("app", cancellationToken: Token);
+        await Client.Auth.GrantRoleAsync("app", "app", cancellationToken: Token);
+        await Client.Auth.EnableAsync(cancellationToken: Token);
+        string app = $"Endpoints={Url};Username=app;Password=app";
+        WorkInstance partitions = await StartAsync(NewClient(app), AddPartitions);
+        WorkInstance schedule = await StartAsync(NewClient(app), AddSchedule);
+
+        await ComplainsAsync(partitions, $"read and write the prefix partitions/{Name}/");
+        await ComplainsAsync(schedule, $"read and write the prefix schedules/{Name}/");
+        EtcdClient root = NewClient($"Endpoints={Url};Username=root;Password=root");
+        foreach (string prefix in (string[])[$"partitions/{Name}/", $"schedules/{Name}/"])
+            await root.Auth.GrantPermissionAsync("app", EtcdPermissionType.ReadWrite, EtcdRange.Prefix(prefix), cancellationToken: Token);
+
+        await PassUntilAsync(() => partitions.Owned.Count == 2 && schedule.CountLogged(131) > 0);
+        await schedule.Get<IEtcdSchedule>().TriggerAsync(Token);
+        await PassUntilAsync(() => schedule.CountLogged(151) == 1);
+    }
+
+    [Fact]
+    public async Task Owners_continue_in_a_full_store_and_a_new_instance_reports_it()
+    {
+        _url = Keep(await InProcessMember.StartAsync(configure: static options => options with { QuotaBackendBytes = 1 << 20 })).Url;
+        WorkInstance owner = await StartAsync(NewClient(), AddPartitions);
+        await UntilAsync(() => owner.Owned.Count == 2);
+        IReadOnlyList<EtcdPartition> owned = owner.Owned;
+        await UntilAsync(async () => await Record.ExceptionAsync(async () => await Client.Kv.PutAsync("fill", new byte[400_000], null, Token)) is not null);
+
+        WorkInstance late = await StartAsync(NewClient(), AddPartitions);
+
+        await ComplainsAsync(late, "space exceeded");
+        Assert.Equal(owned, owner.Owned);
+    }
+
+    [Fact]
+    public async Task Claims_whose_responses_are_lost_start_their_work_once()
+    {
+        _url = Keep(await InProcessMember.StartAsync()).Url;
+        IEtcdClient lossy = BetweenKv.Create(Client, static (name, _, go) => name == "CommitAsync" ? Between.Answer(LoseAsync((ValueTask<EtcdTxnResult>)go()!)) : go());
+        WorkInstance partitions = await StartAsync(NewClient(), services => AddPartitions(services.AddSingleton(lossy)));
+        WorkInstance schedule = await StartAsync(NewClient(), services => AddSchedule(services.AddSingleton(lossy)));
+
+        await UntilAsync(async () =>
+        {
+            Advance(TimeSpan.FromMilliseconds(100));
+            return await Client.TriggerScheduleAsync(Name, Token);
+        });
+        await UntilAsync(async () =>
+        {
+            Advance(TimeSpan.FromMilliseconds(100));
+            return (await Client.GetScheduleAsync(Name, Token))!.LastRun is not null && partitions.Owned.Count == 2;
+        });
+
+        Assert.Equal((1, 0, 0), (schedule.CountLogged(150), schedule.CountLogged(Lost), partitions.CountLogged(Lost)));
+
+        static async ValueTask<EtcdTxnResult> LoseAsync(ValueTask<EtcdTxnResult> call)
+        {
+            await call;
+            throw new EtcdException("The response was lost.");
+        }
+    }
+
+    private void AddPartitions(IServiceCollection services) =>
+        services.AddEtcdPartitions(Name, 2, static options => options.TimeToLive = TimeSpan.FromHours(1)).AddPartitionService<WorkInstance.Service>();
+
+    private void AddSchedule(IServiceCollection services) =>
+        services.AddEtcdSchedule<WorkInstance.Job>(Name, "@yearly", configure: static options => options.TimeToLive = TimeSpan.FromHours(1));
+
+    private async Task<WorkInstance> StartAsync(EtcdClient client, Action<IServiceCollection> add)
+    {
+        WorkInstance instance = Keep(new WorkInstance("a", client, new FakeTimeProvider(), add));
+        Instances.Add(instance);
+        await instance.StartAsync();
+        return instance;
+    }
+}
