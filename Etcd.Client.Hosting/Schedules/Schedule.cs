@@ -200,6 +200,8 @@ internal sealed partial class Schedule : WorkService, IEtcdSchedule
             concern = "The next occurrence is overdue, but most instances have not reached it. Check their clocks and logs.";
         else if (_state is { Running.Count: > 0 } && now - _state.Next > _options.MissedAfter && _options.Overlap == EtcdOverlapPolicy.Wait)
             concern = "The next occurrence is overdue, because the previous run has not ended.";
+        else if (_missedSince is not null)
+            concern = $"Occurrences were missed. The policy applies after {Options.TimeToLive}, unless other instances' clocks disagree.";
         if (concern is not null && concern != _concern)
             WorkLog.Concern(Log, Name, concern);
         _concern = concern;

@@ -2,7 +2,7 @@ namespace Etcd.Client;
 
 /// <summary>
 /// The keys of a group of partitions. All are on the lease of the instance that wrote them.
-/// <code>
+/// <code language="text">
 /// partitions/outbox/64/members/694d77aa9e38260f   {"instance":"host/17"}
 /// partitions/outbox/64/owners/0                   {"instance":"host/17"}
 /// </code>

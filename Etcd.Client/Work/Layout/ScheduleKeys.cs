@@ -2,7 +2,7 @@ namespace Etcd.Client;
 
 /// <summary>
 /// The keys of a schedule.
-/// <code>
+/// <code language="text">
 /// schedules/report/state                      ScheduleState
 /// schedules/report/trigger                    exists until a requested run starts
 /// schedules/report/members/694d77aa9e38260f   ScheduleMember, on the instance's lease

@@ -121,7 +121,7 @@ public abstract class ScheduleSuite : WorkSuite
         _now = Noon.AddHours(1000).AddMinutes(2);
 
         WorkInstance instance = await JoinAsync(configure: options => options.Missed = policy);
-        await IsHealthyAsync(instance);
+        await ComplainsAsync(instance, "Occurrences were missed");
         Assert.Equal(Noon, (await StatusAsync()).NextRun);
         await SetTimeAsync(_now + TimeToLive);
 

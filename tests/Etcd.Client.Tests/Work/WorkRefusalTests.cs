@@ -46,6 +46,7 @@ public sealed class WorkRefusalTests : WorkSuite
         await UntilAsync(() => owner.Owned.Count == 2);
         IReadOnlyList<EtcdPartition> owned = owner.Owned;
         await UntilAsync(async () => await Record.ExceptionAsync(async () => await Client.Kv.PutAsync("fill", new byte[400_000], null, Token)) is not null);
+        await UntilAsync(async () => (await Client.Maintenance.ListAlarmsAsync(cancellationToken: Token)).Count > 0);
 
         WorkInstance late = await StartAsync(NewClient(), AddPartitions);
 
