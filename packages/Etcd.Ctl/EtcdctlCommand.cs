@@ -12,6 +12,7 @@ using Etcd.Ctl.Leases;
 using Etcd.Ctl.Users;
 using Etcd.Ctl.Utility;
 using Etcd.Ctl.Watches;
+using Etcd.Ctl.Work;
 
 namespace Etcd.Ctl;
 
@@ -34,6 +35,7 @@ internal sealed class EtcdctlCommand : ProgramCommand
             ConfigCommand.CreateFamily(),
             .. ClusterCommands.All,
             new LockCommand(), new ElectCommand(), LocksCommands.Create(),
+            .. WorkCommand.All,
             .. UserCommands.All,
             .. UtilityCommands.All,
             new VersionCommand(Name, CommandGroups.Utility), new OptionsCommand(CommandGroups.Utility), new CompletionCommand(Name, CommandGroups.Utility),

@@ -1,0 +1,31 @@
+using Etcd.Client;
+using Etcd.CommandLine;
+using Etcd.CommandLine.Commands;
+using Etcd.CommandLine.Output;
+using Etcd.Ctl.Connection;
+
+namespace Etcd.Ctl.Work;
+
+/// <summary><c>schedule trigger NAME</c>.</summary>
+internal sealed class ScheduleTriggerCommand() : WorkCommand("trigger <name>", "Requests an extra run of a scheduled job", needsName: true)
+{
+    protected override async Task RunAsync(Invocation call, ServerConnection server, string? name, CancellationToken cancellation)
+    {
+        // Checked before anything is written.
+        if (server.Style.Format is not ("simple" or "json"))
+            throw new CommandFailedException(ExitCodes.BadFeature, $"{server.Style.Format} not supported as output format");
+        EtcdScheduleStatus? status = await server.Client.GetScheduleAsync(name!, cancellation);
+        if (status is null || !await server.Client.TriggerScheduleAsync(name!, cancellation))
+            throw ScheduleListCommand.NotFound(name!);
+
+        server.Answer(new Answer
+        {
+            Simple = output => output.WriteLine($"Requested a run of {name}"),
+            Json = json => json.Object(null, () => json.Text("triggered", name!)),
+        });
+        if (status.Instances is [])
+            call.Terminal.Error.WriteLine("Warning: no instance is running, so the request waits for one");
+        else if (status.Running is [var run, ..])
+            call.Terminal.Error.WriteLine($"Warning: the request may have to wait for the run on {run.Instance}");
+    }
+}

@@ -1,0 +1,32 @@
+using Etcd.CommandLine;
+using Etcd.CommandLine.Commands;
+using Etcd.Ctl.Connection;
+
+namespace Etcd.Ctl.Work;
+
+/// <summary>A subcommand of <c>schedule</c> or <c>partition</c>, which etcd's etcdctl does not have. Its only argument is a name.</summary>
+internal abstract class WorkCommand(string usage, string summary, bool needsName) : ClientCommand(usage, summary)
+{
+    public static IEnumerable<ConsoleCommand> All =>
+    [
+        new CommandFamily(
+            "schedule <subcommand>", "Shows and triggers scheduled jobs", CommandGroups.Concurrency, new ScheduleListCommand(), new ScheduleTriggerCommand())
+        {
+            RejectsUnknownCommands = true,
+        },
+        new CommandFamily("partition <subcommand>", "Shows who owns which partitions", CommandGroups.Concurrency, new PartitionListCommand())
+        {
+            RejectsUnknownCommands = true,
+        },
+    ];
+
+    public sealed override async Task RunAsync(Invocation call, CancellationToken cancellation)
+    {
+        if (call.Arguments.Count > 1 || call.Arguments.Contains("") || (needsName && call.Arguments.Count == 0))
+            throw new CommandFailedException(ExitCodes.BadArguments, $"expected: {Usage}");
+        await using var server = ServerConnection.Open(call);
+        await RunAsync(call, server, call.Arguments.SingleOrDefault(), cancellation);
+    }
+
+    protected abstract Task RunAsync(Invocation call, ServerConnection server, string? name, CancellationToken cancellation);
+}
