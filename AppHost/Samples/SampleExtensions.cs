@@ -8,7 +8,7 @@ internal static class SampleExtensions
     /// <summary>The resource with the page.</summary>
     public const string ShopName = "shop";
 
-    // Several instances show what they share: locks, leadership, and the stages of a rollout.
+    // Several instances show what they share: locks, partitions, and the stages of a rollout.
     private const int OrdersInstances = 3;
     private const int SchedulerInstances = 2;
 
@@ -18,7 +18,7 @@ internal static class SampleExtensions
 
         IResourceBuilder<ProjectResource> shop = builder
             .AddSample<Projects.Shop>(
-                ShopName, cluster, read: ["orders/", "elections/scheduler/", "shipped"], readWrite: ["config/common/Shop/"], locks: [])
+                ShopName, cluster, read: ["orders/", "partitions/shipping/", "shipped"], readWrite: ["config/common/Shop/"], locks: [])
             .WithIconName("BuildingShop")
             .WithServer()
             .WithUrlForEndpoint("http", url => url.DisplayText = "page")
@@ -38,7 +38,7 @@ internal static class SampleExtensions
 
         for (int i = 0; i < SchedulerInstances; i++)
         {
-            builder.AddSample<Projects.Scheduler>($"scheduler-{i}", cluster, read: [], readWrite: ["outbox/", "shipped"], locks: ["scheduler"])
+            builder.AddSample<Projects.Scheduler>($"scheduler-{i}", cluster, read: [], readWrite: ["outbox/", "shipped"], locks: ["shipping"])
                 .WithIconName("CalendarClock");
         }
     }

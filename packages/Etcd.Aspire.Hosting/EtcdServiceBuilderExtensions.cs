@@ -7,7 +7,7 @@ public static class EtcdServiceBuilderExtensions
 {
     /// <summary>
     /// References a cluster as the service's own user, which can read its settings layers, report its status, register itself, find other
-    /// services, take locks and run elections. Use it in place of <c>WithReference</c>, which connects as root.
+    /// services, take locks, and run elections, schedules and partitions. Use it in place of <c>WithReference</c>, which connects as root.
     /// </summary>
     /// <remarks>
     /// The service must read its settings with <c>UseLayers</c>, and name its elections <c>elections/...</c>. The user is created as by
@@ -24,7 +24,8 @@ public static class EtcdServiceBuilderExtensions
     /// <param name="read">Further prefixes that the service may read and watch.</param>
     /// <param name="readWrite">Further prefixes that it may also write.</param>
     /// <param name="locks">
-    /// Prefixes of the names of the locks, semaphores and elections that it may use; null (the default) for all, or empty for none.
+    /// Prefixes of the names of the locks, semaphores, elections, schedules and partitions that it may use; null (the default) for all, or empty
+    /// for none.
     /// </param>
     /// <param name="settingsPrefix">The prefix above the settings layers, <c>config/</c> by default.</param>
     /// <param name="connectionName">The name of the connection string; null (the default) for the cluster's name.</param>

@@ -7,9 +7,9 @@ builder.AddServiceDefaults();
 builder.AddEtcdClient("etcd");
 builder.AddShopSettings();
 
-// Of all running instances, one leads and ships. If it stops, another one takes over at once; if it crashes, after TimeToLive at the latest.
+// The running instances share eight partitions of the customers. If one stops, the others take over at once; if it crashes, within TimeToLive.
 builder.Services
-    .AddEtcdLeaderElection("elections/scheduler", election => election.Candidate = builder.Configuration["InstanceName"] ?? election.Candidate)
-    .AddLeaderService<Shipping>();
+    .AddEtcdPartitions("shipping", 8, partitions => partitions.Instance = builder.Configuration["InstanceName"] ?? partitions.Instance)
+    .AddPartitionService<Shipping>();
 
 builder.Build().Run();

@@ -6,26 +6,26 @@ using Samples;
 
 namespace Scheduler;
 
-/// <summary>The leader's work: it ships the orders in the outbox every few seconds, and counts them. None is shipped twice.</summary>
-internal sealed partial class Shipping(IEtcdClient etcd, IOptionsMonitor<ShopSettings> settings, ILogger<Shipping> log) : ILeaderService
+/// <summary>One partition's work: it ships the orders of its customers every few seconds, and counts them. None is shipped twice.</summary>
+internal sealed partial class Shipping(IEtcdClient etcd, IOptionsMonitor<ShopSettings> settings, ILogger<Shipping> log) : IPartitionService
 {
     // etcd takes 128 operations in one transaction.
     private const int ParcelMax = 100;
 
-    public async Task RunAsync(EtcdLeadership leadership, CancellationToken stoppingToken)
+    public async Task RunAsync(EtcdPartition partition, CancellationToken stoppingToken)
     {
         while (true)
         {
             await Task.Delay(TimeSpan.FromSeconds(settings.CurrentValue.ShipEvery), stoppingToken);
             try
             {
-                while (await ShipAsync(leadership, stoppingToken) == ParcelMax)
+                while (await ShipAsync(partition, stoppingToken) == ParcelMax)
                 {
                 }
             }
             catch (EtcdException e) when (e.IsTransient || e.OutcomeUnknown)
             {
-                // A short outage does not end the leadership. The next attempt reads the outbox again, so it does not matter whether this one
+                // A short outage does not end the ownership. The next attempt reads the outbox again, so it does not matter whether this one
                 // succeeded.
                 Postponed(log, e.Message);
             }
@@ -33,21 +33,25 @@ internal sealed partial class Shipping(IEtcdClient etcd, IOptionsMonitor<ShopSet
     }
 
     /// <summary>Ships some orders and returns how many.</summary>
-    private async Task<int> ShipAsync(EtcdLeadership leadership, CancellationToken cancellationToken)
+    private async Task<int> ShipAsync(EtcdPartition partition, CancellationToken cancellationToken)
     {
-        EtcdRangeResult outbox = await etcd.Kv.GetRangeAsync(EtcdRange.Prefix("outbox/"), new() { Limit = ParcelMax }, cancellationToken);
-        if (outbox.Items.Count == 0)
+        // The keys are outbox/CUSTOMER/ID. For a large outbox, put EtcdPartition.IndexOf(customer) into the key, and read only that prefix.
+        EtcdKeyValue[] parcel = await etcd.Kv.ListAsync(EtcdRange.Prefix("outbox/"), cancellationToken: cancellationToken)
+            .Where(order => partition.Contains(order.Key.ToString().Split('/')[1])).Take(ParcelMax).ToArrayAsync(cancellationToken);
+        if (parcel.Length == 0)
             return 0;
 
-        EtcdKeyValue? last = await etcd.Kv.GetAsync("shipped", cancellationToken: cancellationToken);
+        string counter = $"shipped/{partition.Name}";
+        EtcdKeyValue? last = await etcd.Kv.GetAsync(counter, cancellationToken: cancellationToken);
         long shipped = last is null ? 0 : long.Parse(last.Value.ToString(), CultureInfo.InvariantCulture);
 
-        // A process that was suspended may still believe that it leads. The condition makes etcd refuse its write.
+        // A process that was suspended may still believe that it owns the partition. The first condition makes etcd refuse its write. The second
+        // refuses it if an earlier attempt, whose outcome was unknown, has arrived late.
         EtcdTxnResult saved = await etcd.Kv.CommitAsync(
-            new EtcdTxn().If(leadership.StillHeld).Then(
-                [.. outbox.Items.Select(order => EtcdOp.Delete(order.Key)), EtcdOp.Put("shipped", $"{shipped + outbox.Items.Count}")]),
+            new EtcdTxn().If(partition.StillHeld, EtcdCompare.Exists(parcel[0].Key)).Then(
+                [.. parcel.Select(order => EtcdOp.Delete(order.Key)), EtcdOp.Put(counter, $"{shipped + parcel.Length}")]),
             cancellationToken: cancellationToken);
-        return saved.Succeeded ? outbox.Items.Count : 0;
+        return saved.Succeeded ? parcel.Length : 0;
     }
 
     [LoggerMessage(LogLevel.Warning, "Shipping has to wait: {Reason}")]

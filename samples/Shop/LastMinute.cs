@@ -5,8 +5,8 @@ namespace Shop;
 /// <summary>What happened in a half second.</summary>
 /// <param name="Latencies">How many milliseconds each order took, in ascending order.</param>
 /// <param name="Roles">The role of each member.</param>
-/// <param name="Scheduler">The instance that ran the scheduler.</param>
-internal sealed record Moment([property: JsonIgnore] double[] Latencies, IReadOnlyDictionary<string, string> Roles, string? Scheduler)
+/// <param name="Shipping">The instances that shipped; null if a partition had no owner.</param>
+internal sealed record Moment([property: JsonIgnore] double[] Latencies, IReadOnlyDictionary<string, string> Roles, string? Shipping)
 {
     public int Orders => Latencies.Length;
 
@@ -48,7 +48,7 @@ internal sealed class LastMinute
     }
 
     /// <summary>Ends a half second, and returns all of the minute.</summary>
-    public Moment[] EndMoment(IReadOnlyDictionary<string, string> roles, string? scheduler)
+    public Moment[] EndMoment(IReadOnlyDictionary<string, string> roles, string? shipping)
     {
         lock (_lock)
         {
@@ -56,7 +56,7 @@ internal sealed class LastMinute
                 _moments.Dequeue();
 
             _now.Sort();
-            _moments.Enqueue(new Moment([.. _now], roles, scheduler));
+            _moments.Enqueue(new Moment([.. _now], roles, shipping));
             _now = [];
             return _moments.ToArray();
         }

@@ -3,7 +3,7 @@ namespace Shop;
 /// <summary>Something that happened.</summary>
 internal sealed record Note(DateTimeOffset At, string Text);
 
-/// <summary>The newest events of the cluster and of the scheduler.</summary>
+/// <summary>The newest events of the cluster and of shipping.</summary>
 internal sealed class Notes
 {
     private const int Max = 5;
@@ -11,7 +11,7 @@ internal sealed class Notes
     private readonly Lock _lock = new();
     private readonly Queue<Note> _notes = new();
     private string? _leader;
-    private string? _scheduler;
+    private string? _shipping;
 
     /// <summary>The last few, the newest first.</summary>
     public Note[] Newest
@@ -28,7 +28,7 @@ internal sealed class Notes
     public void Frozen(string member) => Add($"{member} was frozen");
 
     /// <summary>Notes what has changed since the last call.</summary>
-    public void Add(string? leader, string? scheduler)
+    public void Add(string? leader, string? shipping)
     {
         if (leader is not null && leader != _leader)
         {
@@ -36,10 +36,10 @@ internal sealed class Notes
             _leader = leader;
         }
 
-        if (scheduler is not null && scheduler != _scheduler)
+        if (shipping is not null && shipping != _shipping)
         {
-            _scheduler = scheduler;
-            Add($"{scheduler} is the active scheduler");
+            _shipping = shipping;
+            Add($"Shipping runs on {shipping}");
         }
     }
 

@@ -7,7 +7,7 @@ using Samples;
 
 namespace Shop;
 
-/// <summary>Asks the members and the scheduler how they are, and keeps what the page shows.</summary>
+/// <summary>Asks the members and the schedulers how they are, and keeps what the page shows.</summary>
 internal sealed class Observer(
     IEtcdClient etcd, IOptionsMonitor<ShopSettings> settings, IConfiguration configuration, Customers customers, Audit audit, LastMinute minute)
     : BackgroundService
@@ -20,7 +20,7 @@ internal sealed class Observer(
 
     private readonly Notes _notes = new();
     private Probe[] _members = [];
-    private string? _scheduler;
+    private Shipper[] _shippers = [];
     private long _shipped;
     private PageState? _now;
 
@@ -65,7 +65,7 @@ internal sealed class Observer(
         unseen.ActivityTraceFlags = ActivityTraceFlags.None;
         await Task.WhenAll(
             RepeatAsync(s_membersInterval, ListMembersAsync, stoppingToken),
-            RepeatAsync(s_interval, AskSchedulerAsync, stoppingToken),
+            RepeatAsync(s_interval, AskSchedulersAsync, stoppingToken),
             RepeatAsync(s_interval, ShowAsync, stoppingToken));
     }
 
@@ -106,11 +106,12 @@ internal sealed class Observer(
         _members = [.. started.Select(m => Array.Find(_members, p => p.Id == m.Id) ?? new Probe(etcd, m))];
     }
 
-    private async ValueTask AskSchedulerAsync(CancellationToken cancellationToken)
+    private async ValueTask AskSchedulersAsync(CancellationToken cancellationToken)
     {
-        _scheduler = (await EtcdElection.GetLeaderAsync(etcd, "elections/scheduler", cancellationToken))?.Value.ToString();
-        EtcdKeyValue? shipped = await etcd.Kv.GetAsync("shipped", cancellationToken: cancellationToken);
-        _shipped = shipped is null ? 0 : long.Parse(shipped.Value.ToString(), CultureInfo.InvariantCulture);
+        IReadOnlyList<EtcdPartitionStatus> partitions = (await etcd.GetPartitionGroupAsync("shipping", cancellationToken))?.Partitions ?? [];
+        _shippers = [.. partitions.GroupBy(p => p.Owner, p => p.Name).OrderBy(g => g.Key, StringComparer.Ordinal).Select(g => new Shipper(g.Key, [.. g]))];
+        EtcdRangeResult counters = await etcd.Kv.GetRangeAsync(EtcdRange.Prefix("shipped"), cancellationToken: cancellationToken);
+        _shipped = counters.Items.Sum(counter => long.Parse(counter.Value.ToString(), CultureInfo.InvariantCulture));
     }
 
     private ValueTask ShowAsync(CancellationToken cancellationToken)
@@ -119,14 +120,16 @@ internal sealed class Observer(
             member.Ask(cancellationToken);
 
         Member[] members = [.. _members.Select(m => m.Now)];
-        _notes.Add(members.FirstOrDefault(m => m.Role == Member.Leads)?.Name, _scheduler);
-        Moment[] moments = minute.EndMoment(members.ToDictionary(m => m.Name, m => m.Role), _scheduler);
+        Shipper[] shippers = _shippers;
+        string? shipping = shippers is [] || shippers.Any(s => s.Name is null) ? null : string.Join(" and ", shippers.Select(s => s.Name));
+        _notes.Add(members.FirstOrDefault(m => m.Role == Member.Leads)?.Name, shipping);
+        Moment[] moments = minute.EndMoment(members.ToDictionary(m => m.Name, m => m.Role), shipping);
         double[] now = [.. moments.TakeLast(4).SelectMany(m => m.Latencies).Order()];
         double[] all = [.. moments.SelectMany(m => m.Latencies).Order()];
         var orders = new OrderFigures(
             minute.Orders, audit.Lost, audit.Doubled, minute.Errors, minute.Price, now.Length / 2.0, Quantile(now, 0.5), Quantile(all, 0.99));
         _now = new PageState(
-            members, _scheduler, _shipped, settings.CurrentValue, orders, moments, _notes.Newest, customers.AreHurried, _control is not null);
+            members, shippers, _shipped, settings.CurrentValue, orders, moments, _notes.Newest, customers.AreHurried, _control is not null);
         return ValueTask.CompletedTask;
     }
 

@@ -5,7 +5,7 @@ namespace Shop;
 /// <summary>All that the page shows.</summary>
 internal sealed record PageState(
     IReadOnlyList<Member> Members,
-    string? Scheduler,
+    IReadOnlyList<Shipper> Shippers,
     long Shipped,
     ShopSettings Settings,
     OrderFigures Orders,
@@ -13,6 +13,10 @@ internal sealed record PageState(
     IReadOnlyList<Note> Notes,
     bool IsHurried,
     bool CanKill);
+
+/// <param name="Name">An instance of the scheduler; null for the partitions without an owner.</param>
+/// <param name="Partitions">The partitions that it ships.</param>
+internal sealed record Shipper(string? Name, IReadOnlyList<string> Partitions);
 
 /// <summary>A member of the cluster.</summary>
 internal sealed record Member(string Name, string Role, long Revision, string Problem)

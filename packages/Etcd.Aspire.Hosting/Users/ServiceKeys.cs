@@ -22,8 +22,8 @@ internal sealed record ServiceKeys(string SettingsName, string HostName, string 
 
     private static string[] Locks(string name)
     {
-        // As EtcdLocks escapes the names of these two kinds.
+        // As EtcdLocks escapes the names of read-write locks and semaphores; partitions and schedules do the same.
         string escaped = name.Replace("%", "%25", StringComparison.Ordinal).Replace("/", "%2F", StringComparison.Ordinal);
-        return [$"locks/{name}", $"elections/{name}", $"rwlocks/{escaped}", $"semaphores/{escaped}"];
+        return [$"locks/{name}", $"elections/{name}", $"rwlocks/{escaped}", $"semaphores/{escaped}", $"partitions/{escaped}", $"schedules/{escaped}"];
     }
 }

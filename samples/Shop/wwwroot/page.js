@@ -48,9 +48,9 @@ function show(state) {
     row.querySelector('svg').innerHTML = lane(moments, start, m => m.roles[member.name] ?? 'gone') + killed;
   });
 
-  $('scheduler').textContent = state.scheduler ?? 'none';
+  $('shippers').textContent = state.shippers.map(s => `${s.name ?? 'unowned'}: ${s.partitions.join(' ')}`).join('\n') || 'no scheduler runs';
   $('shipped').textContent = `${format(state.shipped)} shipped`;
-  $('scheduling').innerHTML = lane(moments, start, m => m.scheduler ? 'leads' : 'gone', m => m.scheduler) + killed;
+  $('scheduling').innerHTML = lane(moments, start, m => m.shipping ? 'leads' : 'gone', m => m.shipping) + killed;
 
   $('load').setAttribute('aria-pressed', state.isHurried);
   $('kill').disabled = !state.canKill;

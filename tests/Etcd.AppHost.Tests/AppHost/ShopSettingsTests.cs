@@ -54,6 +54,8 @@ public sealed partial class ShopSettingsTests
         await Expect(history).ToContainTextAsync(["Revert revision", "Winter sale", "Seed from common.json"]);
         await Expect(history.Locator("b")).ToHaveTextAsync(["ann", "ann", "AppHost"]);
         await Expect(history.Locator("del")).ToHaveTextAsync(["-5", "25"]);
+        await StatesAsync(shop).FirstAsync(
+            state => state["shippers"]!.AsArray().Sum(s => s!["name"] is null ? 0 : s["partitions"]!.AsArray().Count) == 8, Cancel);
         JsonNode orders = (await StatesAsync(shop).FirstAsync(Cancel))["orders"]!;
         Assert.Equal((0, 0, 0), ((int)orders["errors"]!, (int)orders["lost"]!, (int)orders["doubled"]!));
     }

@@ -34,7 +34,8 @@ public sealed class ServiceGrantTests : IDisposable
             layers.SelectMany(static layer => new[] { $"config/{layer}/", $"config@rollout/{layer}/" }).Append("services/"),
             Granted(EtcdPermissionType.Read), strict: true);
         Assert.Equal(
-            [$"config-status/{name}/", "elections/", "locks/", "rwlocks/", "semaphores/", "services/api/"], Granted(EtcdPermissionType.ReadWrite));
+            [$"config-status/{name}/", "elections/", "locks/", "partitions/", "rwlocks/", "schedules/", "semaphores/", "services/api/"],
+            Granted(EtcdPermissionType.ReadWrite));
     }
 
     [Fact]
@@ -56,7 +57,7 @@ public sealed class ServiceGrantTests : IDisposable
             ],
             Granted(EtcdPermissionType.Read));
         Assert.Equal(
-            ["carts/", "config-status/Cart/", "elections/a/", "locks/a/", "rwlocks/a%2F", "semaphores/a%2F", "services/cart/"],
+            ["carts/", "config-status/Cart/", "elections/a/", "locks/a/", "partitions/a%2F", "rwlocks/a%2F", "schedules/a%2F", "semaphores/a%2F", "services/cart/"],
             Granted(EtcdPermissionType.ReadWrite));
     }
 

@@ -111,29 +111,34 @@ public sealed class SampleTests
         await client.Kv.GetAsync("shipped", new() { Timeout = CapturedProcess.Patience }, Cancel);
     }
 
-    /// <param name="dies">Whether the leader is killed, so that it cannot give the leadership up; else it is stopped.</param>
+    /// <param name="dies">Whether an owner is killed, so that it cannot hand its partitions over; else it is stopped.</param>
     [Theory]
     [Trait("Category", "Slow")]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task One_scheduler_ships_and_another_one_goes_on_when_it_has_gone(bool dies)
+    public async Task The_schedulers_share_the_shipping_and_one_takes_over_when_the_other_has_gone(bool dies)
     {
         int port = FreePorts.TakeRow(2);
         await using var run = AppHostRun.StartWithSamples(AppHostRun.NewCluster(), port, "--members", "1");
         await run.LineAsync(l => l.StartsWith("'help' lists", StringComparison.Ordinal));
         await using var client = new EtcdClient($"http://localhost:{port}");
         long shipped = await ShippedAsync(client, moreThan: 0);
-        string first = (await EtcdElection.GetLeaderAsync(client, "elections/scheduler", Cancel))!.Value.ToString();
+        await OwnsAsync("scheduler-0", 4);
+        await OwnsAsync("scheduler-1", 4);
 
         if (dies)
-            Signals.Send(run.ProcessId("Scheduler", $"\0InstanceName={first}\0"), Signal.Kill);
+            Signals.Send(run.ProcessId("Scheduler", "\0InstanceName=scheduler-0\0"), Signal.Kill);
         else
-            await run.TypeAsync($"stop {first}");
+            await run.TypeAsync("stop scheduler-0");
 
-        while ((await EtcdElection.GetLeaderAsync(client, "elections/scheduler", Cancel))?.Value.ToString() is var leader && (leader is null || leader == first))
-            await Task.Delay(50, Cancel);
-
+        await OwnsAsync("scheduler-1", 8);
         await ShippedAsync(client, moreThan: shipped + 10);
+
+        async Task OwnsAsync(string instance, int count)
+        {
+            while ((await client.GetPartitionGroupAsync("shipping", Cancel))?.Partitions.Count(p => p.Owner == instance) != count)
+                await Task.Delay(50, Cancel);
+        }
     }
 
     /// <summary>Waits until more orders than that are shipped. At any time, each order is either shipped or in the outbox.</summary>
@@ -141,11 +146,11 @@ public sealed class SampleTests
     {
         while (true)
         {
-            var shipped = EtcdOp.Get("shipped");
+            var shipped = EtcdOp.Get(EtcdRange.Prefix("shipped/"));
             var outbox = EtcdOp.Get(EtcdRange.Prefix("outbox/"), new() { CountOnly = true });
             var orders = EtcdOp.Get(EtcdRange.Prefix("orders/"), new() { CountOnly = true });
             EtcdTxnResult now = await client.Kv.CommitAsync(new EtcdTxn().Then(shipped, outbox, orders), cancellationToken: Cancel);
-            long count = now.ResultOf(shipped).Items is [var value] ? long.Parse(value.Value.ToString(), CultureInfo.InvariantCulture) : 0;
+            long count = now.ResultOf(shipped).Items.Sum(counter => long.Parse(counter.Value.ToString(), CultureInfo.InvariantCulture));
             Assert.Equal(now.ResultOf(orders).Count, count + now.ResultOf(outbox).Count);
             if (count > moreThan)
                 return count;
