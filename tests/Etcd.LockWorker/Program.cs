@@ -10,6 +10,9 @@ switch (args)
     case ["--synchronous", string url, string count]:
         Starvation.AcquireSynchronously(url, int.Parse(count, CultureInfo.InvariantCulture));
         return;
+    case ["--partitions", string instance, string url, string count]:
+        await PartitionWorker.RunAsync(instance, url, int.Parse(count, CultureInfo.InvariantCulture));
+        return;
 }
 
 // A worker as the README shows it, for WorkerProofTests: it takes the lock "job", writes, releases the lock, and begins again. The locks go one way
