@@ -98,6 +98,16 @@ internal sealed class Cleaner : Etcd.Client.Hosting.ILeaderService
     public Task RunAsync(EtcdLeadership leadership, CancellationToken stoppingToken) => throw new NotSupportedException();
 }
 
+internal sealed class NightlyReport : Etcd.Client.Hosting.IScheduledJob
+{
+    public Task RunAsync(Etcd.Client.Hosting.EtcdOccurrence occurrence, CancellationToken stoppingToken) => throw new NotSupportedException();
+}
+
+internal sealed class OutboxSender : Etcd.Client.Hosting.IPartitionService
+{
+    public Task RunAsync(Etcd.Client.Hosting.EtcdPartition partition, CancellationToken stoppingToken) => throw new NotSupportedException();
+}
+
 /// <summary>In an AppHost, the build generates it.</summary>
 internal static class Projects
 {
