@@ -47,8 +47,11 @@ public sealed class PartitionProofTests(ITestOutputHelper output) : ClientSuite
         EtcdPartitionGroupStatus before = await BalancedAsync(1024, Instances);
         string name = $"w{_workers.Count}";
         CapturedProcess eleventh = await LaunchAsync(1024);
+        await using EtcdWatcher members = await _client.Watch.StartAsync(EtcdRange.Prefix("partitions/work/1024/members/"), null, Token);
         long asked = DateTime.UtcNow.Ticks;
         eleventh.Write("join\n");
+        await members.FirstAsync(Token);
+        var connected = TimeSpan.FromTicks(DateTime.UtcNow.Ticks - asked);
         await UntilAsync(() => eleventh.StdoutLines.Count > 93);
         EtcdPartitionGroupStatus after = await BalancedAsync(1024, Instances + 1);
 
@@ -59,8 +62,8 @@ public sealed class PartitionProofTests(ITestOutputHelper output) : ClientSuite
         long stopped = Stopwatch.GetTimestamp();
         await StopAsync(eleventh);
         await BalancedAsync(1024, Instances);
-        output.WriteLine($"{moved.Length} partitions ran on the eleventh {joined.TotalSeconds:F2} s after its host began to start; "
-            + $"all were owned again {Stopwatch.GetElapsedTime(stopped).TotalSeconds:F2} s after it was told to stop");
+        output.WriteLine($"{moved.Length} partitions ran on the eleventh {joined.TotalSeconds:F2} s after its host began to start "
+            + $"(it became a member at {connected.TotalSeconds:F2} s); all were owned again {Stopwatch.GetElapsedTime(stopped).TotalSeconds:F2} s after it was told to stop");
     }
 
     /// <returns>The gRPC messages that the server receives per second.</returns>
