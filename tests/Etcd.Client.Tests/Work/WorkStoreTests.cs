@@ -6,8 +6,8 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Etcd.Client.Tests.Work;
 
-/// <summary>Goal: a store that refuses requests or loses responses is reported, and stops no work that has its claim. Method: a member for each test.</summary>
-public sealed class WorkRefusalTests : WorkSuite
+/// <summary>Goal: a store that refuses requests, loses responses or is restored stops no work that has its claim, and hides no trouble.</summary>
+public sealed class WorkStoreTests : WorkSuite
 {
     private string _url = "";
 
@@ -79,6 +79,35 @@ public sealed class WorkRefusalTests : WorkSuite
         {
             await call;
             throw new EtcdException("The response was lost.");
+        }
+    }
+
+    [Fact]
+    public async Task A_live_restore_keeps_the_owners_and_an_exact_one_evicts_them_with_notice()
+    {
+        _url = Keep(await InProcessMember.StartAsync()).Url;
+        using var empty = new MemoryStream();
+        await using (EtcdSnapshotStream snapshot = await Client.Maintenance.SnapshotAsync(cancellationToken: Token))
+            await snapshot.CopyToAsync(empty, Token);
+        WorkInstance instance = await StartAsync(NewClient(), AddPartitions);
+        await UntilAsync(() => instance.Owned.Count == 2);
+        EtcdPartition old = instance.Owned[0];
+
+        await RestoreAsync(prepared => prepared.SwitchKeepingLeasesAsync(cancellationToken: Token));
+        // It has read the keys again once it notices this.
+        await Client.Kv.DeleteAsync($"partitions/{Name}/2/owners/1", Token);
+        await UntilAsync(() => instance.CountLogged(Lost) == 1);
+        Assert.True(await HoldsAsync(old) && !old.IsLost);
+
+        await RestoreAsync(prepared => prepared.SwitchAsync(cancellationToken: Token));
+        await FiresAsync(old.LostToken);
+        await PassUntilAsync(() => instance.Owned is [var first, _] && first.FencingRevision > old.FencingRevision);
+
+        async Task RestoreAsync(Func<EtcdPreparedRestore, ValueTask<EtcdRestoreResult>> complete)
+        {
+            empty.Position = 0;
+            await using EtcdPreparedRestore prepared = await Client.Maintenance.PrepareRestoreAsync(empty, cancellationToken: Token);
+            await complete(prepared);
         }
     }
 
