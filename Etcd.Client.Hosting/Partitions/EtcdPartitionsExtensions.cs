@@ -23,11 +23,11 @@ public static class EtcdPartitionsExtensions
     /// </example>
     public static EtcdPartitionsBuilder AddEtcdPartitions(
         this IServiceCollection services, string name, int count, Action<EtcdPartitionOptions>? configure) =>
-        Add(services, name, PartitionSet.Numbered(count), configure);
+        Add(services, name, () => PartitionSet.Numbered(count), configure);
 
     /// <summary>Shares numbered partitions evenly among the running instances, with the default options.</summary>
     public static EtcdPartitionsBuilder AddEtcdPartitions(this IServiceCollection services, string name, int count) =>
-        Add(services, name, PartitionSet.Numbered(count), null);
+        Add(services, name, () => PartitionSet.Numbered(count), null);
 
     /// <summary>Shares named partitions, such as regions, evenly among the running instances.</summary>
     /// <param name="services">The application's services.</param>
@@ -37,16 +37,17 @@ public static class EtcdPartitionsExtensions
     /// <returns>A builder for adding the services. The application does not start without one.</returns>
     public static EtcdPartitionsBuilder AddEtcdPartitions(
         this IServiceCollection services, string name, IEnumerable<string> partitions, Action<EtcdPartitionOptions>? configure) =>
-        Add(services, name, PartitionSet.Named(partitions), configure);
+        Add(services, name, () => PartitionSet.Named(partitions), configure);
 
     /// <summary>Shares named partitions evenly among the running instances, with the default options.</summary>
     public static EtcdPartitionsBuilder AddEtcdPartitions(this IServiceCollection services, string name, IEnumerable<string> partitions) =>
-        Add(services, name, PartitionSet.Named(partitions), null);
+        Add(services, name, () => PartitionSet.Named(partitions), null);
 
-    private static EtcdPartitionsBuilder Add(IServiceCollection services, string name, PartitionSet set, Action<EtcdPartitionOptions>? configure)
+    private static EtcdPartitionsBuilder Add(IServiceCollection services, string name, Func<PartitionSet> create, Action<EtcdPartitionOptions>? configure)
     {
         ArgumentNullException.ThrowIfNull(services);
         ArgumentException.ThrowIfNullOrEmpty(name);
+        PartitionSet set = create();
         WorkRegistration.AddService<IEtcdPartitions, PartitionGroup>(services, name, $"{set.Id} partitions", "Etcd.Partitions", provider =>
             new PartitionGroup(name, set, provider.GetRequiredService<IOptionsMonitor<EtcdPartitionOptions>>().Get(name), provider));
         WorkRegistration.AddOptions(services, name, configure);

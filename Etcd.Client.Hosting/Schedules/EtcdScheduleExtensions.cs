@@ -28,7 +28,7 @@ public static class EtcdScheduleExtensions
     /// </example>
     public static IServiceCollection AddEtcdSchedule<[DynamicallyAccessedMembers(Constructors)] TJob>(
         this IServiceCollection services, string name, string cron, TimeZoneInfo? timeZone = null, Action<EtcdScheduleOptions>? configure = null)
-        where TJob : class, IScheduledJob => Add<TJob>(services, name, Timetable.OfCron(cron, timeZone ?? TimeZoneInfo.Utc), configure);
+        where TJob : class, IScheduledJob => Add<TJob>(services, name, () => Timetable.OfCron(cron, timeZone ?? TimeZoneInfo.Utc), configure);
 
     /// <summary>Runs a job at an interval, each time on one of the running instances.</summary>
     /// <param name="services">The application's services.</param>
@@ -37,19 +37,20 @@ public static class EtcdScheduleExtensions
     /// <param name="configure">Sets the options; null to keep the defaults.</param>
     public static IServiceCollection AddEtcdSchedule<[DynamicallyAccessedMembers(Constructors)] TJob>(
         this IServiceCollection services, string name, TimeSpan interval, Action<EtcdScheduleOptions>? configure)
-        where TJob : class, IScheduledJob => Add<TJob>(services, name, Timetable.OfInterval(interval), configure);
+        where TJob : class, IScheduledJob => Add<TJob>(services, name, () => Timetable.OfInterval(interval), configure);
 
     /// <summary>Runs a job at an interval, with the default options.</summary>
     public static IServiceCollection AddEtcdSchedule<[DynamicallyAccessedMembers(Constructors)] TJob>(
         this IServiceCollection services, string name, TimeSpan interval)
-        where TJob : class, IScheduledJob => Add<TJob>(services, name, Timetable.OfInterval(interval), null);
+        where TJob : class, IScheduledJob => Add<TJob>(services, name, () => Timetable.OfInterval(interval), null);
 
     private static IServiceCollection Add<[DynamicallyAccessedMembers(Constructors)] TJob>(
-        IServiceCollection services, string name, Timetable timetable, Action<EtcdScheduleOptions>? configure)
+        IServiceCollection services, string name, Func<Timetable> parse, Action<EtcdScheduleOptions>? configure)
         where TJob : class, IScheduledJob
     {
         ArgumentNullException.ThrowIfNull(services);
         ArgumentException.ThrowIfNullOrEmpty(name);
+        Timetable timetable = parse();
         WorkRegistration.AddService<IEtcdSchedule, Schedule>(services, name, $"{typeof(TJob)} at {timetable.Text}", "Etcd.Schedule", provider =>
             new Schedule(name, timetable, typeof(TJob), provider.GetRequiredService<IOptionsMonitor<EtcdScheduleOptions>>().Get(name), provider));
         WorkRegistration.AddOptions(services, name, configure);
