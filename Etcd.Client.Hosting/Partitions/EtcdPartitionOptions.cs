@@ -5,8 +5,8 @@ public sealed class EtcdPartitionOptions : EtcdWorkOptions
 {
     /// <summary>
     /// How often in a row a failing service is restarted before its partition is given up, so that another instance can try. The only instance never
-    /// gives up. The delay doubles from <see cref="EtcdWorkOptions.RetryDelay"/> up to <see cref="EtcdWorkOptions.TimeToLive"/>, and a service
-    /// that has run for that long has recovered. The default is 3.
+    /// gives up. The delay doubles from <see cref="EtcdWorkOptions.RetryDelay"/> up to <see cref="EtcdWorkOptions.TimeToLive"/>. The count
+    /// starts again once a service has run for 25 times that long, which is five minutes by default. The default is 3.
     /// </summary>
     public int MaxRestarts { get; set; } = 3;
 

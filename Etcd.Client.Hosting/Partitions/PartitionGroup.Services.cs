@@ -5,6 +5,9 @@ namespace Etcd.Client.Hosting;
 /// <summary>Runs and restarts the services of a partition. Only <see cref="Start"/> runs under the gate.</summary>
 internal sealed partial class PartitionGroup
 {
+    // Longer than the timeouts of database and HTTP clients, so that a service that fails slowly is given up too.
+    private const int RecoveryTimesToLive = 25;
+
     private void Start(Slot slot, EtcdKeyValue key)
     {
         Work work = Add(key, $"partition {slot.Name} of '{Name}'");
@@ -17,16 +20,20 @@ internal sealed partial class PartitionGroup
     {
         int failures = 0;
         string? failure = null;
+        TimeSpan shownFor = Options.TimeToLive;
         while (!work.IsEnding)
         {
             long started = Time.GetTimestamp();
             Exception? error;
-            using (failure is null ? null : Time.CreateTimer(f => work.ClearFailure((string?)f), failure, Options.TimeToLive, Timeout.InfiniteTimeSpan))
+            using (failure is null ? null : Time.CreateTimer(f => work.ClearFailure((string?)f), failure, shownFor, Timeout.InfiniteTimeSpan))
                 error = await RunOnceAsync(type, work, partition).ConfigureAwait(false);
             if (error is null)
                 return;
 
-            failures = IsWithin(started, Options.TimeToLive) ? failures + 1 : 1;
+            bool isInRow = IsWithin(started, Options.TimeToLive * RecoveryTimesToLive);
+            failures = isInRow ? failures + 1 : 1;
+            // The next attempt proves nothing until it has outlasted this one.
+            shownFor = TimeSpan.FromTicks(Math.Max(Options.TimeToLive.Ticks, isInRow ? 2 * Time.GetElapsedTime(started).Ticks : 0));
             work.SetFailure(failure = $"{type.Name} failed with {error.GetType().Name}");
             _failures.Add(1, _tag);
             WorkLog.ServiceFailed(Log, type.Name, work.Title, error);
@@ -59,7 +66,8 @@ internal sealed partial class PartitionGroup
     {
         lock (Gate)
         {
-            if (_members.Length < 2 || work.IsEnding)
+            // If etcd refuses this instance's writes, as a full store does, nobody could claim the partition again.
+            if (_members.Length < 2 || work.IsEnding || IsHindered)
                 return;
             slot.GivenUpAt = Time.GetTimestamp();
             WorkLog.GivesUp(Log, work.Title, failures);

@@ -112,19 +112,20 @@ internal sealed partial class PartitionGroup : WorkService, IEtcdPartitions
     {
         var all = EtcdRange.Prefix(PartitionKeys.Of(Name));
         var own = EtcdRange.Prefix(_keys.Set);
-        if (View.All.Where(key => !own.Contains(key.Key)).MinBy(static key => key.Key) is { } other)
+        // A key without a lease is no instance's. Refusing to join beside it would stop all work at the next deployment.
+        if (View.All.Where(key => !key.Lease.IsNone && !own.Contains(key.Key)).MinBy(static key => key.Key) is { } other)
         {
-            throw new WorkBlockedException(other.Lease.IsNone
-                ? $"The key {other.Key} does not belong to the group. Delete it."
-                : $"It has {_set.Id} partitions, but other instances run with {other.Key.ToString().Split('/')[2]}. It joins once they have all stopped.");
+            throw new WorkBlockedException(other.Key.ToString().Split('/') is [_, _, var set, "members" or "owners", ..]
+                ? $"It has {_set.Id} partitions, but other instances run with {set}. It joins once they have all stopped."
+                : $"The leased key {other.Key} does not belong to the group. Delete it.");
         }
 
         var member = new PartitionMember(Options.Instance, _set.IsNamed ? _set.Names : null);
         return new(new EtcdTxn()
-            .If(IsEmpty(all.Start, own.Start), IsEmpty(own.End, all.End))
+            .If(HasNoLeases(all.Start, own.Start), HasNoLeases(own.End, all.End))
             .Then(PutLeased(_keys.Member(Lease), WorkJson.Write(member, WorkJson.Default.PartitionMember))));
 
-        static EtcdCompare IsEmpty(EtcdKey start, EtcdKey end) => EtcdCompare.CreateRevision(EtcdRange.Between(start, end)).EqualTo(0);
+        static EtcdCompare HasNoLeases(EtcdKey start, EtcdKey end) => EtcdCompare.Lease(EtcdRange.Between(start, end)).EqualTo(0);
     }
 
     // The newest go first: in a rolling deployment, the same few partitions then absorb the moves.

@@ -60,6 +60,6 @@ public enum EtcdInterruptionPolicy
     /// <summary>Record it and continue with the next occurrence, so that the job starts at most once for each.</summary>
     Skip,
 
-    /// <summary>Run the occurrence once more, on any instance. The job must be idempotent.</summary>
+    /// <summary>Run the occurrence again, on any instance: once after a crash, and after each shutdown. The job must be idempotent.</summary>
     RunAgain,
 }

@@ -12,11 +12,11 @@ namespace Etcd.Client.Hosting;
 /// </example>
 public interface IScheduledJob
 {
-    /// <summary>Runs the job. Returning counts as success. An exception is logged and recorded, and the run is not repeated.</summary>
+    /// <summary>Runs the job. Returning counts as success, unless its token has fired. An exception is logged and recorded, and the run is not repeated.</summary>
     /// <param name="occurrence">The occurrence, with its fence.</param>
     /// <param name="stoppingToken">
-    /// Fires when the application stops, the run times out, or the claim is or may soon be lost. Throw <see cref="OperationCanceledException"/> if
-    /// that leaves the work unfinished.
+    /// Fires when the application stops, the run times out, or the claim is or may soon be lost. The run then counts as timed out or
+    /// interrupted.
     /// </param>
     Task RunAsync(EtcdOccurrence occurrence, CancellationToken stoppingToken);
 }

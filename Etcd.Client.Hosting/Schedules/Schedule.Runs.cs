@@ -12,6 +12,9 @@ internal sealed partial class Schedule
     // This instance's runs, each with its result once it has one.
     private readonly Dictionary<EtcdKey, EtcdScheduleRun> _runs = [];
 
+    // Those that were cancelled before their job was called.
+    private readonly HashSet<EtcdKey> _uncalled = [];
+
     // Numbers the run keys. Invariant: a key is started at most once, even if an exact restore revives it.
     private long _started;
 
@@ -34,7 +37,11 @@ internal sealed partial class Schedule
     private void StartClaimed(EtcdKeyValue[] runs)
     {
         foreach (EtcdKey ended in _runs.Keys.Where(key => !Works.ContainsKey(key)).ToArray())
+        {
             _runs.Remove(ended);
+            _uncalled.Remove(ended);
+        }
+
         if (runs.FirstOrDefault(key => key.Key == NextRunKey) is not { } claimed || WorkJson.Read(claimed, WorkJson.Default.EtcdScheduleRun) is not { } run)
             return;
         _started++;
@@ -54,7 +61,8 @@ internal sealed partial class Schedule
         Exception? error = await RunJobAsync(work, run).ConfigureAwait(false);
         EtcdRunResult result = error switch
         {
-            null => EtcdRunResult.Succeeded,
+            // A job that returns after its cancellation may have left a loop halfway.
+            null when !work.StoppingToken.IsCancellationRequested => EtcdRunResult.Succeeded,
             _ when limit.IsCancellationRequested => EtcdRunResult.TimedOut,
             // Libraries report a cancellation in their own ways.
             _ when work.IsEnding => EtcdRunResult.Interrupted,
@@ -64,7 +72,7 @@ internal sealed partial class Schedule
         TimeSpan duration = Time.GetElapsedTime(started);
         lock (Gate)
             _runs[work.Key] = run with { Result = result, Ended = Time.GetUtcNow(), Error = result == EtcdRunResult.Failed ? error!.GetType().FullName : null };
-        activity?.SetStatus(error is null ? ActivityStatusCode.Unset : ActivityStatusCode.Error, result.ToString());
+        activity?.SetStatus(result == EtcdRunResult.Succeeded ? ActivityStatusCode.Unset : ActivityStatusCode.Error, result.ToString());
         _durations.Record(duration.TotalSeconds, _tag, ResultTag(result));
         LogLevel level = result switch { EtcdRunResult.Succeeded => LogLevel.Information, EtcdRunResult.Interrupted => LogLevel.Warning, _ => LogLevel.Error };
         WorkLog.RunEnded(Log, level, work.Title, duration, result, error);
@@ -74,7 +82,13 @@ internal sealed partial class Schedule
     {
         try
         {
-            work.StoppingToken.ThrowIfCancellationRequested();
+            if (work.StoppingToken.IsCancellationRequested)
+            {
+                lock (Gate)
+                    _uncalled.Add(work.Key);
+                return new OperationCanceledException(work.StoppingToken);
+            }
+
             var occurrence = new EtcdOccurrence(work, TimeZoneInfo.ConvertTime(run.Occurrence, _timetable.Zone), run.IsTriggered, run.IsRepeat);
             AsyncServiceScope scope = Scopes.CreateAsyncScope();
             await using (scope.ConfigureAwait(false))
@@ -97,7 +111,10 @@ internal sealed partial class Schedule
             if (!work.HasStopped)
                 continue;
             EtcdScheduleRun run = _runs[key.Key];
-            ScheduleState state = Ended(Including(_state ?? new(_timetable.Text, _timetable.After(now), []), run), key.Key.ToString(), run);
+            ScheduleState state = Ended(Including(_state ?? new(_timetable.Text, _timetable.After(now), []), run), key.Key.ToString(), run, isOrderly: IsLeaving);
+            // Whatever the policy, an occurrence that nobody has begun goes to another instance.
+            if (_uncalled.Contains(key.Key) && run.Result == EtcdRunResult.Interrupted)
+                state = state with { LastRun = _state?.LastRun, Repeats = [.. _state?.Repeats ?? [], run] };
             return new(Write(state).If(work.StillHeld).Then(EtcdOp.Delete(key.Key)), () => _results.Add(1, _tag, ResultTag(run.Result)));
         }
 
@@ -108,19 +125,21 @@ internal sealed partial class Schedule
     {
         if (state.Running.FirstOrDefault(entry => View.Find(entry.Key) is null or { Lease.IsNone: true }) is not ({ } key, { } run))
             return null;
-        return new(Write(Ended(state, key, run with { Result = EtcdRunResult.Interrupted })), () =>
+        return new(Write(Ended(state, key, run with { Result = EtcdRunResult.Interrupted }, isOrderly: false)), () =>
         {
             _results.Add(1, _tag, ResultTag(EtcdRunResult.Interrupted));
             WorkLog.RunCrashed(Log, Name, run.Occurrence, run.Instance);
         });
     }
 
-    // A repeat is not repeated: a job that crashes its process would take down one instance after another.
-    private ScheduleState Ended(ScheduleState state, string key, EtcdScheduleRun run) => state with
+    // Only a shutdown repeats a repeat: a job that crashes its process would take down one instance after another.
+    private ScheduleState Ended(ScheduleState state, string key, EtcdScheduleRun run, bool isOrderly) => state with
     {
         Running = state.Running.Where(entry => entry.Key != key).ToDictionary(),
         LastRun = run,
-        Repeat = run is { Result: EtcdRunResult.Interrupted, IsRepeat: false } && _options.Interruption == EtcdInterruptionPolicy.RunAgain ? run : state.Repeat,
+        Repeats = run.Result == EtcdRunResult.Interrupted && (isOrderly || !run.IsRepeat) && _options.Interruption == EtcdInterruptionPolicy.RunAgain
+            ? [.. state.Repeats ?? [], run with { IsRepeat = true }]
+            : state.Repeats,
     };
 
     private static KeyValuePair<string, object?> ResultTag(EtcdRunResult result) => new("etcd.schedule.result", result.ToString());

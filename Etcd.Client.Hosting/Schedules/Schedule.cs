@@ -87,9 +87,10 @@ internal sealed partial class Schedule : WorkService, IEtcdSchedule
         ScheduleMember[] members = [.. View.Leased(_keys.Members).Select(static key => WorkJson.Read(key, WorkJson.Default.ScheduleMember)).OfType<ScheduleMember>()];
         DateTimeOffset agreed = AgreedTime(members, now);
         _missedSince = agreed - _state?.Next > _options.MissedAfter ? _missedSince ?? Time.GetTimestamp() : null;
-        NoteConcern(members[0], agreed, now);
-        // During a deployment, the oldest instance's timetable applies. Following both would run the job at the times of both.
-        if (members[0].Schedule != _timetable.Text)
+        // During a deployment, the timetable in effect applies while any instance has it. Following both would run the job at the times of both.
+        string ruling = members.FirstOrDefault(member => member.Schedule == _state?.Schedule, members[0]).Schedule;
+        NoteConcern(ruling, agreed, now);
+        if (ruling != _timetable.Text)
             return null;
         return Define(runs, now) ?? RecordCrash(_state!) ?? Advance(_state!, runs.Length, agreed, now);
     }
@@ -140,8 +141,8 @@ internal sealed partial class Schedule : WorkService, IEtcdSchedule
         bool isBusy = running >= RunsMax;
         // The job of a lost claim may still be running here.
         bool mayStart = !isBusy && Works.Count < RunsMax;
-        if (mayStart && state.Repeat is { } repeat)
-            return Claim(state with { Repeat = null }, NewRun(repeat.Occurrence, now) with { IsTriggered = repeat.IsTriggered, IsRepeat = true });
+        if (mayStart && state.Repeats is [var repeat, .. var later])
+            return Claim(state with { Repeats = later }, NewRun(repeat.Occurrence, now) with { IsTriggered = repeat.IsTriggered, IsRepeat = repeat.IsRepeat });
 
         EtcdKeyValue? trigger = mayStart ? View.Find(_keys.Trigger) : null;
         // A waiting occurrence lets a trigger go first, or a job that is always behind would starve it.
@@ -189,11 +190,11 @@ internal sealed partial class Schedule : WorkService, IEtcdSchedule
         WorkLog.Skipped(Log, Name, first, last, reason);
     }
 
-    private void NoteConcern(ScheduleMember oldest, DateTimeOffset agreed, DateTimeOffset now)
+    private void NoteConcern(string ruling, DateTimeOffset agreed, DateTimeOffset now)
     {
         string? concern = null;
-        if (oldest.Schedule != _timetable.Text)
-            concern = $"This instance has {_timetable.Text}, but {oldest.Schedule} applies until the older instances have stopped.";
+        if (ruling != _timetable.Text)
+            concern = $"This instance has {_timetable.Text}, but {ruling} applies until the older instances have stopped.";
         else if (_state?.Last - now > _options.MissedAfter)
             concern = $"An occurrence in the future has been claimed. If this instance's clock is right, delete the key {_keys.State}.";
         else if (_state is not null && now - _state.Next - Options.TimeToLive > _options.MissedAfter && agreed < _state.Next)

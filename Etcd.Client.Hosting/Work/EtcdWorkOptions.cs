@@ -44,7 +44,7 @@ public abstract class EtcdWorkOptions
             yield return "TimeToLive must be between a second and a day.";
         if (StopTimeout <= TimeSpan.Zero || StopTimeout > TimeToLive / 2)
             yield return "StopTimeout must be positive, and at most half of TimeToLive.";
-        if (RetryDelay <= TimeSpan.Zero || RetryDelay > TimeSpan.FromDays(1))
-            yield return "RetryDelay must be positive, and at most a day.";
+        if (RetryDelay <= TimeSpan.Zero || RetryDelay > TimeToLive)
+            yield return "RetryDelay must be positive, and at most TimeToLive.";
     }
 }

@@ -23,6 +23,9 @@ internal static partial class WorkLog
     [LoggerMessage(135, LogLevel.Error, "A cancellation callback of {Work} failed.")]
     public static partial void CallbackFailed(ILogger log, string work, Exception error);
 
+    [LoggerMessage(136, LogLevel.Warning, "The watch of {Group} has not delivered a known change within {Timeout}; reading its keys again.")]
+    public static partial void WatchStalled(ILogger log, string group, TimeSpan timeout);
+
     [LoggerMessage(140, LogLevel.Information, "This instance owns {Owned} of the {Count} partitions of '{Group}', which has {Instances} instances.")]
     public static partial void Owns(ILogger log, int owned, int count, string group, int instances);
 

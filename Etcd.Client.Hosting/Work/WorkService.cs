@@ -64,6 +64,9 @@ internal abstract partial class WorkService : BackgroundService, IHealthCheck
     /// <summary>Whether this instance has a session, and has planned on its view.</summary>
     protected bool IsConnected { get; private set; }
 
+    /// <summary>Whether its last attempt to read or write the group's keys failed.</summary>
+    protected bool IsHindered => _hindrance is not null;
+
     /// <summary>The group's keys. Valid in <see cref="Plan"/>.</summary>
     protected WorkView View => _view!;
 
@@ -136,17 +139,20 @@ internal abstract partial class WorkService : BackgroundService, IHealthCheck
 
             WorkStep? step;
             TimeSpan wait;
+            long plannedAt;
             lock (Gate)
             {
-                step = TryPlan();
-                // Leaving ends with a revoke, which also deletes the keys that could not be released.
-                if (IsLeaving && _works.Values.All(work => work.HasStopped && (_hindrance is not null || IsCutOff)))
+                (step, plannedAt) = (TryPlan(), View.Revision);
+                if (View.RereadIfStalled(Options.TimeToLive / 2, Time))
+                    WorkLog.WatchStalled(Log, _title, Options.TimeToLive / 2);
+                // Leaving ends with a revoke, which also deletes the keys that could not be released. A view that is behind may hide a claim.
+                if (IsLeaving && (_hindrance is not null || IsCutOff ? _works.Values.All(static work => work.HasStopped) : _works.Count == 0 && !View.IsBehind))
                     return;
                 wait = TimeSpan.FromTicks(Math.Clamp(NextPlanIn.Ticks, TimeSpan.TicksPerMillisecond, Options.TimeToLive.Ticks / PlansPerTimeToLive));
             }
 
             // A failed condition means that the view is behind, so a change is on its way.
-            if (step is null || !await CommitAsync(step, session.LostToken).ConfigureAwait(false))
+            if (step is null || !await CommitAsync(step, plannedAt, session.LostToken).ConfigureAwait(false))
                 await changed.Task.WaitAsync(wait, Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
@@ -175,15 +181,19 @@ internal abstract partial class WorkService : BackgroundService, IHealthCheck
     }
 
     /// <returns>Whether it succeeded.</returns>
-    private async Task<bool> CommitAsync(WorkStep step, CancellationToken lost)
+    private async Task<bool> CommitAsync(WorkStep step, long plannedAt, CancellationToken lost)
     {
         try
         {
             EtcdTxnResult result = await Client.Kv.CommitAsync(step.Transaction, new() { Timeout = Options.TimeToLive / 2 }, lost).ConfigureAwait(false);
-            if (!result.Succeeded)
-                return false;
             lock (Gate)
             {
+                if (!result.Succeeded)
+                {
+                    View.ExpectChangeSince(plannedAt);
+                    return false;
+                }
+
                 View.Expect(result.Revision);
                 step.Committed?.Invoke();
             }

@@ -10,6 +10,16 @@ internal sealed class WorkView(Lock gate, Action changed)
     private Dictionary<EtcdKey, EtcdKeyValue> _keys = [];
     private long _revision;
     private long _written;
+    private long _refutedAt;
+    private (long Revision, long Since)? _stall;
+
+    // Ends the watch; null until its first read is complete.
+    private CancellationTokenSource? _reread;
+
+    public long Revision => _revision;
+
+    /// <summary>Whether the copy is loaded, but lacks this instance's last write.</summary>
+    public bool IsBehind => _revision != 0 && _revision < _written;
 
     /// <summary>Whether the copy is loaded, and includes this instance's last write.</summary>
     public bool IsCurrent => _revision != 0 && _revision >= _written;
@@ -28,14 +38,35 @@ internal sealed class WorkView(Lock gate, Action changed)
     /// <summary>Notes a write that changed one of the keys.</summary>
     public void Expect(long revision) => _written = revision;
 
+    /// <summary>Notes that a condition failed which held in the copy at this revision.</summary>
+    public void ExpectChangeSince(long revision) => _refutedAt = revision;
+
+    /// <summary>Reads the keys again if an expected change has not come for this long. A lagging member or proxy keeps a watch silent.</summary>
+    /// <returns>Whether it does.</returns>
+    public bool RereadIfStalled(TimeSpan patience, TimeProvider time)
+    {
+        bool isWaiting = _reread is not null && (IsBehind || _refutedAt == _revision);
+        _stall = !isWaiting ? null : _stall?.Revision == _revision ? _stall : (_revision, time.GetTimestamp());
+        if (_stall is not { } stall || time.GetElapsedTime(stall.Since) < patience)
+            return false;
+        _ = _reread!.CancelAsync();
+        (_reread, _stall, _refutedAt) = (null, null, 0);
+        return true;
+    }
+
     /// <summary>Follows the keys until cancelled, or until a read is refused. An outage does not end it: the session's TTL decides that.</summary>
     public async Task FollowAsync(IEtcdClient client, EtcdRange range, Func<CancellationToken, Task> pause, CancellationToken cancellation)
     {
         while (true)
         {
+            using var reread = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
             try
             {
-                await FollowOnceAsync(client, range, cancellation).ConfigureAwait(false);
+                await FollowOnceAsync(client, range, reread).ConfigureAwait(false);
+            }
+            catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
+            {
+                // Stalled: read again.
             }
             catch (EtcdException e) when (e is EtcdCompactedException or EtcdClusterChangedException)
             {
@@ -47,17 +78,22 @@ internal sealed class WorkView(Lock gate, Action changed)
                     Failure = e;
                 await pause(cancellation).ConfigureAwait(false);
             }
+            finally
+            {
+                lock (gate)
+                    _reread = null;
+            }
         }
     }
 
-    private async Task FollowOnceAsync(IEtcdClient client, EtcdRange range, CancellationToken cancellation)
+    private async Task FollowOnceAsync(IEtcdClient client, EtcdRange range, CancellationTokenSource reread)
     {
         long writtenBefore;
         lock (gate)
             writtenBefore = _written;
         Dictionary<EtcdKey, EtcdKeyValue> keys = [];
         int connections = 0;
-        await foreach (EtcdWatchBatch batch in client.Watch.GetThenWatchAsync(range, Changes, cancellation).ConfigureAwait(false))
+        await foreach (EtcdWatchBatch batch in client.Watch.GetThenWatchAsync(range, Changes, reread.Token).ConfigureAwait(false))
         {
             // A resumed watch cannot detect a restored cluster that has the same id and has passed the old revision.
             if (batch.Kind == EtcdWatchBatchKind.Created && ++connections > 1)
@@ -65,6 +101,8 @@ internal sealed class WorkView(Lock gate, Action changed)
             lock (gate)
             {
                 Apply(batch, keys);
+                if (batch.EndsSnapshot)
+                    _reread = reread;
                 // The read includes all earlier writes, even if a restore has rewound the revision.
                 if (batch.EndsSnapshot && _written == writtenBefore)
                     _written = 0;

@@ -41,7 +41,7 @@ internal sealed record ScheduleMember(string Instance, string Schedule, DateTime
 /// <param name="Last">The latest occurrence that was claimed or skipped. Invariant: it never decreases, and is before Next.</param>
 /// <param name="LastRun">The run that ended last.</param>
 /// <param name="LastSkipped">The latest occurrence that was skipped.</param>
-/// <param name="Repeat">An interrupted run that is to be repeated.</param>
+/// <param name="Repeats">The interrupted runs that are to start again, oldest first.</param>
 internal sealed record ScheduleState(
     string Schedule,
     DateTimeOffset Next,
@@ -49,4 +49,4 @@ internal sealed record ScheduleState(
     DateTimeOffset? Last = null,
     EtcdScheduleRun? LastRun = null,
     DateTimeOffset? LastSkipped = null,
-    EtcdScheduleRun? Repeat = null);
+    EtcdScheduleRun[]? Repeats = null);

@@ -200,6 +200,34 @@ public abstract class PartitionSuite : WorkSuite
     }
 
     [Fact]
+    public async Task A_service_that_fails_slowly_is_given_up_too()
+    {
+        WorkInstance first = await JoinAsync(2, async (_, stopping) =>
+        {
+            await Task.Delay(2 * TimeToLive, Instances[0].Clock, stopping);
+            throw new TimeoutException();
+        });
+        await JoinAsync(2);
+        await BalancedAsync(2);
+
+        await UntilAsync(() =>
+        {
+            first.Clock.Advance(TimeToLive / 8);
+            return first.CountLogged(GivesUp) > 0;
+        });
+    }
+
+    [Fact]
+    public async Task A_stray_key_in_the_group_keeps_no_instance_out()
+    {
+        await Client.Kv.PutAsync($"partitions/{Name}/offsets/3", "17", null, Token);
+
+        await JoinAsync(2);
+
+        await BalancedAsync(2);
+    }
+
+    [Fact]
     public async Task An_instance_with_another_count_waits_until_the_others_have_stopped()
     {
         WorkInstance old = await JoinAsync(2);

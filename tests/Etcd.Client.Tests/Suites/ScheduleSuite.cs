@@ -189,6 +189,7 @@ public abstract class ScheduleSuite : WorkSuite
     [InlineData("throws", EtcdRunResult.Failed)]
     [InlineData("cancels", EtcdRunResult.Failed)]
     [InlineData("times out", EtcdRunResult.TimedOut)]
+    [InlineData("times out and returns", EtcdRunResult.TimedOut)]
     [InlineData("shuts down", EtcdRunResult.Interrupted)]
     public async Task A_run_that_does_not_succeed_is_logged_and_recorded(string how, EtcdRunResult result)
     {
@@ -196,18 +197,56 @@ public abstract class ScheduleSuite : WorkSuite
         {
             "throws" => throw new InvalidOperationException("secret"),
             "cancels" => throw new TaskCanceledException("secret"),
+            "times out and returns" => Task.WhenAny(Task.Delay(Timeout.Infinite, stopping)),
             _ => Task.Delay(Timeout.Infinite, stopping),
         };
         WorkInstance instance = await JoinAsync(configure: options => options.Timeout = TimeSpan.FromMinutes(1));
         await SetTimeAsync(Noon);
         await UntilAsync(() => _runs.Count == 1);
 
-        await (how == "shuts down" ? StopAsync(instance) : how == "times out" ? SetTimeAsync(Noon.AddMinutes(1)) : Task.CompletedTask);
+        await (how == "shuts down" ? StopAsync(instance) : result == EtcdRunResult.TimedOut ? SetTimeAsync(Noon.AddMinutes(1)) : Task.CompletedTask);
 
         EtcdScheduleRun run = (await EndedAsync(0)).LastRun!;
         Assert.Equal((result, _now, result == EtcdRunResult.Failed), (run.Result, run.Ended, run.Error is not null));
         Assert.Equal(1, instance.CountLogged(RunEnded));
         Assert.DoesNotContain("secret", run.ToString(), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_rolling_deployment_passes_an_interrupted_run_on_until_it_ends()
+    {
+        _job = static stopping => Task.Delay(Timeout.Infinite, stopping);
+        for (int i = 0; i < 3; i++)
+            await JoinAsync(configure: static options => options.Interruption = EtcdInterruptionPolicy.RunAgain);
+        await SetTimeAsync(Noon);
+
+        for (int run = 1; run <= 2; run++)
+        {
+            await UntilAsync(() => _runs.Count == run);
+            await StopAsync(_runs.Last().Instance);
+        }
+
+        await UntilAsync(() => _runs.Count == 3);
+        Assert.Equal([0, 0, 0], Hours);
+    }
+
+    [Fact]
+    public async Task All_overlapping_runs_of_a_crashed_instance_are_repeated()
+    {
+        static void Both(EtcdScheduleOptions options) => (options.Overlap, options.Interruption) = (EtcdOverlapPolicy.Allow, EtcdInterruptionPolicy.RunAgain);
+        _job = static stopping => Task.Delay(Timeout.Infinite, stopping);
+        WorkInstance first = await JoinAsync(configure: Both);
+        for (int hour = 0; hour < 2; hour++)
+        {
+            await SetTimeAsync(Noon.AddHours(hour));
+            await UntilAsync(() => _runs.Count == hour + 1);
+        }
+
+        await JoinAsync(configure: Both);
+        await CrashAsync(first, Keys);
+
+        await UntilAsync(() => _runs.Count == 4);
+        Assert.Equal([0, 0, 1, 1], Hours.Order());
     }
 
     [Fact]
@@ -258,6 +297,10 @@ public abstract class ScheduleSuite : WorkSuite
         WorkInstance old = await JoinAsync("0 12 * * *");
         WorkInstance next = await JoinAsync("0 13 * * *");
         await ComplainsAsync(next, "0 12 * * * (UTC) applies");
+        // An old instance that restarts is the youngest member.
+        WorkInstance restarted = await JoinAsync("0 12 * * *");
+        await StopAsync(old);
+        old = restarted;
         await SetTimeAsync(Noon);
         await EndedAsync(0);
         await SetTimeAsync(Noon.AddHours(2));

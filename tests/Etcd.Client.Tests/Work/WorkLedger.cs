@@ -57,6 +57,12 @@ internal sealed class WorkLedger
         Count("occurrences");
     }
 
+    public bool HasRunSince(DateTimeOffset time)
+    {
+        lock (_gate)
+            return _claims.Any(claim => claim is EtcdOccurrence { IsTriggered: false } run && run.Time > time);
+    }
+
     /// <summary>Tries every fence ever issued at one revision, as if no holder had ever stopped writing.</summary>
     /// <returns>The claims that pass.</returns>
     public async Task<EtcdClaim[]> CheckFencesAsync(IEtcdClient client, CancellationToken cancellation)
@@ -83,14 +89,14 @@ internal sealed class WorkLedger
         return passing;
     }
 
-    /// <summary>Each occurrence has one first run and at most one repeat, apart from those whose claims a restore has undone.</summary>
+    /// <summary>Each occurrence has one first run, apart from those whose claims a restore has undone.</summary>
     public void CheckOccurrences()
     {
         EtcdOccurrence[] runs;
         lock (_gate)
-            runs = [.. _claims.OfType<EtcdOccurrence>().Where(static run => !run.IsTriggered).OrderBy(static run => run.FencingRevision)];
+            runs = [.. _claims.OfType<EtcdOccurrence>().Where(static run => !run.IsTriggered && !run.IsRepeat).OrderBy(static run => run.FencingRevision)];
         Assert.All(runs, static run => Assert.Equal(0, run.Time.Second % 30));
-        foreach (IGrouping<(DateTimeOffset, bool), EtcdOccurrence> same in runs.GroupBy(static run => (run.Time, run.IsRepeat)))
+        foreach (IGrouping<DateTimeOffset, EtcdOccurrence> same in runs.GroupBy(static run => run.Time))
         {
             foreach ((EtcdOccurrence first, EtcdOccurrence again) in same.Zip(same.Skip(1)))
             {

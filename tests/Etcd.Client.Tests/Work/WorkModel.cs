@@ -116,7 +116,9 @@ internal sealed class WorkModel : IAsyncDisposable
         await _ledger.CheckFencesAsync(_operator, Token);
         await RecoverAsync("ownership", static () => ValueTask.FromResult(true));
         DateTimeOffset since = _clock.GetUtcNow() - TimeToLive;
-        await RecoverAsync("schedule", async () => (await _operator.GetScheduleAsync("job", Token))?.NextRun > since);
+        // The last expression has no occurrence for most of the day.
+        await RecoverAsync("schedule", async () => (await _operator.GetScheduleAsync("job", Token))?.NextRun > since
+            && (_expression == Expressions[^1] || _ledger.HasRunSince(since + TimeToLive)));
         _ledger.CheckOccurrences();
     }
 

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Etcd.Client.Hosting;
 using Etcd.Client.Tests.Suites;
 using Etcd.TestKit;
@@ -52,6 +53,34 @@ public sealed class WorkStoreTests : WorkSuite
 
         await ComplainsAsync(late, "space exceeded");
         Assert.Equal(owned, owner.Owned);
+    }
+
+    [Fact]
+    public async Task A_watch_that_stays_silent_is_reported_and_replaced_by_reads()
+    {
+        const int WatchStalled = 136;
+        _url = Keep(await InProcessMember.StartAsync()).Url;
+        IEtcdWatch silent = Between.Create<IEtcdWatch>(Client.Watch, static (_, arguments, go) =>
+            OnlySnapshotAsync((IAsyncEnumerable<EtcdWatchBatch>)go()!, arguments.OfType<CancellationToken>().Single()));
+        IEtcdClient lagging = Between.Create<IEtcdClient>(Client, (name, _, go) => name == "get_Watch" ? silent : go());
+        WorkInstance instance = await StartAsync(NewClient(), services => AddPartitions(services.AddSingleton(lagging)));
+
+        await UntilAsync(() =>
+        {
+            Advance(TimeSpan.FromMinutes(5));
+            return instance.Owned.Count == 2;
+        });
+
+        Assert.NotEqual(0, instance.CountLogged(WatchStalled));
+
+        static async IAsyncEnumerable<EtcdWatchBatch> OnlySnapshotAsync(IAsyncEnumerable<EtcdWatchBatch> all, [EnumeratorCancellation] CancellationToken cancellation)
+        {
+            await foreach (EtcdWatchBatch batch in all.WithCancellation(cancellation))
+            {
+                if (batch.Kind == EtcdWatchBatchKind.Snapshot)
+                    yield return batch;
+            }
+        }
     }
 
     [Fact]
