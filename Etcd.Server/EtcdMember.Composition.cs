@@ -46,7 +46,7 @@ internal sealed partial class EtcdMember
         _log = host.Log;
         _clock = host.Clock;
         _slow = new SlowRequestLog(_log, _clock, _options.WarningApplyDuration);
-        Admission = new AdmissionControl(settings.Memory, _clock, _log);
+        Admission = new AdmissionControl(settings.Memory, _clock, _log, _options.UserLimits) { LeaseExists = lease => Leases!.Exists(lease) };
         var wal = new WalMetrics(_clock, _slow.Synced);
         string[] peerUrls = [.. _options.InitialAdvertisePeerUrls.Select(static u => u.Text)];
         RecoveredMember recovered = MemberRecovery.Open(
@@ -172,7 +172,8 @@ internal sealed partial class EtcdMember
         _attributes = new OwnAttributes(
             _node, _cluster, recovered.Id, _options.Name, [.. _options.AdvertiseClientUrls.Select(u => u.Text)], _clock, _log, _stopping.Token);
         _alarms = new MemberAlarms(_node, recovered.Id, _machine.Alarms, Quota, Admission.Refusals);
-        _upkeep = new MemberUpkeep(_options, Quota, Admission, new RepairParts
+        _reserve = new SpaceReserve(Quota, _options.QuotaReservePercent, () => Math.Max(1, Members.Count), Admission);
+        _upkeep = new MemberUpkeep(_options, Quota, _reserve, Admission, new RepairParts
         {
             Self = recovered.Id,
             Node = _node,

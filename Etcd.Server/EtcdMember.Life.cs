@@ -1,4 +1,5 @@
 using Etcd.Protocol.Errors;
+using Etcd.Server.Admission;
 using Etcd.Server.Api.Authentication;
 using Etcd.Server.Leadership;
 using Etcd.Server.Membership;
@@ -356,6 +357,7 @@ internal sealed partial class EtcdMember
             }
 
             await EnableAuthAsync(stopping);
+            WarnOfIdleLimits();
             await CheckDataAsync();
             await DefragmentFirstAsync();
             MemberLog.Ready(_log);
@@ -393,6 +395,16 @@ internal sealed partial class EtcdMember
         await _started.Task.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         if (_started.Task.IsCompletedSuccessfully)
             await new ManagedUsers(proposals, _auth, _log).ProvisionAsync(users, stopping);
+    }
+
+    /// <summary>A misspelt name would leave its user without limits. A certificate names a caller even without authentication.</summary>
+    private void WarnOfIdleLimits()
+    {
+        foreach (string user in _options.UserLimits.Keys.Where(static name => name != UserLimits.Everyone))
+        {
+            if (_auth.IsEnabled ? !_auth.Current.Users.ContainsKey(user) : !_auth.Options.ByCertificate)
+                AdmissionLog.UnknownUser(_log, user);
+        }
     }
 
     /// <summary>Defragments before serving if that frees at least --bootstrap-defrag-threshold-megabytes.</summary>

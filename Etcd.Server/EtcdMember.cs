@@ -71,6 +71,7 @@ internal sealed partial class EtcdMember : IMemberStatus, IReads, IWatchesAndLea
     private readonly VersionMonitor _versions;
     private readonly OwnAttributes _attributes;
     private readonly MemberAlarms _alarms;
+    private readonly SpaceReserve _reserve;
     private readonly MemberUpkeep _upkeep;
     private readonly ArchiveWriter? _archive;
     private readonly MemberMetrics _metrics;
@@ -207,6 +208,7 @@ internal sealed partial class EtcdMember : IMemberStatus, IReads, IWatchesAndLea
     }, _stopping.Token)
     {
         Admission = Admission,
+        Reserve = _reserve,
         Metadata = _metadata,
         Metrics = _metrics,
         Clock = _settings.Leases.Clock ?? _clock,

@@ -30,6 +30,8 @@ internal sealed partial class AdmissionControl
     public void Tick(long stateBytes)
     {
         LimitBytes = Budget.ClientBytes(stateBytes);
+        TickCallers();
+        Reclaim();
         while (FreeBytes < 0 && EvictOldest(static _ => true, Patience, ref _nextScan, FewBytes))
         {
         }

@@ -11,6 +11,7 @@ namespace Etcd.Server.Admission;
 /// <item>A reservation must leave as much free as it holds, up to an eighth of the limit. So large calls cannot keep out smaller ones.</item>
 /// <item>Lasting reservations leave a part to short ones (<see cref="SlotKind"/>).</item>
 /// <item>Before anything is refused, stalled holders are evicted, the oldest first (<see cref="Patience"/>).</item>
+/// <item>At a limit, callers below their fair share borrow from a headroom. On a saturated member, calls take <see cref="Turns"/>.</item>
 /// </list>
 /// </summary>
 internal sealed partial class AdmissionControl
@@ -32,9 +33,12 @@ internal sealed partial class AdmissionControl
     private int _blockedConnections;
     private int _unusedConnections;
 
-    public AdmissionControl(MemoryBudget budget, TimeProvider clock, ILogger log)
+    public AdmissionControl(MemoryBudget budget, TimeProvider clock, ILogger log, IReadOnlyDictionary<string, UserLimits>? limits = null)
     {
         _clock = clock;
+        _callers = new Callers(limits ?? new Dictionary<string, UserLimits>());
+        _turns = new Turns(clock);
+        _ratesAt = Now;
         Budget = budget;
         Refusals = new Refusals(clock, log);
         LimitBytes = budget.ClientBytes(0);
@@ -71,7 +75,7 @@ internal sealed partial class AdmissionControl
     /// <returns>Null if there is none, which counts as a refusal: "too many requests".</returns>
     public Reservation? Open(Slots slots, IClient? client = null)
     {
-        var reservation = new Reservation(this, slots, client);
+        var reservation = new Reservation(this, slots, client) { Caller = client?.Caller };
         Shortage shortage;
         while ((shortage = TryOpen(reservation)) != Shortage.None)
         {
@@ -143,7 +147,7 @@ internal sealed partial class AdmissionControl
             (_steps, reservation.Steps) = (_steps - reservation.Steps, 0);
     }
 
-    internal bool TryAdd(Reservation reservation, Use use, long bytes) => AddIfRoom(reservation, use, bytes) == Shortage.None;
+    internal bool TryAdd(Reservation reservation, Use use, long bytes) => AddIfRoom(reservation, use, bytes, mayBorrow: false) == Shortage.None;
 
     internal async ValueTask WaitAsync(Reservation reservation, Use use, long bytes, CancellationToken cancellation)
     {
@@ -182,6 +186,9 @@ internal sealed partial class AdmissionControl
             reservation.HasEnded = true;
             Count(reservation, -1);
             reservation.Slots.Count--;
+            reservation.Caller?.Count(reservation.Slots, -1);
+            CountWatchers(reservation, -reservation.Watchers);
+            EndWork(reservation);
             (_steps, reservation.Steps) = (_steps - reservation.Steps, 0);
             reservation.Older?.Newer = reservation.Newer;
             reservation.Newer?.Older = reservation.Older;
@@ -200,14 +207,17 @@ internal sealed partial class AdmissionControl
         Slots slots = reservation.Slots;
         lock (_gate)
         {
+            slots.Index = slots.Index < 0 ? _slotKinds++ : slots.Index;
             Shortage shortage = slots.Count < SlotsMin ? Shortage.None
-                : slots.Count >= slots.Max ? Shortage.Slots
-                : Check(reservation, slots.BytesEach, reservation.LastingBytes);
+                : slots.Count >= slots.Max && !TryBorrowSlot(reservation) ? Shortage.Slots
+                : CheckOrBorrow(reservation, slots.BytesEach, reservation.LastingBytes);
             if (shortage != Shortage.None && (shortage, slots.Kind) != (Shortage.Memory, SlotKind.Essential))
                 return shortage;
 
             Count(reservation, +1);
             slots.Count++;
+            reservation.Caller?.Count(slots, +1);
+            reservation.Caller?.Calls += slots.Refusal == Refusal.Calls ? 1 : 0;
             if (slots.Kind != SlotKind.Short)
                 Link(reservation);
 
@@ -225,13 +235,13 @@ internal sealed partial class AdmissionControl
     {
         Shortage shortage;
         do
-            shortage = AddIfRoom(reservation, use, bytes);
+            shortage = AddIfRoom(reservation, use, bytes, mayBorrow: true);
         while (shortage is Shortage.Memory or Shortage.Lasting && EvictFor(reservation, shortage));
 
         return shortage;
     }
 
-    private Shortage AddIfRoom(Reservation reservation, Use use, long bytes)
+    private Shortage AddIfRoom(Reservation reservation, Use use, long bytes, bool mayBorrow)
     {
         Heap.Expect(reservation[use] + bytes);
         lock (_gate)
@@ -241,9 +251,10 @@ internal sealed partial class AdmissionControl
 
             (long part, long total, long lasting) = (reservation[use], reservation.Bytes, reservation.LastingBytes);
             reservation[use] = part + bytes;
-            Shortage shortage = reservation.Slots.Count <= SlotsMin && reservation.Bytes <= BytesMin
-                ? Shortage.None
-                : Check(reservation, reservation.Bytes - total, reservation.LastingBytes - lasting);
+            (long more, long moreLasting) = (reservation.Bytes - total, reservation.LastingBytes - lasting);
+            Shortage shortage = reservation.Slots.Count <= SlotsMin && reservation.Bytes <= BytesMin ? Shortage.None
+                : mayBorrow ? CheckOrBorrow(reservation, more, moreLasting)
+                : Check(reservation, more, moreLasting);
             reservation[use] = part;
             if (shortage == Shortage.None)
                 Resize(reservation, use, part + bytes);
@@ -283,9 +294,12 @@ internal sealed partial class AdmissionControl
 
     private void Count(Reservation reservation, int sign)
     {
-        _reservedBytes += sign * reservation.Bytes;
-        _lastingBytes += sign * reservation.LastingBytes;
-        _smallBytes += IsSmall(reservation) ? sign * reservation.Bytes : 0;
+        (long bytes, long lasting) = (sign * reservation.Bytes, sign * reservation.LastingBytes);
+        _reservedBytes += bytes;
+        _lastingBytes += lasting;
+        _smallBytes += IsSmall(reservation) ? bytes : 0;
+        reservation.Caller?.Bytes += bytes;
+        reservation.Caller?.LastingBytes += lasting;
     }
 
     private enum Shortage

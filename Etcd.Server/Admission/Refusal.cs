@@ -50,4 +50,22 @@ internal enum Refusal
 
     /// <summary>A client was evicted because the state has grown into its memory.</summary>
     Displaced,
+
+    /// <summary>A caller above its share has waited too long for its turn, or has lost a connection or a stream to another caller.</summary>
+    FairShare,
+
+    /// <summary>The store has reached --quota-reserve-percent: the write is not small and leased, or its caller has had its part.</summary>
+    Reserve,
+
+    /// <summary>A user's limit of requests (--user-limits).</summary>
+    UserRequests,
+
+    /// <summary>A user's limit of bytes written.</summary>
+    UserWriteBytes,
+
+    /// <summary>A user's limit of watches.</summary>
+    UserWatches,
+
+    /// <summary>A user's limit of leases.</summary>
+    UserLeases,
 }

@@ -26,6 +26,14 @@ internal interface IClient
 {
     string Address { get; }
 
+    /// <summary>For whom it counts; null if it has no fair share.</summary>
+    Caller? Caller => null;
+
+    /// <summary>Notes why it was refused, for the metadata of its error.</summary>
+    void Explain(Refusal reason, TimeSpan? retryAfter)
+    {
+    }
+
     /// <summary>Ends the call or the connection. Must not block.</summary>
     void Evict();
 }
@@ -79,6 +87,9 @@ internal sealed class Reservation : IDisposable
     /// <summary>Whether a request has begun or is due, and waits for the client to send.</summary>
     public bool AwaitsRequest => Volatile.Read(ref _requestAwaitedSince) != NotWaiting;
 
+    /// <inheritdoc cref="IClient.Caller"/>
+    public Caller? Caller { get; internal set; }
+
     internal Slots Slots { get; }
 
     internal IClient? Client { get; }
@@ -92,6 +103,15 @@ internal sealed class Reservation : IDisposable
     internal long LastingBytes => Slots.Kind == SlotKind.Short ? 0 : KeptBytes;
 
     internal long Steps { get; set; }
+
+    internal Turn Turn;
+
+    internal long WritingBytes { get; set; }
+
+    internal int Watchers { get; set; }
+
+    /// <summary>Whether its slot is one of the headroom.</summary>
+    internal bool IsBorrowed { get; set; }
 
     internal bool IsListed { get; set; }
 
@@ -157,13 +177,23 @@ internal sealed class Reservation : IDisposable
 
     public void Release(Use use) => Set(use, 0);
 
-    /// <summary>Releases what one step of a long call has reserved: its work, its response and its time.</summary>
+    /// <summary>Releases what one step of a long call has reserved: its turn, its work, its response and its time.</summary>
     public void Rest()
     {
+        if (Turn.Kind != TurnKind.None)
+            _control!.EndTurn(this);
+
         Release(Use.Work);
         Release(Use.Response);
         if (Steps > 0)
             _control!.Refund(this);
+    }
+
+    /// <summary>Notes how much a read has found. The caller's next list is expected to cost as much.</summary>
+    public void Found(long bytes)
+    {
+        if (Turn.Kind == TurnKind.List)
+            Caller!.NoteList(bytes);
     }
 
     /// <summary>Counts a request that gRPC or the gateway refuses for its length, with their own error.</summary>

@@ -39,6 +39,12 @@ internal sealed class Slots(string name, int max, SlotKind kind = SlotKind.Short
     /// <summary>The reason if there is no slot.</summary>
     public Refusal Refusal { get; init; } = Refusal.Calls;
 
+    /// <summary>Further slots, for callers below their fair share.</summary>
+    public int Headroom { get; init; } = max / AdmissionControl.HeadroomDivisor;
+
+    /// <summary>Where a <see cref="Caller"/> counts these slots; assigned at their first use.</summary>
+    internal int Index { get; set; } = -1;
+
     internal int Count { get; set; }
 
     /// <summary>When it is next worth looking for stalled holders.</summary>

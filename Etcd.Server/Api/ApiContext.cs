@@ -5,6 +5,7 @@ using Etcd.Server.Api.Authentication;
 using Etcd.Server.Api.Metrics;
 using Etcd.Server.Node;
 using Etcd.Server.Primitives;
+using Etcd.Server.Quota;
 
 namespace Etcd.Server.Api;
 
@@ -41,6 +42,8 @@ internal sealed record ApiContext(
     public required MemberMetrics Metrics { get; init; }
 
     public required AdmissionControl Admission { get; init; }
+
+    public required SpaceReserve Reserve { get; init; }
 
     public required MetadataSize Metadata { get; init; }
 

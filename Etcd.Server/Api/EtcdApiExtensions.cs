@@ -13,6 +13,7 @@ using Etcd.Server.Api.Lease;
 using Etcd.Server.Api.Maintenance;
 using Etcd.Server.Api.Metrics;
 using Etcd.Server.Api.Restore;
+using Etcd.Server.Api.Usage;
 using Etcd.Server.Api.Watch;
 using Grpc.AspNetCore.Server;
 using Grpc.AspNetCore.Server.Model;
@@ -62,6 +63,7 @@ internal static class EtcdApiExtensions
         services.AddGenerated<ElectionService>(Protocol.V3Electionpb.Election.BindService);
         services.AddGenerated<HistoryService>(Protocol.Historypb.History.BindService);
         services.AddGenerated<RestoreService>(Protocol.Restorepb.Restore.BindService);
+        services.AddGenerated<UsageService>(Protocol.Usagepb.Usage.BindService);
         services.AddGenerated<HealthService>(Protocol.Health.Health.BindService);
         return services;
     }
@@ -84,6 +86,7 @@ internal static class EtcdApiExtensions
         app.MapGrpcService<Metered<ElectionService>>();
         app.MapGrpcService<Metered<HistoryService>>();
         app.MapGrpcService<Metered<RestoreService>>();
+        app.MapGrpcService<Metered<UsageService>>();
         app.MapGrpcService<Metered<HealthService>>();
         app.MapExact("/version", http => VersionEndpoint.Handle(http, api.Status));
         app.MapExact("/debug/vars", http => VariablesEndpoint.Handle(http, api.Status));

@@ -162,6 +162,12 @@ internal sealed class RaftCommand
     /// <summary>Reserves the keys in its response; null if there are none to speak of.</summary>
     public Reservation? Memory { get; set; }
 
+    /// <summary>The call that proposes it; null if the member does.</summary>
+    public Reservation? Call { get; set; }
+
+    /// <summary>Stored values that it writes again (ignore_value).</summary>
+    public long CopiedBytes { get; set; }
+
     /// <summary>What it may add to the index, which can be twenty times its length.</summary>
     public long StateBytes { get; set; }
 

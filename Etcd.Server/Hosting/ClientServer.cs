@@ -51,7 +51,8 @@ internal static class ClientServer
         builder.Services.Configure<EtcdListenerOptions>(listeners =>
         {
             listeners.ConnectionsMax = FileLimit.ConnectionsMax(options) ?? int.MaxValue;
-            listeners.Admit = ConnectionScope.Admitting(member.Admission);
+            listeners.Admit = ConnectionScope.Admitting(member.Admission, listeners.ConnectionsMax);
+            listeners.ConnectionsHeadroom = ConnectionScope.HeadroomMax;
             listeners.OnConnectionsMax = () => member.Admission.Refusals.Count(Refusal.Connections);
             listeners.FilesSpared = FilesSpared;
             listeners.PrepareConnections = socketThread.Prepare;

@@ -46,6 +46,9 @@ internal sealed class SpaceQuota
     /// <summary>The store's size when it was last measured.</summary>
     public long UsedBytes => Volatile.Read(ref _used);
 
+    /// <summary>The store's size now.</summary>
+    public long CurrentBytes => _store.SizeBytes;
+
     /// <summary>The used share of the quota; zero if there is no quota.</summary>
     public double UsedShare => IsLimited ? UsedBytes / (double)Math.Max(1, Bytes) : 0;
 

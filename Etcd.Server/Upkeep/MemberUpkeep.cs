@@ -34,7 +34,7 @@ internal sealed class MemberUpkeep
     private Task _running = Task.CompletedTask;
 
     /// <summary>Builds the parts; nothing runs yet.</summary>
-    public MemberUpkeep(ServerOptions options, SpaceQuota quota, AdmissionControl admission, RepairParts parts)
+    public MemberUpkeep(ServerOptions options, SpaceQuota quota, SpaceReserve reserve, AdmissionControl admission, RepairParts parts)
     {
         (MemberNode node, MvccStore store, MemberId self) = (parts.Node, parts.Store, parts.Self);
         (TimeProvider clock, ILogger log) = (parts.Clock, parts.Log);
@@ -44,7 +44,7 @@ internal sealed class MemberUpkeep
         _admission = admission;
         _store = store;
         _log = log;
-        _space = new SpaceMonitor(node, self, parts.Cluster, parts.Machine.Alarms, quota, options.QuotaAutoDisarm, clock, log);
+        _space = new SpaceMonitor(node, self, parts.Cluster, parts.Machine.Alarms, quota, options.QuotaAutoDisarm, clock, log) { Reserve = reserve };
         _tick = TickOnce;
         _compactor = AutoCompactor.Create(options.AutoCompaction, node, store, clock, log);
         var hashes = new MemberHashes(parts);

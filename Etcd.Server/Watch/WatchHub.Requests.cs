@@ -18,7 +18,6 @@ internal sealed partial class WatchHub
 
     private readonly ConcurrentQueue<Request> _requests = new();
     private readonly HashSet<WatchStream> _streams = [];
-    private int _watcherCount;
 
     private enum RequestKind : byte
     {
@@ -120,8 +119,7 @@ internal sealed partial class WatchHub
             { StartRevision: < 0 } => CompactedText,
             _ when end.IsEmptyFrom(key) => EmptyRangeText,
             _ when create.WatchId != 0 && stream.Watchers.ContainsKey(create.WatchId) => DuplicateIdText,
-            _ when _watcherCount >= _admission.Budget.Watchers && !stream.IsInternal => Refuse(Refusal.Watchers, stream).Text,
-            _ => null,
+            _ => stream.Counted is { } call ? _admission.AddWatcher(call) : null,
         };
         if (refusal is not null)
         {
@@ -131,7 +129,6 @@ internal sealed partial class WatchHub
         }
 
         var watcher = new Watcher(stream, ChooseId(stream, create.WatchId), key, end, create);
-        _watcherCount++;
         _streams.Add(stream);
         stream.Watchers.Add(watcher.Id, watcher);
         stream.Answer(new WatchBatch(watcher.Id, _revision) { Created = true, AnswersRequest = true });
@@ -237,7 +234,9 @@ internal sealed partial class WatchHub
                 break;
         }
 
-        _watcherCount--;
+        if (watcher.Stream.Counted is { } call)
+            _admission.RemoveWatcher(call);
+
         watcher.Stream.Release(watcher.KeyBytes);
         watcher.State = WatcherState.Ended;
         if (watcher.ProgressNotify)

@@ -225,7 +225,7 @@ internal sealed class WatchStream
 
     internal IClient? Client => _memory?.Client;
 
-    private Reservation? Counted => IsInternal ? null : _memory;
+    internal Reservation? Counted => IsInternal ? null : _memory;
 
     /// <summary>Time between progress notifications, in ticks of the clock, jitter included.</summary>
     internal long ProgressPeriod { get; init; }

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Globalization;
 using System.IO.Pipelines;
 using System.Net;
 using Etcd.Protocol.Errors;
@@ -37,15 +38,20 @@ internal sealed class CallScope : IClient, IDisposable
     private HttpContext? _http;
     private PipeReader? _request;
     private ResponseBody? _response;
+    private Tuple<Refusal, TimeSpan?>? _refusal;
     private bool _isCompressed;
     private bool _hasLongHeaders;
 
-    private CallScope(HttpContext http, AdmissionControl control, MethodPolicy policy) => (_http, _control, _policy) = (http, control, policy);
+    private CallScope(HttpContext http, AdmissionControl control, MethodPolicy policy, Caller caller) =>
+        (_http, _control, _policy, Caller) = (http, control, policy, caller);
 
     /// <summary>The reservation of the call that this code runs for, once it has used <see cref="BecomeAmbient"/>.</summary>
     public static Reservation? AmbientMemory => Ambient.Value?.Memory;
 
     public Reservation Memory { get; private set; } = null!;
+
+    /// <inheritdoc/>
+    public Caller? Caller { get; }
 
     /// <inheritdoc/>
     public string Address
@@ -57,18 +63,21 @@ internal sealed class CallScope : IClient, IDisposable
         }
     }
 
+    public bool WasRefused => _refusal is not null;
+
     /// <summary>Admits a request, before anything of its body is read.</summary>
-    /// <returns>Null if it is refused.</returns>
-    public static CallScope? Open(HttpContext http, AdmissionControl control, MethodPolicy policy, out EtcdError? refusal)
+    /// <returns>Null if it is refused. The headers of its response then say why.</returns>
+    public static CallScope? Open(HttpContext http, AdmissionControl control, MethodPolicy policy, Caller caller, out EtcdError? refusal)
     {
         if (control.UnusedConnections > 0)
             http.Features.Get<ConnectionScope>()?.MarkUsed();
 
-        var scope = new CallScope(http, control, policy);
+        var scope = new CallScope(http, control, policy, caller);
         refusal = control.Open(policy.Slots, scope) is { } memory ? scope.Begin(memory) : EtcdErrors.TooManyRequests;
         if (refusal is null)
             return scope;
 
+        scope.WriteRefusal(http.Response.Headers);
         scope.Memory?.Dispose();
         return null;
     }
@@ -87,6 +96,20 @@ internal sealed class CallScope : IClient, IDisposable
     }
 
     public void BecomeAmbient() => Ambient.Value = this;
+
+    /// <inheritdoc/>
+    public void Explain(Refusal reason, TimeSpan? retryAfter) => _refusal = Tuple.Create(reason, retryAfter);
+
+    /// <summary>Adds the last refusal, if there was one, to the headers or trailers of an error.</summary>
+    public void WriteRefusal(IHeaderDictionary ending)
+    {
+        if (_refusal is not var (reason, retryAfter) || ending.IsReadOnly)
+            return;
+
+        ending[LimitTrailer.Key] = Refusals.LabelOf(reason);
+        if (retryAfter is { } pause)
+            ending[LimitTrailer.RetryAfterKey] = ((int)Math.Min(Math.Ceiling(pause.TotalMilliseconds), int.MaxValue)).ToString(CultureInfo.InvariantCulture);
+    }
 
     /// <summary>Names the body that the call reads, so that an eviction can interrupt a read.</summary>
     public void Reads(PipeReader request) => _request = request;

@@ -1,4 +1,5 @@
 using System.IO.Pipelines;
+using System.Net;
 using System.Runtime.CompilerServices;
 using Microsoft.AspNetCore.Connections;
 
@@ -10,6 +11,9 @@ namespace Etcd.Server.Admission.Calls;
 /// </summary>
 internal sealed class ConnectionScope : PipeWriter, IDuplexPipe, IClient, IDisposable
 {
+    /// <summary>Connections beyond the limit, for callers below their fair share. They take files that the member has to spare.</summary>
+    public const int HeadroomMax = 32;
+
     // Idle, it takes 32 KiB; TLS and buffers in use add to that.
     private const int ConnectionBytes = 40 * 1024;
 
@@ -32,19 +36,35 @@ internal sealed class ConnectionScope : PipeWriter, IDuplexPipe, IClient, IDispo
     public string Address => _connection.RemoteEndPoint?.ToString() ?? "";
 
     /// <inheritdoc/>
+    public Caller? Caller { get; private init; }
+
+    /// <summary>The token of its last call, and for whom that counted. Nearly all calls of a connection have the same.</summary>
+    public KnownToken? LastCaller { get; private set; }
+
+    /// <inheritdoc/>
     public override bool CanGetUnflushedBytes => _output.CanGetUnflushedBytes;
 
     /// <inheritdoc/>
     public override long UnflushedBytes => _output.UnflushedBytes;
 
     /// <summary>Admits the connections of one server.</summary>
+    /// <param name="control">Admission.</param>
+    /// <param name="filesMax">How many connections the limit of open files allows.</param>
     /// <returns>A function that gives null for a connection that is refused; otherwise dispose of its result when the socket is closed.</returns>
-    public static Func<ConnectionContext, IDisposable?> Admitting(AdmissionControl control)
+    public static Func<ConnectionContext, IDisposable?> Admitting(AdmissionControl control, int filesMax)
     {
-        var slots = new Slots("connect", control.Budget.Connections, SlotKind.Essential) { BytesEach = ConnectionBytes, Refusal = Refusal.Connections };
+        var slots = new Slots("connect", Math.Min(control.Budget.Connections, filesMax), SlotKind.Essential)
+        {
+            BytesEach = ConnectionBytes,
+            Refusal = Refusal.Connections,
+            Headroom = HeadroomMax,
+        };
         return connection =>
         {
-            var scope = new ConnectionScope(connection, control);
+            var scope = new ConnectionScope(connection, control)
+            {
+                Caller = control.CallerOf(NameOf((connection.RemoteEndPoint as IPEndPoint)?.Address), isUser: false),
+            };
             if (control.Open(slots, scope) is not { } memory)
                 return null;
 
@@ -55,6 +75,18 @@ internal sealed class ConnectionScope : PipeWriter, IDuplexPipe, IClient, IDispo
             connection.Features.Set(scope);
             return scope;
         };
+    }
+
+    /// <summary>The name of a caller without a user. A Unix socket has no address.</summary>
+    public static string NameOf(IPAddress? address) => (address is { IsIPv4MappedToIPv6: true } ? address.MapToIPv4() : address)?.ToString() ?? "(socket)";
+
+    /// <summary>Sets <see cref="LastCaller"/>. The connection counts for the first user that it names.</summary>
+    public void Remember(string? token, Caller caller)
+    {
+        // Nothing reserves the memory of a long token.
+        LastCaller = token?.Length > Reservation.SmallBytes ? null : new KnownToken(token, caller);
+        if (caller.IsUser)
+            _control.Assign(_memory, caller);
     }
 
     /// <summary>Counts what a call leaves behind, if the connection cannot send it now.</summary>
@@ -129,3 +161,6 @@ internal sealed class ConnectionScope : PipeWriter, IDuplexPipe, IClient, IDispo
         }
     }
 }
+
+/// <summary>A token, or none, and for whom its calls count.</summary>
+internal sealed record KnownToken(string? Token, Caller Caller);

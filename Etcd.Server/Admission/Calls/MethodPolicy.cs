@@ -12,6 +12,9 @@ namespace Etcd.Server.Admission.Calls;
 /// <param name="WorkBytes">What each call reserves at its start; null for nothing.</param>
 internal sealed record MethodPolicy(Slots Slots, MethodType Type, Func<long>? WorkBytes)
 {
+    // A copy of the figures of every caller.
+    private const long UsageBytes = 2 * Callers.CountMax * 128;
+
     /// <summary>The longest request; longer ones are too large.</summary>
     public long RequestBytesMax { get; private init; } = long.MaxValue;
 
@@ -28,6 +31,7 @@ internal sealed record MethodPolicy(Slots Slots, MethodType Type, Func<long>? Wo
             ("etcdserverpb" or "grpc", "Watch") or ("v3lockpb", "Lock") or ("v3electionpb", "Campaign" or "Observe") => Own(SlotKind.Lasting),
             ("v3lockpb", "Unlock") or ("v3electionpb", "Proclaim" or "Leader" or "Resign") => Own(),
             ("oncepb", "Position") or ("grpc", "Check" or "List") or ("historypb", "RevisionAt" or "ArchiveLineage") => Own(),
+            ("usagepb", "Callers") => Reserving(static () => UsageBytes),
             ("restorepb", "Prepare" or "Switch" or "SwitchKeepingLeases" or "Discard") => Own(),
             ("etcdserverpb", "LeaseGrant" or "LeaseRevoke" or "LeaseTimeToLive" or "LeaseLeases") => Own(),
             ("etcdserverpb", "Defragment" or "Hash" or "HashKV" or "Snapshot" or "MoveLeader" or "Downgrade") => Own(),

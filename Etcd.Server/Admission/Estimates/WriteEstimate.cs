@@ -85,7 +85,7 @@ internal struct WriteEstimate(MvccStore store, AdmissionControl control, Reserva
 
         call.Hold(Use.Work, _cost.Work);
         call.HoldResponse(_cost.Response);
-        (command.Memory, command.StateBytes) = (call, _cost.State);
+        (command.Memory, command.StateBytes, command.CopiedBytes) = (call, _cost.State, _cost.Copied);
     }
 
     private static bool ReadsStore(TxnOps ops)

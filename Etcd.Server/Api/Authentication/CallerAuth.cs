@@ -64,7 +64,13 @@ internal sealed class CallerAuth(AuthStore store, IMemberStatus status, IReads r
             return name;
 
         // Authentication is off, or the call was refused before its user mattered.
-        if (TokenOf(http.Request.Headers) is { } token)
+        return UserOf(TokenOf(http.Request.Headers), http);
+    }
+
+    /// <summary>The user of a token or, without one, of the request's certificate; empty if there is none. Never waits.</summary>
+    public string UserOf(string? token, HttpContext http)
+    {
+        if (token is not null)
             return IsEnabled && store.Tokens.TryFind(WithoutScheme(token), Current.Revision, out AuthInfo who) ? who.Username : "";
 
         return options.ByCertificate ? NamedByCertificate(http)?.Username ?? "" : "";
@@ -149,7 +155,7 @@ internal sealed class CallerAuth(AuthStore store, IMemberStatus status, IReads r
 
     private static string WithoutScheme(string token) => token.StartsWith(Bearer, StringComparison.Ordinal) ? token[Bearer.Length..] : token;
 
-    private static string? TokenOf(IHeaderDictionary headers)
+    public static string? TokenOf(IHeaderDictionary headers)
     {
         StringValues values = headers[TokenKey];
         if (values.Count == 0)

@@ -1,3 +1,5 @@
+using Etcd.Server.Admission.Calls;
+using Etcd.Server.Api.Calls;
 using Etcd.Server.Commands;
 using Etcd.Server.Node;
 using Grpc.Core;
@@ -8,10 +10,14 @@ namespace Etcd.Server.Api.Authentication;
 internal static class GuardedCalls
 {
     /// <summary>As <see cref="IProposals.ProposeAsync"/>, with the user's name in the command.</summary>
-    /// <returns>May also fail with InvalidAuthToken.</returns>
+    /// <returns>May also fail with InvalidAuthToken, at the reserve, or at the user's limit.</returns>
     public static Task<ApplyOutcome> ProposeAsync(this ApiContext api, RaftCommand command, ServerCallContext call)
     {
         command.Cancellation = call.CancellationToken;
+        command.Call = call.Memory();
+        if (api.AdmitWrite(command, command.Call) is { } refusal)
+            return Task.FromException<ApplyOutcome>(refusal.ToException());
+
         return api.Auth.IsEnabled ? IdentifyAndProposeAsync(api, command, call) : api.Proposals.ProposeAsync(command);
     }
 

@@ -41,5 +41,5 @@ internal static class CallAdmission
     public static bool IsLeaderRequired(StringValues values) => values.Count > 0 && values[0] == "true";
 
     private static bool IsForLearners(string? path) =>
-        path is Range or "/etcdserverpb.Maintenance/Status" or "/etcdserverpb.Maintenance/Snapshot";
+        path is Range or "/etcdserverpb.Maintenance/Status" or "/etcdserverpb.Maintenance/Snapshot" or "/usagepb.Usage/Callers";
 }

@@ -1,4 +1,5 @@
 using Etcd.Protocol.Errors;
+using Etcd.Server.Admission;
 using Etcd.Server.Admission.Calls;
 using Etcd.Server.Api.Metrics;
 using Grpc.Core;
@@ -17,12 +18,13 @@ internal sealed class CallPipeline(ApiContext api)
         long began = CallMeter.Begin(http, route.Metrics, api);
         Status? refusal = CallAdmission.Refuse(http, api.Status);
         EtcdError? shortage = null;
-        if (refusal is not null || CallScope.Open(http, api.Admission, route.Policy, out shortage) is not { } scope)
+        Caller caller = api.CallerOf(http, http.Request.Headers);
+        if (refusal is not null || CallScope.Open(http, api.Admission, route.Policy, caller, out shortage) is not { } scope)
             return EndAsync(CallAnswer.EndAsync(http, refusal ?? shortage!.ToStatus()), http, route, began, scope: null);
 
         scope.CountMessages(api.Options.MessageBytesMax, ShortCalls.Has);
         Task call = Invoke(http, route);
-        if (!call.IsCompletedSuccessfully)
+        if (!call.IsCompletedSuccessfully || scope.WasRefused)
             return EndAsync(call, http, route, began, scope);
 
         CallMeter.End(http, route.Metrics, api, began);
@@ -61,6 +63,9 @@ internal sealed class CallPipeline(ApiContext api)
         finally
         {
             CallMeter.End(http, route.Metrics, api, began);
+            if (scope is { WasRefused: true } && CallAnswer.Ending(http) is { } ending && ending.GrpcStatus != "0")
+                scope.WriteRefusal(ending);
+
             await (scope?.EndAsync() ?? Task.CompletedTask);
         }
     }

@@ -41,6 +41,7 @@ internal sealed class ElectionService(ApiContext api) : Election.ElectionBase
     /// <inheritdoc/>
     public override Task<LeaderResponse> Leader(LeaderRequest request, ServerCallContext context) => ConcurrencyErrors.Run(async () =>
     {
+        await api.TakeTurnAsync(context, Admission.TurnKind.Read);
         FoundKey first = await _keys.FirstAsync(new Line(request.Name.Span, context), context, context.CancellationToken);
         return first.Kv is { } kv ? new LeaderResponse { Header = first.Header, Kv = kv } : throw ConcurrencyErrors.NoLeader();
     });

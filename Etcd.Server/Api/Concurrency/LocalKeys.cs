@@ -5,6 +5,7 @@ using Etcd.Server.Admission;
 using Etcd.Server.Admission.Calls;
 using Etcd.Server.Admission.Estimates;
 using Etcd.Server.Api.Authentication;
+using Etcd.Server.Api.Calls;
 using Etcd.Server.Api.Validation;
 using Etcd.Server.Apply;
 using Etcd.Server.Auth;
@@ -12,6 +13,7 @@ using Etcd.Server.Auth.Permissions;
 using Etcd.Server.Commands;
 using Etcd.Server.Commands.Requests;
 using Etcd.Server.Primitives;
+using Etcd.Server.Quota;
 using Etcd.Server.Storage;
 using Google.Protobuf;
 using Grpc.Core;
@@ -36,7 +38,7 @@ internal sealed class LocalKeys(ApiContext api)
         await api.Auth.RequireUserAsync(call);
         LeaseId made = api.Ids.NextLease();
         var grant = new LeaseGrantRequest { ID = made.Value, TTL = LeaseSeconds };
-        ApplyOutcome outcome = await api.ProposeAsync(RaftCommand.Create(RaftCommandKind.LeaseGrant, grant.ToByteArray(), api.Auth.UserRoom), call);
+        ApplyOutcome outcome = await api.GrantAsync(made, grant.ToByteArray(), call);
         api.Audit?.WroteFor(call, grant, outcome);
         return made;
     }
@@ -51,14 +53,15 @@ internal sealed class LocalKeys(ApiContext api)
         if (RequestChecks.Txn(txn, api.Options.MaxTxnOps) is { } error)
             throw error.ToException();
 
-        // A waiter that gives up must be able to leave, so a transaction that reads nothing is never refused here.
+        // A waiter that gives up must be able to leave, so a transaction that only deletes is never refused here.
+        if (WriteCost.Txn(txn) > 0)
+            await api.TakeTurnAsync(call, TurnKind.Write, command.Payload.Length);
         if (WriteEstimate.ReadsStore(txn))
         {
             var estimate = new WriteEstimate(api.Reads.Store, api.Admission, call.Memory());
             estimate.Add(txn, readsStore: true);
             estimate.Reserve(command);
         }
-
 
         ApplyOutcome outcome = await api.ProposeAsync(command, call);
         api.Audit?.WroteFor(call, command, outcome);

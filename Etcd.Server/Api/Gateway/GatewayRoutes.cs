@@ -3,6 +3,7 @@ using Etcd.Protocol.Etcdserverpb;
 using Etcd.Protocol.GoogleApi;
 using Etcd.Protocol.Historypb;
 using Etcd.Protocol.Restorepb;
+using Etcd.Protocol.Usagepb;
 using Etcd.Protocol.V3Electionpb;
 using Etcd.Protocol.V3Lockpb;
 using Google.Protobuf.Reflection;
@@ -24,6 +25,7 @@ internal static class GatewayRoutes
         FileDescriptor[] files =
         [
             RpcReflection.Descriptor, V3LockReflection.Descriptor, V3ElectionReflection.Descriptor, HistoryReflection.Descriptor, RestoreReflection.Descriptor,
+            UsageReflection.Descriptor,
         ];
         foreach (MethodDescriptor method in files.SelectMany(f => f.Services).SelectMany(s => s.Methods))
         {

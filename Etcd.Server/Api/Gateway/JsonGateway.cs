@@ -90,13 +90,14 @@ internal sealed class JsonGateway
             return;
         }
 
-        using var scope = CallScope.Open(http, _api.Admission, served.Policy, out EtcdError? refusal);
+        using var scope = CallScope.Open(http, _api.Admission, served.Policy, _api.CallerOf(http, GatewayMetadata.Of(http)), out EtcdError? refusal);
         if (scope is null)
         {
             await FailAsync(reply, method, refusal!.ToStatus());
             return;
         }
 
+        ExplainRefusal(http, scope);
         scope.Reads(body);
         scope.BecomeAmbient();
         scope.Memory.ResponseCopies = InnerCall.ResponseCopies;
@@ -134,6 +135,20 @@ internal sealed class JsonGateway
             // The call ended before its request was sent.
             await FailAsync(reply, method, call.Status);
         }
+    }
+
+    private static void ExplainRefusal(HttpContext http, CallScope scope)
+    {
+        if (http.Response.HasStarted)
+            return;
+
+        http.Response.OnStarting(() =>
+        {
+            if (http.Response.StatusCode != StatusCodes.Status200OK)
+                scope.WriteRefusal(http.Response.Headers);
+
+            return Task.CompletedTask;
+        });
     }
 
     private static string MethodPath(HttpContext http)

@@ -1,5 +1,6 @@
 using Etcd.Protocol.Errors;
 using Etcd.Server.Admission.Calls;
+using Etcd.Server.Api.Calls;
 using Etcd.Server.Api.Gateway;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
@@ -17,7 +18,7 @@ internal static class HttpAdmission
 
     private static async Task ServeAsync(RequestDelegate next, HttpContext http, ApiContext api, MethodPolicy policy)
     {
-        using var scope = CallScope.Open(http, api.Admission, policy, out EtcdError? refusal);
+        using var scope = CallScope.Open(http, api.Admission, policy, api.CallerOf(http, http.Request.Headers), out EtcdError? refusal);
         if (scope is null)
         {
             await Reply.ErrorAsync(http, StatusCodes.Status429TooManyRequests, refusal!.Text);

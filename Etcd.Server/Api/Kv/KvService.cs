@@ -6,6 +6,7 @@ using Etcd.Server.Admission.Calls;
 using Etcd.Server.Admission.Estimates;
 using Etcd.Server.Api.Audit;
 using Etcd.Server.Api.Authentication;
+using Etcd.Server.Api.Calls;
 using Etcd.Server.Api.Validation;
 using Etcd.Server.Apply;
 using Etcd.Server.Apply.Txn;
@@ -23,7 +24,7 @@ namespace Etcd.Server.Api.Kv;
 /// <summary>
 /// etcdserverpb.KV on the requests' raw bytes: they are checked here and enter the log unchanged, and responses are written
 /// from the store's records. Checks come first, in etcd's order, starting with the quota, and have no side effects (except that a
-/// full store raises its alarm). A malformed protobuf message throws <see cref="ProtoFormatException"/> synchronously, not through
+/// full store without a reserve raises its alarm). A malformed protobuf message throws <see cref="ProtoFormatException"/> synchronously, not through
 /// the task.
 /// </summary>
 internal sealed class KvService(ApiContext api)
@@ -47,6 +48,9 @@ internal sealed class KvService(ApiContext api)
         if (Trampoline.IsRunning && (!query.RangeEnd.IsEmpty || query.Revision > 0))
             return OnPoolAsync(Range, exchange, context);
 
+        if (api.TakeTurn(context, FairCalls.KindOf(query), exchange.Request.Length) is { } turn)
+            return AfterAsync(turn, Range, exchange, context);
+
         if (query.Serializable)
             return Read(exchange, query, context, began, began);
 
@@ -59,7 +63,7 @@ internal sealed class KvService(ApiContext api)
     public Task<ApplyOutcome> Put(RaftCommand command, ServerCallContext context)
     {
         var put = new PutRequestView(command.Payload.Span);
-        if (!api.Alarms.HasRoomFor(put))
+        if (!api.Reserve.IsOn && !api.Alarms.HasRoomFor(put))
             return api.Alarms.RefuseAsync();
 
         if (RequestChecks.Put(put) is { } error)
@@ -67,6 +71,8 @@ internal sealed class KvService(ApiContext api)
 
         if (Trampoline.IsRunning && put.PrevKv)
             return OnPoolAsync(Put, command, context);
+        if (api.TakeTurn(context, TurnKind.Write, command.Payload.Length) is { } turn)
+            return AfterAsync(turn, Put, command, context);
         if (!put.NeedsPrevious)
             return api.ProposeAsync(command, context);
 
@@ -81,6 +87,8 @@ internal sealed class KvService(ApiContext api)
 
         if (Trampoline.IsRunning && (delete.PrevKv || api.Reads.Store.IsDiskFull))
             return OnPoolAsync(DeleteRange, command, context);
+        if (api.TakeTurn(context, FairCalls.KindOf(delete, command.Payload.Length), command.Payload.Length) is { } turn)
+            return AfterAsync(turn, DeleteRange, command, context);
 
         return api.Auth.IsEnabled && (delete.PrevKv || api.Reads.Store.IsDiskFull) ? RunAsUserAsync(command, context) : Run(command, context);
     }
@@ -90,17 +98,19 @@ internal sealed class KvService(ApiContext api)
     {
         var txn = TxnRequestTree.Check(command.Payload, out int keyed);
         context.Memory().Hold(Use.Work, ((long)keyed * BytesPerTxnKey) + (api.Audit is null ? 0 : AuditKeys.BytesFor(keyed, command.Payload.Length)));
-        if (!api.Alarms.HasRoomFor(txn, command.Payload.Length))
+        if (!api.Reserve.IsOn && !api.Alarms.HasRoomFor(txn, command.Payload.Length))
             return api.Alarms.RefuseAsync();
 
         if (RequestChecks.Txn(txn, api.Options.MaxTxnOps) is { } error)
             return Task.FromException<ApplyOutcome>(error.ToException());
 
-        bool readsStore = WriteEstimate.ReadsStore(txn);
-        if (Trampoline.IsRunning && (readsStore || txn.IsReadOnly))
+        (bool readsStore, bool isReadOnly) = (WriteEstimate.ReadsStore(txn), txn.IsReadOnly);
+        if (Trampoline.IsRunning && (readsStore || isReadOnly))
             return OnPoolAsync(Txn, command, context);
+        if (api.TakeTurn(context, FairCalls.KindOf(txn, isReadOnly, command.Payload.Length), command.Payload.Length) is { } turn)
+            return AfterAsync(turn, Txn, command, context);
 
-        return api.Auth.IsEnabled && (txn.IsReadOnly ? keyed > WriteEstimate.PassesMax : readsStore || keyed == 0)
+        return api.Auth.IsEnabled && (isReadOnly ? keyed > WriteEstimate.PassesMax : readsStore || keyed == 0)
             ? RunAsUserAsync(command, txn, keyed, readsStore, context)
             : Run(command, txn, keyed, readsStore, context);
     }
@@ -109,6 +119,9 @@ internal sealed class KvService(ApiContext api)
     public Task<ApplyOutcome> Compact(RaftCommand command, ServerCallContext context)
     {
         (long revision, bool physical) = ReadCompaction(command.Payload.Span);
+        if (api.TakeTurn(context, TurnKind.Relief) is { } turn)
+            return AfterAsync(turn, Compact, command, context);
+
         Task<ApplyOutcome> compacted = api.Auth.IsEnabled ? CompactAsRootAsync(command, context) : api.ProposeAsync(command, context);
         return physical ? WhenFinishedAsync(compacted, revision, context.CancellationToken) : compacted;
     }
@@ -143,6 +156,14 @@ internal sealed class KvService(ApiContext api)
         Func<TRequest, ServerCallContext, Task<TResponse>> serve, TRequest request, ServerCallContext context)
     {
         await Trampoline.LeaveAsync();
+        return await serve(request, context);
+    }
+
+    /// <summary>Begins again once the call has its turn: the store may have filled up meanwhile.</summary>
+    private static async Task<TResponse> AfterAsync<TRequest, TResponse>(
+        Task turn, Func<TRequest, ServerCallContext, Task<TResponse>> serve, TRequest request, ServerCallContext context)
+    {
+        await turn;
         return await serve(request, context);
     }
 
@@ -265,6 +286,7 @@ internal sealed class KvService(ApiContext api)
             return Task.FromException<RangeExchange>(error.ToException());
         }
 
+        context.Memory().Found(exchange.Result.Pinned?.EncodedBytes ?? exchange.Result.KvBytes);
         if (exchange.Result.Pinned is not null)
             return _longRange.SendAsync(exchange, context);
 
@@ -319,7 +341,8 @@ internal sealed class KvService(ApiContext api)
         if (error is not null)
             throw error.ToException();
 
-        context.Memory().HoldResponse(outcome!.Body.Length);
+        context.Memory().Found(outcome!.Body.Length);
+        context.Memory().HoldResponse(outcome.Body.Length);
         return outcome;
     }
 

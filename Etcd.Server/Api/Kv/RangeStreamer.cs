@@ -27,6 +27,7 @@ internal sealed class RangeStreamer(ApiContext api)
     public async Task Stream(RangeExchange request, IServerStreamWriter<RangeChunk> chunks, ServerCallContext context)
     {
         Check(request.Request);
+        await api.TakeTurnAsync(context, FairCalls.KindOf(RangeRequestReader.Read(request.Request)), request.Request.Length);
         if (!RangeRequestReader.Read(request.Request).Serializable)
             await api.Reads.LinearizeAsync(context.CancellationToken);
 
@@ -102,7 +103,7 @@ internal sealed class RangeStreamer(ApiContext api)
         long wanted = RangeRequestReader.Read(request.Request).Limit;
         wanted = wanted <= 0 ? long.MaxValue : wanted;
         long limit = Math.Min(Limits.RangeStreamFirstChunkKeys, wanted);
-        long count = 0;
+        (long count, long sentBytes) = (0, 0);
         Reservation memory = context.Memory();
         RangeCursor? first = null;
         ReadOnlyMemory<byte> lastKey = default;
@@ -117,8 +118,11 @@ internal sealed class RangeStreamer(ApiContext api)
             long bytes = result.KvBytes;
             memory.Hold(Use.Response, bytes);
             await chunks.SendAsync(Chunk(cursor, result, last, first.HeaderRevision, count), context.CancellationToken);
-            memory.Rest();
 
+            // Not Rest: it keeps its turn to the end.
+            memory.Release(Use.Work);
+            memory.Release(Use.Response);
+            memory.Found(sentBytes += bytes);
             if (last)
                 return;
 

@@ -24,7 +24,7 @@ internal sealed class LeaseService(ApiContext api) : Protocol.Etcdserverpb.Lease
     /// <inheritdoc/>
     public override async Task<LeaseGrantResponse> LeaseGrant(LeaseGrantRequest request, ServerCallContext context)
     {
-        if (!api.Alarms.HasRoomForLease)
+        if (!api.Reserve.IsOn && !api.Alarms.HasRoomForLease)
             await api.Alarms.RefuseAsync();
 
         if (request.ID == 0)
@@ -34,8 +34,7 @@ internal sealed class LeaseService(ApiContext api) : Protocol.Etcdserverpb.Lease
         }
 
         await api.Auth.RequireUserAsync(context);
-        ApplyOutcome outcome = await api.ProposeAsync(
-            RaftCommand.Create(RaftCommandKind.LeaseGrant, request.ToByteArray(), api.Auth.UserRoom), context);
+        ApplyOutcome outcome = await api.GrantAsync(new LeaseId(request.ID), request.ToByteArray(), context);
         LeaseGrantResponse response = LeaseGrantResponse.Parser.ParseFrom(outcome.Body.Span);
         response.Header = ResponseHeader.Message(api.Status, outcome.Revision);
         return response;
@@ -45,6 +44,7 @@ internal sealed class LeaseService(ApiContext api) : Protocol.Etcdserverpb.Lease
     public override async Task<LeaseRevokeResponse> LeaseRevoke(LeaseRevokeRequest request, ServerCallContext context)
     {
         await api.Auth.RequireUserAsync(context);
+        await api.TakeTurnAsync(context, TurnKind.Relief);
         ApplyOutcome outcome = await api.ProposeAsync(
             RaftCommand.Create(RaftCommandKind.LeaseRevoke, request.ToByteArray(), api.Auth.UserRoom), context);
         return new LeaseRevokeResponse { Header = ResponseHeader.Message(api.Status, outcome.Revision) };
@@ -96,6 +96,7 @@ internal sealed class LeaseService(ApiContext api) : Protocol.Etcdserverpb.Lease
     /// <inheritdoc/>
     public override async Task<LeaseTimeToLiveResponse> LeaseTimeToLive(LeaseTimeToLiveRequest request, ServerCallContext context)
     {
+        await api.TakeTurnAsync(context, TurnKind.Read);
         AuthSnapshot rights = api.Auth.Current;
         if (rights.IsEnabled)
             await CheckAsync(KeyAccess.Read, request.Keys ? [new LeaseId(request.ID)] : [], context);
@@ -127,7 +128,9 @@ internal sealed class LeaseService(ApiContext api) : Protocol.Etcdserverpb.Lease
     /// <inheritdoc/>
     public override async Task<LeaseLeasesResponse> LeaseLeases(LeaseLeasesRequest request, ServerCallContext context)
     {
+        await api.TakeTurnAsync(context, TurnKind.List);
         await api.Reads.LinearizeAsync(context.CancellationToken);
+        context.Memory().Found((long)api.Local.Leases.Count * ListedLeaseBytes);
         context.Memory().Hold(Use.Work, (long)api.Local.Leases.Count * ListedLeaseBytes);
         IReadOnlyList<LeaseId> leases = api.Local.Leases.List();
         AuthSnapshot rights = api.Auth.Current;

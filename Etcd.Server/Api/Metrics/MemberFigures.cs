@@ -16,7 +16,7 @@ internal sealed partial class MemberFigures(ApiContext api)
     public IEnumerable<Figure> All =>
     [
         .. Server(), .. Cluster(), .. Requests(), .. Disk(), .. Integrity(), .. Store(), .. Quota(), .. Watches(), .. Leases(), .. Peers(),
-        .. Calls(), .. Health(),
+        .. Calls(), .. FairShares(), .. Health(),
     ];
 
     private static Figure Gauge(string name, string help, Func<double> value) => new(FigureType.Gauge, name, help, () => [new(value())]);

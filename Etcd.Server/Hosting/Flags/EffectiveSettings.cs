@@ -94,6 +94,8 @@ internal static class EffectiveSettings
         new("auto-compaction-retention", o.AutoCompactionRetention),
         new("memory-limit-bytes", o.MemoryLimitBytes),
         new("quota-auto-disarm", o.QuotaAutoDisarm),
+        new("quota-reserve-percent", o.QuotaReservePercent),
+        new("user-limits", o.UserLimitsText),
         new("feature-gates", string.Join(',', FeatureGates.Metrics(o).Select(f => $"{f.Name}={(f.IsEnabled ? "true" : "false")}"))),
         new("corrupt-check-time", Text(o.CorruptCheckTime)),
         new("compact-hash-check-time", Text(o.CompactHashCheckTime)),

@@ -1,6 +1,8 @@
+using System.Collections.ObjectModel;
 using System.Net;
 using System.Net.Security;
 using System.Security.Authentication;
+using Etcd.Server.Admission;
 using Etcd.Server.Api.Http;
 using Etcd.Server.Archive;
 using Etcd.Server.Archive.Writing;
@@ -155,6 +157,15 @@ internal sealed record ServerOptions
 
     /// <summary>Whether to disarm the NOSPACE alarm automatically once enough space is free (--quota-auto-disarm).</summary>
     public bool QuotaAutoDisarm { get; init; }
+
+    /// <summary>The part of the quota that only small leased writes may use (--quota-reserve-percent).</summary>
+    public int QuotaReservePercent { get; init; }
+
+    /// <summary>The limits by user name (--user-limits).</summary>
+    public IReadOnlyDictionary<string, UserLimits> UserLimits { get; init; } = ReadOnlyDictionary<string, UserLimits>.Empty;
+
+    /// <summary>The same as it was given, for the log.</summary>
+    public string UserLimitsText { get; init; } = "";
 
     /// <summary>Memory limit of the process; zero for that of its container or machine (--memory-limit-bytes).</summary>
     public long MemoryLimitBytes { get; init; }

@@ -23,17 +23,20 @@ internal sealed class ConnectionLimit(int max, Func<ConnectionContext, IDisposab
 
     private int _open;
 
+    /// <inheritdoc cref="EtcdListenerOptions.ConnectionsHeadroom"/>
+    public int Headroom { get; init; }
+
     /// <summary>Takes a place. Returns false if there is none.</summary>
     public bool TryEnter()
     {
-        if (Interlocked.Increment(ref _open) <= max)
+        int open = Interlocked.Increment(ref _open);
+        if (open > max && _line.IsDue())
+            ListenerLog.LimitReached(logger, max, _files);
+        if (open - Headroom <= max)
             return true;
 
         Leave();
         refused?.Invoke();
-        if (_line.IsDue())
-            ListenerLog.LimitReached(logger, max, _files);
-
         return false;
     }
 

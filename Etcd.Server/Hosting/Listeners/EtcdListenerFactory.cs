@@ -35,7 +35,9 @@ internal sealed class EtcdListenerFactory : IConnectionListenerFactory, IConnect
         _time = time ?? TimeProvider.System;
         _loggers = loggers;
         _logger = loggers.CreateLogger("Etcd.Server.Listeners");
-        _limit = _options.Admit is { } admit ? new ConnectionLimit(_options.ConnectionsMax, admit, _options.OnConnectionsMax, _time, _logger) : null;
+        _limit = _options.Admit is { } admit
+            ? new ConnectionLimit(_options.ConnectionsMax, admit, _options.OnConnectionsMax, _time, _logger) { Headroom = _options.ConnectionsHeadroom }
+            : null;
     }
 
     public IReadOnlyList<EtcdEndpoint> Endpoints

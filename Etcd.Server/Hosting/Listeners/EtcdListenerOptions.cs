@@ -33,6 +33,9 @@ internal sealed class EtcdListenerOptions
     /// <summary>Maximum number of counted connections on all ports of a server.</summary>
     public int ConnectionsMax { get; set; } = int.MaxValue;
 
+    /// <summary>How many more are passed to <see cref="Admit"/>, which decides whether their clients deserve them.</summary>
+    public int ConnectionsHeadroom { get; set; }
+
     /// <summary>Called for each connection that is refused because of <see cref="ConnectionsMax"/>.</summary>
     public Action? OnConnectionsMax { get; set; }
 

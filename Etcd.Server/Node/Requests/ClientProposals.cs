@@ -21,8 +21,6 @@ internal sealed class ClientProposals(SharedParts shared, RaftOwner owner)
     // The leader's queue must hold the writes of two followers.
     private readonly long _pendingBytesMax = Math.Min(shared.Parts.Admission.Budget.QueueBytes / 2, Limits.ProposalQueueBytesMax);
 
-    private bool IsFarBehind => shared.Status.Committed > shared.Progress.Applied + Limits.CommittedApplyGapMax;
-
     /// <inheritdoc cref="IProposals.ProposeAsync"/>
     public Task<ApplyOutcome> ProposeAsync(RaftCommand command)
     {
@@ -37,14 +35,14 @@ internal sealed class ClientProposals(SharedParts shared, RaftOwner owner)
         if (shared.Status.Outage is { } outage)
             return Refuse(outage);
 
-        if (shared.Proposals.IsFull || (command.Kind != RaftCommandKind.Alarm && IsFarBehind))
+        if (shared.Proposals.IsFull || (command.Kind != RaftCommandKind.Alarm && IsFarBehind(command)))
             return Refuse(Refusal.WriteQueue, command);
 
         command.Seal(_parts.Ids.Next(), _writeClock.GetUtcNow().ToUnixTimeSeconds());
         if (command.Data.Length - (command.Retryable is null ? 0 : RetryableWrite.FieldBytes) > _parts.Options.RequestBytesMax)
             return Refuse(Refusal.RequestSize, command);
 
-        if (Math.Max(command.Data.Length, command.StateBytes) > SmallCommandBytes && shared.Pending.Bytes >= _pendingBytesMax)
+        if (Math.Max(command.Data.Length, command.StateBytes) > SmallCommandBytes && IsQueueFull(command))
             return Refuse(Refusal.WriteQueue, command);
 
         return Propose(command, onlyIn: default, seen: null);
@@ -74,8 +72,16 @@ internal sealed class ClientProposals(SharedParts shared, RaftOwner owner)
         return Propose(new Proposal(id, EntryType.ConfChange, (change with { RequestId = id }).Encode(), now, now + _timeout));
     }
 
+    // Beyond both limits, there is as much room again for callers below their fair share.
+    private bool IsFarBehind(RaftCommand command) => shared.Status.Committed > shared.Progress.Applied + Limits.CommittedApplyGapMax
+        && (shared.Status.Committed > shared.Progress.Applied + (2 * Limits.CommittedApplyGapMax)
+            || !(command.Call is { Turn.Kind: TurnKind.Relief } || _parts.Admission.IsBelowShare(command.Call)));
+
+    private bool IsQueueFull(RaftCommand command) =>
+        shared.Pending.Bytes >= _pendingBytesMax && (shared.Pending.Bytes >= 2 * _pendingBytesMax || !_parts.Admission.IsBelowShare(command.Call));
+
     private Task<ApplyOutcome> Refuse(Refusal reason, RaftCommand command) =>
-        Task.FromException<ApplyOutcome>(_parts.Admission.Refusals.Refuse(reason, command.Kind.ToString(), command.Memory?.Client).ToException());
+        Task.FromException<ApplyOutcome>(_parts.Admission.Refusals.Refuse(reason, command.Kind.ToString(), command.Call?.Client).ToException());
 
     private Task<ApplyOutcome> Refuse(Outage outage)
     {

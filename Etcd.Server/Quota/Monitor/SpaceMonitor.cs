@@ -37,9 +37,19 @@ internal sealed class SpaceMonitor(
     private bool _warnedOfIndex;
     private int _disarming;
 
+    /// <summary>With a reserve, the alarm is disarmed as soon as half of it is free: it keeps the store from filling up again.</summary>
+    public SpaceReserve? Reserve { get; init; }
+
     /// <summary>Call once per heartbeat interval.</summary>
     public void Tick()
     {
+        // Within a second, a flood would pass through a small reserve.
+        if (Reserve is { IsOn: true })
+        {
+            quota.Measure();
+            Reserve.Tick();
+        }
+
         long now = clock.GetTimestamp();
         if (_checkedAt is { } before && clock.GetElapsedTime(before, now) < Interval)
             return;
@@ -75,7 +85,8 @@ internal sealed class SpaceMonitor(
 
     private void Disarm()
     {
-        bool hasRoom = disarms && !quota.IsNearlyFull && quota.IndexShare < SpaceQuota.NearlyFullShare && alarms.Raised.Any(IsOurs);
+        double shareMax = Reserve is { IsOn: true } ? Math.Max(1 - (Reserve.Share / 2), SpaceQuota.NearlyFullShare) : SpaceQuota.NearlyFullShare;
+        bool hasRoom = disarms && Math.Max(quota.UsedShare, quota.IndexShare) < shareMax && alarms.Raised.Any(IsOurs);
         _looksWithRoom = hasRoom ? _looksWithRoom + 1 : 0;
         if (_looksWithRoom >= LooksBeforeDisarm && Interlocked.CompareExchange(ref _disarming, 1, 0) == 0)
         {

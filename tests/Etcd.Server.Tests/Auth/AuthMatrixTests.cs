@@ -3,6 +3,7 @@ using Etcd.Protocol.Errors;
 using Etcd.Protocol.Etcdserverpb;
 using Etcd.Protocol.Historypb;
 using Etcd.Protocol.Restorepb;
+using Etcd.Protocol.Usagepb;
 using Etcd.Protocol.V3Electionpb;
 using Etcd.Protocol.V3Lockpb;
 using Google.Protobuf;
@@ -74,6 +75,7 @@ public sealed class AuthMatrixTests
         new("etcdserverpb.Maintenance/MoveLeader", new MoveLeaderRequest { TargetID = 5 }, Empty, Denied),
         new("historypb.History/ArchiveLineage", new ArchiveLineageRequest(), Empty, null),
         new("historypb.History/RevisionAt", new RevisionAtRequest(), Empty, null),
+        new("usagepb.Usage/Callers", new CallersRequest(), Empty, Denied),
         new("restorepb.Restore/Prepare", new PrepareRequest(), Empty, Denied),
         new("restorepb.Restore/Switch", new SwitchRequest { Id = 5 }, Empty, Denied),
         new("restorepb.Restore/SwitchKeepingLeases", new SwitchRequest { Id = 5 }, Empty, Denied),
@@ -115,7 +117,7 @@ public sealed class AuthMatrixTests
         FileDescriptor[] files =
         [
             RpcReflection.Descriptor, V3LockReflection.Descriptor, V3ElectionReflection.Descriptor, HistoryReflection.Descriptor, RestoreReflection.Descriptor,
-            Once.OnceReflection.Descriptor,
+            Once.OnceReflection.Descriptor, UsageReflection.Descriptor,
         ];
         IEnumerable<string> all = files.SelectMany(f => f.Services).SelectMany(s => s.Methods).Select(m => $"/{m.Service.FullName}/{m.Name}");
         Assert.Equal(all.Order(StringComparer.Ordinal), Rows.Select(r => "/" + r.Method).Distinct().Order(StringComparer.Ordinal));

@@ -1,0 +1,95 @@
+namespace Etcd.Server.Admission;
+
+/// <content>
+/// Shares slots, watchers and memory. Any caller may use up a limit. One that is then below its share borrows from a headroom beyond it, while the
+/// others are refused. Short calls end by themselves; for connections and streams, the heaviest caller loses its newest.
+/// </content>
+internal sealed partial class AdmissionControl
+{
+    /// <summary>The headroom is this fraction of a limit.</summary>
+    public const int HeadroomDivisor = 16;
+
+    // Each one scans the holders, on the thread that ticks Raft.
+    private const int ReclaimsPerTickMax = 32;
+
+    private readonly HashSet<Slots> _borrowedSlots = [];
+    private int _slotKinds;
+    private int _watchers;
+    private bool _isMemoryBorrowed;
+
+    /// <summary>Whether another caller holds over twice the memory of this call's.</summary>
+    public bool IsBelowShare(Reservation? call)
+    {
+        lock (_gate)
+            return call?.Caller is { } caller && _callers.IsBelowShare(caller.Bytes, static other => other.Bytes);
+    }
+
+    private bool IsBelowShare(Slots slots, int held) => _callers.IsBelowShare(held, other => other.CountIn(slots));
+
+    private bool TryBorrowSlot(Reservation reservation)
+    {
+        Slots slots = reservation.Slots;
+        if (reservation.Caller is not { } caller || slots.Count >= slots.Max + slots.Headroom || !IsBelowShare(slots, caller.CountIn(slots) + 1))
+            return false;
+
+        if (slots.Kind != SlotKind.Short)
+            _borrowedSlots.Add(slots);
+
+        return reservation.IsBorrowed = true;
+    }
+
+    private bool MayBorrowWatcher(Caller? caller) => caller is not null
+        && _watchers < Budget.Watchers + (Budget.Watchers / HeadroomDivisor)
+        && _callers.IsBelowShare(caller.Watchers + 1, static other => other.Watchers);
+
+    /// <summary>As <see cref="Check"/>, with the headroom.</summary>
+    private Shortage CheckOrBorrow(Reservation grown, long more, long moreLasting)
+    {
+        Shortage shortage = Check(grown, more, moreLasting);
+        if (shortage is not (Shortage.Memory or Shortage.Lasting) || grown.Caller is not { } caller)
+            return shortage;
+
+        long headroom = LimitBytes / HeadroomDivisor;
+        long passing = grown.Bytes - grown.LastingBytes;
+        bool fits = UsedBytes + more + Math.Min(passing, LimitBytes / 8) <= LimitBytes + headroom
+            && (moreLasting == 0 || _lastingBytes + moreLasting <= LimitBytes - headroom);
+        if (!fits || !_callers.IsBelowShare(caller.Bytes + more, static other => other.Bytes))
+            return shortage;
+
+        _isMemoryBorrowed |= moreLasting > 0;
+        return Shortage.None;
+    }
+
+    private void Reclaim()
+    {
+        for (int i = 0; i < ReclaimsPerTickMax && NextToReclaim() is { } holder; i++)
+            Evict(holder, Refusal.FairShare);
+    }
+
+    /// <summary>Keeps half of each headroom free for the next caller.</summary>
+    private Reservation? NextToReclaim()
+    {
+        lock (_gate)
+        {
+            _borrowedSlots.RemoveWhere(static slots => slots.Count <= slots.Max + (slots.Headroom / 2));
+            if (_borrowedSlots.FirstOrDefault() is { } full)
+                return NewestOfHeaviest(caller => caller.CountIn(full), holder => holder.Slots == full);
+
+            if (_watchers > Budget.Watchers + (Budget.Watchers / HeadroomDivisor / 2))
+                return NewestOfHeaviest(static caller => caller.Watchers, static holder => holder.Watchers > 0);
+
+            _isMemoryBorrowed &= _lastingBytes > LimitBytes - (LimitBytes / HeadroomDivisor * 3 / 2);
+            return _isMemoryBorrowed ? NewestOfHeaviest(static caller => caller.LastingBytes, static holder => holder.LastingBytes > 0) : null;
+        }
+    }
+
+    private Reservation? NewestOfHeaviest(Func<Caller, long> amount, Predicate<Reservation> helps)
+    {
+        Caller? heaviest = _callers.All.MaxBy(amount);
+        Reservation? holder = _newest;
+        while (holder is not null && !(holder.Caller == heaviest && helps(holder)))
+            holder = holder.Older;
+
+        return holder;
+    }
+}

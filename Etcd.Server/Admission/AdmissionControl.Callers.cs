@@ -1,0 +1,224 @@
+using Etcd.Protocol.Errors;
+using Etcd.Server.Primitives;
+
+namespace Etcd.Server.Admission;
+
+/// <content>Counts by caller, and applies <see cref="Turns"/> and <see cref="UserLimits"/>.</content>
+internal sealed partial class AdmissionControl
+{
+    private const int LeaseChecksMax = 4096;
+
+    private static readonly TimeSpan IdleTimeMax = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan RateInterval = TimeSpan.FromSeconds(1);
+
+    private readonly Callers _callers;
+    private readonly Turns _turns;
+    private long _ratesAt;
+    private long _writingBytes;
+
+    /// <summary>Whether a lease still exists. Any thread.</summary>
+    public Predicate<LeaseId> LeaseExists { get; init; } = static _ => false;
+
+    /// <inheritdoc cref="Turns.IsSaturated"/>
+    public bool IsSaturated => _turns.IsSaturated;
+
+    /// <summary>What the writes in progress will add to the store, as far as <see cref="CountWriting"/> was told.</summary>
+    public long WritingBytes => Volatile.Read(ref _writingBytes);
+
+    public Caller CallerOf(string name, bool isUser)
+    {
+        lock (_gate)
+            return _callers.Find(name, isUser, Now);
+    }
+
+    public List<CallerUsage> Usage()
+    {
+        lock (_gate)
+            return _callers.All.ConvertAll(static caller => caller.Usage());
+    }
+
+    /// <summary>Lets a call whose request has arrived begin its work. A call that has its turn keeps it.</summary>
+    /// <param name="call">The call.</param>
+    /// <param name="kind">What it does.</param>
+    /// <param name="requestBytes">The length of its request.</param>
+    /// <param name="cancellation">Ends the wait.</param>
+    /// <returns>Null if it may begin now. Otherwise its wait, which may fail with "too many requests".</returns>
+    public Task? TakeTurn(Reservation call, TurnKind kind, int requestBytes, CancellationToken cancellation)
+    {
+        if (call.Caller is not { } caller || call.Turn.Kind != TurnKind.None)
+            return null;
+
+        TimeSpan? excess;
+        Task<bool>? started = null;
+        lock (_gate)
+        {
+            if (call.HasEnded || (kind == TurnKind.Relief && Turns.TryRelieve(call, caller.Turns)))
+                return null;
+
+            excess = caller.RequestAllowance?.Take(1, _clock);
+            long cost = Turns.CallCost + requestBytes + (kind == TurnKind.List ? caller.ListBytes : 0);
+            if (excess is null || caller.Limits!.ReportsOnly)
+                started = _turns.Take(call, caller.Turns, kind == TurnKind.Relief ? TurnKind.Write : kind, cost);
+        }
+
+        if (excess is not null && Exceed(Refusal.UserRequests, call, excess) is { } refusal)
+            return Task.FromException(refusal.ToException());
+
+        return started is null ? null : AwaitTurnAsync(call, started, cancellation);
+    }
+
+    /// <summary>Counts the bytes of a write that is about to be proposed.</summary>
+    /// <returns>The error for the client if its user has written too much.</returns>
+    public EtcdError? CountWritten(Reservation call, long bytes)
+    {
+        if (call.Caller is { WriteAllowance: { } allowance })
+        {
+            TimeSpan? excess;
+            lock (_gate)
+                excess = allowance.Take(bytes, _clock);
+
+            if (excess is not null && Exceed(Refusal.UserWriteBytes, call, excess) is { } refusal)
+                return refusal;
+        }
+
+        call.Caller?.CountWritten(bytes);
+        return null;
+    }
+
+    /// <summary>Adds to <see cref="WritingBytes"/> until the call ends or rests.</summary>
+    public void CountWriting(Reservation call, long bytes)
+    {
+        lock (_gate)
+        {
+            if (!call.HasEnded)
+                (_writingBytes, call.WritingBytes) = (_writingBytes + bytes, call.WritingBytes + bytes);
+        }
+    }
+
+    /// <summary>Counts a grant in progress. Unless it is refused, <see cref="GrantedLeases.End"/> must follow.</summary>
+    /// <returns>The error for the client if its user has too many leases.</returns>
+    public EtcdError? BeginGrant(Reservation call, Caller caller)
+    {
+        // Checking two for each new one bounds the ended leases that are still listed.
+        caller.Leases.Sweep(caller.Leases.Count >= caller.Limits?.Leases ? LeaseChecksMax / 4 : 2, LeaseExists);
+        if (caller.Leases.Begin() <= (caller.Limits?.Leases ?? int.MaxValue) || Exceed(Refusal.UserLeases, call) is not { } refusal)
+            return null;
+
+        caller.Leases.End(default);
+        return refusal;
+    }
+
+    /// <summary>Counts a watcher until <see cref="RemoveWatcher"/>, or until its call ends.</summary>
+    /// <returns>The reason for the client if there are too many.</returns>
+    public string? AddWatcher(Reservation call)
+    {
+        Caller? caller = call.Caller;
+
+        // A cancelled watch has no metadata.
+        if (caller?.Watchers >= caller?.Limits?.Watches && Exceed(Refusal.UserWatches, call) is { } refusal)
+            return LimitTrailer.CancelReason(refusal, Refusals.LabelOf(Refusal.UserWatches));
+
+        lock (_gate)
+        {
+            if (_watchers < Budget.Watchers || MayBorrowWatcher(caller))
+            {
+                CountWatchers(call, call.HasEnded ? 0 : +1);
+                return null;
+            }
+        }
+
+        return Refuse(Refusal.Watchers, call).Text;
+    }
+
+    public void RemoveWatcher(Reservation call)
+    {
+        lock (_gate)
+            CountWatchers(call, call.HasEnded ? 0 : -1);
+    }
+
+    /// <summary>Counts a connection for the user whom one of its calls has named, instead of its address.</summary>
+    public void Assign(Reservation connection, Caller user)
+    {
+        Slots slots = connection.Slots;
+        bool isExcess;
+        lock (_gate)
+        {
+            if (connection.HasEnded || connection.Caller is { IsUser: true })
+                return;
+
+            Count(connection, -1);
+            connection.Caller?.Count(slots, -1);
+            connection.Caller = user;
+            user.Count(slots, +1);
+            Count(connection, +1);
+
+            // It may have been let in only because its address held little.
+            isExcess = connection.IsBorrowed && slots.Count > slots.Max && !IsBelowShare(slots, user.CountIn(slots));
+        }
+
+        if (isExcess)
+            Evict(connection, Refusal.Connections);
+    }
+
+    /// <summary>Ends the turn of a call that continues.</summary>
+    internal void EndTurn(Reservation call)
+    {
+        lock (_gate)
+            EndWork(call);
+    }
+
+    private void EndWork(Reservation call)
+    {
+        (_writingBytes, call.WritingBytes) = (_writingBytes - call.WritingBytes, 0);
+        if (call.Turn.Kind != TurnKind.None)
+            _turns.End(call, call.Caller!.Turns);
+    }
+
+    private void CountWatchers(Reservation call, int change)
+    {
+        _watchers += change;
+        call.Watchers += change;
+        call.Caller?.Watchers += change;
+    }
+
+    private async Task AwaitTurnAsync(Reservation call, Task<bool> started, CancellationToken cancellation)
+    {
+        if (!await started.WaitAsync(cancellation))
+            throw Refuse(Refusal.FairShare, call).ToException();
+
+        cancellation.ThrowIfCancellationRequested();
+    }
+
+    /// <returns>Null if the limit is only reported.</returns>
+    private EtcdError? Exceed(Refusal limit, Reservation call, TimeSpan? retryAfter = null)
+    {
+        if (!call.Caller!.Limits!.ReportsOnly)
+            return Refusals.Refuse(limit, call.Slots.Name, call.Client, retryAfter);
+
+        Refusals.Report(limit, call.Slots.Name, call.Caller);
+        return null;
+    }
+
+    private void TickCallers()
+    {
+        long now = Now;
+        List<Caller> withLeases;
+        lock (_gate)
+        {
+            _turns.Tick(_callers.All);
+            if (_clock.GetElapsedTime(_ratesAt, now) is var elapsed && elapsed >= RateInterval)
+            {
+                _ratesAt = now;
+                foreach (Caller caller in _callers.All)
+                    caller.UpdateRates(elapsed.TotalSeconds);
+
+                _callers.ForgetIdle(now - Timestamps(IdleTimeMax), now, _clock);
+            }
+
+            withLeases = _callers.All.FindAll(static caller => caller.Leases.Count > 0);
+        }
+
+        foreach (Caller caller in withLeases)
+            caller.Leases.Sweep(1 + (LeaseChecksMax / withLeases.Count), LeaseExists);
+    }
+}

@@ -1,0 +1,141 @@
+namespace Etcd.Server.Admission;
+
+/// <summary>
+/// A user, or an address whose calls name no user: the unit of fair shares. It counts only what goes through this member. The counters are
+/// thread-safe; the rest is guarded by the lock of <see cref="AdmissionControl"/>.
+/// </summary>
+internal sealed class Caller(string name, bool isUser, UserLimits? limits)
+{
+    private int[] _slots = [];
+    private long _writtenBytes;
+    private long _refusals;
+    private long _reports;
+    private long _listBytes;
+
+    public string Name { get; } = name;
+
+    public bool IsUser { get; } = isUser;
+
+    public UserLimits? Limits { get; } = limits;
+
+    public GrantedLeases Leases { get; } = new();
+
+    /// <summary>Whether it was idle and has left the table. Look it up again.</summary>
+    public bool IsForgotten { get; set; }
+
+    public long WrittenBytes => Volatile.Read(ref _writtenBytes);
+
+    public long Refusals => Volatile.Read(ref _refusals);
+
+    /// <summary>Calls beyond a limit that is only reported.</summary>
+    public long Reports => Volatile.Read(ref _reports);
+
+    /// <summary>The expected size of its next list, which is known only afterwards.</summary>
+    public long ListBytes => Volatile.Read(ref _listBytes);
+
+    public Allowance? RequestAllowance { get; } = limits?.Requests is { } rate ? new(rate) : null;
+
+    public Allowance? WriteAllowance { get; } = limits?.WriteBytes is { } rate ? new(rate) : null;
+
+    public long Calls { get; set; }
+
+    public int Connections { get; set; }
+
+    public int Watchers { get; set; }
+
+    /// <summary>The memory of its reservations.</summary>
+    public long Bytes { get; set; }
+
+    public long LastingBytes { get; set; }
+
+    /// <summary>When it last held anything.</summary>
+    public long SeenAt { get; set; }
+
+    public CallerTurns Turns { get; } = new();
+
+    public RecentRate CallRate;
+    public RecentRate WriteRate;
+    public RecentRate RefusalRate;
+    public RecentRate ReportRate;
+    public RecentRate WaitRate;
+
+    /// <summary>Its reservations of one kind.</summary>
+    public int CountIn(Slots slots) => slots.Index < _slots.Length ? _slots[slots.Index] : 0;
+
+    public void Count(Slots slots, int change)
+    {
+        if (slots.Index >= _slots.Length)
+            Array.Resize(ref _slots, slots.Index + 1);
+
+        _slots[slots.Index] += change;
+        Connections += slots.Refusal == Refusal.Connections ? change : 0;
+    }
+
+    public void CountWritten(long bytes) => Interlocked.Add(ref _writtenBytes, bytes);
+
+    public void CountRefusal() => Interlocked.Increment(ref _refusals);
+
+    public void CountReport() => Interlocked.Increment(ref _reports);
+
+    public void NoteList(long bytes) => Volatile.Write(ref _listBytes, Math.Max(bytes, ListBytes / 2));
+
+    public void UpdateRates(double seconds)
+    {
+        CallRate.Update(Calls, seconds);
+        WriteRate.Update(WrittenBytes, seconds);
+        RefusalRate.Update(Refusals, seconds);
+        ReportRate.Update(Reports, seconds);
+        WaitRate.Update(Turns.Waits, seconds);
+    }
+
+    public CallerUsage Usage() => new(Name, IsUser)
+    {
+        Calls = (Calls, CallRate.PerSecond),
+        WrittenBytes = (WrittenBytes, WriteRate.PerSecond),
+        Refusals = (Refusals, RefusalRate.PerSecond),
+        Reports = (Reports, ReportRate.PerSecond),
+        Waits = (Turns.Waits, WaitRate.PerSecond),
+        Watches = Watchers,
+        Leases = Leases.Count,
+        Connections = Connections,
+    };
+}
+
+/// <summary>The growth of a counter per second, averaged over about the last ten.</summary>
+internal struct RecentRate
+{
+    private const double WindowSeconds = 10;
+
+    // Decay alone never reaches zero.
+    private const double PerSecondMin = 0.005;
+
+    private long _total;
+
+    public double PerSecond { get; private set; }
+
+    public void Update(long total, double seconds)
+    {
+        double rate = PerSecond + ((((total - _total) / seconds) - PerSecond) * Math.Min(1, seconds / WindowSeconds));
+        (_total, PerSecond) = (total, rate < PerSecondMin ? 0 : rate);
+    }
+}
+
+/// <summary>What a caller has done through this member, and what it holds, at one moment.</summary>
+internal sealed record CallerUsage(string Name, bool IsUser)
+{
+    public (long Total, double PerSecond) Calls { get; init; }
+
+    public (long Total, double PerSecond) WrittenBytes { get; init; }
+
+    public (long Total, double PerSecond) Refusals { get; init; }
+
+    public (long Total, double PerSecond) Reports { get; init; }
+
+    public (long Total, double PerSecond) Waits { get; init; }
+
+    public int Watches { get; init; }
+
+    public int Leases { get; init; }
+
+    public int Connections { get; init; }
+}

@@ -1,0 +1,95 @@
+using Etcd.Protocol.Errors;
+using Etcd.Server.Admission;
+using Etcd.Server.Admission.Calls;
+using Etcd.Server.Api.Authentication;
+using Etcd.Server.Commands;
+using Etcd.Server.Commands.Requests;
+using Etcd.Server.Primitives;
+using Etcd.Server.Quota;
+using Etcd.Server.Storage;
+using Grpc.Core;
+
+namespace Etcd.Server.Api.Calls;
+
+/// <summary>
+/// Tells admission what a call on keys or leases is about to do (docs/fair-shares.md). Keep-alives, watch streams and administration take no
+/// turns: their own slots bound them.
+/// </summary>
+internal static class FairCalls
+{
+    private const int SmallDeleteBytes = 1024;
+
+    /// <inheritdoc cref="AdmissionControl.TakeTurn"/>
+    public static Task? TakeTurn(this ApiContext api, ServerCallContext call, TurnKind kind, int requestBytes = 0) =>
+        api.Admission.TakeTurn(call.Memory(), kind, requestBytes, call.CancellationToken);
+
+    public static Task TakeTurnAsync(this ApiContext api, ServerCallContext call, TurnKind kind, int requestBytes = 0) =>
+        api.TakeTurn(call, kind, requestBytes) ?? Task.CompletedTask;
+
+    public static TurnKind KindOf(in RangeQuery query) => query.RangeEnd.IsEmpty || query.Limit == 1 ? TurnKind.Read : TurnKind.List;
+
+    public static TurnKind KindOf(in DeleteRangeRequestView delete, int requestBytes) =>
+        requestBytes <= SmallDeleteBytes && (!delete.PrevKv || delete.RangeEnd.IsEmpty) ? TurnKind.Relief : TurnKind.Write;
+
+    /// <summary>A lock is released by a transaction that compares and deletes.</summary>
+    public static TurnKind KindOf(TxnRequestTree txn, bool isReadOnly, int requestBytes) => isReadOnly ? TurnKind.List
+        : requestBytes <= SmallDeleteBytes && txn.Success.All(static op => op.Kind == TxnOpKind.DeleteRange) && WriteCost.Txn(txn) == 0 ? TurnKind.Relief
+        : TurnKind.Write;
+
+    /// <summary>Applies the reserve and the user's limit to a command that is about to be proposed.</summary>
+    /// <returns>The error for the client; null if it is admitted.</returns>
+    public static EtcdError? AdmitWrite(this ApiContext api, RaftCommand command, Reservation call)
+    {
+        long cost = command.CopiedBytes + command.Kind switch
+        {
+            RaftCommandKind.Put => WriteCost.Put(new PutRequestView(command.Payload.Span)),
+            RaftCommandKind.Txn => WriteCost.Txn(TxnRequestTree.Read(command.Payload)),
+            RaftCommandKind.LeaseGrant => WriteCost.LeaseGrant,
+            _ => 0,
+        };
+        if (cost == 0)
+            return null;
+
+        // A lease takes more of the index than of the store.
+        long space = command.Kind == RaftCommandKind.LeaseGrant ? Server.Lease.LeaseManager.LeaseBytes / 2 : cost;
+        return (api.Reserve.IsOn ? api.Reserve.Admit(call, space, cost <= SpaceReserve.SmallBytes && IsLeased(command)) : null)
+            ?? api.Admission.CountWritten(call, cost);
+    }
+
+    /// <summary>Proposes a grant, and counts the lease for the caller.</summary>
+    public static async Task<ApplyOutcome> GrantAsync(this ApiContext api, LeaseId lease, byte[] request, ServerCallContext call)
+    {
+        await api.TakeTurnAsync(call, TurnKind.Write);
+        Caller? caller = call.Memory().Caller;
+        if (caller is not null && api.Admission.BeginGrant(call.Memory(), caller) is { } refusal)
+            throw refusal.ToException();
+
+        LeaseId granted = default;
+        try
+        {
+            ApplyOutcome outcome = await api.ProposeAsync(RaftCommand.Create(RaftCommandKind.LeaseGrant, request, api.Auth.UserRoom), call);
+            granted = lease;
+            return outcome;
+        }
+        finally
+        {
+            caller?.Leases.End(granted);
+        }
+    }
+
+    private static bool IsLeased(RaftCommand command) => command.Kind switch
+    {
+        RaftCommandKind.Put => !new PutRequestView(command.Payload.Span).Lease.IsNone,
+        RaftCommandKind.Txn => IsLeased(TxnRequestTree.Read(command.Payload)),
+        _ => true,
+    };
+
+    private static bool IsLeased(TxnRequestTree txn) => txn.Success.All(IsLeased) && txn.Failure.All(IsLeased);
+
+    private static bool IsLeased(TxnOp op) => op.Kind switch
+    {
+        TxnOpKind.Put => !new PutRequestView(op.Payload.Span).Lease.IsNone,
+        TxnOpKind.Txn => IsLeased(op.Nested!.Value),
+        _ => true,
+    };
+}

@@ -1,0 +1,48 @@
+using Etcd.Protocol.Usagepb;
+using Etcd.Server.Admission;
+using Grpc.Core;
+
+namespace Etcd.Server.Api.Usage;
+
+/// <summary>usagepb.Usage: the heaviest callers of this member. Not part of etcd's protocol.</summary>
+internal sealed class UsageService(ApiContext api) : Protocol.Usagepb.Usage.UsageBase
+{
+    private const int CallersPerMeasure = 20;
+
+    private static readonly Func<CallerUsage, double>[] Measures =
+    [
+        static c => c.WrittenBytes.PerSecond, static c => c.Calls.PerSecond, static c => c.Refusals.PerSecond, static c => c.Reports.PerSecond,
+        static c => c.Waits.PerSecond, static c => c.Watches, static c => c.Leases, static c => c.Connections, static c => c.WrittenBytes.Total,
+    ];
+
+    /// <summary>Needs no leader, so that it answers while the member is overloaded.</summary>
+    public override async Task<CallersResponse> Callers(CallersRequest request, ServerCallContext context)
+    {
+        await api.Auth.RequireAdminAsync(context);
+        List<CallerUsage> all = api.Admission.Usage();
+        IEnumerable<CallerUsage> heaviest = Measures.SelectMany(measure => all.Where(c => measure(c) > 0).OrderByDescending(measure).Take(CallersPerMeasure));
+        return new CallersResponse
+        {
+            Header = ResponseHeader.Message(api.Status, api.Status.Revision),
+            Saturated = api.Admission.IsSaturated,
+            ReserveInUse = api.Reserve.IsInUse,
+            Callers = { heaviest.Distinct().Select(MessageOf) },
+        };
+    }
+
+    private static CallerStatus MessageOf(CallerUsage caller) => new()
+    {
+        Name = caller.Name,
+        IsUser = caller.IsUser,
+        Calls = MessageOf(caller.Calls),
+        WrittenBytes = MessageOf(caller.WrittenBytes),
+        Delayed = MessageOf(caller.Waits),
+        Refused = MessageOf(caller.Refusals),
+        Reported = MessageOf(caller.Reports),
+        Watches = caller.Watches,
+        Leases = caller.Leases,
+        Connections = caller.Connections,
+    };
+
+    private static Count MessageOf((long Total, double PerSecond) count) => new() { Total = count.Total, PerMinute = (long)(60 * count.PerSecond) };
+}

@@ -1,0 +1,107 @@
+using Etcd.Protocol.Errors;
+using Etcd.Server.Admission;
+
+namespace Etcd.Server.Quota;
+
+/// <summary>
+/// Keeps the last part of the quota, and of the index's memory, for leases and small leased writes (--quota-reserve-percent). It refuses
+/// before the proposal and below the quota, so NOSPACE is not raised, which would stop every lock. Thread-safe.
+/// <para>A caller may take only as much as it leaves free, so none can exhaust the reserve. Members do not know what the others have admitted,
+/// so each assumes that they all do the same.</para>
+/// </summary>
+/// <param name="quota">The quota.</param>
+/// <param name="percent">The reserve's part of it; zero for none.</param>
+/// <param name="members">The number of members.</param>
+/// <param name="admission">Counts the writes in progress, and the refusals.</param>
+internal sealed class SpaceReserve(SpaceQuota quota, int percent, Func<int> members, AdmissionControl admission)
+{
+    public const int PercentMax = 50;
+
+    /// <summary>The largest <see cref="WriteCost"/> of a small write.</summary>
+    public const int SmallBytes = 4 * 1024;
+
+    private readonly Lock _gate = new();
+
+    // By name, because a caller must not get more by pausing until admission forgets it.
+    private readonly Dictionary<(string Name, bool IsUser), long> _taken = [];
+    private long _usedBytes;
+
+    public bool IsOn => percent > 0;
+
+    public double Share => percent / 100.0;
+
+    /// <summary>Whether only small leased writes are admitted.</summary>
+    public bool IsInUse => IsOn && UsedBytes > 0;
+
+    private long StoreBytes => quota.Bytes / 100 * percent;
+
+    private long IndexBytes => quota.IndexBytesMax / 100 * percent;
+
+    private long StoreFreeBytes => quota.IsLimited ? quota.Bytes - quota.CurrentBytes : long.MaxValue / 2;
+
+    private long IndexFreeBytes => quota.IndexBytesMax - quota.IndexBytes;
+
+    private long UsedBytes => Math.Max(0, StoreBytes - StoreFreeBytes) + Math.Max(0, IndexBytes - IndexFreeBytes);
+
+    /// <summary>Admits a write that is about to be proposed.</summary>
+    /// <param name="call">Its call.</param>
+    /// <param name="cost">Its <see cref="WriteCost"/>.</param>
+    /// <param name="isLeased">Whether all that it adds ends with a lease.</param>
+    /// <returns>The error for the client; null if it is admitted.</returns>
+    public EtcdError? Admit(Reservation call, long cost, bool isLeased)
+    {
+        (long storeFree, long indexFree, int count) = (StoreFreeBytes, IndexFreeBytes, members());
+        bool isEntitled = isLeased && cost <= SmallBytes;
+        if (storeFree - cost <= StoreBytes || indexFree <= IndexBytes)
+            return isEntitled && TryTake(call.Caller, cost, Math.Min(storeFree, indexFree) / count) ? null : admission.Refuse(Refusal.Reserve, call);
+
+        // Writes in progress are not in the size yet. They must leave half of the reserve, or apply would raise the alarm.
+        long writing = admission.WritingBytes;
+        if (!isEntitled && writing > 0 && (writing + cost) * count > storeFree - (StoreBytes / 2))
+            return admission.Refuse(Refusal.WriteQueue, call);
+
+        admission.CountWriting(call, cost);
+        return null;
+    }
+
+    /// <summary>Gives callers back their part of the space that was freed. Call it after <see cref="SpaceQuota.Measure"/>.</summary>
+    public void Tick()
+    {
+        long used = UsedBytes;
+        lock (_gate)
+        {
+            if (used == 0)
+            {
+                _taken.Clear();
+            }
+            else if (used < _usedBytes)
+            {
+                // Sizes also wobble by themselves, which must not add up to a refund.
+                if (used > _usedBytes / 8 * 7)
+                    return;
+
+                foreach (((string, bool) caller, long taken) in _taken.ToArray())
+                    _taken[caller] = (long)(taken * ((double)used / _usedBytes));
+            }
+
+            _usedBytes = used;
+        }
+    }
+
+    private bool TryTake(Caller? caller, long cost, long freeBytes)
+    {
+        lock (_gate)
+        {
+            (string, bool) name = (caller?.Name ?? "", caller?.IsUser ?? false);
+            name = _taken.Count < 2 * Callers.CountMax || _taken.ContainsKey(name) ? name : (Callers.Others, false);
+
+            // Twice, for the tombstones that follow.
+            long taken = _taken.GetValueOrDefault(name) + (2 * cost);
+            if (taken > freeBytes)
+                return false;
+
+            _taken[name] = taken;
+            return true;
+        }
+    }
+}
