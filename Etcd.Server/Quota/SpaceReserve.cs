@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using Etcd.Protocol.Errors;
 using Etcd.Server.Admission;
 
@@ -70,21 +71,16 @@ internal sealed class SpaceReserve(SpaceQuota quota, int percent, Func<int> memb
         long used = UsedBytes;
         lock (_gate)
         {
+            // Sizes also wobble by themselves, which must not add up to a refund.
+            double kept = used < _usedBytes / 8 * 7 ? (double)used / _usedBytes : 1;
+            _usedBytes = kept < 1 ? used : Math.Max(used, _usedBytes);
+
+            // Costs are estimates, and a transaction may not write at all. Nobody has taken more than is in use.
+            foreach ((string, bool) caller in _taken.Keys)
+                CollectionsMarshal.GetValueRefOrNullRef(_taken, caller) = Math.Min((long)(_taken[caller] * kept), 2 * used / members());
+
             if (used == 0)
-            {
                 _taken.Clear();
-            }
-            else if (used < _usedBytes)
-            {
-                // Sizes also wobble by themselves, which must not add up to a refund.
-                if (used > _usedBytes / 8 * 7)
-                    return;
-
-                foreach (((string, bool) caller, long taken) in _taken.ToArray())
-                    _taken[caller] = (long)(taken * ((double)used / _usedBytes));
-            }
-
-            _usedBytes = used;
         }
     }
 

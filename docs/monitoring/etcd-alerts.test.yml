@@ -558,6 +558,32 @@ tests:
               summary: a keeps refusing clients (memory)
               description: Clients keep reaching a limit. The log names the client and gives advice.
 
+  - name: the reserve
+    interval: 1m
+    input_series:
+      - series: etcd_server_quota_reserve_in_use{job="full", instance="a"}
+        values: 0 0 1
+      - series: etcd_server_quota_reserve_in_use{job="refusing", instance="b"}
+        values: 0 0 0
+      - series: etcd_server_refusals_total{job="refusing", instance="b", reason="reserve"}
+        values: 0 0 7
+      - series: etcd_server_quota_reserve_in_use{job="fine", instance="c"}
+        values: 0 0 0
+      - series: etcd_server_refusals_total{job="fine", instance="c", reason="reserve"}
+        values: 7 7 7
+    alert_rule_test:
+      - alertname: EtcdReserveInUse
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: full}
+            exp_annotations:
+              summary: full is nearly full and accepts only small leased writes
+              description: Locks and leases still work. Find the writer with etcdctl top, and then delete keys and compact.
+          - exp_labels: {severity: critical, job: refusing}
+            exp_annotations:
+              summary: refusing is nearly full and accepts only small leased writes
+              description: Locks and leases still work. Find the writer with etcdctl top, and then delete keys and compact.
+
   - name: lag
     interval: 1m
     input_series:

@@ -145,6 +145,16 @@ groups:
           description: >-
             The store has reached its quota, or the index its memory limit. Delete keys, compact and defragment, and then disarm the alarm.
 
+      # Only with --quota-reserve-percent, which keeps NOSPACE from being raised. A store just below the reserve refuses large writes already.
+      - alert: EtcdReserveInUse
+        expr: >-
+          max by (job, namespace, cluster) (etcd_server_quota_reserve_in_use or increase(etcd_server_refusals_total{reason="reserve"}[5m])) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.job }} is nearly full and accepts only small leased writes"
+          description: Locks and leases still work. Find the writer with etcdctl top, and then delete keys and compact.
+
       - alert: EtcdCorrupt
         expr: max by (job, namespace, cluster, server_id) (etcd_debugging_server_alarms{alarm_type="CORRUPT"}) > 0
         labels:

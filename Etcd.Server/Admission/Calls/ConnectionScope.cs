@@ -36,7 +36,7 @@ internal sealed class ConnectionScope : PipeWriter, IDuplexPipe, IClient, IDispo
     public string Address => _connection.RemoteEndPoint?.ToString() ?? "";
 
     /// <inheritdoc/>
-    public Caller? Caller { get; private init; }
+    public Caller? Caller { get => _memory?.Caller ?? field; private init; }
 
     /// <summary>The token of its last call, and for whom that counted. Nearly all calls of a connection have the same.</summary>
     public KnownToken? LastCaller { get; private set; }

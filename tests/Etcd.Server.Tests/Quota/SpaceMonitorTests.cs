@@ -1,5 +1,7 @@
+using Etcd.Server.Admission;
 using Etcd.Server.Alarms;
 using Etcd.Server.Commands;
+using Etcd.Server.Quota;
 using Etcd.Server.Quota.Monitor;
 using Etcd.Server.Tests.Node;
 using Etcd.TestKit;
@@ -74,6 +76,18 @@ public sealed class SpaceMonitorTests
         Run(monitor, 799, looks: 9);
         Assert.Contains(Alarm, _member.Alarms.Raised);
         Run(monitor, 799);
+        Assert.Empty(_member.Alarms.Raised);
+    }
+
+    [Fact]
+    public void With_a_reserve_the_alarm_is_disarmed_once_half_of_it_is_free()
+    {
+        var reserve = new SpaceReserve(_member.Quota, 10, static () => 1, new AdmissionControl(MemoryBudget.Unlimited, _cluster.Clock, _log));
+        var monitor = new SpaceMonitor(_member.Node, _member.Id, _member.State, _member.Alarms, _member.Quota, true, _cluster.Clock, _log) { Reserve = reserve };
+        Raise(Alarm);
+        Run(monitor, 960, looks: 30);
+        Assert.Contains(Alarm, _member.Alarms.Raised);
+        Run(monitor, 940, looks: 11);
         Assert.Empty(_member.Alarms.Raised);
     }
 

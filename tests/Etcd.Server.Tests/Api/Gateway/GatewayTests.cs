@@ -27,7 +27,7 @@ public sealed class GatewayTests : IAsyncLifetime
     public ValueTask DisposeAsync() => _host.DisposeAsync();
 
     [Fact]
-    public void The_routes_are_etcds_and_four_of_our_own() => Assert.Equal(
+    public void The_routes_are_etcds_and_our_own() => Assert.Equal(
         """
         /v3/auth/authenticate
         /v3/auth/disable
@@ -85,6 +85,7 @@ public sealed class GatewayTests : IAsyncLifetime
         /v3/restore/prepare
         /v3/restore/switch
         /v3/restore/switchkeepingleases
+        /v3/usage/callers
         /v3/watch
         """.ReplaceLineEndings("\n"),
         string.Join('\n', GatewayRoutes.Paths.Order(StringComparer.Ordinal)));

@@ -1,0 +1,111 @@
+using Etcd.Server.Admission;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace Etcd.Server.Tests.Admission;
+
+/// <summary>Goal: a caller that has used up a limit cannot keep another out, and the excess is bounded. Method: 128 MiB, and a fake clock.</summary>
+public sealed class BorrowingTests
+{
+    private readonly FakeTimeProvider _clock = new();
+    private readonly AdmissionControl _control;
+
+    public BorrowingTests() => _control = new AdmissionControl(new MemoryBudget(MemoryBudget.HeapOf(128 << 20)), _clock, NullLogger.Instance);
+
+    [Fact]
+    public void Short_calls_beyond_the_slots_are_admitted_only_for_others_and_only_up_to_the_headroom()
+    {
+        var slots = new Slots("put", 160);
+        List<Reservation> heavy = Fill(slots, "heavy");
+        List<Reservation> light = Fill(slots, "light");
+        _control.Tick(0);
+
+        Assert.Equal((160, 10), (heavy.Count, light.Count));
+        Assert.DoesNotContain(heavy, static call => call.HasEnded);
+        heavy[0].Dispose();
+        Assert.Null(Open(slots, "heavy"));
+        Assert.NotNull(Open(slots, "light"));
+    }
+
+    [Theory]
+    [InlineData(160)]
+    [InlineData(100_000)]
+    public void The_heaviest_loses_its_newest_streams_until_the_other_has_its_share(int slotsMax)
+    {
+        var slots = new Slots("watch", slotsMax, SlotKind.Lasting);
+        List<Reservation> heavy = Fill(slots, "heavy");
+        _control.Tick(0);
+        Assert.DoesNotContain(heavy, static stream => stream.HasEnded);
+
+        List<Reservation> light = [];
+        for (int i = 0; i < 100; i++)
+        {
+            light.AddRange(Fill(slots, "light"));
+            _control.Tick(0);
+        }
+
+        int kept = heavy.Count(static stream => !stream.HasEnded);
+        Assert.InRange(light.Count, (kept / 2) - 1, kept);
+        Assert.DoesNotContain(light.Concat(heavy.Take(kept)), static stream => stream.HasEnded);
+        Assert.True(((FakeCall)heavy[^1].Client!).IsEvicted);
+        Assert.InRange(_control.UsedBytes, 0, _control.LimitBytes);
+    }
+
+    [Fact]
+    public void A_flood_of_small_calls_leaves_memory_for_another_caller()
+    {
+        var slots = new Slots("put", 100_000);
+        Fill(slots, "heavy");
+
+        Assert.Null(Open(slots, "light")!.Add(Use.Request, 200_000));
+        Fill(slots, "light");
+        Assert.InRange(_control.UsedBytes, _control.LimitBytes, _control.LimitBytes / 16 * 17);
+    }
+
+    [Fact]
+    public void Watchers_are_taken_from_the_heaviest_too()
+    {
+        var slots = new Slots("watch", 100, SlotKind.Lasting);
+        (Reservation older, Reservation newer, Reservation light) = (Open(slots, "heavy")!, Open(slots, "heavy")!, Open(slots, "light")!);
+        int limit = _control.Budget.Watchers;
+
+        Assert.Equal((limit - 2000, 2000, limit / 16), (Watch(older, limit - 2000), Watch(newer, limit), Watch(light, limit)));
+        _control.Tick(0);
+        Assert.Equal((false, true, false), (older.HasEnded, newer.HasEnded, light.HasEnded));
+        _control.RemoveWatcher(newer);
+        Assert.Equal(limit - 2000, older.Caller!.Watchers);
+
+        int Watch(Reservation stream, int watchers) => Enumerable.Range(0, watchers).TakeWhile(_ => _control.AddWatcher(stream) is null).Count();
+    }
+
+    [Fact]
+    public void A_connection_that_turns_out_to_be_the_heaviest_users_is_closed()
+    {
+        var slots = new Slots("connect", 160, SlotKind.Essential) { Refusal = Refusal.Connections };
+        Fill(slots, "heavy");
+        Caller address = _control.CallerOf("192.0.2.1", isUser: false);
+        (Reservation first, Reservation second) = (_control.Open(slots, new FakeCall(address))!, _control.Open(slots, new FakeCall(address))!);
+
+        _control.Assign(first, _control.CallerOf("heavy", isUser: true));
+        _control.Assign(second, _control.CallerOf("light", isUser: true));
+
+        Assert.Equal((true, false, 0, 1), (first.HasEnded, second.HasEnded, address.Connections, second.Caller!.Connections));
+    }
+
+    [Fact]
+    public void The_table_of_callers_is_bounded_and_forgets_only_the_idle()
+    {
+        using Reservation held = Open(new Slots("put", 100), "user")!;
+        Caller[] addresses = [.. Enumerable.Range(0, 2 * Callers.CountMax).Select(i => _control.CallerOf($"{i}", isUser: false))];
+
+        Assert.Equal((Callers.CountMax + 1, Callers.Others), (addresses.Distinct().Count(), addresses[^1].Name));
+        Assert.Equal("another", _control.CallerOf("another", isUser: true).Name);
+        _clock.Advance(TimeSpan.FromMinutes(11));
+        _control.Tick(0);
+        Assert.Equal(["user"], _control.Usage().Select(static caller => caller.Name));
+    }
+
+    private Reservation? Open(Slots slots, string user) => _control.Open(slots, new FakeCall(_control.CallerOf(user, isUser: true)));
+
+    private List<Reservation> Fill(Slots slots, string user) =>
+        [.. Enumerable.Range(0, 100_000).Select(_ => Open(slots, user)).TakeWhile(static call => call is not null).OfType<Reservation>()];
+}

@@ -1,0 +1,195 @@
+using Etcd.Protocol.Errors;
+using Etcd.Server.Admission;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace Etcd.Server.Tests.Admission;
+
+/// <summary>
+/// Goal: only a heavy caller waits, and only for light ones. Method: a fake clock, and a model of a member whose latency grows with the calls
+/// that it runs.
+/// </summary>
+public sealed class TurnTests
+{
+    private static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(100);
+
+    private readonly FakeTimeProvider _clock = new();
+    private readonly Slots _slots = new("put", 100_000);
+    private readonly AdmissionControl _control;
+    private readonly List<Reservation> _flood = [];
+
+    public TurnTests() => _control = new AdmissionControl(MemoryBudget.Unlimited, _clock, NullLogger.Instance);
+
+    private int Running => _flood.Count(static call => call.Turn is { Kind: not TurnKind.None, Waiting: null });
+
+    [Fact]
+    public void A_lone_caller_never_waits_however_slow_the_member_is()
+    {
+        for (int i = 0; i < 20; i++)
+        {
+            Flood(1000);
+            Assert.Equal(1000, Running);
+            Pass(TimeSpan.FromSeconds(1));
+        }
+
+        Assert.False(_control.IsSaturated);
+    }
+
+    [Theory]
+    [InlineData(2)]
+    [InlineData(200)]
+    public void A_flood_is_held_back_until_a_light_caller_is_fast_again(int unloadedMilliseconds)
+    {
+        // Each further 100 calls take as long as the idle member does.
+        TimeSpan Latency() => TimeSpan.FromMilliseconds(unloadedMilliseconds * (1 + (Running / 100.0)));
+        for (int i = 0; i < 200; i++)
+            CallOf("light", Latency());
+
+        List<TimeSpan> latencies = [];
+        for (int i = 0; i < 100; i++)
+        {
+            Flood(1000);
+            latencies.Add(Latency());
+            CallOf("light", latencies[^1]);
+        }
+
+        Assert.All(latencies.Skip(10), latency => Assert.InRange(latency.TotalMilliseconds, 1.4 * unloadedMilliseconds, 3 * unloadedMilliseconds));
+        Assert.Equal(0, Caller("light").Turns.Waits);
+    }
+
+    [Fact]
+    public void The_share_opens_up_when_the_light_caller_is_fast_again()
+    {
+        Saturate();
+        for (int i = 0; i < 60; i++)
+        {
+            Flood(1000);
+            CallOf("light", TimeSpan.Zero);
+        }
+
+        Assert.Equal((1000, false), (Running, _control.IsSaturated));
+    }
+
+    [Fact]
+    public void A_caller_that_is_alone_again_is_not_refused_however_long_it_has_waited()
+    {
+        Saturate();
+        Flood(1000);
+        Pass(Turns.Memory);
+        Assert.Equal((1000, 0), (Running, _control.Refusals[Refusal.FairShare]));
+    }
+
+    [Fact]
+    public void Equally_heavy_callers_are_not_held_back_for_each_other()
+    {
+        for (int i = 0; i < 20; i++)
+        {
+            Flood(1000);
+            Reservation[] others = [.. Enumerable.Range(0, 1000).Select(_ => Begin("other").Call)];
+            Pass(TimeSpan.FromSeconds(1));
+            Array.ForEach(others, static call => call.Dispose());
+        }
+
+        Assert.Equal((1000, false), (Running, _control.IsSaturated));
+    }
+
+    [Fact]
+    public async Task Only_a_call_that_waits_too_long_on_a_saturated_member_is_refused()
+    {
+        Saturate();
+        (Reservation call, Task? turn) = Begin("heavy");
+        for (TimeSpan waited = default; waited < Turns.WaitMax; waited += 2 * Tick)
+        {
+            Assert.NotNull(call.Turn.Waiting);
+            CallOf("light", Tick);
+        }
+
+        Assert.Equal(EtcdErrors.TooManyRequests, (await Assert.ThrowsAsync<EtcdErrorException>(() => turn!)).Error);
+        Assert.Equal((Refusal.FairShare, TimeSpan.FromSeconds(1)), ((FakeCall)call.Client!).Refused);
+    }
+
+    [Fact]
+    public void A_few_revokes_and_deletes_pass_their_callers_queue()
+    {
+        Saturate();
+        Reservation[] relieved = [.. Enumerable.Range(0, Turns.RelievedMax).Select(_ => Started("heavy", TurnKind.Relief))];
+
+        Assert.NotNull(Begin("heavy", TurnKind.Relief).Turn);
+        relieved[0].Dispose();
+        Started("heavy", TurnKind.Relief);
+    }
+
+    [Fact]
+    public void Large_lists_run_one_at_a_time_and_do_not_block_their_callers_small_calls()
+    {
+        Saturate();
+        Flood(0);
+        using (Reservation first = Started("heavy", TurnKind.List))
+            first.Found(5_000_000);
+
+        Reservation second = Started("heavy", TurnKind.List);
+        Reservation third = Begin("heavy", TurnKind.List).Call;
+        Assert.NotNull(third.Turn.Waiting);
+        Started("heavy", TurnKind.Write).Dispose();
+        second.Dispose();
+        Assert.Null(third.Turn.Waiting);
+    }
+
+    [Fact]
+    public void Calls_that_end_while_they_wait_leave_nothing_behind()
+    {
+        Saturate();
+        _flood.Reverse();
+        Flood(0);
+
+        Assert.Equivalent(new { RunningCost = 0L, WaitingCost = 0L, RunningSmall = 0, Waiting = new { Count = 0 } }, Caller("heavy").Turns);
+        Assert.Equal(0, _control.UsedBytes);
+    }
+
+    private Caller Caller(string name) => _control.CallerOf(name, isUser: true);
+
+    private (Reservation Call, Task? Turn) Begin(string user, TurnKind kind = TurnKind.Write)
+    {
+        Reservation call = _control.Open(_slots, new FakeCall(Caller(user)))!;
+        return (call, _control.TakeTurn(call, kind, 0, CancellationToken.None));
+    }
+
+    private Reservation Started(string user, TurnKind kind)
+    {
+        (Reservation call, Task? turn) = Begin(user, kind);
+        Assert.Null(turn);
+        return call;
+    }
+
+    /// <summary>Replaces the heavy caller's calls.</summary>
+    private void Flood(int calls)
+    {
+        _flood.ForEach(static call => call.Dispose());
+        _flood.Clear();
+        _flood.AddRange(Enumerable.Range(0, calls).Select(_ => Begin("heavy").Call));
+    }
+
+    private void CallOf(string user, TimeSpan latency)
+    {
+        using (Started(user, TurnKind.Write))
+            _clock.Advance(latency);
+
+        Pass(Tick);
+    }
+
+    private void Pass(TimeSpan time)
+    {
+        _clock.Advance(time);
+        _control.Tick(0);
+    }
+
+    private void Saturate()
+    {
+        for (int i = 0; i < 10; i++)
+        {
+            Flood(1000);
+            CallOf("light", Tick);
+        }
+
+        Assert.Equal((Turns.ShareMin / Turns.CallCost, true), (Running, _control.IsSaturated));
+    }
+}
