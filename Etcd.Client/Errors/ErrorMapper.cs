@@ -1,3 +1,4 @@
+using System.Globalization;
 using Etcd.Protocol.Errors;
 using Google.Protobuf;
 using Grpc.Core;
@@ -36,23 +37,26 @@ internal static class ErrorMapper
         if (status.StatusCode != StatusCode.DeadlineExceeded && status.DebugException is { } cause && TransportFailure.Is(cause))
             return Lost(exception, cause, endpoint, changes);
         if (EtcdErrors.TryFromText(status.Detail, out EtcdError? error))
-            return FromTable(error, exception, endpoint, changes);
+            return AtLimit(FromTable(error, exception, endpoint, changes), exception.Trailers);
         return Other(exception, endpoint, changes);
     }
 
     /// <summary>Maps the reason of a cancelled watch, which may be a gRPC status as Go prints it.</summary>
     public static EtcdException FromReason(string reason, string? endpoint)
     {
-        string text = reason;
+        (string text, string? limit) = LimitTrailer.SplitCancelReason(reason);
         if (text.StartsWith(GoStatusPrefix, StringComparison.Ordinal)
             && text.IndexOf(GoStatusText, StringComparison.Ordinal) is > 0 and var at)
         {
             text = text[(at + GoStatusText.Length)..];
         }
 
-        if (EtcdErrors.TryFromText(text, out EtcdError? error))
-            return FromTable(error, null, endpoint, changes: false);
-        return Make(new Failure { Message = text, Code = StatusCode.Unknown, Endpoint = endpoint });
+        if (!EtcdErrors.TryFromText(text, out EtcdError? error))
+            return Make(new Failure { Message = text, Code = StatusCode.Unknown, Endpoint = endpoint });
+
+        // Retrying a refused watch would reopen its whole stream, and a pause frees no watches.
+        EtcdException failure = FromTable(error, null, endpoint, changes: false);
+        return failure.Advice == RetryAdvice.AfterPause ? Make(Naming(failure, limit) with { Advice = RetryAdvice.No }) : failure;
     }
 
     /// <summary>Creates the exception for an error from etcd's table.</summary>
@@ -86,7 +90,7 @@ internal static class ErrorMapper
 
     /// <summary>Adds to a timeout why the attempts before it failed.</summary>
     public static EtcdException TimedOut(EtcdException timeout, EtcdException reason) =>
-        Make(Failure.Of(timeout) with { Message = $"{timeout.Message} An earlier attempt failed: {reason.Message}" });
+        Make(Failure.Of(timeout) with { Message = $"{timeout.Message} An earlier attempt failed: {reason.Message}", Limit = reason.Limit });
 
     /// <summary>Creates the exception for an attempt that was cancelled because its endpoint hangs.</summary>
     public static EtcdException Hung(string endpoint, bool changes) => Make(new Failure
@@ -113,6 +117,24 @@ internal static class ErrorMapper
             StatusCode.Unauthenticated or StatusCode.PermissionDenied => new EtcdAuthException(failure),
             _ => new EtcdException(failure),
         },
+    };
+
+    private static EtcdException AtLimit(EtcdException failure, Metadata trailers)
+    {
+        if (failure.ErrorId is not (EtcdErrorId.TooManyRequests or EtcdErrorId.NoSpace or EtcdErrorId.RequestTooLarge)
+            || trailers.GetValue(LimitTrailer.Key) is not { } limit)
+        {
+            return failure;
+        }
+
+        bool hasDelay = int.TryParse(trailers.GetValue(LimitTrailer.RetryAfterKey), NumberStyles.None, CultureInfo.InvariantCulture, out int milliseconds);
+        return Make(Naming(failure, limit) with { RetryAfter = hasDelay ? TimeSpan.FromMilliseconds(milliseconds) : null });
+    }
+
+    private static Failure Naming(EtcdException failure, string? limit) => Failure.Of(failure) with
+    {
+        Limit = limit,
+        Message = limit is null or "request_size" ? failure.Message : $"{EtcdErrors.All.First(e => e.Id == failure.ErrorId).Text} (limit: {limit})",
     };
 
     // It derives from IOException, so gRPC reports it as a lost connection.
@@ -183,12 +205,13 @@ internal static class ErrorMapper
         _ => "",
     };
 
-    // A member answers "no leader" or "stalled" before it proposes anything. Other Unavailable errors, and the end of a request's time, may
-    // follow after the request went into the log. A learner refuses until somebody promotes it.
+    // A member answers "no leader", "stalled" or "too many requests" before it proposes anything. Other Unavailable errors, and the end of a
+    // request's time, may follow after the request went into the log. A learner refuses until somebody promotes it.
     private static RetryAdvice AdviceFor(EtcdError error) => error.Id switch
     {
         EtcdErrorId.InvalidAuthToken or EtcdErrorId.AuthOldRevision or EtcdErrorId.UserEmpty => RetryAdvice.WithNewToken,
         EtcdErrorId.NoLeader or EtcdErrorId.MemberStalled => RetryAdvice.Always,
+        EtcdErrorId.TooManyRequests => RetryAdvice.AfterPause,
         EtcdErrorId.NotSupportedForLearner => RetryAdvice.Elsewhere,
         EtcdErrorId.Canceled or EtcdErrorId.DeadlineExceeded or EtcdErrorId.TimeoutLeaderTransfer => RetryAdvice.IfRepeatable,
         _ => error.Code == StatusCode.Unavailable ? RetryAdvice.IfRepeatable : RetryAdvice.No,

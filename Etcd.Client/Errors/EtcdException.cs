@@ -54,6 +54,8 @@ public class EtcdException : Exception
         OutcomeUnknown = failure.OutcomeUnknown;
         Endpoint = failure.Endpoint;
         Advice = failure.Advice;
+        Limit = failure.Limit;
+        RetryAfter = failure.RetryAfter;
     }
 
     /// <summary>The gRPC status code from etcd's error table. For two errors it differs from the code on the wire.</summary>
@@ -72,6 +74,15 @@ public class EtcdException : Exception
 
     /// <summary>The endpoint of the last attempt, as configured.</summary>
     public string? Endpoint { get; }
+
+    /// <summary>
+    /// The limit at which a member refused the request, such as <c>fair_share</c>, <c>user_write_bytes</c> or <c>reserve</c>; null if it named none.
+    /// etcd never does.
+    /// </summary>
+    public string? Limit { get; }
+
+    /// <summary>How long the member asked to wait before a retry; null if it did not say. The client waits by itself if the call's timeout allows.</summary>
+    public TimeSpan? RetryAfter { get; }
 
     internal RetryAdvice Advice { get; }
 

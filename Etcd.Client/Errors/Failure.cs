@@ -22,6 +22,10 @@ internal readonly record struct Failure
 
     public bool OutcomeUnknown { get; init; }
 
+    public string? Limit { get; init; }
+
+    public TimeSpan? RetryAfter { get; init; }
+
     public static Failure Of(EtcdException exception) => new()
     {
         Message = exception.Message,
@@ -32,5 +36,7 @@ internal readonly record struct Failure
         Advice = exception.Advice,
         IsTransient = exception.IsTransient,
         OutcomeUnknown = exception.OutcomeUnknown,
+        Limit = exception.Limit,
+        RetryAfter = exception.RetryAfter,
     };
 }

@@ -12,6 +12,9 @@ internal enum RetryAdvice
     /// <summary>All: this attempt was certainly not carried out, or the cluster will recognize the retry.</summary>
     Always,
 
+    /// <summary>All, after a pause: the member has refused this attempt at a limit.</summary>
+    AfterPause,
+
     /// <summary>All, but only at other endpoints: this one would refuse again.</summary>
     Elsewhere,
 

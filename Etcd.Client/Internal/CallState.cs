@@ -34,6 +34,9 @@ internal abstract class CallState(string operation, bool repeatable, DateTime de
 
     public int Pauses { get; set; }
 
+    /// <summary>Whether the pause that a refusal needs would outlast the deadline.</summary>
+    public bool IsOutOfTime { get; set; }
+
     public EtcdException? LastFailure { get; private set; }
 
     /// <summary>Whether a member may have carried out an attempt that failed.</summary>
@@ -67,6 +70,7 @@ internal abstract class CallState(string operation, bool repeatable, DateTime de
         return failure.Advice switch
         {
             RetryAdvice.Always => true,
+            RetryAdvice.AfterPause => !IsOutOfTime,
             RetryAdvice.IfRepeatable => Repeatable,
             RetryAdvice.Elsewhere => pool.HasOtherThan(_refusing ?? []),
             RetryAdvice.WithNewToken => MayRenew(failure, canRenewToken),

@@ -305,6 +305,8 @@ internal sealed class Caller
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     private async ValueTask<TResponse> AttemptAsync<TResponse>(CallState<TResponse> state, bool requireLeader, CancellationToken cancellation)
     {
+        if (state.LastFailure is { Advice: RetryAdvice.AfterPause } refusal)
+            await BackOffAsync(state, refusal, cancellation).ConfigureAwait(false);
         if (state.LastFailure is { } last && DateTime.UtcNow >= state.Deadline)
             throw last;
         Endpoint? endpoint = null;
@@ -355,10 +357,18 @@ internal sealed class Caller
             })
             .Build();
 
+    // Not Polly's delay, which the first retry lacks. It applies with untried endpoints too: they share the overloaded leader.
+    private Task BackOffAsync(CallState state, EtcdException refusal, CancellationToken cancellation)
+    {
+        TimeSpan pause = (refusal.RetryAfter ?? TimeSpan.Zero) + Backoff.Jittered(_options.Retry, state.Pauses++);
+        state.IsOutOfTime = pause >= state.Deadline - DateTime.UtcNow;
+        return state.IsOutOfTime ? throw refusal : Task.Delay(pause, _options.TimeProvider, cancellation);
+    }
+
     // No pause while an untried endpoint is left, and never past the call's deadline.
     private TimeSpan PauseBefore(CallState state)
     {
-        if (_pool.HasUntried(state.Tried))
+        if (_pool.HasUntried(state.Tried) || state.LastFailure is { Advice: RetryAdvice.AfterPause })
             return TimeSpan.Zero;
         TimeSpan pause = Backoff.Jittered(_options.Retry, state.Pauses++);
         TimeSpan left = state.Deadline - DateTime.UtcNow;

@@ -2,7 +2,8 @@ namespace Etcd.Client;
 
 /// <summary>
 /// Options for retries. Reads are retried after any lost connection and while the cluster has no leader; writes only if that cannot
-/// apply them twice. The first attempt at each other endpoint follows without a delay.
+/// apply them twice. The first attempt at each other endpoint follows without a delay. A call that a member refuses with "too many
+/// requests" is always retried after one: the delay that the member names, and then that of these options.
 /// </summary>
 public sealed class EtcdRetryOptions
 {

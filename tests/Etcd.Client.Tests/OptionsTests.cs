@@ -188,7 +188,7 @@ public sealed class OptionsTests
     [InlineData(EtcdErrorId.NotSupportedForLearner, nameof(RetryAdvice.Elsewhere), false)]
     [InlineData(EtcdErrorId.InvalidAuthToken, nameof(RetryAdvice.WithNewToken), false)]
     [InlineData(EtcdErrorId.AuthOldRevision, nameof(RetryAdvice.WithNewToken), false)]
-    [InlineData(EtcdErrorId.TooManyRequests, nameof(RetryAdvice.No), false)]
+    [InlineData(EtcdErrorId.TooManyRequests, nameof(RetryAdvice.AfterPause), false)]
     [InlineData(EtcdErrorId.Compacted, nameof(RetryAdvice.No), false)]
     public void Errors_say_whether_a_write_may_be_repeated(EtcdErrorId id, string advice, bool outcomeUnknown)
     {

@@ -186,6 +186,7 @@ internal sealed class WriteState<TRequest, TResponse>(
             _ when ErrorMapper.IsAnswerTooLong(failure) => RetryAdvice.No,
             // Once a member has said that it cannot know, do not wait for one that is down: results are kept in memory only.
             { ErrorId: null, Advice: RetryAdvice.Always } when WasRefused => RetryAdvice.Elsewhere,
+            { Advice: RetryAdvice.AfterPause } => RetryAdvice.AfterPause,
             { IsTransient: true, Advice: not RetryAdvice.Elsewhere } => RetryAdvice.Always,
             { Advice: RetryAdvice.WithNewToken } => RetryAdvice.WithNewToken,
             _ => RetryAdvice.Elsewhere,
@@ -197,7 +198,7 @@ internal sealed class WriteState<TRequest, TResponse>(
     {
         Failure reported = failure == _doubt || failure is EtcdTimeoutException
             ? Failure.Of(failure)
-            : Failure.Of(_doubt!) with { Message = $"{_doubt!.Message} A retry failed: {failure.Message}" };
+            : Failure.Of(_doubt!) with { Message = $"{_doubt!.Message} A retry failed: {failure.Message}", Limit = failure.Limit, RetryAfter = failure.RetryAfter };
         return ErrorMapper.Make(reported with { Advice = advice, OutcomeUnknown = true });
     }
 }
