@@ -35,7 +35,7 @@ internal sealed class CallLog(ByteOutput error, string endpoints, long requestBy
         }
         catch (EtcdException e)
         {
-            Tell(method, Failures.StatusTextOf(e));
+            Tell(method, Failures.StatusTextOf(e), e.Limit);
             throw;
         }
     }
@@ -43,11 +43,13 @@ internal sealed class CallLog(ByteOutput error, string endpoints, long requestBy
     /// <summary>Tells of a failed call.</summary>
     /// <param name="method">The method, as gRPC calls it; empty if the client has not said.</param>
     /// <param name="text">The failure as Go prints a gRPC status.</param>
-    public void Tell(string method, string text) => ToolLog.Write(error, "warn", "retrying of unary invoker failed", logger: "etcd-client", fields: json =>
+    /// <param name="limit">The limit at which it was refused, if the member has named one.</param>
+    public void Tell(string method, string text, string? limit = null) => ToolLog.Write(error, "warn", "retrying of unary invoker failed", logger: "etcd-client", fields: json =>
     {
         json.Text("target", endpoints);
         json.Text("method", method);
         json.Number("attempt", 0L, always: true);
+        json.Text("limit", limit ?? "");
         json.Text("error", text);
     });
 }

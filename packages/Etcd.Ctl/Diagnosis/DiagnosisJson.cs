@@ -14,6 +14,7 @@ internal static class DiagnosisJson
             json.Number("failure_tolerance", tolerance, always: true);
 
         json.List("members", [.. report.Members], (_, member) => WriteMember(json, member.Name, member.Id, member.State, member.Seen), always: true);
+        CallerJson.Write(json, report.Callers);
         json.List("findings", report.Findings, (_, finding) => WriteFinding(json, hasQuotes ? finding : finding with { Quote = null }), always: true);
         json.Texts("not_checked", report.Gaps);
     });

@@ -8,6 +8,8 @@ namespace Etcd.Ctl.Diagnosis;
 /// <summary>What is wrong with a cluster. Etcd.Aspire.Hosting compiles this file too, with the survey and the rules.</summary>
 internal sealed class DiagnosisReport
 {
+    private const int CallersMax = 5;
+
     private DiagnosisReport(ClusterFacts facts)
     {
         Facts = facts;
@@ -37,6 +39,10 @@ internal sealed class DiagnosisReport
 
     /// <summary>Null if unknown.</summary>
     public int? FailureTolerance => Facts.HasSeveralClusters ? null : Facts.FailureTolerance();
+
+    /// <summary>The heaviest callers. One that does as little as this survey is left out.</summary>
+    public IReadOnlyList<CallerLoad> Callers =>
+        [.. Facts.Callers.Where(static c => c.Calls >= 20 || c.WrittenBytes + c.Refused + c.Watches + c.Leases > 0).Take(CallersMax)];
 
     public string Conclusion => Findings.Count == 0
         ? (Gaps.Count == 0 ? "No findings." : "No findings, but not everything was checked.")
@@ -74,6 +80,9 @@ internal sealed class DiagnosisReport
 
         if (FailureTolerance >= 0)
             yield return $"Failure tolerance: {FailureTolerance}";
+
+        foreach (string line in Callers.Count == 0 ? [] : CallerText.Table(Callers).Prepend(""))
+            yield return line;
 
         foreach (Finding finding in Findings)
         {

@@ -300,12 +300,21 @@ public sealed class KeysPageTests(ShownStore store) : IClassFixture<ShownStore>
 
         await page.GetByRole(AriaRole.Link, new() { Name = "Back to the tree" }).TapAsync();
         await Expect(page.Row("color")).ToBeInViewportAsync();
-        foreach (string other in new[] { "locks", "leases", "users", "members" })
+        foreach (string other in new[] { "locks", "leases", "users", "callers", "members" })
         {
             await page.GotoAsync($"{store.Address}/{other}");
             await Expect(page.GetByRole(AriaRole.Heading).First).ToBeVisibleAsync();
             Assert.Equal(390, await page.EvaluateAsync<int>("document.documentElement.scrollWidth"));
         }
+    }
+
+    [Fact]
+    public async Task The_callers_page_lists_who_uses_the_member()
+    {
+        IPage page = await store.OpenAsync("callers");
+
+        await Expect(page.GetByText("on 1 of 1 members")).ToBeVisibleAsync();
+        await Expect(page.GetByRole(AriaRole.Row).Filter(new() { HasText = "127.0.0.1" }).Locator("[data-label=Connections]")).Not.ToHaveTextAsync("0");
     }
 
     private static async Task TypeAtEndAsync(IPage page, string text)

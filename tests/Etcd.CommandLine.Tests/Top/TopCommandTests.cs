@@ -19,6 +19,8 @@ public sealed class TopCommandTests : IAsyncLifetime
         foreach (int i in Enumerable.Range(0, 8))
             await _member.AskAsync("put", "jobs/leader", $"{i}");
 
+        string[] shown = (await _member.AskAsync("top", "--once")).Split("\ncallers of 1 member\n\n");
+        Assert.Matches(@"^ +CALLS/S +WRITTEN/S .* CALLER\n.*  127\.0\.0\.1\n$", shown[1]);
         Assert.Equal(
             """
             3 keys, 5.0 kB, at revision 11
@@ -35,7 +37,7 @@ public sealed class TopCommandTests : IAsyncLifetime
                  13 B    10%            1  config/small
 
             """.ReplaceLineEndings("\n"),
-            await _member.AskAsync("top", "--once"));
+            shown[0]);
     }
 
     [Fact]
@@ -51,6 +53,17 @@ public sealed class TopCommandTests : IAsyncLifetime
         Assert.Equal(500, store["keys"]!.GetValue<long>());
         Assert.InRange(store["bytes"]!.GetValue<long>(), 130_000, 145_000);
         Assert.Equal(["big/", "small/"], store["prefixes"]!.AsArray().Select(p => System.Text.Encoding.UTF8.GetString(Convert.FromBase64String(p!["prefix"]!.GetValue<string>()))));
+    }
+
+    [Fact]
+    public async Task A_caller_is_counted_once_however_often_its_member_is_named()
+    {
+        await _member.AskAsync("lease", "grant", "3600");
+
+        JsonNode top = JsonNode.Parse(await _member.AskAsync("top", "--once", "-w", "json", "--endpoints", $"http://{_member.Endpoint}"))!;
+
+        JsonNode caller = Assert.Single(top["callers"]!.AsArray())!;
+        Assert.Equal(("127.0.0.1", 1), ((string?)caller["address"], (int?)caller["leases"]));
     }
 
     [Fact]

@@ -31,6 +31,16 @@ internal static class ResourceRules
             yield return Finding.Error(
                 "no-space", "The NOSPACE alarm is raised, so puts fail. Reads and deletes work.", compact, top, new Step("Then disarm the alarm:", "etcdctl alarm disarm"));
         }
+        else if (facts.Running.Any(static e => e.Last.Metrics?.Value("etcd_server_quota_reserve_in_use") > 0))
+        {
+            string writer = facts.Callers.MaxBy(static c => c.WrittenBytes) is { WrittenBytes: > 0 } most ? $" Lately, {CallerText.NameOf(most)} has written most." : "";
+            yield return Finding.Error(
+                "reserve-in-use",
+                $"The store or its index has reached the reserve. Locks and leases work, but other puts fail until there is room.{writer}",
+                compact,
+                top,
+                "To keep one user from filling it again, set --user-limits: docs/fair-shares.md#limits-per-user");
+        }
 
         if (Fullest(facts, static o => (o.StoreBytes, o.QuotaBytes)) is { } store)
             yield return Finding.Warning("quota-nearly-full", $"The store of {store}.", compact, top, RaiseQuota);
@@ -87,7 +97,17 @@ internal static class ResourceRules
                 yield return Finding.Warning(
                     "refusing-clients",
                     $"{name} is refusing calls at its limits: {string.Join(", ", reasons)}.",
-                    "Find 'a client has reached a limit' in its log, which names the client and has advice: docs/sizing.md#limits");
+                    "Find 'a client has reached a limit' in its log, which names the client and has advice: docs/sizing.md#limits",
+                    new Step("See who is refused:", "etcdctl top --once"));
+            }
+
+            string[] over = [.. Increases(first, last, "etcd_server_caller_reported_total").Where(static s => s.Value > 0).Select(static s => s["caller"])];
+            if (over.Length > 0)
+            {
+                yield return Finding.Warning(
+                    "over-limit",
+                    $"On {name}, these callers exceed a limit that is only reported: {string.Join(", ", over)}.",
+                    "Find 'a limit that is only reported' in its log. Fix the caller or raise the limit before you enforce it: docs/fair-shares.md#limits-per-user");
             }
         }
     }

@@ -35,6 +35,9 @@ internal sealed class ClusterFacts
 
     public IReadOnlyList<EtcdInstanceReport> Instances { get; set; } = [];
 
+    /// <summary>The heaviest first; empty unless the user is root and the members count them.</summary>
+    public IReadOnlyList<CallerLoad> Callers { get; set; } = [];
+
     /// <summary>What could not be checked, and why.</summary>
     public List<string> Gaps { get; } = [];
 

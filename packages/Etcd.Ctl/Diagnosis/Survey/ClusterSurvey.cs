@@ -46,6 +46,7 @@ internal sealed class ClusterSurvey(SurveyClients clients, EtcdClientOptions opt
         }
 
         await Task.WhenAll(facts.Running.Where(static e => e.Last.Status is not null).Select(e => AskForArchiveAsync(e, cancellation)));
+        await ReadCallersAsync(facts, cancellation);
         await HashAsync(facts, cancellation);
         await ReadInstancesAsync(facts, serving.Where(static e => e.CommitFailure is null).MaxBy(static e => e.IsGiven), cancellation);
         foreach (EndpointFacts endpoint in facts.Running.Where(static e => e.Last.Metrics is null))
@@ -171,6 +172,12 @@ internal sealed class ClusterSurvey(SurveyClients clients, EtcdClientOptions opt
         {
             // etcd has no such service, and other users than root may not ask.
         }
+    }
+
+    private async Task ReadCallersAsync(ClusterFacts facts, CancellationToken cancellation)
+    {
+        IEnumerable<string> endpoints = facts.Running.Where(static e => e.Last.Status is not null).Select(static e => e.Last.Endpoint);
+        facts.Callers = (await CallerSurvey.ReadAsync(endpoints.Select(e => clients[e].CreateCallInvoker(e)), options.Timeout, cancellation)).Callers;
     }
 
     private async Task HashAsync(ClusterFacts facts, CancellationToken cancellation)

@@ -1,11 +1,13 @@
 using Etcd.CommandLine.Output;
+using Etcd.Ctl.Diagnosis;
+using Etcd.Ctl.Diagnosis.Survey;
 
 namespace Etcd.Ctl.Utility.Top;
 
 /// <summary>What <c>etcdctl top --once</c> answers in JSON. Prefixes are in base64, as keys are in all of etcdctl's answers.</summary>
 internal static class TopJson
 {
-    public static void Write(GoJson json, StoreSurvey survey, PrefixTree writes) => json.Object(null, () =>
+    public static void Write(GoJson json, StoreSurvey survey, PrefixTree writes, CallerSurvey callers) => json.Object(null, () =>
     {
         json.Number("revision", survey.Revision, always: true);
         json.Object("store", () =>
@@ -21,6 +23,8 @@ internal static class TopJson
             json.Number("bytes", writes.Total.Bytes, always: true);
             json.List("prefixes", writes.Heaviest(), (_, prefix) => Write(json, prefix, "count"), always: true);
         });
+        CallerJson.Write(json, callers.Callers);
+        json.Text("callers_missing", callers.Failure ?? "");
     });
 
     private static void Write(GoJson json, PrefixWeight prefix, string count)

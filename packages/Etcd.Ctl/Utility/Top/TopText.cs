@@ -1,6 +1,8 @@
 using System.Globalization;
 using Etcd.Client;
 using Etcd.CommandLine.Output;
+using Etcd.Ctl.Diagnosis.Rules;
+using Etcd.Ctl.Diagnosis.Survey;
 
 namespace Etcd.Ctl.Utility.Top;
 
@@ -9,6 +11,8 @@ internal static class TopText
 {
     /// <summary>The name of what has no line of its own.</summary>
     private const string Rest = "(all others)";
+
+    private const int CallersMax = 10;
 
     /// <summary>The prefixes that fill the store.</summary>
     public static IEnumerable<string> OfStore(StoreSurvey survey)
@@ -40,6 +44,26 @@ internal static class TopText
         {
             string count = time is { } seconds ? (weight.Count / seconds.TotalSeconds).ToString("N1", CultureInfo.InvariantCulture) : Number(weight.Count);
             yield return Row(GoText.Size((ulong)weight.Bytes), Share(weight, writes.Total), count, Name(prefix));
+        }
+    }
+
+    /// <summary>The heaviest callers, after an empty line; nothing if the members do not count them.</summary>
+    public static IEnumerable<string> OfCallers(CallerSurvey survey)
+    {
+        if (survey.Members > 0)
+        {
+            string state = (survey.IsSaturated ? ", saturated" : "") + (survey.IsReserveInUse ? ", only small leased writes fit" : "");
+            yield return "";
+            yield return $"callers of {survey.Members} {(survey.Members == 1 ? "member" : "members")}{state}";
+            yield return "";
+            foreach (string line in CallerText.Table(survey.Callers.Take(CallersMax)))
+                yield return line;
+        }
+
+        if (survey.Failure is { } failure)
+        {
+            yield return "";
+            yield return $"callers are missing: {failure}";
         }
     }
 
