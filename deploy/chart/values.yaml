@@ -49,6 +49,16 @@ persistence:
 
 quotaBackendBytes: 2147483648
 
+# The last part of the quota takes only leases and small leased writes, so that locks survive a full store. 0 turns that off.
+quotaReservePercent: 10
+
+# Disarms the NOSPACE alarm once there is room.
+quotaAutoDisarm: true
+
+# Limits by user, on each member; "*" is every caller except root (docs/fair-shares.md).
+#   orders: {writeBytes: 100MiB/1h, requests: 500/1s, watches: 1000, leases: 100, mode: report}
+userLimits: {}
+
 autoCompaction:
   # periodic or revision
   mode: periodic

@@ -9,6 +9,11 @@ tls:
   peer: {issuerRef: {name: peers}}
 persistence: {size: 40Gi, storageClass: fast}
 quotaBackendBytes: 8589934592
+quotaReservePercent: 20
+quotaAutoDisarm: false
+userLimits:
+  "*": {watches: 1000000, mode: report}
+  "a:b": {writeBytes: 1GiB/1h, requests: 500/1s, leases: 10}
 autoCompaction: {mode: revision, retention: 1000000}
 archive:
   s3: {url: "s3://bucket/prefix", endpoint: "http://127.0.0.1:9000", region: test, existingSecret: s3}

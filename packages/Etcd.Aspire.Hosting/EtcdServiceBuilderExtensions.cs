@@ -29,8 +29,9 @@ public static class EtcdServiceBuilderExtensions
     /// </param>
     /// <param name="settingsPrefix">The prefix above the settings layers, <c>config/</c> by default.</param>
     /// <param name="connectionName">The name of the connection string; null (the default) for the cluster's name.</param>
+    /// <param name="limits">What the user may do through each member; null (the default) for no limits. Only this project's server has them.</param>
     /// <returns>The service, for further calls.</returns>
-    /// <exception cref="ArgumentException">A prefix is empty, or the name is invalid or "root".</exception>
+    /// <exception cref="ArgumentException">A prefix is empty, the name is invalid or "root", or the limits are invalid.</exception>
     /// <example>
     /// <code>
     /// var etcd = builder.AddEtcd("etcd", password: builder.AddParameter("etcd-password", secret: true)).PublishAsEtcdServer();
@@ -45,7 +46,8 @@ public static class EtcdServiceBuilderExtensions
         string[]? readWrite = null,
         string[]? locks = null,
         string settingsPrefix = "config/",
-        string? connectionName = null)
+        string? connectionName = null,
+        EtcdUserLimits? limits = null)
         where T : IResourceWithEnvironment
     {
         ArgumentNullException.ThrowIfNull(service);
@@ -57,7 +59,7 @@ public static class EtcdServiceBuilderExtensions
         string userName = ServiceUser.NameFrom(name ?? service.Resource.Name, nameof(name));
         string? applicationName = name is null ? ServiceHost.ApplicationNameOf(service.Resource) : null;
         var keys = new ServiceKeys(applicationName ?? name ?? service.Resource.Name, userName, settingsPrefix);
-        service.WithEtcdUser(cluster, [.. keys.Read, .. read ?? []], [.. keys.ReadWrite(locks), .. readWrite ?? []], userName, connectionName);
+        service.WithEtcdUser(cluster, [.. keys.Read, .. read ?? []], [.. keys.ReadWrite(locks), .. readWrite ?? []], userName, connectionName, limits);
         if (applicationName is null)
             service.WithEnvironment("Aspire__Etcd__Configuration__ServiceName", keys.SettingsName);
 

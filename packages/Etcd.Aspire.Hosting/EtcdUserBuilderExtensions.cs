@@ -28,8 +28,11 @@ public static partial class EtcdUserBuilderExtensions
     /// of its prefixes.
     /// </param>
     /// <param name="connectionName">The name of the connection string; null (the default) for the cluster's name.</param>
+    /// <param name="limits">What the user may do through each member; null (the default) for no limits. Only this project's server has them.</param>
     /// <returns>The service, for further calls.</returns>
-    /// <exception cref="ArgumentException">There is no prefix, a prefix is empty, or the name is invalid or "root".</exception>
+    /// <exception cref="ArgumentException">
+    /// There is no prefix, a prefix is empty, the name is invalid or "root", a limit is invalid, or the user already has other limits.
+    /// </exception>
     /// <example>
     /// <code>
     /// var etcd = builder.AddEtcd("etcd", password: builder.AddParameter("etcd-password", secret: true)).PublishAsEtcdServer();
@@ -42,7 +45,8 @@ public static partial class EtcdUserBuilderExtensions
         string[]? read = null,
         string[]? readWrite = null,
         string? userName = null,
-        string? connectionName = null)
+        string? connectionName = null,
+        EtcdUserLimits? limits = null)
         where T : IResourceWithEnvironment
     {
         ArgumentNullException.ThrowIfNull(service);
@@ -53,7 +57,14 @@ public static partial class EtcdUserBuilderExtensions
             throw new ArgumentException("A user needs at least one prefix, and no prefix may be empty.");
 
         string name = ServiceUser.NameFrom(userName ?? service.Resource.Name, nameof(userName));
-        ServiceUser user = cluster.Resource.Users.Find(u => u.UserName == name) ?? AddUser(cluster, name);
+        ServiceUser? user = cluster.Resource.Users.Find(u => u.UserName == name);
+        if (limits is { IsValid: false })
+            throw new ArgumentException("A limit must be positive, and WritePeriod between a second and 30 days.", nameof(limits));
+        if (limits is not null && user?.Limits is { } earlier && earlier != limits)
+            throw new ArgumentException($"The user '{name}' already has other limits. Services that share a user share its limits.", nameof(limits));
+
+        user ??= AddUser(cluster, name);
+        user.Limits ??= limits;
         user.Allow(read, readWrite);
         return service.WithReference(cluster.ApplicationBuilder.CreateResourceBuilder(user), connectionName ?? cluster.Resource.Name);
     }
@@ -86,10 +97,15 @@ public static partial class EtcdUserBuilderExtensions
 
         if (cluster is { PasswordParameter: null, IsPublished: false })
             LogNotEnforced(e.Services.GetRequiredService<ResourceLoggerService>().GetLogger(cluster));
+        if (cluster is { Executable: not null, IsPublished: false } && cluster.Users.Any(static user => user.Limits is not null))
+            LogNoLimits(e.Services.GetRequiredService<ResourceLoggerService>().GetLogger(cluster));
 
         return Task.CompletedTask;
     }
 
     [LoggerMessage(LogLevel.Warning, ServiceUser.NotEnforced)]
     private static partial void LogNotEnforced(ILogger logger);
+
+    [LoggerMessage(LogLevel.Warning, "The users' limits have no effect with WithExecutable: only this project's server has them.")]
+    private static partial void LogNoLimits(ILogger logger);
 }

@@ -53,6 +53,11 @@ internal static class MemberBuilder
                 "--initial-advertise-peer-urls", it.Peer)
             .WithArgs(context => AddClusterArguments(it, context.Args))
             .WithEnvironment("DOTNET_ROOT", PackagedProgram.DotnetRoot)
+            .WithEnvironment(context =>
+            {
+                if (it.Parent.Executable is null)
+                    context.EnvironmentVariables.AddFairShares(it.Parent);
+            })
             .WithHealthCheck(check)
             .WithUrlForEndpoint(EtcdMemberResource.ClientEndpointName, static url => url.DisplayText = "client")
             .WithUrlForEndpoint(EtcdMemberResource.ClientEndpointName, static _ => new() { Url = "/health", DisplayText = "health" })

@@ -34,6 +34,16 @@ internal static class MemberFlags
         arguments.AddFlag("--auto-compaction-retention", retention);
     }
 
+    /// <summary>As variables: an earlier release refuses to start with a flag that it lacks, and the AppHost's own values win.</summary>
+    public static void AddFairShares(this Dictionary<string, object> variables, EtcdClusterResource cluster)
+    {
+        variables.TryAdd("ETCD_QUOTA_RESERVE_PERCENT", "10");
+        variables.TryAdd("ETCD_QUOTA_AUTO_DISARM", "true");
+        string limits = string.Join(',', cluster.Users.SelectMany(static user => user.Limits?.EntriesOf(user.UserName) ?? []));
+        if (limits.Length > 0 && cluster.PasswordParameter is not null)
+            variables.TryAdd("ETCD_USER_LIMITS", limits);
+    }
+
     public static void AddArchive(this IList<object> arguments, ArchiveSettings? archive)
     {
         if (archive is null)

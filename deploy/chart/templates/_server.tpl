@@ -46,6 +46,30 @@
 {{- end }}
 {{- end }}
 
+{{/* Variables, because an older image refuses flags that it lacks. With --reuse-values, the values may be missing. extraEnv wins. */}}
+{{- define "etcd.fairShares" -}}
+{{- $limits := list }}
+{{- range $user, $own := .Values.userLimits }}
+{{- range $name, $value := $own }}
+{{- $text := kindIs "string" $value | ternary $value (int64 $value) }}
+{{- $limits = append $limits (printf "%s:%s=%v" (urlquery $user | replace "+" "%20" | replace "%2A" "*") (kebabcase $name) $text) }}
+{{- end }}
+{{- end }}
+{{- $variables := dict
+  "ETCD_QUOTA_RESERVE_PERCENT" (hasKey .Values "quotaReservePercent" | ternary .Values.quotaReservePercent 10 | int | toString)
+  "ETCD_QUOTA_AUTO_DISARM" (ne (toString .Values.quotaAutoDisarm) "false" | toString)
+  "ETCD_USER_LIMITS" (join "," $limits) }}
+{{- range .Values.extraEnv }}
+{{- $_ := unset $variables .name }}
+{{- end }}
+{{- range $name, $value := $variables }}
+{{- if $value }}
+- name: {{ $name }}
+  value: {{ quote $value }}
+{{- end }}
+{{- end }}
+{{- end }}
+
 {{- define "etcd.env" -}}
 - name: POD_NAME
   valueFrom:
@@ -65,6 +89,7 @@
 - name: ETCD_AUTO_RESTORE
   value: "true"
 {{- end }}
+{{- include "etcd.fairShares" . }}
 {{- with .Values.archive.s3.region }}
 - name: AWS_REGION
   value: {{ quote . }}

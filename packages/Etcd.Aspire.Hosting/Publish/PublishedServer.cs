@@ -42,6 +42,7 @@ internal sealed record PublishedServer(string? Image, ParameterResource JoinSecr
         member.WithEnvironment(context =>
         {
             context.EnvironmentVariables.TryAdd("ETCD_JOIN_SECRET", JoinSecret);
+            context.EnvironmentVariables.AddFairShares(member.Resource.Parent);
             if (member.Resource.Parent.Archive is not null)
                 context.EnvironmentVariables.TryAdd("ETCD_AUTO_RESTORE", "true");
 

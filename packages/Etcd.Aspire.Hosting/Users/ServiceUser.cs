@@ -16,6 +16,8 @@ internal sealed class ServiceUser(EtcdClusterResource cluster, string userName, 
 
     public SortedDictionary<string, EtcdPermissionType> Prefixes { get; } = new(StringComparer.Ordinal);
 
+    public EtcdUserLimits? Limits { get; set; }
+
     /// <summary>The variable from which the server reads the password.</summary>
     public string PasswordVariable => $"ETCD_MANAGED_PASSWORD_{userName.ToUpperInvariant().Replace('-', '_')}";
 

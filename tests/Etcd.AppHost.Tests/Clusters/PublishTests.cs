@@ -274,6 +274,23 @@ public sealed partial class PublishTests : IDisposable
     }
 
     [Fact]
+    public async Task Limits_and_the_reserve_are_variables_that_an_older_image_ignores_and_the_AppHost_can_override()
+    {
+        var limits = new EtcdUserLimits { WriteBytes = 1000, RequestsPerSecond = 5, Watches = 6, Leases = 7, ReportOnly = true };
+        JsonNode variables = JsonNode.Parse(await PublishAsync(builder =>
+        {
+            IResourceBuilder<EtcdClusterResource> etcd = builder.AddEtcd("etcd", password: builder.AddParameter("root", secret: true)).PublishAsEtcdServer("image");
+            IResourceBuilder<ContainerResource> shop = builder.AddContainer("shop", "shop").WithEtcdService(etcd, limits: limits);
+            Assert.Throws<ArgumentException>(() => shop.WithEtcdUser(etcd, ["a/"], limits: limits with { Leases = 8 }));
+            Assert.Throws<ArgumentException>(() => shop.WithEtcdUser(etcd, ["a/"], userName: "other", limits: new() { Watches = 0 }));
+            return etcd.ConfigureMembers(static member => member.WithEnvironment("ETCD_QUOTA_RESERVE_PERCENT", "0"));
+        }))!["resources"]!["etcd-0"]!["env"]!;
+
+        Assert.Equal("shop:write-bytes=1000/3600s,shop:requests=5/1s,shop:watches=6,shop:leases=7,shop:mode=report", $"{variables["ETCD_USER_LIMITS"]}");
+        Assert.Equal(("0", "true"), ($"{variables["ETCD_QUOTA_RESERVE_PERCENT"]}", $"{variables["ETCD_QUOTA_AUTO_DISARM"]}"));
+    }
+
+    [Fact]
     public async Task A_user_that_would_not_limit_its_service_is_reported()
     {
         await PublishAsync(static builder => Add(builder, alsoAsRoot: false));

@@ -42,7 +42,8 @@ public sealed class RunningClusters : IAsyncLifetime, ICollectionFixture<Running
         using var limit = new CancellationTokenSource(s_patience);
         IDistributedApplicationTestingBuilder builder = CreateBuilder();
         PlainCluster = builder.AddEtcd(Plain).WithMembers(3).WithDataDirectory(Path.Combine(_directory, Plain)).Resource;
-        SingleCluster = builder.AddEtcd(Single).WithDataDirectory(await ExtractReleasedAsync(limit.Token)).Resource;
+        // An alarm that a test raises must stay until the test disarms it.
+        SingleCluster = builder.AddEtcd(Single).WithDataDirectory(await ExtractReleasedAsync(limit.Token)).WithMemberArgs("--quota-auto-disarm=false").Resource;
         // WithBrowser comes first: the page must see the later calls too.
         IResourceBuilder<EtcdClusterResource> secure = builder
             .AddEtcd(Secure).WithBrowser().WithPassword(builder.AddParameter("password", Password, secret: true)).WithTls().WithMembers(2)
