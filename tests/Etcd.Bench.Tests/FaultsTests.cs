@@ -3,6 +3,7 @@ using Etcd.Bench.Compare;
 using Etcd.Bench.Faults;
 using Etcd.Bench.Faults.Application;
 using Etcd.Bench.Faults.Clients;
+using Etcd.Bench.Faults.Neighbor;
 using Etcd.Bench.Faults.Scenarios;
 
 namespace Etcd.Bench.Tests;
@@ -115,6 +116,8 @@ public sealed class FaultsTests
     [InlineData("--jobs 1 --keep-logs", "RESULTS-faults.md")]
     [InlineData("--application", "RESULTS-application.md")]
     [InlineData("--application --kills 1", null)]
+    [InlineData("--neighbor", "RESULTS-neighbor.md")]
+    [InlineData("--neighbor --flood-seconds 1", null)]
     [InlineData("--faults kill", null)]
     [InlineData("--members 3", null)]
     [InlineData("--ours-only --markdown x.md", "x.md")]
@@ -124,6 +127,8 @@ public sealed class FaultsTests
     [Theory]
     [InlineData("--application --members 5")]
     [InlineData("--kills 3")]
+    [InlineData("--neighbor --application")]
+    [InlineData("--flood-seconds 3")]
     public void An_option_of_the_other_measurement_is_refused(string arguments) => Assert.Single(FaultsCommand.Create().Parse(arguments).Errors);
 
     [Fact]
@@ -137,6 +142,21 @@ public sealed class FaultsTests
         Assert.Contains("| 1000 (50 to 1000) | 50 (50 to 1000) |", ApplicationReport.Table([etcd, ours]), StringComparison.Ordinal);
         Assert.Empty(etcd.Violations());
         Assert.Equal(["failed SDK calls: 2", "failed puts through followers: 2", "lost locks: 1"], ours.Violations());
+    }
+
+    [Fact]
+    public void Harm_to_the_quiet_user_is_reported_for_both_servers_and_fails_only_ours()
+    {
+        var history = new RequestHistory();
+        for (int i = 1; i <= 200; i++)
+            history.Add(At(0), At(i), succeeded: true);
+
+        var quiet = new QuietFigures([history.P99(At(0), At(1))], Calls: 200, Failed: 2, LostLease: true);
+        var etcd = new NeighborFigures(new Side("etcd", ""), [new FloodFigures("puts", quiet, 7, 8)], Recovery: null, HaveEqualHashes: false);
+
+        Assert.Contains("| puts | etcd | 198000 | 2 of 200 | lost | 7 / 8 |", NeighborReport.Table([etcd]), StringComparison.Ordinal);
+        Assert.Empty(etcd.Violations());
+        Assert.Equal(4, (etcd with { Side = new Side(Side.Ours, "") }).Violations().Count());
     }
 
     private static long At(int seconds) => seconds * Stopwatch.Frequency;

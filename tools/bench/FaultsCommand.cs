@@ -4,6 +4,7 @@ using Etcd.Bench.Compare;
 using Etcd.Bench.Faults;
 using Etcd.Bench.Faults.Application;
 using Etcd.Bench.Faults.Injection;
+using Etcd.Bench.Faults.Neighbor;
 using Etcd.Bench.Options;
 
 namespace Etcd.Bench;
@@ -21,15 +22,18 @@ internal static class FaultsCommand
         new("--application") { Description = "instead, measure what an application sees when the leader is lost; needs no root" };
     private static readonly Option<int> Kills = Values.Whole("--kills", "with --application: leader kills; twice as many transfers follow", 9);
     private static readonly Option<int> PauseSeconds = Values.Whole("--pause-seconds", "with --application: how long the leader hangs", 40);
+    private static readonly Option<bool> Neighbor =
+        new("--neighbor") { Description = "instead, measure what a user sees while another floods the cluster; needs no root" };
+    private static readonly Option<int> FloodSeconds = Values.Whole("--flood-seconds", "with --neighbor: how long each flood lasts", 15);
     private static readonly Option<string> Markdown =
-        CommandOptions.Markdown("a full run defaults to RESULTS-faults.md or RESULTS-application.md in artifacts/bench");
+        CommandOptions.Markdown("a full run defaults to RESULTS-faults.md, RESULTS-application.md or RESULTS-neighbor.md in artifacts/bench");
 
     public static Command Create()
     {
         var command = new Command(
             "faults", "Injects disk, network and process faults, and reports latency, failures and lost leases per member. Needs root.")
         {
-            Names, Sizes, Jobs, Application, Kills, PauseSeconds, KeepLogs, Markdown,
+            Names, Sizes, Jobs, Application, Kills, PauseSeconds, Neighbor, FloodSeconds, KeepLogs, Markdown,
         };
         command.AddSides();
         command.Validators.Add(result =>
@@ -38,6 +42,11 @@ internal static class FaultsCommand
             Option[] unused = application ? [Names, Sizes, Jobs] : [Kills, PauseSeconds];
             foreach (Option option in unused.Where(option => result.GetResult(option) is { Implicit: false }))
                 result.AddError($"{option.Name} {(application ? "excludes" : "needs")} --application");
+
+            bool neighbor = result.GetValue(Neighbor);
+            unused = neighbor ? [Names, Sizes, Jobs, Application] : [FloodSeconds];
+            foreach (Option option in unused.Where(option => result.GetResult(option) is { Implicit: false }))
+                result.AddError($"{option.Name} {(neighbor ? "excludes" : "needs")} --neighbor");
         });
         command.SetAction(RunAsync);
         return command;
@@ -45,8 +54,8 @@ internal static class FaultsCommand
 
     internal static FaultOptions Read(ParseResult typed)
     {
-        bool whole = !typed.HasAny(Names, Sizes, Kills, PauseSeconds, ServerOptions.EtcdOnly, ServerOptions.OursOnly, ServerOptions.Server);
-        string results = typed.GetValue(Application) ? ResultsFile.OfApplication : ResultsFile.OfFaults;
+        bool whole = !typed.HasAny(Names, Sizes, Kills, PauseSeconds, FloodSeconds, ServerOptions.EtcdOnly, ServerOptions.OursOnly, ServerOptions.Server);
+        string results = typed.GetValue(Application) ? ResultsFile.OfApplication : typed.GetValue(Neighbor) ? ResultsFile.OfNeighbor : ResultsFile.OfFaults;
         return new FaultOptions(
             [.. FaultCatalog.All.IntersectBy(typed.GetValue(Names)!, fault => fault.Name)],
             [.. typed.GetValue(Sizes)!.Distinct().Select(size => int.Parse(size, CultureInfo.InvariantCulture))],
@@ -56,6 +65,8 @@ internal static class FaultsCommand
             typed.Command())
         {
             Application = typed.GetValue(Application),
+            Neighbor = typed.GetValue(Neighbor),
+            FloodSeconds = typed.GetValue(FloodSeconds),
             Kills = typed.GetValue(Kills),
             Pause = TimeSpan.FromSeconds(typed.GetValue(PauseSeconds)),
         };
@@ -64,7 +75,7 @@ internal static class FaultsCommand
     private static async Task<int> RunAsync(ParseResult typed, CancellationToken cancellationToken)
     {
         FaultOptions options = Read(typed);
-        if (!options.Application)
+        if (!options.Application && !options.Neighbor)
             Prerequisites.Check();
         List<Side> sides = Side.Choose(
             etcd: !typed.GetValue(ServerOptions.OursOnly), ours: !typed.GetValue(ServerOptions.EtcdOnly),
@@ -73,8 +84,9 @@ internal static class FaultsCommand
         var machine = MachineFacts.Collect(folder);
         Console.WriteLine($"Members' logs: {folder}");
 
-        (string report, List<string> violations) = options.Application
-            ? await MeasureApplicationAsync(options, machine, sides, folder, cancellationToken)
+        (string report, List<string> violations) =
+            options.Application ? await MeasureApplicationAsync(options, machine, sides, folder, cancellationToken)
+            : options.Neighbor ? await MeasureNeighborAsync(options, machine, sides, folder, cancellationToken)
             : await MeasureMembersAsync(options, machine, sides, folder, cancellationToken);
         if (options.MarkdownPath is string markdown)
         {
@@ -104,6 +116,20 @@ internal static class FaultsCommand
         return (
             FaultReport.Render(options, machine, sides, runs),
             [.. runs.SelectMany(run => run.Violations(), (run, violation) => $"FAILED {run.Case.Label}: {violation}")]);
+    }
+
+    private static async Task<(string Report, List<string> Violations)> MeasureNeighborAsync(
+        FaultOptions options, MachineFacts machine, List<Side> sides, string folder, CancellationToken cancellationToken)
+    {
+        var runs = new List<NeighborFigures>();
+        foreach (Side side in sides)
+        {
+            using var server = RunningServer.StartHealthy(side, NeighborRun.Members, folder, side.Name, cancellationToken, flags: NeighborRun.FlagsOf(side));
+            runs.Add(await new NeighborRun(server, options.FloodSeconds, cancellationToken).RunAsync());
+        }
+
+        Console.WriteLine(NeighborReport.Table(runs));
+        return (NeighborReport.Render(options, machine, runs), [.. runs.SelectMany(run => run.Violations(), (_, violation) => $"FAILED {violation}")]);
     }
 
     private static async Task<(string Report, List<string> Violations)> MeasureApplicationAsync(

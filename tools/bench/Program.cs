@@ -3,6 +3,7 @@ using System.CommandLine.Help;
 using System.CommandLine.Invocation;
 using System.Runtime.InteropServices;
 using Etcd.Bench;
+using Etcd.Bench.Faults.Neighbor;
 using Etcd.Bench.Leader;
 using Etcd.Bench.Load;
 using Etcd.Bench.Rollback;
@@ -24,6 +25,7 @@ var root = new RootCommand("Benchmarks for the server, the SDK and the Raft core
     ProfileCommand.Create(),
     FailoverCommand.Create(),
     FaultsCommand.Create(),
+    FloodCommand.Create(),
     LeaderCommand.Create(),
     LocksCommand.Create(),
     CandidateCommand.Create(),

@@ -25,6 +25,9 @@ internal static class ResultsFile
     /// <summary>The file for an application that loses the leader.</summary>
     public static string OfApplication => Default("RESULTS-application.md");
 
+    /// <summary>The file for a noisy neighbor.</summary>
+    public static string OfNeighbor => Default("RESULTS-neighbor.md");
+
     /// <summary>The file for profiles.</summary>
     public static string OfProfiles => Default("RESULTS-profile.md");
 

@@ -9,6 +9,11 @@ internal sealed record FaultOptions(
     /// <summary>Whether to measure an application that loses the leader, instead of each member under <see cref="Faults"/>.</summary>
     public bool Application { get; init; }
 
+    /// <summary>Whether to measure a user beside one that floods the cluster instead.</summary>
+    public bool Neighbor { get; init; }
+
+    public int FloodSeconds { get; init; }
+
     public int Kills { get; init; }
 
     public TimeSpan Pause { get; init; }

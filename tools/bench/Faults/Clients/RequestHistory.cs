@@ -22,5 +22,12 @@ internal sealed class RequestHistory
             successes.Zip(successes.Skip(1), Stopwatch.GetElapsedTime).Max());
     }
 
+    /// <summary>The 99th percentile of the requests that were due in the period.</summary>
+    public TimeSpan P99(long from, long to)
+    {
+        TimeSpan[] times = [.. _requests.Where(r => r.Due >= from && r.Due <= to).Select(r => Stopwatch.GetElapsedTime(r.Due, r.Ended)).DefaultIfEmpty().Order()];
+        return times[(int)Math.Ceiling(0.99 * times.Length) - 1];
+    }
+
     private readonly record struct Request(long Due, long Ended, bool Succeeded);
 }
