@@ -79,7 +79,10 @@ internal sealed partial class EtcdMember
         _stateLog = new StateLog(_log, Store);
         _prepared = new PreparedStates(new PreparedFiles(host.Files, settings.Folders.Snapshots), Store, host.RunLong);
         Quota = new SpaceQuota(settings.StoreSize ?? Store, _options.QuotaBackendBytes, settings.Memory, () =>
-            StateSize.Of(Store, Leases, _prepared.Loaded is { } prepared ? StateSize.Of(prepared).UsedBytes : 0));
+            StateSize.Of(Store, Leases, _prepared.Loaded is { } prepared ? StateSize.Of(prepared).UsedBytes : 0))
+        {
+            HasReserve = _options.QuotaReservePercent > 0,
+        };
         var auth = new AuthStore(AuthSettings.Tokens(_options, _clock, recovered.Log.HardState.Commit, settings.Memory, _log));
         var compactions = new CompactionMetrics(_clock);
         _machine = new StateMachine(Store, Leases, _cluster, _options.MaxLearners, Quota, auth)

@@ -73,7 +73,7 @@ internal sealed partial class AdmissionControl
         {
             _borrowedSlots.RemoveWhere(static slots => slots.Count <= slots.Max + (slots.Headroom / 2));
             if (_borrowedSlots.FirstOrDefault() is { } full)
-                return NewestOfHeaviest(caller => caller.CountIn(full), holder => holder.Slots == full);
+                return NewestUnnamed(full) ?? NewestOfHeaviest(caller => caller.CountIn(full), holder => holder.Slots == full);
 
             if (_watchers > Budget.Watchers + (Budget.Watchers / HeadroomDivisor / 2))
                 return NewestOfHeaviest(static caller => caller.Watchers, static holder => holder.Watchers > 0);
@@ -81,6 +81,19 @@ internal sealed partial class AdmissionControl
             _isMemoryBorrowed &= _lastingBytes > LimitBytes - (LimitBytes / HeadroomDivisor * 3 / 2);
             return _isMemoryBorrowed ? NewestOfHeaviest(static caller => caller.LastingBytes, static holder => holder.LastingBytes > 0) : null;
         }
+    }
+
+    // A connection counts for its address until it names its user. That may be the heaviest, who must not lose working connections to its new ones.
+    private Reservation? NewestUnnamed(Slots slots)
+    {
+        if (slots.Refusal != Refusal.Connections || _callers.All.MaxBy(caller => caller.CountIn(slots)) is not { IsUser: true })
+            return null;
+
+        Reservation? holder = _newest;
+        while (holder is not null && !(holder.Slots == slots && holder is { IsBorrowed: true, Caller.IsUser: false }))
+            holder = holder.Older;
+
+        return holder;
     }
 
     private Reservation? NewestOfHeaviest(Func<Caller, long> amount, Predicate<Reservation> helps)

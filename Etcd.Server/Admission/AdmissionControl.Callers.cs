@@ -15,6 +15,7 @@ internal sealed partial class AdmissionControl
     private readonly Turns _turns;
     private long _ratesAt;
     private long _writingBytes;
+    private long _indexingBytes;
 
     /// <summary>Whether a lease still exists. Any thread.</summary>
     public Predicate<LeaseId> LeaseExists { get; init; } = static _ => false;
@@ -22,8 +23,8 @@ internal sealed partial class AdmissionControl
     /// <inheritdoc cref="Turns.IsSaturated"/>
     public bool IsSaturated => _turns.IsSaturated;
 
-    /// <summary>What the writes in progress will add to the store, as far as <see cref="CountWriting"/> was told.</summary>
-    public long WritingBytes => Volatile.Read(ref _writingBytes);
+    /// <summary>What the writes in progress will add, as far as <see cref="CountWriting"/> was told.</summary>
+    public (long Store, long Index) Writing => (Volatile.Read(ref _writingBytes), Volatile.Read(ref _indexingBytes));
 
     public Caller CallerOf(string name, bool isUser)
     {
@@ -85,13 +86,25 @@ internal sealed partial class AdmissionControl
         return null;
     }
 
-    /// <summary>Adds to <see cref="WritingBytes"/> until the call ends or rests.</summary>
-    public void CountWriting(Reservation call, long bytes)
+    /// <summary>Undoes <see cref="CountWritten"/> for a write that was refused after all.</summary>
+    public void RefundWritten(Reservation call, long bytes)
+    {
+        lock (_gate)
+            call.Caller?.WriteAllowance?.Refund(bytes);
+
+        call.Caller?.CountWritten(-bytes);
+    }
+
+    /// <summary>Adds to <see cref="Writing"/> until the call ends or rests.</summary>
+    public void CountWriting(Reservation call, long storeBytes, long indexBytes)
     {
         lock (_gate)
         {
-            if (!call.HasEnded)
-                (_writingBytes, call.WritingBytes) = (_writingBytes + bytes, call.WritingBytes + bytes);
+            if (call.HasEnded)
+                return;
+
+            (_writingBytes, call.WritingBytes) = (_writingBytes + storeBytes, call.WritingBytes + storeBytes);
+            (_indexingBytes, call.IndexingBytes) = (_indexingBytes + indexBytes, call.IndexingBytes + indexBytes);
         }
     }
 
@@ -170,6 +183,7 @@ internal sealed partial class AdmissionControl
     private void EndWork(Reservation call)
     {
         (_writingBytes, call.WritingBytes) = (_writingBytes - call.WritingBytes, 0);
+        (_indexingBytes, call.IndexingBytes) = (_indexingBytes - call.IndexingBytes, 0);
         if (call.Turn.Kind != TurnKind.None)
             _turns.End(call, call.Caller!.Turns);
     }

@@ -108,6 +108,11 @@ internal sealed class Reservation : IDisposable
 
     internal long WritingBytes { get; set; }
 
+    internal long IndexingBytes { get; set; }
+
+    /// <summary>What its write was charged from the store's reserve.</summary>
+    internal long ReserveBytes { get; set; }
+
     internal int Watchers { get; set; }
 
     /// <summary>Whether its slot is one of the headroom.</summary>
@@ -190,10 +195,19 @@ internal sealed class Reservation : IDisposable
     }
 
     /// <summary>Notes how much a read has found. The caller's next list is expected to cost as much.</summary>
-    public void Found(long bytes)
+    /// <param name="bytes">The length of the response.</param>
+    /// <param name="keys">The keys that it has visited, which cost time even if none is returned; null if that is unknown.</param>
+    public void Found(long bytes, long? keys = null)
     {
-        if (Turn.Kind == TurnKind.List)
-            Caller!.NoteList(bytes);
+        if (Turn.Kind != TurnKind.List)
+            return;
+
+        long cost = Math.Max(bytes, (keys ?? 0) * Turns.KeyCost);
+        Caller!.NoteList(cost);
+
+        // A scan is slow on an idle member too.
+        if (keys is null || cost > Turns.CallCost)
+            Turn.Since = null;
     }
 
     /// <summary>Counts a request that gRPC or the gateway refuses for its length, with their own error.</summary>

@@ -73,6 +73,9 @@ internal sealed class Turns(TimeProvider clock)
     /// <summary>Costs count bytes. Serving a call takes about as long as handling this many.</summary>
     public const int CallCost = 4 * 1024;
 
+    /// <summary>A key that a read visits.</summary>
+    public const int KeyCost = 32;
+
     public const long ShareMin = 16 * CallCost;
 
     public const long ShareAtFirst = 128 * CallCost;
@@ -101,6 +104,7 @@ internal sealed class Turns(TimeProvider clock)
     private TimeSpan _unloaded = Jitter;
     private long _runningCost;
     private long? _slowAt;
+    private long? _slowAtFloorSince;
 
     public long Share { get; private set; } = Unlimited;
 
@@ -172,6 +176,7 @@ internal sealed class Turns(TimeProvider clock)
         bool isSlow = load.Active > 1 && load.Slow > 0 && load.Slow * 4 >= load.Timed;
         _slowAt = isSlow ? now : _slowAt;
         IsSaturated = load.Active > 1 && IsRecent(_slowAt, now);
+        LearnAtFloor(load, isSlow, now);
         Share = load.Active > 1 ? NextShare(load, isSlow) : Unlimited;
         foreach (Caller each in callers)
         {
@@ -226,6 +231,18 @@ internal sealed class Turns(TimeProvider clock)
         // An election must not pass for the usual latency. Nor must the first call of a burst, which waits for the rest.
         if (turn.IsUnloaded && _runningCost < 2 * ShareMin)
             _unloaded += TimeSpan.FromTicks((Math.Min(took.Ticks, 2 * SlowFrom.Ticks) - _unloaded.Ticks) / 16);
+    }
+
+    // A member that is never idle, or serves only reads, has no usual latency to learn from. If calls stay slow although the heavy callers run
+    // next to nothing, they are not the cause, and must not be held back for good.
+    private void LearnAtFloor(in Load load, bool isSlow, long now)
+    {
+        if (load.Active > 1 && load.Timed == 0)
+            return;
+
+        _slowAtFloorSince = isSlow && load.Running <= 2 * ShareMin ? _slowAtFloorSince ?? now : null;
+        if (_slowAtFloorSince is not null && !IsRecent(_slowAtFloorSince, now))
+            _unloaded += SlowFrom / 8;
     }
 
     private Load Measure(List<Caller> callers, long now)

@@ -44,6 +44,8 @@ internal sealed class Allowance(Rate rate)
         return null;
     }
 
+    public void Refund(long amount) => _used = Math.Max(0, _used - amount);
+
     private double Refill(TimeProvider clock)
     {
         long now = clock.GetTimestamp();

@@ -23,6 +23,7 @@ internal sealed class SpaceQuota
     private long _used;
     private long _index;
     private long _held;
+    private long _peak;
 
     /// <summary>Creates a quota.</summary>
     /// <param name="store">The store to measure.</param>
@@ -64,7 +65,14 @@ internal sealed class SpaceQuota
 
     public double IndexShare => IndexBytes / (double)IndexBytesMax;
 
-    public bool IsIndexFull => IndexBytes >= IndexBytesMax;
+    /// <summary>Whether a <see cref="SpaceReserve"/> keeps ordinary writes below the limits.</summary>
+    public bool HasReserve { get; init; }
+
+    /// <summary>The memory that is left even if all keys are deleted, when it was last measured.</summary>
+    public long PeakFreeBytes => _budget.StatePeakBytes - Volatile.Read(ref _peak);
+
+    /// <summary>With a reserve, tombstones alone do not fill the index: their memory was set aside, and locks must go on beside them.</summary>
+    public bool IsIndexFull => IndexBytes >= IndexBytesMax && (!HasReserve || PeakFreeBytes <= 0);
 
     public void Measure()
     {
@@ -72,6 +80,7 @@ internal sealed class SpaceQuota
         StateSize state = _measureState?.Invoke() ?? default;
         Volatile.Write(ref _index, state.CountedBytes(_budget));
         Volatile.Write(ref _held, state.HeldBytes);
+        Volatile.Write(ref _peak, state.PeakBytes);
     }
 
     /// <summary>Stops a member whose state has outgrown the heap, while it can still say so. Others with more memory have admitted the writes.</summary>

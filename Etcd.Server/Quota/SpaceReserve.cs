@@ -27,12 +27,18 @@ internal sealed class SpaceReserve(SpaceQuota quota, int percent, Func<int> memb
     private readonly Dictionary<(string Name, bool IsUser), long> _taken = [];
     private long _usedBytes;
 
+    // The cost of the last ordinary write that was refused, until it would fit.
+    private long _refusedBytes;
+
+    // Where SpaceQuota.PeakFreeBytes stands when writes have used up the index's reserve; long.MaxValue until the first tick.
+    private long _peakFreeMin = long.MaxValue;
+
     public bool IsOn => percent > 0;
 
     public double Share => percent / 100.0;
 
-    /// <summary>Whether only small leased writes are admitted.</summary>
-    public bool IsInUse => IsOn && UsedBytes > 0;
+    /// <summary>Whether it makes writes fail. A writer of large values stops short of it.</summary>
+    public bool IsInUse => IsOn && (UsedBytes > 0 || (Volatile.Read(ref _refusedBytes) is > 0 and var cost && StoreFreeBytes - cost <= StoreBytes));
 
     private long StoreBytes => quota.Bytes / 100 * percent;
 
@@ -42,33 +48,61 @@ internal sealed class SpaceReserve(SpaceQuota quota, int percent, Func<int> memb
 
     private long IndexFreeBytes => quota.IndexBytesMax - quota.IndexBytes;
 
+    // Deletes and expiries add tombstones, which nobody can refuse. They must not take the reserve from the locks.
+    private long IndexReserveLeftBytes => _peakFreeMin == long.MaxValue ? IndexFreeBytes : Math.Max(IndexFreeBytes, quota.PeakFreeBytes - _peakFreeMin);
+
     private long UsedBytes => Math.Max(0, StoreBytes - StoreFreeBytes) + Math.Max(0, IndexBytes - IndexFreeBytes);
 
     /// <summary>Admits a write that is about to be proposed.</summary>
     /// <param name="call">Its call.</param>
     /// <param name="cost">Its <see cref="WriteCost"/>.</param>
     /// <param name="isLeased">Whether all that it adds ends with a lease.</param>
+    /// <param name="indexCost">What it adds to the index, at most.</param>
     /// <returns>The error for the client; null if it is admitted.</returns>
-    public EtcdError? Admit(Reservation call, long cost, bool isLeased)
+    public EtcdError? Admit(Reservation call, long cost, bool isLeased, long indexCost = 0)
     {
         (long storeFree, long indexFree, int count) = (StoreFreeBytes, IndexFreeBytes, members());
         bool isEntitled = isLeased && cost <= SmallBytes;
         if (storeFree - cost <= StoreBytes || indexFree <= IndexBytes)
-            return isEntitled && TryTake(call.Caller, cost, Math.Min(storeFree, indexFree) / count) ? null : admission.Refuse(Refusal.Reserve, call);
+        {
+            if (!isEntitled)
+                Volatile.Write(ref _refusedBytes, cost);
+            return isEntitled && TryTake(call, cost, Math.Min(storeFree, IndexReserveLeftBytes) / count) ? null : admission.Refuse(Refusal.Reserve, call);
+        }
 
-        // Writes in progress are not in the size yet. They must leave half of the reserve, or apply would raise the alarm.
-        long writing = admission.WritingBytes;
-        if (!isEntitled && writing > 0 && (writing + cost) * count > storeFree - (StoreBytes / 2))
+        // Writes in progress are not in the sizes yet. They must leave half of the reserve, or apply would raise the alarm.
+        (long writing, long indexing) = admission.Writing;
+        if (!isEntitled && writing > 0
+            && ((writing + cost) * count > storeFree - (StoreBytes / 2) || (indexing + indexCost) * count > indexFree - (IndexBytes / 2)))
+        {
             return admission.Refuse(Refusal.WriteQueue, call);
+        }
 
-        admission.CountWriting(call, cost);
+        admission.CountWriting(call, cost, indexCost);
         return null;
+    }
+
+    /// <summary>Gives back what <see cref="Admit"/> took for a write that was refused after all.</summary>
+    public void Refund(Reservation call)
+    {
+        lock (_gate)
+        {
+            if (call.ReserveBytes > 0 && NameOf(call) is var name && _taken.TryGetValue(name, out long taken))
+                _taken[name] = Math.Max(0, taken - call.ReserveBytes);
+        }
     }
 
     /// <summary>Gives callers back their part of the space that was freed. Call it after <see cref="SpaceQuota.Measure"/>.</summary>
     public void Tick()
     {
         long used = UsedBytes;
+        if (StoreFreeBytes - Volatile.Read(ref _refusedBytes) > StoreBytes)
+            Volatile.Write(ref _refusedBytes, 0);
+
+        // A member that starts with a full index cannot tell tombstones from writes, and assumes that half of the reserve is left.
+        if (IndexFreeBytes > IndexBytes || _peakFreeMin == long.MaxValue)
+            _peakFreeMin = Math.Max(0, quota.PeakFreeBytes - Math.Max(IndexFreeBytes, IndexBytes / 2));
+
         lock (_gate)
         {
             // Sizes also wobble by themselves, which must not add up to a refund.
@@ -84,19 +118,24 @@ internal sealed class SpaceReserve(SpaceQuota quota, int percent, Func<int> memb
         }
     }
 
-    private bool TryTake(Caller? caller, long cost, long freeBytes)
+    private (string, bool) NameOf(Reservation call)
+    {
+        (string, bool) name = (call.Caller?.Name ?? "", call.Caller?.IsUser ?? false);
+        return _taken.Count < 2 * Callers.CountMax || _taken.ContainsKey(name) ? name : (Callers.Others, false);
+    }
+
+    private bool TryTake(Reservation call, long cost, long freeBytes)
     {
         lock (_gate)
         {
-            (string, bool) name = (caller?.Name ?? "", caller?.IsUser ?? false);
-            name = _taken.Count < 2 * Callers.CountMax || _taken.ContainsKey(name) ? name : (Callers.Others, false);
+            (string, bool) name = NameOf(call);
 
             // Twice, for the tombstones that follow.
             long taken = _taken.GetValueOrDefault(name) + (2 * cost);
             if (taken > freeBytes)
                 return false;
 
-            _taken[name] = taken;
+            (_taken[name], call.ReserveBytes) = (taken, 2 * cost);
             return true;
         }
     }

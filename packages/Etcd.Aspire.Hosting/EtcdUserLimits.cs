@@ -16,7 +16,7 @@ public sealed record EtcdUserLimits
     /// <summary>The period of <see cref="WriteBytes"/>, from a second to 30 days. The default is one hour, the history that a deployment keeps.</summary>
     public TimeSpan WritePeriod { get; init; } = TimeSpan.FromHours(1);
 
-    /// <summary>Its calls on keys and leases per second. Keep-alives, revokes and small deletes are free.</summary>
+    /// <summary>Its calls on keys and leases per second. Keep-alives are free, and so are up to 16 revokes and small deletes at a time.</summary>
     public int? RequestsPerSecond { get; init; }
 
     /// <summary>Its open watches.</summary>

@@ -17,6 +17,9 @@ internal readonly record struct StateSize(long UsedBytes, long FreeBytes, long R
     /// <summary>What the state takes from the heap now.</summary>
     public long HeldBytes => UsedBytes + FreeBytes + PreparedBytes;
 
+    /// <summary>What it would take after all keys were deleted. Deletes and expiries leave this as it is.</summary>
+    public long PeakBytes => UsedBytes + Math.Max(ReserveBytes, PreparedBytes);
+
     /// <summary>Measures the state in use. Any thread; approximate while it is written.</summary>
     public static StateSize Of(MvccStore store, LeaseManager leases, long preparedBytes = 0)
     {

@@ -18,7 +18,11 @@ internal static class GuardedCalls
         if (api.AdmitWrite(command, command.Call) is { } refusal)
             return Task.FromException<ApplyOutcome>(refusal.ToException());
 
-        return api.Auth.IsEnabled ? IdentifyAndProposeAsync(api, command, call) : api.Proposals.ProposeAsync(command);
+        Task<ApplyOutcome> proposed = api.Auth.IsEnabled ? IdentifyAndProposeAsync(api, command, call) : api.Proposals.ProposeAsync(command);
+        if (proposed.IsFaulted)
+            api.RefundWrite(command, command.Call);
+
+        return proposed;
     }
 
     private static async Task<ApplyOutcome> IdentifyAndProposeAsync(ApiContext api, RaftCommand command, ServerCallContext call)

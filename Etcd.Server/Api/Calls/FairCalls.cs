@@ -26,34 +26,47 @@ internal static class FairCalls
     public static Task TakeTurnAsync(this ApiContext api, ServerCallContext call, TurnKind kind, int requestBytes = 0) =>
         api.TakeTurn(call, kind, requestBytes) ?? Task.CompletedTask;
 
-    public static TurnKind KindOf(in RangeQuery query) => query.RangeEnd.IsEmpty || query.Limit == 1 ? TurnKind.Read : TurnKind.List;
+    public static TurnKind KindOf(in RangeQuery query) => query.RangeEnd.IsEmpty ? TurnKind.Read : TurnKind.List;
 
     public static TurnKind KindOf(in DeleteRangeRequestView delete, int requestBytes) =>
         requestBytes <= SmallDeleteBytes && (!delete.PrevKv || delete.RangeEnd.IsEmpty) ? TurnKind.Relief : TurnKind.Write;
 
     /// <summary>A lock is released by a transaction that compares and deletes.</summary>
     public static TurnKind KindOf(TxnRequestTree txn, bool isReadOnly, int requestBytes) => isReadOnly ? TurnKind.List
-        : requestBytes <= SmallDeleteBytes && txn.Success.All(static op => op.Kind == TxnOpKind.DeleteRange) && WriteCost.Txn(txn) == 0 ? TurnKind.Relief
+        : requestBytes <= SmallDeleteBytes && IsRelease(txn) ? TurnKind.Relief
         : TurnKind.Write;
 
-    /// <summary>Applies the reserve and the user's limit to a command that is about to be proposed.</summary>
+    /// <summary>Applies the user's limit and the reserve to a command that is about to be proposed.</summary>
     /// <returns>The error for the client; null if it is admitted.</returns>
     public static EtcdError? AdmitWrite(this ApiContext api, RaftCommand command, Reservation call)
     {
-        long cost = command.CopiedBytes + command.Kind switch
-        {
-            RaftCommandKind.Put => WriteCost.Put(new PutRequestView(command.Payload.Span)),
-            RaftCommandKind.Txn => WriteCost.Txn(TxnRequestTree.Read(command.Payload)),
-            RaftCommandKind.LeaseGrant => WriteCost.LeaseGrant,
-            _ => 0,
-        };
+        long cost = CostOf(command);
         if (cost == 0)
             return null;
 
-        // A lease takes more of the index than of the store.
+        if (api.Admission.CountWritten(call, cost) is { } excess)
+            return excess;
+
+        if (!api.Reserve.IsOn)
+            return null;
+
+        // A lease takes more of the index than of the store. Values take none of it.
         long space = command.Kind == RaftCommandKind.LeaseGrant ? Server.Lease.LeaseManager.LeaseBytes / 2 : cost;
-        return (api.Reserve.IsOn ? api.Reserve.Admit(call, space, cost <= SpaceReserve.SmallBytes && IsLeased(command)) : null)
-            ?? api.Admission.CountWritten(call, cost);
+        long index = command.Kind == RaftCommandKind.Put ? space - new PutRequestView(command.Payload.Span).Value.Length - command.CopiedBytes
+            : command.StateBytes > 0 ? command.StateBytes
+            : Math.Min(space, SpaceReserve.SmallBytes);
+        EtcdError? refusal = api.Reserve.Admit(call, space, cost <= SpaceReserve.SmallBytes && IsLeased(command), index);
+        if (refusal is not null)
+            api.Admission.RefundWritten(call, cost);
+
+        return refusal;
+    }
+
+    /// <summary>Undoes <see cref="AdmitWrite"/> for a command that was refused at once. Its client will try again, and must not pay each time.</summary>
+    public static void RefundWrite(this ApiContext api, RaftCommand command, Reservation call)
+    {
+        api.Admission.RefundWritten(call, CostOf(command));
+        api.Reserve.Refund(call);
     }
 
     /// <summary>Proposes a grant, and counts the lease for the caller.</summary>
@@ -71,10 +84,37 @@ internal static class FairCalls
             granted = lease;
             return outcome;
         }
+        catch (Exception e) when (e is OperationCanceledException or RpcException { StatusCode: StatusCode.Unavailable or StatusCode.DeadlineExceeded })
+        {
+            // It may still be applied. If not, a sweep drops it.
+            granted = lease;
+            throw;
+        }
         finally
         {
             caller?.Leases.End(granted);
         }
+    }
+
+    private static long CostOf(RaftCommand command) => command.CopiedBytes + command.Kind switch
+    {
+        RaftCommandKind.Put => WriteCost.Put(new PutRequestView(command.Payload.Span)),
+        RaftCommandKind.Txn => WriteCost.Txn(TxnRequestTree.Read(command.Payload)),
+        RaftCommandKind.LeaseGrant => WriteCost.LeaseGrant,
+        _ => 0,
+    };
+
+    private static bool IsRelease(TxnRequestTree txn)
+    {
+        foreach (CompareCondition compare in txn.Compares)
+        {
+            if (!compare.RangeEnd.IsEmpty)
+                return false;
+        }
+
+        return txn.Success.All(IsSingleDelete) && txn.Failure.All(IsSingleDelete);
+
+        static bool IsSingleDelete(TxnOp op) => op.Kind == TxnOpKind.DeleteRange && new DeleteRangeRequestView(op.Payload.Span).RangeEnd.IsEmpty;
     }
 
     private static bool IsLeased(RaftCommand command) => command.Kind switch

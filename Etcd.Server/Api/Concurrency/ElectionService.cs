@@ -91,8 +91,9 @@ internal sealed class ElectionService(ApiContext api) : Election.ElectionBase
         {
             await ProclaimAsync(candidacy.Key, candidacy.CreateRevision, lease, value, context);
         }
-        catch (RpcException)
+        catch (RpcException e) when (e is not EtcdErrorException { Error.Id: EtcdErrorId.TooManyRequests or EtcdErrorId.NoSpace })
         {
+            // A refusal has no effect, so it must not cost a leader its key.
             await candidacy.LeaveAsync();
             throw;
         }
@@ -133,6 +134,7 @@ internal sealed class ElectionService(ApiContext api) : Election.ElectionBase
 
     private async Task<ResignResponse> ResignAsync(LeaderKey leader, ServerCallContext context)
     {
+        await api.TakeTurnAsync(context, Admission.TurnKind.Relief);
         var request = new TxnRequest { Compare = { Compares.CreatedAt(leader.Key, leader.Rev) } };
         request.Success.Add(new RequestOp { RequestDeleteRange = new DeleteRangeRequest { Key = leader.Key } });
         // Resigning without being the leader does nothing and is no error.

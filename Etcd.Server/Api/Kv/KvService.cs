@@ -286,7 +286,7 @@ internal sealed class KvService(ApiContext api)
             return Task.FromException<RangeExchange>(error.ToException());
         }
 
-        context.Memory().Found(exchange.Result.Pinned?.EncodedBytes ?? exchange.Result.KvBytes);
+        context.Memory().Found(exchange.Result.Pinned?.EncodedBytes ?? exchange.Result.KvBytes, exchange.Result.Count);
         if (exchange.Result.Pinned is not null)
             return _longRange.SendAsync(exchange, context);
 

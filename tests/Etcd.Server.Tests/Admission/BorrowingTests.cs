@@ -92,6 +92,20 @@ public sealed class BorrowingTests
     }
 
     [Fact]
+    public void A_user_loses_no_working_connection_to_ones_that_have_not_signed_in()
+    {
+        var slots = new Slots("connect", 160, SlotKind.Essential) { Refusal = Refusal.Connections };
+        List<Reservation> working = Fill(slots, "only");
+        Caller address = _control.CallerOf("192.0.2.1", isUser: false);
+        Reservation[] fresh = [.. Enumerable.Range(0, 100).Select(_ => _control.Open(slots, new FakeCall(address))).OfType<Reservation>()];
+
+        _control.Tick(0);
+
+        Assert.DoesNotContain(working, static connection => connection.HasEnded);
+        Assert.Contains(fresh, static connection => connection.HasEnded);
+    }
+
+    [Fact]
     public void The_table_of_callers_is_bounded_and_forgets_only_the_idle()
     {
         using Reservation held = Open(new Slots("put", 100), "user")!;

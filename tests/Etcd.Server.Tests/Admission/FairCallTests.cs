@@ -1,6 +1,7 @@
 using Etcd.Protocol.Errors;
 using Etcd.Protocol.Etcdserverpb;
 using Etcd.Protocol.Usagepb;
+using Etcd.Server.Admission;
 using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Tests.Api;
 using Google.Protobuf;
@@ -83,6 +84,58 @@ public sealed class FairCallTests : IAsyncLifetime
         using HttpResponseMessage refused = await _host.Http.SendAsync(json, Cancel);
         Assert.Equal(["user_requests"], refused.Headers.GetValues(LimitTrailer.Key));
         await Kv.DeleteRangeAsync(new() { Key = Text("k") }, _quiet);
+    }
+
+    [Fact]
+    public async Task A_write_that_is_refused_for_another_reason_costs_no_allowance()
+    {
+        await StartAsync("--user-limits=noisy:write-bytes=10KB/720h", "--max-request-bytes=6000");
+        for (int i = 0; i < 3; i++)
+            Assert.Equal("request_size", (await RefusalAsync(EtcdErrors.RequestTooLarge, Kv.PutAsync(Put("k", 8000), _noisy))).Limit);
+
+        await Kv.PutAsync(Put("k", 5000), _noisy);
+    }
+
+    [Fact]
+    public async Task A_heavy_callers_put_waits_and_is_refused_while_a_light_caller_is_slow()
+    {
+        await StartAsync();
+        AdmissionControl admission = _host.Member.Admission;
+        var slots = new Slots("fake", 10_000);
+        Reservation[] flood = [.. Enumerable.Range(0, 500).Select(_ => Begin("noisy"))];
+        await BesideSlowCallsAsync(() => admission.IsSaturated);
+
+        Task<(string?, bool)> refused = RefusalAsync(EtcdErrors.TooManyRequests, Kv.PutAsync(Put("k", 1), _noisy));
+        await BesideSlowCallsAsync(() => refused.IsCompleted);
+        Assert.Equal(("fair_share", true), await refused);
+        await Kv.PutAsync(Put("light", 1), _quiet);
+
+        Array.ForEach(flood, static call => call.Dispose());
+        await Kv.PutAsync(Put("k", 1), _noisy);
+
+        Reservation Begin(string user)
+        {
+            Reservation call = admission.Open(slots, new FakeCall(admission.CallerOf(user, isUser: true)))!;
+            _ = admission.TakeTurn(call, TurnKind.Write, 0, CancellationToken.None)?.ContinueWith(static turn => turn.Exception, TaskScheduler.Default);
+            return call;
+        }
+
+        // The light caller's calls last for ten polls each.
+        async Task BesideSlowCallsAsync(Func<bool> condition)
+        {
+            (Reservation light, int polls) = (Begin("quiet"), 0);
+            await ApiHost.UntilAsync("the fair share", () =>
+            {
+                if (++polls % 10 == 0)
+                {
+                    light.Dispose();
+                    light = Begin("quiet");
+                }
+
+                return condition();
+            });
+            light.Dispose();
+        }
     }
 
     [Fact]

@@ -70,6 +70,36 @@ public sealed class TurnTests
     }
 
     [Fact]
+    public void A_member_that_is_slow_whatever_the_load_lets_the_heavy_caller_go()
+    {
+        for (int i = 0; i < 200; i++)
+        {
+            Flood(1000, TurnKind.Read);
+            CallOf("light", TimeSpan.FromMilliseconds(20));
+        }
+
+        Assert.Equal((1000, false), (Running, _control.IsSaturated));
+    }
+
+    [Fact]
+    public void A_light_callers_slow_scans_hold_nobody_back()
+    {
+        for (int i = 0; i < 20; i++)
+        {
+            Flood(1000);
+            using (Reservation count = Started("light", TurnKind.List))
+            {
+                _clock.Advance(Tick);
+                count.Found(bytes: 0, keys: 300);
+            }
+
+            Pass(Tick);
+        }
+
+        Assert.Equal((1000, false), (Running, _control.IsSaturated));
+    }
+
+    [Fact]
     public void A_caller_that_is_alone_again_is_not_refused_however_long_it_has_waited()
     {
         Saturate();
@@ -161,11 +191,11 @@ public sealed class TurnTests
     }
 
     /// <summary>Replaces the heavy caller's calls.</summary>
-    private void Flood(int calls)
+    private void Flood(int calls, TurnKind kind = TurnKind.Write)
     {
         _flood.ForEach(static call => call.Dispose());
         _flood.Clear();
-        _flood.AddRange(Enumerable.Range(0, calls).Select(_ => Begin("heavy").Call));
+        _flood.AddRange(Enumerable.Range(0, calls).Select(_ => Begin("heavy", kind).Call));
     }
 
     private void CallOf(string user, TimeSpan latency)

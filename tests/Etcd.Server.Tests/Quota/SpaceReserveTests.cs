@@ -23,11 +23,12 @@ public sealed class SpaceReserveTests
     private readonly SpaceQuota _quota;
     private readonly SpaceReserve _reserve;
     private long _indexBytes;
+    private long _tombstoneBytes;
 
     public SpaceReserveTests()
     {
         _control = new AdmissionControl(_budget, new FakeTimeProvider(), NullLogger.Instance);
-        _quota = new SpaceQuota(_store, Quota, _budget, () => new StateSize(_indexBytes, 0, 0));
+        _quota = new SpaceQuota(_store, Quota, _budget, () => new StateSize(_indexBytes, 0, _tombstoneBytes)) { HasReserve = true };
         _reserve = new SpaceReserve(_quota, 10, static () => Members, _control);
     }
 
@@ -95,7 +96,54 @@ public sealed class SpaceReserveTests
         Assert.Equal((2, 18), (errors.Count(static e => e is null), errors.Count(static e => e == EtcdErrors.TooManyRequests)));
         Assert.Null(Admit("b", Small, isLeased: true));
         Array.ForEach(calls, static call => call.Dispose());
-        Assert.Equal(0, _control.WritingBytes);
+        Assert.Equal((0, 0), _control.Writing);
+    }
+
+    [Fact]
+    public void Writes_in_progress_cannot_jump_over_the_reserve_of_the_index()
+    {
+        _indexBytes = _budget.StateBytes / 100 * 89;
+        _quota.Measure();
+        long each = _budget.StateBytes / 100 / Members;
+
+        int admitted = Enumerable.Range(0, 20).Count(_ => _reserve.Admit(Open("a"), 10_000, isLeased: false, each) is null);
+
+        Assert.InRange(admitted, 1, 6);
+    }
+
+    [Fact]
+    public void Tombstones_leave_the_reserve_of_the_index_to_the_locks_but_writes_do_not()
+    {
+        (_indexBytes, _tombstoneBytes) = (_budget.StateBytes / 100 * 89, _budget.StateBytes / 5);
+        Measure();
+
+        (_indexBytes, _tombstoneBytes) = (_indexBytes + _tombstoneBytes, 0);
+        Measure();
+        Assert.Null(Admit("locks", Small, isLeased: true));
+        Assert.True(_quota.HasRoomFor(Small));
+        Assert.Equal(EtcdErrors.NoSpace, Admit("a", Small, isLeased: false));
+
+        _indexBytes += _budget.StateBytes / 100 * 12;
+        Measure();
+        Assert.Equal(EtcdErrors.NoSpace, Admit("other", Small, isLeased: true));
+
+        void Measure()
+        {
+            _quota.Measure();
+            _reserve.Tick();
+        }
+    }
+
+    [Fact]
+    public void It_is_in_use_while_a_large_write_does_not_fit_before_it()
+    {
+        _store.SizeBytes = Line - 50_000;
+        Assert.False(_reserve.IsInUse);
+        Assert.Equal(EtcdErrors.NoSpace, Admit("a", 100_000, isLeased: false));
+        Assert.True(_reserve.IsInUse);
+
+        _store.SizeBytes = Line - 200_000;
+        Assert.False(_reserve.IsInUse);
     }
 
     private Reservation Open(string user) => _control.Open(_slots, new FakeCall(_control.CallerOf(user, isUser: true)))!;
