@@ -16,6 +16,9 @@ public sealed class PartitionProofTests(ITestOutputHelper output) : ClientSuite
 {
     private const int Instances = 10;
 
+    // Ten young processes would keep the machine busy for a minute with optimizing their code in the background.
+    private static readonly Dictionary<string, string> WithoutRecompilation = new() { ["DOTNET_TC_CallCounting"] = "0" };
+
     private readonly List<CapturedProcess> _workers = [];
     private string _url = "";
     private EtcdClient _client = null!;
@@ -86,7 +89,8 @@ public sealed class PartitionProofTests(ITestOutputHelper output) : ClientSuite
 
     private async Task<CapturedProcess> LaunchAsync(int count)
     {
-        CapturedProcess worker = Keep(CapturedProcess.Start(Worker.Executable, ["--partitions", $"w{_workers.Count}", Url, $"{count}"], keepsInput: true));
+        CapturedProcess worker = Keep(CapturedProcess.Start(
+            Worker.Executable, ["--partitions", $"w{_workers.Count}", Url, $"{count}"], environment: WithoutRecompilation, keepsInput: true));
         _workers.Add(worker);
         await worker.WaitForLineAsync("ready", Token);
         return worker;
