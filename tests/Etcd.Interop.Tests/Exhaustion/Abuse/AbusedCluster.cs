@@ -120,7 +120,11 @@ internal sealed class AbusedCluster : IAsyncDisposable
         foreach (ClusterMember member in _cluster.Members)
             await member.KillAsync(Cancel);
 
-        await _cluster.StartAsync(Cancel);
+        // The cluster's own start asks for the status without a user, which is refused while authentication is on.
+        foreach (ClusterMember member in _cluster.Members)
+            await member.LaunchAsync();
+
+        await Task.WhenAll(_cluster.Members.Select(static member => member.WaitUntilReadyAsync(Cancel)));
 
         // A write whose client has left may still have been under way.
         HashKVResponse after = await RequireEqualAsync(before.HashRevision);
