@@ -4,6 +4,7 @@ using Etcd.Bench.Compare;
 using Etcd.Bench.Faults.Clients;
 using Etcd.Bench.Load;
 using Etcd.Client;
+using Etcd.Protocol.Errors;
 using Etcd.Protocol.Etcdserverpb;
 
 namespace Etcd.Bench.Faults.Neighbor;
@@ -110,7 +111,7 @@ internal sealed class NeighborRun(RunningServer server, int seconds, Cancellatio
         Flood all = await FloodAsync(kind, token);
         for (int round = 0; round < FillRoundsMax; round++)
         {
-            bool isFull = !await AcceptsAllWritesAsync(root);
+            bool isFull = (await ProbeAsync(root)).Any(put => put.Exception?.InnerException is EtcdException { ErrorId: EtcdErrorId.NoSpace });
             Flood next = await FloodAsync(kind, token);
             all = new Flood((all.Period.From, next.Period.To), all.Succeeded + next.Succeeded, all.Failed + next.Failed);
             if (isFull)
@@ -135,12 +136,15 @@ internal sealed class NeighborRun(RunningServer server, int seconds, Cancellatio
             await root.Maintenance.DisarmAlarmAsync(alarm, Patient, cancellationToken);
     }
 
-    private async Task<bool> AcceptsAllWritesAsync(EtcdClient root)
+    private async Task<bool> AcceptsAllWritesAsync(EtcdClient root) => (await ProbeAsync(root)).All(put => put.IsCompletedSuccessfully);
+
+    /// <summary>Returns a large put through each member, once all have ended.</summary>
+    private async Task<Task[]> ProbeAsync(EtcdClient root)
     {
         PutRequest put = MemberClient.RandomPut("probe", 200_000);
-        bool[] accepted = await Task.WhenAll(_urls.Select(url =>
-            MemberClient.SucceedsAsync(new KV.KVClient(root.CreateCallInvoker(url)).PutAsync(put, cancellationToken: cancellationToken).ResponseAsync)));
-        return accepted.All(one => one);
+        Task[] puts = [.. _urls.Select(url => new KV.KVClient(root.CreateCallInvoker(url)).PutAsync(put, cancellationToken: cancellationToken).ResponseAsync)];
+        await Task.WhenAll(puts).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return puts;
     }
 
     private Task<bool> HaveEqualHashesAsync(EtcdClient root) => Polling.UntilAsync(
