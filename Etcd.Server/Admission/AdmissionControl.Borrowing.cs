@@ -89,11 +89,15 @@ internal sealed partial class AdmissionControl
         if (slots.Refusal != Refusal.Connections || _callers.All.MaxBy(caller => caller.CountIn(slots)) is not { IsUser: true })
             return null;
 
-        Reservation? holder = _newest;
-        while (holder is not null && !(holder.Slots == slots && holder is { IsBorrowed: true, Caller.IsUser: false }))
-            holder = holder.Older;
+        (Reservation? newest, int count) = (null, 0);
+        for (Reservation? holder = _newest; holder is not null; holder = holder.Older)
+        {
+            if (holder.Slots == slots && holder is { IsBorrowed: true, Caller.IsUser: false })
+                (newest, count) = (newest ?? holder, count + 1);
+        }
 
-        return holder;
+        // A few are other users who are signing in.
+        return count > slots.Headroom / 4 ? newest : null;
     }
 
     private Reservation? NewestOfHeaviest(Func<Caller, long> amount, Predicate<Reservation> helps)

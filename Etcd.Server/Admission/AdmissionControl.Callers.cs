@@ -68,9 +68,9 @@ internal sealed partial class AdmissionControl
         return started is null ? null : AwaitTurnAsync(call, started, cancellation);
     }
 
-    /// <summary>Counts the bytes of a write that is about to be proposed.</summary>
+    /// <summary>Charges a write that is about to be proposed to its user's limit.</summary>
     /// <returns>The error for the client if its user has written too much.</returns>
-    public EtcdError? CountWritten(Reservation call, long bytes)
+    public EtcdError? ChargeWrite(Reservation call, long bytes)
     {
         if (call.Caller is { WriteAllowance: { } allowance })
         {
@@ -82,17 +82,14 @@ internal sealed partial class AdmissionControl
                 return refusal;
         }
 
-        call.Caller?.CountWritten(bytes);
         return null;
     }
 
-    /// <summary>Undoes <see cref="CountWritten"/> for a write that was refused after all.</summary>
-    public void RefundWritten(Reservation call, long bytes)
+    /// <summary>Undoes <see cref="ChargeWrite"/> for a write that was refused after all.</summary>
+    public void RefundWrite(Reservation call, long bytes)
     {
         lock (_gate)
             call.Caller?.WriteAllowance?.Refund(bytes);
-
-        call.Caller?.CountWritten(-bytes);
     }
 
     /// <summary>Adds to <see cref="Writing"/> until the call ends or rests.</summary>

@@ -202,11 +202,10 @@ internal sealed class Reservation : IDisposable
         if (Turn.Kind != TurnKind.List)
             return;
 
-        long cost = Math.Max(bytes, (keys ?? 0) * Turns.KeyCost);
-        Caller!.NoteList(cost);
+        Caller!.NoteList(Math.Max(bytes, (keys ?? 0) * Turns.KeyCost));
 
         // A scan is slow on an idle member too.
-        if (keys is null || cost > Turns.CallCost)
+        if (keys is null || keys * Turns.KeyCost > Turns.CallCost)
             Turn.Since = null;
     }
 

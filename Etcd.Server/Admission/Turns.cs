@@ -102,6 +102,9 @@ internal sealed class Turns(TimeProvider clock)
 
     // The average latency of a small write on the idle member, which depends on its disks and network.
     private TimeSpan _unloaded = Jitter;
+
+    // What the member is slower than that whatever its load, as on a failing disk.
+    private TimeSpan _excess;
     private long _runningCost;
     private long? _slowAt;
     private long? _slowAtFloorSince;
@@ -111,7 +114,7 @@ internal sealed class Turns(TimeProvider clock)
     /// <summary>Whether a light caller has recently been slow beside a heavy one.</summary>
     public bool IsSaturated { get; private set; }
 
-    private TimeSpan SlowFrom => (2 * _unloaded) + Jitter;
+    private TimeSpan SlowFrom => (2 * (_unloaded + _excess)) + Jitter;
 
     /// <summary>Starts a call of <see cref="TurnKind.Relief"/> beside its caller's share, if there is room.</summary>
     public static bool TryRelieve(Reservation call, CallerTurns caller)
@@ -227,6 +230,8 @@ internal sealed class Turns(TimeProvider clock)
     {
         caller.Timed++;
         caller.Slow += took > SlowFrom ? 1 : 0;
+        if (turn.Kind == TurnKind.Write && took < SlowFrom / 4)
+            _excess -= _excess / 64;
 
         // An election must not pass for the usual latency. Nor must the first call of a burst, which waits for the rest.
         if (turn.IsUnloaded && _runningCost < 2 * ShareMin)
@@ -242,7 +247,7 @@ internal sealed class Turns(TimeProvider clock)
 
         _slowAtFloorSince = isSlow && load.Running <= 2 * ShareMin ? _slowAtFloorSince ?? now : null;
         if (_slowAtFloorSince is not null && !IsRecent(_slowAtFloorSince, now))
-            _unloaded += SlowFrom / 8;
+            _excess += SlowFrom / 8;
     }
 
     private Load Measure(List<Caller> callers, long now)

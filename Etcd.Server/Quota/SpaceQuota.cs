@@ -24,6 +24,7 @@ internal sealed class SpaceQuota
     private long _index;
     private long _held;
     private long _peak;
+    private long _peakFreeMin;
 
     /// <summary>Creates a quota.</summary>
     /// <param name="store">The store to measure.</param>
@@ -71,8 +72,11 @@ internal sealed class SpaceQuota
     /// <summary>The memory that is left even if all keys are deleted, when it was last measured.</summary>
     public long PeakFreeBytes => _budget.StatePeakBytes - Volatile.Read(ref _peak);
 
+    /// <summary>Where <see cref="PeakFreeBytes"/> stands once writes have used up the index's reserve. The reserve sets it.</summary>
+    public long PeakFreeMinBytes { get => Volatile.Read(ref _peakFreeMin); set => Volatile.Write(ref _peakFreeMin, value); }
+
     /// <summary>With a reserve, tombstones alone do not fill the index: their memory was set aside, and locks must go on beside them.</summary>
-    public bool IsIndexFull => IndexBytes >= IndexBytesMax && (!HasReserve || PeakFreeBytes <= 0);
+    public bool IsIndexFull => IndexBytes >= IndexBytesMax && (!HasReserve || PeakFreeBytes <= PeakFreeMinBytes);
 
     public void Measure()
     {

@@ -30,8 +30,7 @@ internal sealed class SpaceReserve(SpaceQuota quota, int percent, Func<int> memb
     // The cost of the last ordinary write that was refused, until it would fit.
     private long _refusedBytes;
 
-    // Where SpaceQuota.PeakFreeBytes stands when writes have used up the index's reserve; long.MaxValue until the first tick.
-    private long _peakFreeMin = long.MaxValue;
+    private volatile bool _hasTicked;
 
     public bool IsOn => percent > 0;
 
@@ -49,7 +48,7 @@ internal sealed class SpaceReserve(SpaceQuota quota, int percent, Func<int> memb
     private long IndexFreeBytes => quota.IndexBytesMax - quota.IndexBytes;
 
     // Deletes and expiries add tombstones, which nobody can refuse. They must not take the reserve from the locks.
-    private long IndexReserveLeftBytes => _peakFreeMin == long.MaxValue ? IndexFreeBytes : Math.Max(IndexFreeBytes, quota.PeakFreeBytes - _peakFreeMin);
+    private long IndexReserveLeftBytes => _hasTicked ? Math.Max(IndexFreeBytes, quota.PeakFreeBytes - quota.PeakFreeMinBytes) : IndexFreeBytes;
 
     private long UsedBytes => Math.Max(0, StoreBytes - StoreFreeBytes) + Math.Max(0, IndexBytes - IndexFreeBytes);
 
@@ -100,8 +99,9 @@ internal sealed class SpaceReserve(SpaceQuota quota, int percent, Func<int> memb
             Volatile.Write(ref _refusedBytes, 0);
 
         // A member that starts with a full index cannot tell tombstones from writes, and assumes that half of the reserve is left.
-        if (IndexFreeBytes > IndexBytes || _peakFreeMin == long.MaxValue)
-            _peakFreeMin = Math.Max(0, quota.PeakFreeBytes - Math.Max(IndexFreeBytes, IndexBytes / 2));
+        if (IndexFreeBytes > IndexBytes || !_hasTicked)
+            quota.PeakFreeMinBytes = Math.Max(0, quota.PeakFreeBytes - Math.Max(IndexFreeBytes, IndexBytes / 2));
+        _hasTicked = true;
 
         lock (_gate)
         {

@@ -20,7 +20,7 @@ internal sealed class LineWatches(EtcdConnection connection)
     {
         // The count includes locks with longer names. If only those are there, watching all of them would be wasted.
         var name = new Name(prefix, line.Folder, line.Places, line.IsFlat);
-        if (line.IsFlat && !_open.ContainsKey(name) && await line.IsFrontAsync(own.Revision, cancellation).ConfigureAwait(false))
+        if (line.IsFlat && !_open.ContainsKey(name) && await IsFrontAsync(line, own, cancellation).ConfigureAwait(false))
         {
             await own.RequireAsync(cancellation).ConfigureAwait(false);
             return;
@@ -35,6 +35,19 @@ internal sealed class LineWatches(EtcdConnection connection)
                 await own.RequireAsync(cancellation).ConfigureAwait(false);
             if (isFront)
                 return;
+        }
+    }
+
+    private static async ValueTask<bool> IsFrontAsync(Line line, LineKey own, CancellationToken cancellation)
+    {
+        try
+        {
+            return await line.IsFrontAsync(own.Revision, cancellation).ConfigureAwait(false);
+        }
+        catch (EtcdException e) when (e.IsTransient)
+        {
+            // The watch outlasts an outage.
+            return false;
         }
     }
 

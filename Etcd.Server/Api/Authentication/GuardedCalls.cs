@@ -15,12 +15,14 @@ internal static class GuardedCalls
     {
         command.Cancellation = call.CancellationToken;
         command.Call = call.Memory();
-        if (api.AdmitWrite(command, command.Call) is { } refusal)
+        if (api.AdmitWrite(command, command.Call, out long cost) is { } refusal)
             return Task.FromException<ApplyOutcome>(refusal.ToException());
 
         Task<ApplyOutcome> proposed = api.Auth.IsEnabled ? IdentifyAndProposeAsync(api, command, call) : api.Proposals.ProposeAsync(command);
         if (proposed.IsFaulted)
-            api.RefundWrite(command, command.Call);
+            api.RefundWrite(command.Call, cost);
+        else
+            command.Call.Caller?.CountWritten(cost);
 
         return proposed;
     }

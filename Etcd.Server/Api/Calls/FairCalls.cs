@@ -38,13 +38,13 @@ internal static class FairCalls
 
     /// <summary>Applies the user's limit and the reserve to a command that is about to be proposed.</summary>
     /// <returns>The error for the client; null if it is admitted.</returns>
-    public static EtcdError? AdmitWrite(this ApiContext api, RaftCommand command, Reservation call)
+    public static EtcdError? AdmitWrite(this ApiContext api, RaftCommand command, Reservation call, out long cost)
     {
-        long cost = CostOf(command);
+        cost = CostOf(command);
         if (cost == 0)
             return null;
 
-        if (api.Admission.CountWritten(call, cost) is { } excess)
+        if (api.Admission.ChargeWrite(call, cost) is { } excess)
             return excess;
 
         if (!api.Reserve.IsOn)
@@ -57,15 +57,15 @@ internal static class FairCalls
             : Math.Min(space, SpaceReserve.SmallBytes);
         EtcdError? refusal = api.Reserve.Admit(call, space, cost <= SpaceReserve.SmallBytes && IsLeased(command), index);
         if (refusal is not null)
-            api.Admission.RefundWritten(call, cost);
+            api.Admission.RefundWrite(call, cost);
 
         return refusal;
     }
 
     /// <summary>Undoes <see cref="AdmitWrite"/> for a command that was refused at once. Its client will try again, and must not pay each time.</summary>
-    public static void RefundWrite(this ApiContext api, RaftCommand command, Reservation call)
+    public static void RefundWrite(this ApiContext api, Reservation call, long cost)
     {
-        api.Admission.RefundWritten(call, CostOf(command));
+        api.Admission.RefundWrite(call, cost);
         api.Reserve.Refund(call);
     }
 

@@ -62,6 +62,7 @@ public sealed class CommandSyntaxTests
     private static async Task<string?> ErrorAsync(string[] words) => words switch
     {
         [_, "...", ..] => null,
+        ["etcdctl" or "etcdutl", "--version"] => null,
         ["etcdctl", .. var rest] => await ToolErrorAsync(new EtcdctlCommand(), rest),
         ["etcdutl", .. var rest] => await ToolErrorAsync(new UtlCommand(), rest),
         ["Etcd.Server", "--help"] or ["Etcd.Server", "probe", _] => null,

@@ -105,9 +105,15 @@ public sealed class FairCallTests : IAsyncLifetime
         Reservation[] flood = [.. Enumerable.Range(0, 500).Select(_ => Begin("noisy"))];
         await BesideSlowCallsAsync(() => admission.IsSaturated);
 
-        Task<(string?, bool)> refused = RefusalAsync(EtcdErrors.TooManyRequests, Kv.PutAsync(Put("k", 1), _noisy));
-        await BesideSlowCallsAsync(() => refused.IsCompleted);
-        Assert.Equal(("fair_share", true), await refused);
+        AsyncUnaryCall<PutResponse> put = Kv.PutAsync(Put("k", 1), _noisy);
+        await BesideSlowCallsAsync(() =>
+        {
+            // After a pause in the light calls, the share has grown and a put gets through.
+            if (put.ResponseAsync.IsCompletedSuccessfully)
+                put = Kv.PutAsync(Put("k", 1), _noisy);
+            return put.ResponseAsync.IsFaulted;
+        });
+        Assert.Equal(("fair_share", true), await RefusalAsync(EtcdErrors.TooManyRequests, put));
         await Kv.PutAsync(Put("light", 1), _quiet);
 
         Array.ForEach(flood, static call => call.Dispose());
@@ -149,7 +155,10 @@ public sealed class FairCallTests : IAsyncLifetime
             for (int i = 0; i < 1000 && full is null; i++)
                 full = await Record.ExceptionAsync(async () => await Kv.PutAsync(put, _noisy));
 
-            Assert.Equal(("reserve", false), await RefusalAsync(EtcdErrors.NoSpace, Kv.PutAsync(put, _noisy)));
+            RpcException refused = Assert.IsType<RpcException>(full);
+            Assert.Equal(
+                (EtcdErrors.NoSpace.Text, "reserve", null),
+                (refused.Status.Detail, refused.Trailers.GetValue(LimitTrailer.Key), refused.Trailers.GetValue(LimitTrailer.RetryAfterKey)));
         }
 
         var locks = new LockClient(_host.Channel);

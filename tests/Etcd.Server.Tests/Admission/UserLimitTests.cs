@@ -46,13 +46,12 @@ public sealed class UserLimitTests
         AdmissionControl control = New("orders:write-bytes=1000/10s");
         Reservation call = Open(control, "orders");
 
-        Assert.Null(control.CountWritten(call, 900));
-        Assert.Equal(EtcdErrors.TooManyRequests, control.CountWritten(call, 600));
+        Assert.Null(control.ChargeWrite(call, 900));
+        Assert.Equal(EtcdErrors.TooManyRequests, control.ChargeWrite(call, 600));
         Assert.Equal((Refusal.UserWriteBytes, TimeSpan.FromSeconds(5)), ((FakeCall)call.Client!).Refused);
-        Assert.Null(control.CountWritten(Open(control, "other"), 5000));
+        Assert.Null(control.ChargeWrite(Open(control, "other"), 5000));
         _clock.Advance(TimeSpan.FromSeconds(5));
-        Assert.Null(control.CountWritten(call, 600));
-        Assert.Equal(1500, call.Caller!.WrittenBytes);
+        Assert.Null(control.ChargeWrite(call, 600));
     }
 
     [Fact]
@@ -60,12 +59,12 @@ public sealed class UserLimitTests
     {
         AdmissionControl control = New("orders:write-bytes=1000/1h");
         using (Reservation large = Open(control, "orders"))
-            Assert.Null(control.CountWritten(large, 3000));
+            Assert.Null(control.ChargeWrite(large, 3000));
 
         _clock.Advance(TimeSpan.FromHours(2));
         control.Tick(0);
 
-        Assert.NotNull(control.CountWritten(Open(control, "orders"), 10));
+        Assert.NotNull(control.ChargeWrite(Open(control, "orders"), 10));
     }
 
     [Theory]

@@ -126,6 +126,7 @@ public sealed class SpaceReserveTests
         _indexBytes += _budget.StateBytes / 100 * 12;
         Measure();
         Assert.Equal(EtcdErrors.NoSpace, Admit("other", Small, isLeased: true));
+        Assert.True(_quota.IsIndexFull);
 
         void Measure()
         {
