@@ -124,7 +124,7 @@ internal sealed class AbusedCluster : IAsyncDisposable
         foreach (ClusterMember member in _cluster.Members)
             await member.LaunchAsync();
 
-        await Task.WhenAll(_cluster.Members.Select(static member => member.WaitUntilReadyAsync(Cancel)));
+        await RequireServingAsync(alsoLarge: false);
 
         // A write whose client has left may still have been under way.
         HashKVResponse after = await RequireEqualAsync(before.HashRevision);
