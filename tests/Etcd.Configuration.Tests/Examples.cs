@@ -1,4 +1,5 @@
 using Etcd.Client;
+using Etcd.Client.Hosting;
 using Etcd.Testing;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Mvc.Testing;
@@ -31,6 +32,12 @@ internal static class Examples
     {
         builder.Services.AddEtcdClient("http://localhost:2379");
         builder.Services.AddEtcdLeaderElection("elections/report").AddHostedService<ReportService>();
+    }
+
+    public static void Share(WebApplicationBuilder builder)
+    {
+        builder.Services.AddEtcdSchedule<NightlyReport>("report", "0 3 * * *");
+        builder.Services.AddEtcdPartitions("outbox", 64).AddPartitionService<OutboxSender>();
     }
 
     public static void Connect(WebApplicationBuilder builder)
@@ -180,6 +187,16 @@ internal static class Examples
     public sealed class PageOptions
     {
         public string? Color { get; set; }
+    }
+
+    public sealed class NightlyReport : IScheduledJob
+    {
+        public Task RunAsync(EtcdOccurrence occurrence, CancellationToken stoppingToken) => Task.CompletedTask;
+    }
+
+    public sealed class OutboxSender : IPartitionService
+    {
+        public Task RunAsync(EtcdPartition partition, CancellationToken stoppingToken) => Task.Delay(Timeout.Infinite, stoppingToken);
     }
 
     public sealed class ReportService : BackgroundService

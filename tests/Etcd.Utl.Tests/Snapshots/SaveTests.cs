@@ -129,8 +129,8 @@ public sealed class SaveTests
         }
 
         string[] save = ["snapshot", "save", folder.Beside("backup.db"), "--data-dir", folder.DataDir, "--wal-dir", other];
-        await Utl.FailAsync(1, "another member", save);
-        await Utl.FailAsync(1, "another member", [.. save, "--skip-damaged"]);
+        await Utl.FailAsync(1, "a different member", save);
+        await Utl.FailAsync(1, "a different member", [.. save, "--skip-damaged"]);
     }
 
     [Theory]
