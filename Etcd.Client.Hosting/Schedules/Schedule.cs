@@ -25,6 +25,9 @@ internal sealed partial class Schedule : WorkService, IEtcdSchedule
     private string? _concern;
     private long? _missedSince;
 
+    // The occurrence that this instance was ready for in time.
+    private DateTimeOffset? _awaited;
+
     public Schedule(string name, Timetable timetable, Type jobType, EtcdScheduleOptions options, IServiceProvider services)
         : base($"the schedule '{name}'", new ScheduleKeys(name).All, options, services)
     {
@@ -43,6 +46,9 @@ internal sealed partial class Schedule : WorkService, IEtcdSchedule
     public string Name { get; }
 
     protected override TimeSpan NextPlanIn => _state?.Next - Time.GetUtcNow() is { Ticks: > 0 } left ? left : TimeSpan.MaxValue;
+
+    // A dead instance keeps its vote until its lease expires. Waiting for that must not make an occurrence count as missed.
+    private TimeSpan LatenessMax => _options.MissedAfter + (_awaited is not null && _awaited == _state?.Next ? 2 * Options.TimeToLive : default);
 
     public ValueTask<EtcdScheduleStatus?> GetStatusAsync(CancellationToken cancellationToken) => Client.GetScheduleAsync(Name, cancellationToken);
 
@@ -77,6 +83,8 @@ internal sealed partial class Schedule : WorkService, IEtcdSchedule
         EtcdKeyValue? self = View.Find(_keys.Member(Lease));
         if (!MayWork)
             return IsLeaving && self is not null ? WorkStep.Delete(self) : null;
+        if (self is not null && now >= _state?.Next && now - _state.Next <= _options.MissedAfter && Works.Count == 0 && runs is [])
+            _awaited = _state.Next;
         if (Vote(self, now) is { } vote)
         {
             // After an outage, the other voters may not be back yet.
@@ -86,7 +94,7 @@ internal sealed partial class Schedule : WorkService, IEtcdSchedule
 
         ScheduleMember[] members = [.. View.Leased(_keys.Members).Select(static key => WorkJson.Read(key, WorkJson.Default.ScheduleMember)).OfType<ScheduleMember>()];
         DateTimeOffset agreed = AgreedTime(members, now);
-        _missedSince = agreed - _state?.Next > _options.MissedAfter ? _missedSince ?? Time.GetTimestamp() : null;
+        _missedSince = agreed - _state?.Next > LatenessMax ? _missedSince ?? Time.GetTimestamp() : null;
         // During a deployment, the timetable in effect applies while any instance has it. Following both would run the job at the times of both.
         string ruling = members.FirstOrDefault(member => member.Schedule == _state?.Schedule, members[0]).Schedule;
         NoteConcern(ruling, agreed, now);
@@ -165,7 +173,7 @@ internal sealed partial class Schedule : WorkService, IEtcdSchedule
         ScheduleState after = state with { Last = latest, Next = _timetable.After(latest) };
         if (isBusy && _options.Overlap != EtcdOverlapPolicy.Wait)
             return new(Write(after with { LastSkipped = latest }), () => Skipped(state.Next, latest, "overlap"));
-        if (_options.Missed == EtcdMissedPolicy.Skip && agreed - latest > _options.MissedAfter)
+        if (_options.Missed == EtcdMissedPolicy.Skip && agreed - latest > LatenessMax)
             return new(Write(after with { LastSkipped = latest }), () => Skipped(state.Next, latest, "missed"));
         if (!mayStart)
             return null;

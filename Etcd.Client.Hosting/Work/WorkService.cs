@@ -169,7 +169,9 @@ internal abstract partial class WorkService : BackgroundService, IHealthCheck
         {
             WorkStep? step = Plan();
             IsConnected = true;
-            if (step is null && !IsCutOff)
+            if (View.WatchFailure is { } refusal)
+                Report(refusal);
+            else if (step is null && !IsCutOff)
                 ReportSuccess();
             return step;
         }

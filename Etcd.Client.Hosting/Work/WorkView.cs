@@ -27,6 +27,9 @@ internal sealed class WorkView(Lock gate, Action changed)
     /// <summary>Why the keys cannot be read at present; null if they can.</summary>
     public EtcdException? Failure { get; private set; }
 
+    /// <summary>Why the keys can be read but not watched, as at a limit of watches; null if they can. The copy is then read again and again.</summary>
+    public EtcdException? WatchFailure { get; private set; }
+
     public IEnumerable<EtcdKeyValue> All => _keys.Values;
 
     public EtcdKeyValue? Find(EtcdKey key) => _keys.GetValueOrDefault(key);
@@ -75,7 +78,7 @@ internal sealed class WorkView(Lock gate, Action changed)
             catch (EtcdException e) when (e.IsTransient)
             {
                 lock (gate)
-                    Failure = e;
+                    (Failure, WatchFailure) = _reread is null ? (e, WatchFailure) : (Failure, e);
                 await pause(cancellation).ConfigureAwait(false);
             }
             finally
@@ -103,6 +106,8 @@ internal sealed class WorkView(Lock gate, Action changed)
                 Apply(batch, keys);
                 if (batch.EndsSnapshot)
                     _reread = reread;
+                else if (batch.Kind != EtcdWatchBatchKind.Snapshot)
+                    WatchFailure = null;
                 // The read includes all earlier writes, even if a restore has rewound the revision.
                 if (batch.EndsSnapshot && _written == writtenBefore)
                     _written = 0;

@@ -71,6 +71,9 @@ internal static partial class ClientLog
     [LoggerMessage(63, LogLevel.Warning, "The waiters of a lock cannot read its line, and keep trying: {Reason}")]
     public static partial void LineUnreadable(ILogger log, string reason);
 
+    [LoggerMessage(64, LogLevel.Warning, "A lock cannot be requested because of the server's limit {Limit}; retrying: {Reason}")]
+    public static partial void LockRefused(ILogger log, string limit, string reason);
+
     [LoggerMessage(EventId = 80, Message = "Failed to watch the endpoints of '{Service}'; keeping the known ones and retrying: {Reason}")]
     public static partial void ResolverFailed(ILogger log, LogLevel level, EtcdKey service, string reason);
 }

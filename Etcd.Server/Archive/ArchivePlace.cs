@@ -19,7 +19,7 @@ internal sealed record ArchivePlace(string Name, string S3Endpoint)
     {
         if (IsS3)
             new S3Target(Name, S3Endpoint, CancellationToken.None).Dispose();
-        else if (Name.Contains("://", StringComparison.Ordinal))
+        else if (Name.Contains("://", StringComparison.Ordinal) || Name.StartsWith("s3:", StringComparison.OrdinalIgnoreCase))
             throw new FormatException($"\"{Name}\" is neither a directory nor s3://bucket/prefix");
     }
 

@@ -59,7 +59,7 @@ internal static class LogLossCheck
         {
             throw new WalException(
                 WalError.CutShort,
-                $"wal: the log in {folders.Wal} ends at index {log.LastIndex}, but according to {folders.Store} it had reached {end}: it was truncated, or is older than the rest of the data directory. {Remedy}");
+                $"wal: the log in {folders.Wal} ends at index {log.LastIndex}, but according to {folders.Store} it had reached {end}: it was truncated, or is older than the rest of the data directory. If the log was moved, correct --wal-dir. {Remedy}");
         }
 
         if (!hasState && log.Snapshots.FindLast(m => m.Index > LogIndex.Zero && m.Index <= log.HardState.Commit) is { } mark)

@@ -52,7 +52,12 @@ internal sealed class BrowserCommand : RootCommand
     /// <summary>Reads the options, or says what is wrong with them.</summary>
     internal BrowserOptions? Read(ParseResult values, out string? problem)
     {
-        problem = null;
+        // A list takes the words after it, including options that do not exist.
+        string? unknown = Split(values.GetValue(_endpoints)).Concat(Split(values.GetValue(_names))).FirstOrDefault(static word => word.StartsWith('-'));
+        problem = unknown is null ? null : $"Unrecognized option '{unknown}'. See --help.";
+        if (problem is not null)
+            return null;
+
         EtcdClientOptions store;
         try
         {

@@ -34,6 +34,9 @@ internal readonly partial record struct LockKey(EtcdKey Name, EtcdLockKind Kind,
                 : null;
         }
 
+        // The instances of schedules and partitions are named after their leases too.
+        if (folder.Span.EndsWith("/members"u8) && folder.ToString().Split('/') is [.., "schedules", _, _] or [.., "partitions", _, _, _])
+            return null;
         return long.TryParse(last, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out long lease)
             ? new LockKey(folder, EtcdLockKind.Mutex, false, new EtcdLeaseId(lease))
             : null;

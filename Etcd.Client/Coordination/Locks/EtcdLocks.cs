@@ -129,6 +129,7 @@ public sealed class EtcdLocks : IEtcdLocks, IAsyncDisposable
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellation, limit.Token);
         var backoff = new Backoff(_retry, _time);
         EtcdException? outage = null;
+        string? limitLogged = null;
         try
         {
             while (true)
@@ -148,6 +149,8 @@ public sealed class EtcdLocks : IEtcdLocks, IAsyncDisposable
                 }
                 catch (EtcdException e) when (e.IsTransient && !asksOnce)
                 {
+                    if (e.Limit is { } refusedBy && refusedBy != limitLogged)
+                        ClientLog.LockRefused(_log, limitLogged = refusedBy, e.Message);
                     outage = e;
                     await backoff.WaitAsync(ending.Token).ConfigureAwait(false);
                     outage = null;

@@ -23,6 +23,7 @@ internal static class LocksCommands
 
         public override string Details => """
             Lists the locks and elections of all clients, also those of Go's. It reads all key names below the prefix, so give one in a large store.
+            A user who may not read all keys must give a prefix that it may read, such as locks/.
 
             Callers in one process share a key while they wait for a lock, so they are listed once.
             """;
@@ -34,8 +35,8 @@ internal static class LocksCommands
 
             await using var server = ServerConnection.Open(call);
             var inspector = new EtcdLockInspector(server.Client);
-            var range = EtcdRange.Prefix(RawText.Encode(call.Arguments.Count == 0 ? "" : call.Arguments[0]));
-            IReadOnlyList<EtcdLockInfo> locks = await inspector.ListAsync(range, cancellation);
+            EtcdKey prefix = RawText.Encode(call.Arguments.Count == 0 ? "" : call.Arguments[0]);
+            IReadOnlyList<EtcdLockInfo> locks = await inspector.ListAsync(EtcdRange.Prefix(prefix), cancellation);
             var times = new Dictionary<EtcdLockEntry, EtcdHoldTime?>();
             int searches = 0;
             foreach ((EtcdLockInfo info, EtcdLockEntry entry) in locks.SelectMany(info => info.Entries.Select(entry => (info, entry))))
@@ -46,7 +47,7 @@ internal static class LocksCommands
                     : entry.RequestedAt is { } requested ? new EtcdHoldTime(requested, EtcdHoldTimeBound.AtMost) : null;
             }
 
-            server.Answer(LocksOutput.Of(locks, times, DateTimeOffset.UtcNow));
+            server.Answer(LocksOutput.Of(locks, times, prefix, DateTimeOffset.UtcNow));
         }
     }
 

@@ -8,12 +8,12 @@ namespace Etcd.Ctl.Concurrency;
 /// <summary>Prints locks with their holders and waiters.</summary>
 internal static class LocksOutput
 {
-    public static Answer Of(IReadOnlyList<EtcdLockInfo> locks, Dictionary<EtcdLockEntry, EtcdHoldTime?> times, DateTimeOffset now) => new()
+    public static Answer Of(IReadOnlyList<EtcdLockInfo> locks, Dictionary<EtcdLockEntry, EtcdHoldTime?> times, EtcdKey prefix, DateTimeOffset now) => new()
     {
         Simple = output =>
         {
             if (locks.Count == 0)
-                output.WriteLine("No lock is held, and no election has a leader.");
+                output.WriteLine(prefix.IsEmpty ? "No lock is held, and no election has a leader." : NoneBelow(prefix));
             foreach (EtcdLockInfo info in locks)
             {
                 output.WriteLine($"{KeyText.Of(info.Name)} ({KindOf(info)}{(info.Places is { } places ? $" of {places}" : "")})");
@@ -42,6 +42,8 @@ internal static class LocksOutput
 
     public static string OwnerOf(EtcdLockEntry entry) =>
         entry.State == EtcdLockState.Blocking ? "another key" : entry.Owner.Length == 0 ? $"lease {entry.Lease}" : KeyText.Of(entry.Owner);
+
+    private static string NoneBelow(EtcdKey prefix) => $"No lock or election starts with {KeyText.Of(prefix)}. The SDK's named locks start with locks/.";
 
     private static void Write(GoJson json, EtcdLockEntry entry, EtcdHoldTime? held)
     {

@@ -48,8 +48,12 @@ internal sealed class ScheduleListCommand() : WorkCommand("list [name]", "Shows 
         Text(status.LastSkipped),
         status.IsTriggered ? $"triggered, then {Text(status.NextRun)}" : Text(status.NextRun),
         status.Instances is [] ? "none, so nothing runs" : string.Join(", ", status.Instances),
-        status.Problem ?? "",
+        ProblemOf(status),
     ];
+
+    // A stalled schedule cannot write that it is. The margin is for the votes, and for this machine's clock.
+    private static string ProblemOf(EtcdScheduleStatus status) => status.Problem
+        ?? (DateTimeOffset.UtcNow - status.NextRun > TimeSpan.FromSeconds(15) ? "the next run is overdue; the instances' health checks and logs say why" : "");
 
     // 2030-01-01T03:00:00Z on host/17, failed after 2.5 s with System.IO.IOException
     private static string Describe(EtcdScheduleRun run)
@@ -70,7 +74,7 @@ internal sealed class ScheduleListCommand() : WorkCommand("list [name]", "Shows 
         json.Text("nextRun", Text(status.NextRun));
         json.Bool("triggered", status.IsTriggered);
         json.Texts("instances", status.Instances);
-        json.Text("problem", status.Problem ?? "");
+        json.Text("problem", ProblemOf(status));
     }
 
     private static void Write(GoJson json, EtcdScheduleRun run)

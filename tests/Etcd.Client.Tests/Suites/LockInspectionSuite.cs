@@ -21,10 +21,11 @@ public abstract class LockInspectionSuite : CoordinationSuite
         _ = locks.AcquireSemaphoreAsync("downloads", 2, Token).AsTask();
         EtcdSession session = await NewSessionAsync();
         await new EtcdElection(session, Prefix + "boss").CampaignAsync("host-1", Token);
-        // Not locks: without a lease, or on another one than the name says.
+        // Not locks: without a lease, on another one than the name says, or a schedule's.
         await Own.Kv.PutAsync($"orders/{session.LeaseId.Value:x}", "", cancellationToken: Token);
         await Own.Kv.PutAsync("orders/17", "", new EtcdPutOptions { Lease = session.LeaseId }, Token);
-        await UntilKeysAsync(Prefix, 12);
+        await Own.Kv.PutAsync($"schedules/job/members/{session.LeaseId}", "{}", new EtcdPutOptions { Lease = session.LeaseId }, Token);
+        await UntilKeysAsync(Prefix, 13);
 
         IReadOnlyList<EtcdLockInfo> found = await new EtcdLockInspector(Own).ListAsync(EtcdRange.All, Token);
 

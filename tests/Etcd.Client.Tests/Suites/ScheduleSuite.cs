@@ -213,6 +213,26 @@ public abstract class ScheduleSuite : WorkSuite
     }
 
     [Fact]
+    public async Task Waiting_for_the_vote_of_a_dead_instance_misses_no_occurrence()
+    {
+        WorkInstance survivor = await JoinAsync(configure: static options => options.Missed = EtcdMissedPolicy.Skip);
+        WorkInstance dead = await JoinAsync();
+        Instances.Remove(dead);
+
+        foreach (int seconds in (int[])[0, 300])
+        {
+            await SetTimeAsync(Noon.AddSeconds(seconds));
+            await UntilAsync(async () => (await Client.Kv.GetRangeAsync(EtcdRange.Prefix($"{Keys}members/"), null, Token)).Items
+                .Any(member => member.Value.ToString().Contains($"{_now:HH:mm:ss}", StringComparison.Ordinal)));
+        }
+
+        await CrashAsync(dead, Keys);
+
+        await EndedAsync(0);
+        Assert.Equal(0, survivor.CountLogged(Skipped));
+    }
+
+    [Fact]
     public async Task A_rolling_deployment_passes_an_interrupted_run_on_until_it_ends()
     {
         _job = static stopping => Task.Delay(Timeout.Infinite, stopping);

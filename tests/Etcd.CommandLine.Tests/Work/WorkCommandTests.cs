@@ -18,8 +18,8 @@ public sealed class WorkCommandTests : IAsyncLifetime
     public async Task A_schedule_shows_its_runs_and_can_be_triggered()
     {
         await _member.AskAsync("put", "schedules/a%2Fb/state", """
-            {"schedule":"0 3 * * * (UTC)","next":"2030-01-02T03:00:00Z","running":{},"later":1,"lastRun":{"occurrence":"2030-01-01T03:00:00Z",
-             "instance":"host/17","started":"2030-01-01T03:00:00Z","ended":"2030-01-01T03:00:02.5Z","result":"Failed","error":"System.IO.IOException"}}
+            {"schedule":"0 3 * * * (UTC)","next":"2130-01-02T03:00:00Z","running":{},"later":1,"lastRun":{"occurrence":"2130-01-01T03:00:00Z",
+             "instance":"host/17","started":"2130-01-01T03:00:00Z","ended":"2130-01-01T03:00:02.5Z","result":"Failed","error":"System.IO.IOException"}}
             """);
 
         CommandResult triggered = await _member.RunAsync(["schedule", "trigger", "a/b"]);
@@ -28,14 +28,14 @@ public sealed class WorkCommandTests : IAsyncLifetime
         Assert.Equal(
             [
                 "a/b: 0 3 * * * (UTC)",
-                "  last run:     2030-01-01T03:00:00Z on host/17, failed after 2.5 s with System.IO.IOException",
-                "  next run:     triggered, then 2030-01-02T03:00:00Z",
+                "  last run:     2130-01-01T03:00:00Z on host/17, failed after 2.5 s with System.IO.IOException",
+                "  next run:     triggered, then 2130-01-02T03:00:00Z",
                 "  instances:    none, so nothing runs",
                 "",
             ],
             (await _member.AskAsync("schedule", "list")).Split('\n'));
         Assert.EndsWith(
-            "\"result\":\"failed\",\"error\":\"System.IO.IOException\"},\"nextRun\":\"2030-01-02T03:00:00Z\",\"triggered\":true}]}\n",
+            "\"result\":\"failed\",\"error\":\"System.IO.IOException\"},\"nextRun\":\"2130-01-02T03:00:00Z\",\"triggered\":true}]}\n",
             await _member.AskAsync("schedule", "list", "a/b", "-w", "json"));
         Assert.Contains("NEXT RUN", await _member.AskAsync("schedule", "list", "-w", "table"));
     }

@@ -40,7 +40,7 @@ internal static class DataRules
                 2 * sides[0].Length > facts.Voters
                     ? $"Then replace {string.Join(", ", sides.Skip(1).SelectMany(static side => side))}: docs/members.md#replace-a-member"
                     : comparable.Count() < facts.Voters ? "Not all voters were compared. Start the others, and diagnose again before you replace any."
-                    : "No side has a majority, so choose which data to keep: docs/members.md#keep-one-members-data");
+                    : "No side has a majority, so choose which data to keep: docs/members.md#keep-the-data-of-one-member");
         }
     }
 

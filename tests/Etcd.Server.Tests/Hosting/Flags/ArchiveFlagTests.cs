@@ -1,0 +1,16 @@
+using Etcd.Server.Hosting.Flags;
+
+namespace Etcd.Server.Tests.Hosting.Flags;
+
+/// <summary>Goal: a mistyped bucket is refused, because backups would go to a local directory of that name.</summary>
+public sealed class ArchiveFlagTests
+{
+    [Theory]
+    [InlineData("s3:/bucket/prefix")]
+    [InlineData("S3:bucket")]
+    [InlineData("gs://bucket")]
+    public void It_is_neither_a_directory_nor_a_bucket(string place) => Assert.Contains(
+        "neither a directory nor s3://",
+        Assert.Throws<FlagException>(() => ServerFlags.Parse([$"--archive={place}"], new Dictionary<string, string>())).Message,
+        StringComparison.Ordinal);
+}
