@@ -173,10 +173,10 @@ public sealed class RolloutTests(OurEtcd etcd) : RolloutSuite, IClassFixture<Our
         await UntilStageAsync(1);
 
         proxy.BlackHole();
+        await proxy.RefuseAsync();
 
         await UntilAsync(async () => canary["Color"] == "red" && (await Store.GetHistoryAsync(Token))[0].AbortReason is not null);
         Assert.StartsWith(isDriver ? "The command was killed" : "orders a has not reported", (await Store.GetHistoryAsync(Token))[0].AbortReason);
-        await proxy.RefuseAsync();
         Assert.Equal(EtcdRolloutPhase.Aborted, (await rollout).Phase);
     }
 

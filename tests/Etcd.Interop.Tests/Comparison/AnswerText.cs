@@ -21,7 +21,7 @@ internal static partial class AnswerText
 
     private const string Retry = "{\"level\":\"warn\",\"logger\":\"etcd-client\",\"msg\":\"retrying of unary invoker failed\",\"attempt\":0,\"error\":\"";
 
-    private static readonly string[] FieldsOfTheRun = ["ts", "caller", "target", "peer", "method", "took", "stack"];
+    private static readonly string[] FieldsOfTheRun = ["ts", "caller", "target", "peer", "method", "took", "stack", "limit"];
 
     private static readonly JsonSerializerOptions Relaxed = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 

@@ -94,7 +94,10 @@ public sealed class DataFindingTests
         bucket.DeniesDeletes = true;
         await using var cluster = new DiagnosedCluster(1);
         await Archiving(cluster[0], bucket).LaunchAsync();
-        await cluster.UntilAsync("archive-cannot-delete");
+        // Only new writes make earlier objects obsolete.
+        await using (EtcdClient client = cluster.Connect())
+        await using (new Repetition(1, TimeSpan.FromMilliseconds(200), async stop => await client.Kv.PutAsync("k", "v", cancellationToken: stop)))
+            await cluster.UntilAsync("archive-cannot-delete");
 
         bucket.DeniesDeletes = false;
         await cluster.StartAsync();

@@ -39,6 +39,10 @@ public sealed partial class HealthAndMetricsComparisonTests
         "etcd_server_proposals_repeated_total",
         // For etcdctl diagnose.
         "etcd_server_auto_compaction_enabled",
+        // It has only etcd's version.
+        "etcd_server_build_info",
+        // It does not tell callers apart, and has no reserve.
+        "etcd_server_caller_", "etcd_server_saturated", "etcd_server_quota_reserve",
         // It counts no refusals.
         "etcd_server_refusals_total",
         // It always waits for the election timeout.
