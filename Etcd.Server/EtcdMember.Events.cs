@@ -26,12 +26,20 @@ internal sealed partial class EtcdMember : IMemberEvents
 
     void IStoreEvents.OnDamage(StoreDamage damage) => _upkeep?.OnDamage(damage);
 
+    // A restart cannot read the terms of the entries that a checkpoint or a snapshot has replaced, so they are saved first.
+    void IStoreEvents.BeforeCheckpoint()
+    {
+        if (_node is not null)
+            _termsFile.Save(_terms);
+    }
+
+    void IMemberEvents.BeforeSnapshotRecord() => _termsFile.Save(_terms);
+
     void IStoreEvents.OnCheckpoint(CheckpointMark mark)
     {
         if (_node is null)
             return;
 
-        _termsFile.Save(_terms);
         _release.OnCheckpoint(mark.Index, _node);
         _stateLog.Saved(mark.Index);
     }

@@ -30,6 +30,11 @@ internal interface IMemberEvents : IStateEvents
     {
     }
 
+    /// <summary>A received snapshot is about to replace the log. Log thread, which may block here.</summary>
+    void BeforeSnapshotRecord()
+    {
+    }
+
     /// <summary>A received snapshot waits because the disk is full. Log thread.</summary>
     void OnSnapshotDiskFull()
     {

@@ -13,6 +13,11 @@ internal interface IStoreEvents
     {
     }
 
+    /// <summary>A checkpoint is about to become durable. Called on the thread of <see cref="MvccStore.RunDiskOnce"/>, which may block here.</summary>
+    void BeforeCheckpoint()
+    {
+    }
+
     /// <summary>A checkpoint is durable. Called on the thread of <see cref="MvccStore.RunDiskOnce"/>, which may block here.</summary>
     /// <param name="mark">The checkpoint's position in the raft log.</param>
     void OnCheckpoint(CheckpointMark mark)

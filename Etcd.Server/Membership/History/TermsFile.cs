@@ -19,6 +19,7 @@ internal sealed class TermsFile(IFileSystem files, string folder, bool syncs)
     private const string FileName = "TERMS";
 
     private readonly FolderFiles _files = new(files, folder, syncs);
+    private readonly Lock _gate = new();
     private (Term Term, uint Fingerprint) _saved;
 
     /// <summary>Formats spans as <c>term:first:last:fingerprint,...</c>, in hexadecimal digits.</summary>
@@ -64,22 +65,25 @@ internal sealed class TermsFile(IFileSystem files, string folder, bool syncs)
         return terms;
     }
 
-    /// <summary>Saves the terms if there is a new one. Call it with each checkpoint, from one thread.</summary>
+    /// <summary>Saves the terms if there is a new one. Call it before a checkpoint or a snapshot becomes durable. Any thread.</summary>
     public void Save(CommittedTerms terms)
     {
-        TermSpan[] spans = terms.Newest();
-        if (spans is not [.., var last] || _saved == (last.Term, last.Fingerprint))
-            return;
+        lock (_gate)
+        {
+            TermSpan[] spans = terms.Newest();
+            if (spans is not [.., var last] || _saved == (last.Term, last.Fingerprint))
+                return;
 
-        try
-        {
-            string line = Format(spans);
-            _files.Replace(FileName, FileName + ".tmp", Encoding.ASCII.GetBytes($"{line}\n{Checksum(line)}\n"));
-            _saved = (last.Term, last.Fingerprint);
-        }
-        catch (FileSystemException e) when (e.Error == FileSystemError.NoSpace)
-        {
-            // The next checkpoint tries again.
+            try
+            {
+                string line = Format(spans);
+                _files.Replace(FileName, FileName + ".tmp", Encoding.ASCII.GetBytes($"{line}\n{Checksum(line)}\n"));
+                _saved = (last.Term, last.Fingerprint);
+            }
+            catch (FileSystemException e) when (e.Error == FileSystemError.NoSpace)
+            {
+                // The next checkpoint tries again.
+            }
         }
     }
 

@@ -147,6 +147,8 @@ internal sealed class LogWriter(SharedParts shared, RaftOwner owner)
     {
         if (job.Snapshot is { } snapshot)
         {
+            _events.BeforeSnapshotRecord();
+
             // The record in the log makes the snapshot valid: write it after the snapshot's files and before anything that relies on it.
             _log.SaveSnapshot(snapshot);
             if (job.HardState is { } state && !job.Entries.IsEmpty)

@@ -102,6 +102,7 @@ internal sealed class StoreWorker(StoreFolder folder, PageCache cache, IStoreEve
 
         Manifest manifest = checkpoint with { Meta = [.. job.Meta], Extents = Extents(job) };
         _writer.Sync();
+        events.BeforeCheckpoint();
         folder.Write(manifest);
         foreach (string path in folder.ManifestPaths)
             cache.Damages.Forget(path);

@@ -5,11 +5,13 @@ using Etcd.Server.Apply;
 using Etcd.Server.Commands;
 using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Membership.Bootstrap;
+using Etcd.Server.Membership.History;
 using Etcd.Server.Node;
 using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
 using Etcd.Server.Recovery;
 using Etcd.Server.Storage;
+using Etcd.Server.Storage.Disk;
 using Etcd.Server.Wal;
 using Etcd.TestKit.Disk;
 using Etcd.TestKit.Members;
@@ -63,8 +65,18 @@ public sealed class MemberCrashTests
             }
         }
 
-        var last = new SimMember(disk.Crash(CrashKind.NothingUnsynced), checkpointEntries: 10, LivesPerSeed);
+        disk = disk.Crash(CrashKind.NothingUnsynced);
+        var last = new SimMember(disk, checkpointEntries: 10, LivesPerSeed);
         last.Compare(model, $"seed {seed}, the end");
+
+        // A gap in the terms would hide a divergence that began there. The writes cause a checkpoint, which saves them.
+        for (int batch = 0; batch < 20; batch++)
+            last.Write(random, model, $"last.{batch}");
+
+        byte[] file = new FolderFiles(disk, Folders.Member, syncs: false).Read("TERMS");
+        List<TermSpan> terms = TermsFile.Parse(Encoding.ASCII.GetString(file).Split('\n')[0]);
+        Assert.NotEmpty(terms);
+        Assert.Equal([1, .. terms.SkipLast(1).Select(static span => span.Last.Value + 1)], terms.Select(static span => span.First.Value));
     }
 
     private static MemberFolders Folders { get; } = new(Folder + "/wal", Folder + "/snap");
