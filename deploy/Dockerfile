@@ -27,6 +27,7 @@ COPY --from=base --chown=65532:65532 /tmp /var/lib/etcd
 COPY --from=base --chown=65532:65532 /tmp /var/etcd
 COPY --from=programs /etcd /etcdctl /etcdutl /usr/local/bin/
 COPY LICENSE NOTICE /usr/share/doc/etcd-dotnet/
+COPY --from=programs /third-party-notices /usr/share/doc/etcd-dotnet/third-party-notices
 # Restores unpack the whole store. The volume has room for that, and is writable when the root file system is not.
 ENV TMPDIR=/var/lib/etcd
 USER 65532:65532

@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # Source this first. It restarts the script in its own network, mount and PID namespaces, with a private podman and no route out.
 # Afterwards the working directory is the repository's root, $work is a temporary directory, and the native programs are on the PATH.
-#   ETCD_PROGRAMS   a directory with native etcd, etcdctl and etcdutl; by default, tools/archive builds them
+#   ETCD_PROGRAMS   an unpacked Linux archive; by default, tools/archive builds one
 set -euo pipefail
 shopt -s inherit_errexit
 

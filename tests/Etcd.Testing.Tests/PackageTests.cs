@@ -49,6 +49,19 @@ public sealed class PackageTests
     }
 
     [Fact]
+    public void The_api_reference_has_every_package_with_a_public_api()
+    {
+        using var settings = JsonDocument.Parse(File.ReadAllText(Path.Combine(Repository.Root, "tools/api-reference/docfx.json")));
+
+        Assert.Equal(
+            FindPackable().Select(project => project[..project.LastIndexOf('/')])
+                .Where(folder => File.Exists(Path.Combine(Repository.Root, folder, "PublicAPI.Shipped.txt")))
+                .Select(folder => folder + "/*.csproj").Order(StringComparer.Ordinal),
+            settings.RootElement.GetProperty("metadata")[0].GetProperty("src")[0].GetProperty("files").EnumerateArray()
+                .Select(files => files.GetString()).Order(StringComparer.Ordinal));
+    }
+
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task A_program_that_has_only_the_packages_is_restored_built_and_run()
     {
@@ -59,6 +72,7 @@ public sealed class PackageTests
             "--artifacts-path", Path.Combine(consumer.Folder, "artifacts"));
         Assert.DoesNotContain("warning", output, StringComparison.OrdinalIgnoreCase);
         RequireWhole(packages);
+        Assert.All(Shipped, id => RequireNotices(packages, id));
 
         // A cache of its own: the user's may have packages of this version from an earlier pack.
         string program = consumer.WriteProgram(
@@ -105,6 +119,43 @@ public sealed class PackageTests
                 }
             });
         });
+    }
+
+    // A program's deps.json is the SDK's own list of the libraries beside it.
+    private static void RequireNotices(string packages, string id)
+    {
+        using ZipArchive package = ZipFile.OpenRead(Path.Combine(packages, $"{id}.{Version}.nupkg"));
+        string[] programs = id == "Etcd.Aspire.Hosting" ? ["tools/server/Etcd.Server", "tools/browser/Etcd.Browser"]
+            : Tools.TryGetValue(id, out string? command) ? [$"tools/net10.0/any/{command}"]
+            : [];
+        Assert.All(package.Entries.Where(entry => entry.Name.EndsWith(".dll", StringComparison.Ordinal)), library => Assert.True(
+            library.Name.StartsWith("Etcd.", StringComparison.Ordinal)
+            || programs.Any(program => library.FullName.StartsWith(DirectoryOf(program), StringComparison.Ordinal)),
+            $"{library.FullName} belongs to no program"));
+        // Launchers are code of .NET, which the notices of a portable program do not list.
+        Assert.DoesNotContain(package.Entries, entry => entry.Name.Replace(".exe", "", StringComparison.Ordinal) is "Etcd.Server" or "etcdutl");
+        foreach (string program in programs)
+        {
+            var notices = new ThirdPartyNotices(ReadText(package, DirectoryOf(program) + ThirdPartyNotices.FileName));
+            using var dependencies = JsonDocument.Parse(ReadText(package, program + ".deps.json"));
+            Assert.All(
+                dependencies.RootElement.GetProperty("targets").EnumerateObject().Single().Value.EnumerateObject()
+                    .Where(library => library.Value.TryGetProperty("runtime", out _) && !library.Name.StartsWith("etcd", StringComparison.OrdinalIgnoreCase)),
+                library => notices.Of(library.Name.Replace('/', ' ')));
+            Assert.Contains("Copyright 2015, Google Inc.", notices.Of("Google.Protobuf"), StringComparison.Ordinal);
+            Assert.Contains("Redistributions in binary form", notices.Of("Google.Protobuf"), StringComparison.Ordinal);
+            // It has only scripts, so deps.json does not show it.
+            if (program.EndsWith("Etcd.Browser", StringComparison.Ordinal))
+                Assert.Contains("Permission is hereby granted", notices.Of("Microsoft.AspNetCore.App.Internal.Assets"), StringComparison.Ordinal);
+        }
+
+        static string DirectoryOf(string file) => file[..(file.LastIndexOf('/') + 1)];
+    }
+
+    private static string ReadText(ZipArchive package, string name)
+    {
+        using var reader = new StreamReader(Assert.Single(package.Entries, entry => entry.FullName == name).Open());
+        return reader.ReadToEnd();
     }
 
     private static string IdOf(string file, string extension)

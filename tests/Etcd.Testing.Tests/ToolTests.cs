@@ -33,6 +33,11 @@ public sealed class ToolTests
         foreach (string package in (string[])["Etcd.Ctl", "Etcd.Utl"])
             await Consumer.RunAsync(folder, "tool", "install", package, "--tool-path", "tools");
 
+        string[] notices = Directory.GetFiles(Path.Combine(folder, "tools"), ThirdPartyNotices.FileName, SearchOption.AllDirectories);
+        Assert.Equal(2, notices.Length);
+        Assert.All(notices, file => Assert.Contains(
+            "Permission is hereby granted", new ThirdPartyNotices(File.ReadAllText(file)).Of("System.CommandLine"), StringComparison.Ordinal));
+
         await using EtcdTestServer server = await EtcdTestServer.StartAsync(cancellationToken: Token);
         string[] access = ["--endpoints", server.Url];
         Assert.Equal("OK\n", await UseAsync("etcdctl", [.. access, "put", "greeting", "hello"]));

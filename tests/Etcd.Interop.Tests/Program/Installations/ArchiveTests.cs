@@ -1,4 +1,5 @@
 using System.IO.Compression;
+using System.Runtime.InteropServices;
 using System.Text.Json;
 using System.Text.RegularExpressions;
 using Etcd.TestKit;
@@ -23,11 +24,28 @@ public sealed partial class ArchiveTests(ServerArchive archive) : IClassFixture<
     {
         await using InstalledMachine machine = await InstallAsync();
 
-        Assert.Equal(["LICENSE", "NOTICE", "README.md", "etcd", "etcd.service", "etcd.yaml", "etcdctl", "etcdutl"], machine.Content);
+        Assert.Equal(
+            ["LICENSE", "NOTICE", "README.md", "etcd", "etcd.service", "etcd.yaml", "etcdctl", "etcdutl", "third-party-notices"], machine.Content);
         Assert.StartsWith("etcd Version: 3.7", await machine.RunAsync("etcd", "--version"), StringComparison.Ordinal);
         Assert.StartsWith("Usage:\n\n  etcd [flags]\n", await machine.RunAsync("etcd", "--help"), StringComparison.Ordinal);
         Assert.StartsWith("etcdctl version: 3.7", await machine.RunAsync("etcdctl", "version"), StringComparison.Ordinal);
         Assert.StartsWith("etcdutl version: 3.7", await machine.RunAsync("etcdutl", "version"), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("etcd", "YamlDotNet")]
+    [InlineData("etcdctl", "Polly.Core")]
+    [InlineData("etcdutl", "System.CommandLine")]
+    public async Task It_has_the_licenses_of_a_programs_libraries_and_runtime(string program, string library)
+    {
+        await using InstalledMachine machine = await InstallAsync();
+
+        var notices = new ThirdPartyNotices(machine.ReadUnpacked($"third-party-notices/{program}.txt"));
+
+        Assert.Contains("SOFTWARE IS PROVIDED", notices.Of(library), StringComparison.Ordinal);
+        string runtime = notices.Of($"Microsoft.NETCore.App.Runtime.NativeAOT.{RuntimeInformation.RuntimeIdentifier}");
+        Assert.Contains("Copyright (c) .NET Foundation and Contributors", runtime, StringComparison.Ordinal);
+        Assert.Contains("License notice for", runtime, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -57,6 +57,9 @@ internal sealed partial class InstalledMachine : IAsyncDisposable
         }
     }
 
+    /// <summary>Reads a file of the archive.</summary>
+    public string ReadUnpacked(string name) => File.ReadAllText(Path.Combine(_unpacked, name));
+
     /// <summary>The place of a path of the machine.</summary>
     public string Place(string path) => _root.Path + path;
 
