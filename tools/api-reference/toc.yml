@@ -1,0 +1,4 @@
+- name: Packages
+  href: index.md
+- name: Namespaces
+  href: ../../artifacts/api-reference/metadata/
