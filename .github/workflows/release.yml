@@ -1,4 +1,5 @@
-# A tag such as v1.2.3 builds the packages, archives, images and chart, and attaches them to a draft release (CONTRIBUTING.md).
+# A tag such as v1.2.3 runs the slow tests, builds the packages, archives, images, chart and API reference,
+# and attaches them to a draft release (CONTRIBUTING.md).
 name: release
 
 on:
@@ -17,6 +18,9 @@ env:
   DOTNET_NOLOGO: 1
 
 jobs:
+  slow:
+    uses: ./.github/workflows/slow.yml
+
   packages:
     runs-on: ubuntu-24.04
     timeout-minutes: 45
@@ -36,9 +40,14 @@ jobs:
       - name: Leave out the package that exists only for local feeds
         run: rm "artifacts/release/Etcd.Configuration.${GITHUB_REF_NAME#v}.nupkg"
       - run: helm package deploy/chart --destination artifacts/release
+      - name: Build the API reference
+        run: |
+          tools/api-reference/build
+          name=api-reference-${GITHUB_REF_NAME#v}
+          tar -czf "artifacts/release/$name.tar.gz" -C artifacts/api-reference --transform "s/^site/$name/" site
       - uses: actions/upload-artifact@v6
         with:
-          name: packages
+          name: release-packages
           path: artifacts/release
           if-no-files-found: error
 
@@ -71,12 +80,12 @@ jobs:
           docker save "etcd-dotnet:$version" | gzip >"artifacts/release/image-$version-$TARGET.tar.gz"
       - uses: actions/upload-artifact@v6
         with:
-          name: ${{ matrix.runtime }}
+          name: release-${{ matrix.runtime }}
           path: artifacts/release
           if-no-files-found: error
 
   draft:
-    needs: [packages, native]
+    needs: [slow, packages, native]
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     permissions:
@@ -84,6 +93,7 @@ jobs:
     steps:
       - uses: actions/download-artifact@v6
         with:
+          pattern: release-*
           merge-multiple: true
       - run: sha256sum -- * >"$RUNNER_TEMP/SHA256SUMS"
       - run: gh release create "$GITHUB_REF_NAME" --draft --verify-tag --generate-notes ./* "$RUNNER_TEMP/SHA256SUMS"
