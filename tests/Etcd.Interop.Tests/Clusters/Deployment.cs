@@ -22,6 +22,11 @@ internal sealed class Deployment : IAsyncDisposable
     /// <summary>A program that starts the server, with its arguments.</summary>
     public IReadOnlyList<string> Launcher { get; set; } = [];
 
+    /// <summary>Each member's server, from its next start on.</summary>
+    public ServerProgram[] Programs { get; } = [.. All.Select(static _ => ServerProgram.Ours)];
+
+    public Dictionary<string, string> Variables { get; } = [];
+
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     public CapturedProcess this[int member] => _running[member];
@@ -43,6 +48,8 @@ internal sealed class Deployment : IAsyncDisposable
 
     public string PeerUrl(int member) => $"https://127.0.0.1:{_ports[member].Peer}";
 
+    public string ClientUrl(int member) => $"http://127.0.0.1:{_ports[member].Client}";
+
     /// <summary>Gives a member a new peer port.</summary>
     public void Move(int member) => _ports[member].Peer = FreePorts.Take();
 
@@ -55,8 +62,8 @@ internal sealed class Deployment : IAsyncDisposable
     /// <summary>Starts a member. Later flags override the usual ones.</summary>
     public CapturedProcess Launch(int i, params string[] flags)
     {
-        string[] command = [.. Launcher, ServerProgram.Ours.Executable, .. FlagsOf(i), .. flags];
-        return _running[i] = CapturedProcess.Start(command[0], command[1..]);
+        string[] command = [.. Launcher, Programs[i].Executable, .. FlagsOf(i), .. flags];
+        return _running[i] = CapturedProcess.Start(command[0], command[1..], Variables);
     }
 
     public Task<CommandResult> RecoverAsync(params string[] flags) =>
@@ -76,6 +83,9 @@ internal sealed class Deployment : IAsyncDisposable
         await this[i].WaitForLineAsync("serving client traffic", Cancel);
         await this[i].WaitUntilAsync("readiness", async () => await PageAsync(i, "readyz") is not null, Cancel);
     }));
+
+    /// <summary>Waits for a condition. Fails with the log of one of the running members.</summary>
+    public Task WaitUntilAsync(string what, Func<ValueTask<bool>> holds) => _running.Values.First().WaitUntilAsync(what, holds, Cancel);
 
     /// <summary>Stops members cleanly, all at once.</summary>
     public async Task StopAsync(params int[] members)
@@ -163,6 +173,4 @@ internal sealed class Deployment : IAsyncDisposable
         $"--listen-client-urls={ClientUrl(i)}", $"--advertise-client-urls={ClientUrl(i)}",
         $"--listen-metrics-urls=http://127.0.0.1:{_ports[i].Metrics}", .. Flags,
     ];
-
-    private string ClientUrl(int member) => $"http://127.0.0.1:{_ports[member].Client}";
 }

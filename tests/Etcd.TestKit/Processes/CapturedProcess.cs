@@ -13,6 +13,9 @@ internal sealed class CapturedProcess : IAsyncDisposable
     /// </summary>
     public static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
 
+    /// <summary>How long tests wait for a build.</summary>
+    public static readonly TimeSpan BuildPatience = TimeSpan.FromMinutes(15);
+
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(5);
 
     private readonly Process _process;
@@ -118,10 +121,13 @@ internal sealed class CapturedProcess : IAsyncDisposable
 
     /// <summary>Waits until it has ended and all its output was read.</summary>
     /// <exception cref="TimeoutException">It did not end in <see cref="Patience"/>.</exception>
-    public async Task<CommandResult> WaitForExitAsync(CancellationToken cancellation)
+    public Task<CommandResult> WaitForExitAsync(CancellationToken cancellation) => WaitForExitAsync(Patience, cancellation);
+
+    /// <summary>The same with another deadline, for builds.</summary>
+    public async Task<CommandResult> WaitForExitAsync(TimeSpan patience, CancellationToken cancellation)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        limit.CancelAfter(Patience);
+        limit.CancelAfter(patience);
         try
         {
             await _process.WaitForExitAsync(limit.Token);

@@ -61,6 +61,7 @@ public static class ExternalPrograms
     // Tests publish and install this repository's programs into temporary directories.
     private static bool IsOwn(string program) =>
         program == "dotnet" || program == Variable("ETCD_SERVER") || program == Variable("ETCD_CTL") || program == Variable("ETCD_OLD_SERVER")
+        || program == Variable("ETCD_PREVIOUS_SERVER")
         || IsUnder(AppContext.BaseDirectory, program) || IsUnder(Path.GetTempPath(), program) || IsUnder(Repository.Root, program);
 
     private static bool IsUnder(string directory, string file) =>
