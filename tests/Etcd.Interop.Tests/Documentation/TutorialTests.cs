@@ -1,0 +1,31 @@
+using Etcd.TestKit.Processes;
+
+namespace Etcd.Interop.Tests.Documentation;
+
+/// <summary>
+/// Goal: a reader who follows docs/tutorial.md sees what it shows. Method: <see cref="TutorialReader"/> packs the packages and follows the page.
+/// That takes minutes: <c>dotnet test tests/Etcd.Interop.Tests -p:RunSettingsFilePath= --filter TutorialTests</c>.
+/// </summary>
+[Collection(Alone.Name)]
+[Trait("Category", "Slow")]
+[Needs("setsid", "sh", "curl")]
+public sealed class TutorialTests
+{
+    [Fact]
+    public async Task It_leads_from_an_empty_directory_to_a_live_setting_a_lock_and_a_leader()
+    {
+        const string Report = "Visits so far";
+        await using var reader = new TutorialReader();
+        await reader.PackAsync();
+
+        await reader.FollowAsync(until: "stop the leader");
+
+        // A block cannot show that something is not printed. Wait for the leader's next report, so that the other has had time for its first.
+        int reports = reader[2].Count(Report);
+        await reader[2].WaitUntilAsync("another report", () => reader[2].Count(Report) > reports);
+        Assert.Equal(0, reader[3].Count(Report));
+
+        await reader.FollowAsync();
+        Assert.Equal(0, reader.RunningCommands);
+    }
+}
