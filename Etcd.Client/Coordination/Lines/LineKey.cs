@@ -107,6 +107,9 @@ internal sealed class LineKey(EtcdSession session, EtcdKey key, IDisposable? hol
     /// <exception cref="EtcdSessionLostException">The key was lost meanwhile.</exception>
     public async ValueTask WaitAsync(Line line, CancellationToken cancellation)
     {
+        // The line's watch reports the loss of a key that is in it, which saves each waiter a read and a watch.
+        if (!line.Contains(key))
+            Monitor();
         await WaitUnlessLostAsync(token => session.WaitInLineAsync(line, this, token), cancellation).ConfigureAwait(false);
         if (IsLost)
             throw Lose();
@@ -116,6 +119,7 @@ internal sealed class LineKey(EtcdSession session, EtcdKey key, IDisposable? hol
     /// <exception cref="EtcdSessionLostException">The key was lost meanwhile.</exception>
     public async ValueTask WaitAsync(Func<CancellationToken, ValueTask> wait, CancellationToken cancellation)
     {
+        Monitor();
         await WaitUnlessLostAsync(wait, cancellation).ConfigureAwait(false);
         await RequireAsync(cancellation).ConfigureAwait(false);
     }
@@ -152,7 +156,6 @@ internal sealed class LineKey(EtcdSession session, EtcdKey key, IDisposable? hol
 
     private async ValueTask WaitUnlessLostAsync(Func<CancellationToken, ValueTask> wait, CancellationToken cancellation)
     {
-        Monitor();
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellation, LostToken);
         try
         {

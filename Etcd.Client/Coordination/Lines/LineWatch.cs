@@ -27,13 +27,14 @@ internal sealed class LineWatch(Line line, EtcdConnection connection, TimeSpan l
     private readonly CancellationTokenSource _closing = new();
     private ITimer? _idle;
     private long _revision;
+    private int _snapshots;
     private bool _isStarted;
     private bool _isComplete;
     private bool _isClosed;
 
     /// <summary>Adds a waiter, which must call <see cref="Leave"/>.</summary>
     /// <returns>
-    /// Null if this watch is closed. Otherwise a task that ends with the key's turn: true if the key is at the front, false if the copy lacks it.
+    /// Null if this watch is closed. Otherwise a task that ends with true once the key is at the front, or with false once the copy lacks it.
     /// </returns>
     public Task<bool>? TryJoin(LineKey own)
     {
@@ -170,19 +171,24 @@ internal sealed class LineWatch(Line line, EtcdConnection connection, TimeSpan l
 
             _revision = batch.Revision;
             _isComplete |= batch.EndsSnapshot;
-            Wake();
+            Wake(isReread: batch.EndsSnapshot && _snapshots++ > 0);
         }
     }
 
-    private void Wake()
+    private void Wake(bool isReread = false)
     {
         if (!_isComplete)
             return;
         long last = _order.Count < line.Places ? long.MaxValue : _order.ElementAt(line.Places - 1).Revision;
         foreach ((LineKey own, TaskCompletionSource<bool> front) in _waiters)
         {
-            if (own.Revision <= last && own.Revision <= _revision)
-                front.TrySetResult(!line.Contains(own.Key) || _keys.GetValueOrDefault(own.Key) == (own.Revision, own.Lease));
+            // A key that is newer than the copy may just not have arrived. But a restored cluster may never reach its revision.
+            if (own.Revision > _revision && !isReread)
+                continue;
+            if (line.Contains(own.Key) && _keys.GetValueOrDefault(own.Key) != (own.Revision, own.Lease))
+                front.TrySetResult(false);
+            else if (own.Revision <= last && own.Revision <= _revision)
+                front.TrySetResult(true);
         }
     }
 }

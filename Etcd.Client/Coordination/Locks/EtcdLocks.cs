@@ -112,7 +112,7 @@ public sealed class EtcdLocks : IEtcdLocks, IAsyncDisposable
     private static string OneLevel(string name)
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
-        return name.Replace("%", "%25", StringComparison.Ordinal).Replace("/", "%2F", StringComparison.Ordinal);
+        return WorkNames.Escape(name);
     }
 
     private ValueTask<EtcdLock?> TakeAsync(EtcdKey key, Take take, TimeSpan timeout, CancellationToken cancellation) =>
