@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Aspire.Hosting.Connections;
 using Aspire.Hosting.Publish;
 using Aspire.Hosting.Users;
@@ -68,6 +69,13 @@ public static partial class EtcdUserBuilderExtensions
         user.Allow(read, readWrite);
         return service.WithReference(cluster.ApplicationBuilder.CreateResourceBuilder(user), connectionName ?? cluster.Resource.Name);
     }
+
+    /// <summary>The same without limits, for libraries that were compiled against this signature.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static IResourceBuilder<T> WithEtcdUser<T>(
+        this IResourceBuilder<T> service, IResourceBuilder<EtcdClusterResource> cluster, string[]? read, string[]? readWrite, string? userName, string? connectionName)
+        where T : IResourceWithEnvironment =>
+        service.WithEtcdUser(cluster, read, readWrite, userName, connectionName, limits: null);
 
     private static ServiceUser AddUser(IResourceBuilder<EtcdClusterResource> cluster, string name)
     {
