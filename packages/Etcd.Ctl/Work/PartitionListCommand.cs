@@ -3,6 +3,7 @@ using Etcd.CommandLine;
 using Etcd.CommandLine.Commands;
 using Etcd.CommandLine.Output;
 using Etcd.Ctl.Connection;
+using Etcd.Ctl.Keys;
 
 namespace Etcd.Ctl.Work;
 
@@ -26,7 +27,10 @@ internal sealed class PartitionListCommand() : WorkCommand("list [group]", "Show
     }
 
     private static string[] CellsOf(EtcdPartitionGroupStatus group, EtcdPartitionStatus partition) =>
-        [group.Name, partition.Name, partition.Owner ?? "unowned", partition.Owner is null ? "" : GoText.Number(partition.FencingRevision), partition.Problem ?? ""];
+        [
+            KeyText.Of(group.Name), KeyText.Of(partition.Name), KeyText.Of(partition.Owner ?? "unowned"),
+            partition.Owner is null ? "" : GoText.Number(partition.FencingRevision), KeyText.Of(partition.Problem ?? ""),
+        ];
 
     private static void Write(ByteOutput output, IReadOnlyList<EtcdPartitionGroupStatus> groups)
     {
@@ -34,13 +38,13 @@ internal sealed class PartitionListCommand() : WorkCommand("list [group]", "Show
             output.WriteLine("found no partitions");
         foreach (EtcdPartitionGroupStatus group in groups)
         {
-            ILookup<string?, string> owned = group.Partitions.ToLookup(static partition => partition.Owner, static partition => partition.Name);
-            output.WriteLine($"{group.Name}: {GoText.Number(group.Partitions.Count - owned[null].Count())} of {GoText.Number(group.Partitions.Count)} partitions owned");
+            ILookup<string?, string> owned = group.Partitions.ToLookup(static partition => partition.Owner, static partition => KeyText.Of(partition.Name));
+            output.WriteLine($"{KeyText.Of(group.Name)}: {GoText.Number(group.Partitions.Count - owned[null].Count())} of {GoText.Number(group.Partitions.Count)} partitions owned");
             // An instance that is shutting down is no longer a member, but may still own partitions.
             foreach (string? owner in group.Instances.Union(owned.Select(static partitions => partitions.Key)))
-                output.WriteLine($"  {owner ?? "unowned"} ({GoText.Number(owned[owner].Count())}): {string.Join(' ', owned[owner])}".TrimEnd());
+                output.WriteLine($"  {KeyText.Of(owner ?? "unowned")} ({GoText.Number(owned[owner].Count())}): {string.Join(' ', owned[owner])}".TrimEnd());
             foreach (EtcdPartitionStatus partition in group.Partitions.Where(static partition => partition.Problem is not null))
-                output.WriteLine($"  partition {partition.Name}: {partition.Problem}");
+                output.WriteLine($"  partition {KeyText.Of(partition.Name)}: {KeyText.Of(partition.Problem!)}");
         }
     }
 
@@ -52,7 +56,7 @@ internal sealed class PartitionListCommand() : WorkCommand("list [group]", "Show
         {
             json.Text("name", partition.Name);
             json.Text("owner", partition.Owner ?? "");
-            json.Number("fencingRevision", partition.FencingRevision);
+            json.Number("fencing_revision", partition.FencingRevision);
             json.Text("problem", partition.Problem ?? "");
         });
     }

@@ -4,6 +4,7 @@ using Etcd.CommandLine;
 using Etcd.CommandLine.Commands;
 using Etcd.CommandLine.Output;
 using Etcd.Ctl.Connection;
+using Etcd.Ctl.Keys;
 
 namespace Etcd.Ctl.Work;
 
@@ -39,7 +40,9 @@ internal sealed class ScheduleListCommand() : WorkCommand("list [name]", "Shows 
         }
     }
 
-    private static string[] CellsOf(EtcdScheduleStatus status) =>
+    private static string[] CellsOf(EtcdScheduleStatus status) => Array.ConvertAll(TextsOf(status), static text => KeyText.Of(text));
+
+    private static string[] TextsOf(EtcdScheduleStatus status) =>
     [
         status.Name,
         status.Schedule,
@@ -51,7 +54,7 @@ internal sealed class ScheduleListCommand() : WorkCommand("list [name]", "Shows 
         ProblemOf(status),
     ];
 
-    // A stalled schedule cannot write that it is. The margin is for the votes, and for this machine's clock.
+    // A stalled schedule cannot report the stall. The margin is for the votes, and for this machine's clock.
     private static string ProblemOf(EtcdScheduleStatus status) => status.Problem
         ?? (DateTimeOffset.UtcNow - status.NextRun > TimeSpan.FromSeconds(15) ? "the next run is overdue; the instances' health checks and logs say why" : "");
 
@@ -68,10 +71,10 @@ internal sealed class ScheduleListCommand() : WorkCommand("list [name]", "Shows 
     {
         json.Text("name", status.Name);
         json.Text("schedule", status.Schedule);
-        json.Object("lastRun", status.LastRun, Write);
+        json.Object("last_run", status.LastRun, Write);
         json.List("running", status.Running, Write);
-        json.Text("lastSkipped", Text(status.LastSkipped));
-        json.Text("nextRun", Text(status.NextRun));
+        json.Text("last_skipped", Text(status.LastSkipped));
+        json.Text("next_run", Text(status.NextRun));
         json.Bool("triggered", status.IsTriggered);
         json.Texts("instances", status.Instances);
         json.Text("problem", ProblemOf(status));

@@ -3,6 +3,7 @@ using Etcd.CommandLine;
 using Etcd.CommandLine.Commands;
 using Etcd.CommandLine.Output;
 using Etcd.Ctl.Connection;
+using Etcd.Ctl.Keys;
 
 namespace Etcd.Ctl.Work;
 
@@ -26,6 +27,6 @@ internal sealed class ScheduleTriggerCommand() : WorkCommand("trigger <name>", "
         if (status.Instances is [])
             call.Terminal.Error.WriteLine("Warning: no instance is running, so the request waits for one");
         else if (status.Running is [var run, ..])
-            call.Terminal.Error.WriteLine($"Warning: the request may have to wait for the run on {run.Instance}");
+            call.Terminal.Error.WriteLine($"Warning: the request may have to wait for the run on {KeyText.Of(run.Instance)}");
     }
 }

@@ -35,7 +35,7 @@ public sealed class WorkCommandTests : IAsyncLifetime
             ],
             (await _member.AskAsync("schedule", "list")).Split('\n'));
         Assert.EndsWith(
-            "\"result\":\"failed\",\"error\":\"System.IO.IOException\"},\"nextRun\":\"2130-01-02T03:00:00Z\",\"triggered\":true}]}\n",
+            "\"result\":\"failed\",\"error\":\"System.IO.IOException\"},\"next_run\":\"2130-01-02T03:00:00Z\",\"triggered\":true}]}\n",
             await _member.AskAsync("schedule", "list", "a/b", "-w", "json"));
         Assert.Contains("NEXT RUN", await _member.AskAsync("schedule", "list", "-w", "table"));
     }
@@ -51,8 +51,26 @@ public sealed class WorkCommandTests : IAsyncLifetime
 
         Assert.Equal(
             "outbox: 2 of 3 partitions owned\n  a (2): 0 2\n  b (0):\n  unowned (1): 1\n  partition 2: does not stop\n", await _member.AskAsync("partition", "list"));
-        Assert.Contains("""[{"name":"0","owner":"a","fencingRevision":4},{"name":"1"},""", await _member.AskAsync("partition", "list", "outbox", "-w", "json"));
+        Assert.Contains("""[{"name":"0","owner":"a","fencing_revision":4},{"name":"1"},""", await _member.AskAsync("partition", "list", "outbox", "-w", "json"));
         Assert.Contains("unowned", await _member.AskAsync("partition", "list", "-w", "table"));
+    }
+
+    [Theory]
+    [InlineData("schedule", "simple")]
+    [InlineData("schedule", "table")]
+    [InlineData("partition", "simple")]
+    [InlineData("partition", "table")]
+    public async Task Stored_text_cannot_control_the_terminal(string command, string format)
+    {
+        string lease = "--lease=" + (await _member.AskAsync("lease", "grant", "3600")).Split(' ')[1];
+        await _member.AskAsync("put", "schedules/a/state", """{"schedule":"\u001b[2J","next":"2130-01-02T03:00:00Z","running":{}}""");
+        await _member.AskAsync("put", lease, "partitions/outbox/1/members/1", """{"instance":"\u001b[2J"}""");
+        await _member.AskAsync("put", lease, "partitions/outbox/1/owners/0", """{"instance":"\u001b[2J","problem":"\u001b[2J"}""");
+
+        string output = await _member.AskAsync(command, "list", "-w", format);
+
+        Assert.Contains(@"\x1b[2J", output);
+        Assert.DoesNotContain('\e', output);
     }
 
     [Theory]
