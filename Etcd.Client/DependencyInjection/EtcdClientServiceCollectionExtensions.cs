@@ -26,7 +26,7 @@ public static class EtcdClientServiceCollectionExtensions
         return services.AddEtcdClient(options => options.ApplyConnectionString(connectionString));
     }
 
-    /// <inheritdoc cref="AddEtcdClient(IServiceCollection, string)"/>
+    /// <inheritdoc cref="AddEtcdClient(IServiceCollection, string)" path="/*[not(self::param)]"/>
     /// <param name="services">The application's services.</param>
     /// <param name="configure">Sets the options.</param>
     public static IServiceCollection AddEtcdClient(this IServiceCollection services, Action<EtcdClientOptions> configure)
@@ -35,7 +35,7 @@ public static class EtcdClientServiceCollectionExtensions
         return services.AddEtcdClient((_, options) => configure(options));
     }
 
-    /// <inheritdoc cref="AddEtcdClient(IServiceCollection, string)"/>
+    /// <inheritdoc cref="AddEtcdClient(IServiceCollection, string)" path="/*[not(self::param)]"/>
     /// <param name="services">The application's services.</param>
     /// <param name="configure">Sets the options, with access to other services.</param>
     public static IServiceCollection AddEtcdClient(this IServiceCollection services, Action<IServiceProvider, EtcdClientOptions> configure)
@@ -56,7 +56,7 @@ public static class EtcdClientServiceCollectionExtensions
         return services.AddKeyedEtcdClient(name, options => options.ApplyConnectionString(connectionString));
     }
 
-    /// <inheritdoc cref="AddKeyedEtcdClient(IServiceCollection, string, string)"/>
+    /// <inheritdoc cref="AddKeyedEtcdClient(IServiceCollection, string, string)" path="/*[not(self::param)]"/>
     /// <param name="services">The application's services.</param>
     /// <param name="name">The service key, and the name of the options.</param>
     /// <param name="configure">Sets the options.</param>
@@ -66,7 +66,7 @@ public static class EtcdClientServiceCollectionExtensions
         return services.AddKeyedEtcdClient(name, (_, options) => configure(options));
     }
 
-    /// <inheritdoc cref="AddKeyedEtcdClient(IServiceCollection, string, string)"/>
+    /// <inheritdoc cref="AddKeyedEtcdClient(IServiceCollection, string, string)" path="/*[not(self::param)]"/>
     /// <param name="services">The application's services.</param>
     /// <param name="name">The service key, and the name of the options.</param>
     /// <param name="configure">Sets the options, with access to other services.</param>

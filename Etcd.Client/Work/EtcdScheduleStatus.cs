@@ -59,7 +59,7 @@ public enum EtcdRunResult
     /// <summary>It has not ended.</summary>
     Running,
 
-    /// <summary>The job returned.</summary>
+    /// <summary>The job returned before its token was cancelled.</summary>
     Succeeded,
 
     /// <summary>The job threw an exception.</summary>

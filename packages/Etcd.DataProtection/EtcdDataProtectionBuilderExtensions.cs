@@ -23,7 +23,7 @@ public static class EtcdDataProtectionBuilderExtensions
     public static IDataProtectionBuilder PersistKeysToEtcd(this IDataProtectionBuilder builder, string prefix = DefaultPrefix) =>
         builder.PersistKeysToEtcd(provider => provider.GetRequiredService<IEtcdClient>(), prefix);
 
-    /// <inheritdoc cref="PersistKeysToEtcd(IDataProtectionBuilder, string)"/>
+    /// <inheritdoc cref="PersistKeysToEtcd(IDataProtectionBuilder, string)" path="/*[not(self::param)]"/>
     /// <summary>Stores the keys in etcd.</summary>
     /// <param name="builder">The builder.</param>
     /// <param name="client">Chooses the client, such as a keyed one.</param>

@@ -38,7 +38,7 @@ public interface IEtcdLocks
     /// <param name="cancellationToken">Cancels the wait.</param>
     ValueTask<EtcdLock> AcquireReadAsync(string name, CancellationToken cancellationToken = default);
 
-    /// <inheritdoc cref="AcquireReadAsync"/>
+    /// <inheritdoc cref="AcquireReadAsync" path="/*[not(self::param)]"/>
     /// <param name="name">The lock's name.</param>
     /// <param name="timeout">How long to wait. The default is to ask once, which throws in an outage.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
@@ -50,7 +50,7 @@ public interface IEtcdLocks
     /// <param name="cancellationToken">Cancels the wait.</param>
     ValueTask<EtcdLock> AcquireWriteAsync(string name, CancellationToken cancellationToken = default);
 
-    /// <inheritdoc cref="AcquireWriteAsync"/>
+    /// <inheritdoc cref="AcquireWriteAsync" path="/*[not(self::param)]"/>
     /// <param name="name">The lock's name, as for <see cref="AcquireReadAsync"/>.</param>
     /// <param name="timeout">How long to wait. The default is to ask once, which throws in an outage.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
@@ -63,7 +63,7 @@ public interface IEtcdLocks
     /// <param name="cancellationToken">Cancels the wait.</param>
     ValueTask<EtcdLock> AcquirePlaceAsync(string name, int places, CancellationToken cancellationToken = default);
 
-    /// <inheritdoc cref="AcquirePlaceAsync"/>
+    /// <inheritdoc cref="AcquirePlaceAsync" path="/*[not(self::param)]"/>
     /// <param name="name">The semaphore's name.</param>
     /// <param name="places">How many can hold a place at a time. All users of the semaphore must pass the same number.</param>
     /// <param name="timeout">How long to wait. The default is to ask once, which throws in an outage.</param>
