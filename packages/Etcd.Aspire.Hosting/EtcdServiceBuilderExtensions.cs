@@ -11,7 +11,7 @@ public static class EtcdServiceBuilderExtensions
     /// </summary>
     /// <remarks>
     /// The service must read its settings with <c>UseLayers</c>, and name its elections <c>elections/...</c>. The user is created as by
-    /// <see cref="EtcdUserBuilderExtensions.WithEtcdUser"/>, so the cluster needs a password.
+    /// <c>WithEtcdUser</c>, so the cluster needs a password.
     /// </remarks>
     /// <typeparam name="T">The service's resource type.</typeparam>
     /// <param name="service">The service.</param>

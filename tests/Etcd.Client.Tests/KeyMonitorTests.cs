@@ -110,13 +110,15 @@ public sealed class KeyMonitorTests : CoordinationSuite, IAsyncLifetime
         await released.Handle.DisposeAsync();
         Holder held = await HoldAsync(kind, await NewSessionAsync());
         Task<Holder> waiting = HoldAsync(kind, session);
-        await UntilWatchesAsync(3);
+
+        // The holder's monitor, and the line that the waiter follows.
+        await UntilWatchesAsync(2);
         await Client.Kv.PutAsync("mistake", "", cancellationToken: Token);
 
         await goBack();
 
         // A monitor watches again only after it has confirmed its key.
-        await UntilWatchesAsync(3);
+        await UntilWatchesAsync(2);
         Assert.Null(await Client.Kv.GetAsync("mistake", cancellationToken: Token));
         Assert.Equal((false, true), (await PassesAsync(released), await PassesAsync(held)));
         Assert.False(waiting.IsCompleted);
