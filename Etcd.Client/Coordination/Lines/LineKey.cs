@@ -46,6 +46,9 @@ internal sealed class LineKey(EtcdSession session, EtcdKey key, IDisposable? hol
         }
     }
 
+    /// <summary>Whether a <see cref="LineWatch"/> has seen the key.</summary>
+    public bool WasSeenInLine { get; private set; }
+
     public bool IsReleased => Volatile.Read(ref _removed) != 0;
 
     /// <summary>Creates the key, or finds it if the session already has it.</summary>
@@ -75,6 +78,13 @@ internal sealed class LineKey(EtcdSession session, EtcdKey key, IDisposable? hol
     {
         _monitor?.Dispose();
         _monitor = new KeyMonitor(session, this, line);
+    }
+
+    /// <summary>Leaves a waiting key to the line's watch, which saves a read and a watch. Call it only during the wait.</summary>
+    public void OnSeenInLine()
+    {
+        WasSeenInLine = true;
+        _monitor?.Dispose();
     }
 
     /// <summary>Whether a stored key is still this one. Its value may have changed.</summary>
@@ -107,9 +117,6 @@ internal sealed class LineKey(EtcdSession session, EtcdKey key, IDisposable? hol
     /// <exception cref="EtcdSessionLostException">The key was lost meanwhile.</exception>
     public async ValueTask WaitAsync(Line line, CancellationToken cancellation)
     {
-        // The line's watch reports the loss of a key that is in it, which saves each waiter a read and a watch.
-        if (!line.Contains(key))
-            Monitor();
         await WaitUnlessLostAsync(token => session.WaitInLineAsync(line, this, token), cancellation).ConfigureAwait(false);
         if (IsLost)
             throw Lose();
@@ -119,7 +126,6 @@ internal sealed class LineKey(EtcdSession session, EtcdKey key, IDisposable? hol
     /// <exception cref="EtcdSessionLostException">The key was lost meanwhile.</exception>
     public async ValueTask WaitAsync(Func<CancellationToken, ValueTask> wait, CancellationToken cancellation)
     {
-        Monitor();
         await WaitUnlessLostAsync(wait, cancellation).ConfigureAwait(false);
         await RequireAsync(cancellation).ConfigureAwait(false);
     }
@@ -156,6 +162,7 @@ internal sealed class LineKey(EtcdSession session, EtcdKey key, IDisposable? hol
 
     private async ValueTask WaitUnlessLostAsync(Func<CancellationToken, ValueTask> wait, CancellationToken cancellation)
     {
+        Monitor();
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellation, LostToken);
         try
         {

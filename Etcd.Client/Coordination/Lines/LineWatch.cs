@@ -27,7 +27,6 @@ internal sealed class LineWatch(Line line, EtcdConnection connection, TimeSpan l
     private readonly CancellationTokenSource _closing = new();
     private ITimer? _idle;
     private long _revision;
-    private int _snapshots;
     private bool _isStarted;
     private bool _isComplete;
     private bool _isClosed;
@@ -171,23 +170,33 @@ internal sealed class LineWatch(Line line, EtcdConnection connection, TimeSpan l
 
             _revision = batch.Revision;
             _isComplete |= batch.EndsSnapshot;
-            Wake(isReread: batch.EndsSnapshot && _snapshots++ > 0);
+            Wake();
         }
     }
 
-    private void Wake(bool isReread = false)
+    private void Wake()
     {
         if (!_isComplete)
             return;
         long last = _order.Count < line.Places ? long.MaxValue : _order.ElementAt(line.Places - 1).Revision;
         foreach ((LineKey own, TaskCompletionSource<bool> front) in _waiters)
         {
-            // A key that is newer than the copy may just not have arrived. But a restored cluster may never reach its revision.
-            if (own.Revision > _revision && !isReread)
+            // A key that is newer than the copy may not have arrived yet. Until it has, its own monitor reports a loss.
+            if (own.Revision > _revision && !own.WasSeenInLine)
                 continue;
-            if (line.Contains(own.Key) && _keys.GetValueOrDefault(own.Key) != (own.Revision, own.Lease))
-                front.TrySetResult(false);
-            else if (own.Revision <= last && own.Revision <= _revision)
+            if (line.Contains(own.Key))
+            {
+                if (_keys.GetValueOrDefault(own.Key) != (own.Revision, own.Lease))
+                {
+                    front.TrySetResult(false);
+                    continue;
+                }
+
+                if (!own.WasSeenInLine)
+                    own.OnSeenInLine();
+            }
+
+            if (own.Revision <= last)
                 front.TrySetResult(true);
         }
     }
