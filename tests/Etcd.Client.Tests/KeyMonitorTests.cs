@@ -110,15 +110,13 @@ public sealed class KeyMonitorTests : CoordinationSuite, IAsyncLifetime
         await released.Handle.DisposeAsync();
         Holder held = await HoldAsync(kind, await NewSessionAsync());
         Task<Holder> waiting = HoldAsync(kind, session);
-
-        // The holder's monitor, and the line that the waiter follows.
-        await UntilWatchesAsync(2);
+        await UntilWatchesAsync(3);
         await Client.Kv.PutAsync("mistake", "", cancellationToken: Token);
 
         await goBack();
 
         // A monitor watches again only after it has confirmed its key.
-        await UntilWatchesAsync(2);
+        await UntilWatchesAsync(3);
         Assert.Null(await Client.Kv.GetAsync("mistake", cancellationToken: Token));
         Assert.Equal((false, true), (await PassesAsync(released), await PassesAsync(held)));
         Assert.False(waiting.IsCompleted);

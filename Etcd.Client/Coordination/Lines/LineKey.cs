@@ -46,9 +46,6 @@ internal sealed class LineKey(EtcdSession session, EtcdKey key, IDisposable? hol
         }
     }
 
-    /// <summary>Whether a <see cref="LineWatch"/> has seen the key.</summary>
-    public bool WasSeenInLine { get; private set; }
-
     public bool IsReleased => Volatile.Read(ref _removed) != 0;
 
     /// <summary>Creates the key, or finds it if the session already has it.</summary>
@@ -78,13 +75,6 @@ internal sealed class LineKey(EtcdSession session, EtcdKey key, IDisposable? hol
     {
         _monitor?.Dispose();
         _monitor = new KeyMonitor(session, this, line);
-    }
-
-    /// <summary>Leaves a waiting key to the line's watch, which saves a read and a watch. Call it only during the wait.</summary>
-    public void OnSeenInLine()
-    {
-        WasSeenInLine = true;
-        _monitor?.Dispose();
     }
 
     /// <summary>Whether a stored key is still this one. Its value may have changed.</summary>

@@ -33,7 +33,7 @@ internal sealed class LineWatch(Line line, EtcdConnection connection, TimeSpan l
 
     /// <summary>Adds a waiter, which must call <see cref="Leave"/>.</summary>
     /// <returns>
-    /// Null if this watch is closed. Otherwise a task that ends with true once the key is at the front, or with false once the copy lacks it.
+    /// Null if this watch is closed. Otherwise a task that ends with the key's turn: true if the key is at the front, false if the copy lacks it.
     /// </returns>
     public Task<bool>? TryJoin(LineKey own)
     {
@@ -181,23 +181,8 @@ internal sealed class LineWatch(Line line, EtcdConnection connection, TimeSpan l
         long last = _order.Count < line.Places ? long.MaxValue : _order.ElementAt(line.Places - 1).Revision;
         foreach ((LineKey own, TaskCompletionSource<bool> front) in _waiters)
         {
-            // A key that is newer than the copy may not have arrived yet. Until it has, its own monitor reports a loss.
-            if (own.Revision > _revision && !own.WasSeenInLine)
-                continue;
-            if (line.Contains(own.Key))
-            {
-                if (_keys.GetValueOrDefault(own.Key) != (own.Revision, own.Lease))
-                {
-                    front.TrySetResult(false);
-                    continue;
-                }
-
-                if (!own.WasSeenInLine)
-                    own.OnSeenInLine();
-            }
-
-            if (own.Revision <= last)
-                front.TrySetResult(true);
+            if (own.Revision <= last && own.Revision <= _revision)
+                front.TrySetResult(!line.Contains(own.Key) || _keys.GetValueOrDefault(own.Key) == (own.Revision, own.Lease));
         }
     }
 }
