@@ -9,11 +9,20 @@ namespace Aspire.Hosting.Publish;
 /// <summary>The image that is built around the packaged server.</summary>
 internal static class ServerImage
 {
-    private const string Dockerfile = $"""
+    // The version and commit of this package, which is built with the server. The AppHost's would change the image with each deployment.
+    private static readonly string[] Release =
+        typeof(ServerImage).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()!.InformationalVersion.Split('+');
+
+    private static string Version => Release[0];
+
+    private static string Commit => Release is [_, var commit] ? commit : "unknown";
+
+    private static string Dockerfile => $"""
         ARG BASE_IMAGE=mcr.microsoft.com/dotnet/aspnet:10.0-noble-chiseled
         FROM $BASE_IMAGE AS base
 
         FROM base
+        LABEL org.opencontainers.image.version="{Version}" org.opencontainers.image.revision="{Commit}"
         # Empty mount points, from which new volumes inherit their owner.
         COPY --from=base --chown=65532:65532 /tmp {PublishedServer.DataVolumePath}
         COPY --from=base --chown=65532:65532 /tmp {PublishedServer.ArchiveVolumePath}
@@ -42,7 +51,6 @@ internal static class ServerImage
         foreach (string file in Directory.GetFiles(directory, "*.dll").Order(StringComparer.Ordinal))
             hash.AppendData(File.ReadAllBytes(file));
 
-        string version = typeof(ServerImage).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()!.InformationalVersion;
-        return $"{version.Split('+')[0]}-{Convert.ToHexStringLower(hash.GetHashAndReset())[..12]}";
+        return $"{Version}-{Convert.ToHexStringLower(hash.GetHashAndReset())[..12]}";
     }
 }

@@ -1,6 +1,7 @@
 #pragma warning disable ASPIREPROBES001 // Probes are still experimental in Aspire.
 #pragma warning disable ASPIREPIPELINES003 // So are push options.
 
+using System.Diagnostics;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Etcd.Client;
@@ -191,6 +192,20 @@ public sealed partial class PublishTests : IDisposable
             ParameterResource[] secrets = [etcd.Resource.PublishedServer!.JoinSecret, etcd.Resource.Users[0].Password];
             return await secrets.Single(s => s.Name == name).GetValueAsync(TestContext.Current.CancellationToken);
         }
+    }
+
+    [Fact]
+    public async Task The_built_image_is_labeled_with_the_version_and_commit_of_its_server()
+    {
+        string manifest = await PublishAsync(static builder => builder.AddEtcd("etcd").PublishAsEtcdServer());
+
+        JsonNode build = JsonNode.Parse(manifest)!["resources"]!["etcd-0"]!["build"]!;
+        string server = Path.GetFullPath(Path.Combine(_directory, $"{build["context"]}", "Etcd.Server.dll"));
+        string[] release = [.. FileVersionInfo.GetVersionInfo(server).ProductVersion!.Split('+'), "unknown"];
+        Assert.Contains(
+            $"LABEL org.opencontainers.image.version=\"{release[0]}\" org.opencontainers.image.revision=\"{release[1]}\"",
+            await File.ReadAllTextAsync(Path.Combine(_directory, $"{build["dockerfile"]}"), TestContext.Current.CancellationToken),
+            StringComparison.Ordinal);
     }
 
     [Fact]
