@@ -12,6 +12,10 @@ internal sealed partial class PartitionGroup : WorkService, IEtcdPartitions
     // etcd takes 128 operations in a transaction by default.
     private const int BatchMax = 64;
 
+    // A full store's reserve admits transactions of this size, and counts an overhead for each put (docs/fair-shares.md).
+    private const int ReserveWriteBytes = 4096;
+    private const int PutOverheadBytes = 256;
+
     // An adopted partition is kept for this many TTLs, unless the members change. Offering it again sooner would leave it unowned most of the time.
     private const int AdoptionTimesToLive = 25;
 
@@ -146,10 +150,11 @@ internal sealed partial class PartitionGroup : WorkService, IEtcdPartitions
     // A partition that stays unowned is adopted by anyone: its assignee has given it up, is cut off, or is a version that computes other shares.
     private WorkStep? Claim(PartitionShare share, EtcdKeyValue self)
     {
-        Slot[] claimed = [.. share.Offered.Select(index => _slots[index]).Where(MayClaim).Take(BatchMax)];
+        EtcdValue value = OwnerValue(null);
+        Slot[] claimed = Claimable(share.Offered.Select(index => _slots[index]));
         bool adopts = claimed is [];
         if (adopts)
-            claimed = [.. _slots.Where(slot => slot.UnownedSince is not null && !IsWithin(slot.UnownedSince, Options.TimeToLive / 2) && MayClaim(slot)).Take(BatchMax)];
+            claimed = Claimable(_slots.Where(slot => slot.UnownedSince is not null && !IsWithin(slot.UnownedSince, Options.TimeToLive / 2)));
         if (claimed is [])
             return null;
 
@@ -157,8 +162,10 @@ internal sealed partial class PartitionGroup : WorkService, IEtcdPartitions
             slot.AdoptedAt = adopts ? Time.GetTimestamp() : null;
         EtcdTxn transaction = new EtcdTxn()
             .If([EtcdCompare.CreateRevision(self.Key).EqualTo(self.CreateRevision), .. claimed.Select(static slot => EtcdCompare.NotExists(slot.Key))])
-            .Then([.. claimed.Select(slot => PutLeased(slot.Key, OwnerValue(null)))]);
+            .Then([.. claimed.Select(slot => PutLeased(slot.Key, value))]);
         return new(transaction, adopts ? () => WorkLog.Adopted(Log, claimed.Length, Name) : null);
+
+        Slot[] Claimable(IEnumerable<Slot> slots) => Batch(slots.Where(MayClaim), slot => slot.Key.Length + value.Length);
 
         // Services of a lost claim may still be running.
         bool MayClaim(Slot slot) => WorkOf(slot) is null && !IsWithin(slot.GivenUpAt, Options.TimeToLive);
@@ -168,18 +175,24 @@ internal sealed partial class PartitionGroup : WorkService, IEtcdPartitions
     private WorkStep? Publish(EtcdKeyValue?[] owners)
     {
         EtcdValue well = OwnerValue(null);
-        (Work Work, EtcdValue Value)[] changed =
-        [
-            .. (from slot in _slots
-                let work = WorkOf(slot)
-                where work is not null && work.Holds(owners[slot.Index])
-                let value = work.Problem is { } problem ? OwnerValue(problem) : well
-                where value != owners[slot.Index]!.Value
-                select (work, value)).Take(BatchMax),
-        ];
+        (Work Work, EtcdValue Value)[] changed = Batch(
+            from slot in _slots
+            let work = WorkOf(slot)
+            where work is not null && work.Holds(owners[slot.Index])
+            let value = work.Problem is { } problem ? OwnerValue(problem) : well
+            where value != owners[slot.Index]!.Value
+            select (work, value),
+            static change => change.work.Key.Length + change.value.Length);
         return changed is []
             ? null
             : new(new EtcdTxn().If([.. changed.Select(static c => c.Work.StillHeld)]).Then([.. changed.Select(c => PutLeased(c.Work.Key, c.Value))]));
+    }
+
+    /// <summary>The first puts that fit into one transaction. After a failure they also fit the reserve, which may be all that is left.</summary>
+    private T[] Batch<T>(IEnumerable<T> puts, Func<T, int> bytesOf)
+    {
+        long room = IsHindered ? ReserveWriteBytes : long.MaxValue;
+        return [.. puts.Take(BatchMax).TakeWhile((put, index) => (room -= PutOverheadBytes + bytesOf(put)) >= 0 || index == 0)];
     }
 
     private EtcdValue OwnerValue(string? problem) => WorkJson.Write(new PartitionOwner(Options.Instance, problem), WorkJson.Default.PartitionOwner);

@@ -56,6 +56,28 @@ public sealed class WorkStoreTests : WorkSuite
     }
 
     [Fact]
+    public async Task Partitions_are_handed_over_while_only_the_reserve_is_left()
+    {
+        _url = Keep(await InProcessMember.StartAsync(
+            configure: static options => options with { QuotaBackendBytes = 4_000_000, QuotaReservePercent = 10 })).Url;
+        WorkInstance first = await StartAsync(NewClient(), AddMany);
+        await UntilAsync(() => first.Owned.Count == 64);
+        foreach (int bytes in (int[])[400_000, 40_000, 2000])
+        {
+            await UntilAsync(async () =>
+                await Record.ExceptionAsync(async () => await Client.Kv.PutAsync("fill", new byte[bytes], null, Token)) is EtcdException { Limit: "reserve" });
+        }
+
+        WorkInstance second = await StartAsync(NewClient(), AddMany);
+
+        await PassUntilAsync(() => (first.Owned.Count, second.Owned.Count) == (32, 32));
+        await IsHealthyAsync(second);
+
+        void AddMany(IServiceCollection services) =>
+            services.AddEtcdPartitions(Name, 64, static options => options.TimeToLive = TimeSpan.FromHours(1)).AddPartitionService<WorkInstance.Service>();
+    }
+
+    [Fact]
     public async Task A_watch_that_stays_silent_is_reported_and_replaced_by_reads()
     {
         const int WatchStalled = 136;
