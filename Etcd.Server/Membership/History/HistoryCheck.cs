@@ -68,11 +68,13 @@ internal sealed class HistoryCheck(MemberId self, CommittedTerms terms, ClusterS
         List<TermSpan> theirs = TermsFile.Parse(text);
         TermSpan? contradicted = terms.FindContradiction(theirs);
         bool agrees = contradicted is null && verdict is not [Refused, ..];
-        if (now.Find(peer) is null)
-            return agrees;
 
+        // Also for an unknown peer: a member that joins or lags learns of a snapshot's sender only from that snapshot.
         if (agrees)
             terms.NoteCommitted(peer, theirs);
+
+        if (now.Find(peer) is null)
+            return agrees;
 
         lock (_gate)
         {

@@ -1,8 +1,10 @@
 using Etcd.Server.Io.Os;
+using Etcd.Server.Membership;
 using Etcd.Server.Membership.History;
 using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
 using Etcd.TestKit.Processes;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Etcd.Server.Tests.Membership.History;
 
@@ -60,6 +62,22 @@ public sealed class CommittedTermsTests : IDisposable
 
             Assert.Equal(leader.Newest(), follower.Newest());
         }
+    }
+
+    [Fact]
+    public void A_member_that_joins_by_snapshot_inherits_the_record_of_a_sender_that_it_does_not_know_yet()
+    {
+        Entry[] log = Continue([], new Random(1), 60);
+        (CommittedTerms leader, CommittedTerms joiner) = (new([]), new([]));
+        leader.Add(log);
+
+        Assert.True(CheckOf(2, joiner).AdmitsRequest(CheckOf(1, leader).Header, out _));
+        joiner.AddSnapshot(new MemberId(1), log[^1].Index);
+
+        Assert.Equal(leader.Newest(), joiner.Newest());
+
+        static HistoryCheck CheckOf(ulong id, CommittedTerms terms) =>
+            new(new MemberId(id), terms, new ClusterState(clusterId: 1), static e => Assert.Fail(e.Message), NullLogger.Instance);
     }
 
     [Fact]
