@@ -165,6 +165,12 @@ internal sealed class RaftCommand
     /// <summary>The call that proposes it; null if the member does.</summary>
     public Reservation? Call { get; set; }
 
+    /// <summary>
+    /// Whether it undoes an earlier write of a call that has failed. No client would retry it, so a member that lags in applying still accepts it.
+    /// Those earlier writes bound the number.
+    /// </summary>
+    public bool IsCleanup { get; set; }
+
     /// <summary>Stored values that it writes again (ignore_value).</summary>
     public long CopiedBytes { get; set; }
 

@@ -117,7 +117,7 @@ internal sealed class Candidacy(LocalKeys keys, Line line, LeaseId lease, Server
         {
             var request = new TxnRequest { Compare = { Compares.CreatedAt(Key, CreateRevision) } };
             request.Success.Add(new RequestOp { RequestDeleteRange = new DeleteRangeRequest { Key = Key } });
-            await keys.TxnAsync(request, call);
+            await keys.TxnAsync(request, call, isCleanup: true);
         }
         catch (EtcdErrorException)
         {

@@ -46,9 +46,11 @@ internal sealed class LocalKeys(ApiContext api)
     /// <summary>Runs a transaction.</summary>
     /// <param name="request">The transaction; it may write.</param>
     /// <param name="call">The client's call.</param>
-    public async Task<TxnResponse> TxnAsync(TxnRequest request, ServerCallContext call)
+    /// <param name="isCleanup">See <see cref="RaftCommand.IsCleanup"/>.</param>
+    public async Task<TxnResponse> TxnAsync(TxnRequest request, ServerCallContext call, bool isCleanup = false)
     {
         var command = RaftCommand.Create(RaftCommandKind.Txn, request.ToByteArray(), api.Auth.UserRoom);
+        command.IsCleanup = isCleanup;
         var txn = TxnRequestTree.Read(command.Payload);
         if (RequestChecks.Txn(txn, api.Options.MaxTxnOps) is { } error)
             throw error.ToException();

@@ -35,7 +35,7 @@ internal sealed class ClientProposals(SharedParts shared, RaftOwner owner)
         if (shared.Status.Outage is { } outage)
             return Refuse(outage);
 
-        if (shared.Proposals.IsFull || (command.Kind != RaftCommandKind.Alarm && IsFarBehind(command)))
+        if (shared.Proposals.IsFull || (command.Kind != RaftCommandKind.Alarm && !command.IsCleanup && IsFarBehind(command)))
             return Refuse(Refusal.WriteQueue, command);
 
         command.Seal(_parts.Ids.Next(), _writeClock.GetUtcNow().ToUnixTimeSeconds());

@@ -255,7 +255,7 @@ public sealed class MemberNodeTests : IMemberEvents
     }
 
     [Fact]
-    public async Task Too_many_committed_and_unapplied_entries_refuse_more()
+    public async Task Too_many_committed_and_unapplied_entries_refuse_all_but_cleanups()
     {
         Lead();
         for (int i = 0; i < (int)Limits.CommittedApplyGapMax + 1; i++)
@@ -268,7 +268,11 @@ public sealed class MemberNodeTests : IMemberEvents
         Assert.True(_node.Committed > _node.Applied + Limits.CommittedApplyGapMax);
         EtcdErrorException error = await Assert.ThrowsAsync<EtcdErrorException>(() => _node.ProposeAsync(Command("b")));
         Assert.Equal(EtcdErrors.TooManyRequests, error.Error);
+        RaftCommand cleanup = Command("b");
+        cleanup.IsCleanup = true;
+        Task<ApplyOutcome> cleaned = _node.ProposeAsync(cleanup);
         Drain();
+        Assert.True(cleaned.IsCompletedSuccessfully);
         Task<ApplyOutcome> accepted = _node.ProposeAsync(Command("c"));
         Drain();
         Assert.True(accepted.IsCompletedSuccessfully);
