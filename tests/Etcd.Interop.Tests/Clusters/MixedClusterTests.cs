@@ -53,6 +53,32 @@ public sealed class MixedClusterTests
             await Load.RequireAsync(member, "after", Keys, Token);
     }
 
+    [Fact]
+    public async Task A_write_that_our_limits_refuse_is_applied_by_all_if_etcd_admits_it()
+    {
+        IReadOnlyList<MemberPlace> places = MemberPlace.OnLoopback(2);
+        string[] limits = ["--user-limits=*:write-bytes=10KB/720h", "--quota-reserve-percent=10", "--quota-auto-disarm"];
+        await using var cluster = ServerCluster.Create(ServerProgram.Ours, [places[0]], [.. OursFlags, .. limits]);
+        ClusterMember ours = await cluster.StartAsync(Token);
+        var put = new PutRequest { Key = ByteString.CopyFromUtf8("k"), Value = ByteString.CopyFrom(new byte[8000]) };
+        await new KV.KVClient(ours.Channel).PutAsync(put, cancellationToken: Token);
+        ulong added = await cluster.AddMemberAsync(ours, places[1].PeerUrl, isLearner: true, Token);
+        ClusterMember etcd = cluster.Add(places[1], ServerProgram.Real);
+        etcd.Flags = EtcdFlags;
+        await etcd.StartAsync(Token);
+        await cluster.ChangeMembersAsync(
+            ours, members => PromoteAsync(members, added), list => list.Members.Any(m => m.ID == added && !m.IsLearner), Token);
+        await cluster.WaitUntilKnownAsync(etcd, cluster.Members, Token);
+
+        RpcException refused = await Assert.ThrowsAsync<RpcException>(
+            () => new KV.KVClient(ours.Channel).PutAsync(put, cancellationToken: Token).ResponseAsync);
+        await Load.PutAsync(cluster, "beyond", Keys, Token, [etcd]);
+
+        Assert.Equal("user_write_bytes", refused.Trailers.GetValue("etcd-limit"));
+        await Load.RequireAsync(ours, "beyond", Keys, Token);
+        await MemberContents.RequireEqualAsync(cluster, Token);
+    }
+
     private static async Task PromoteAsync(Cluster.ClusterClient members, ulong id)
     {
         try
