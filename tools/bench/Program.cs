@@ -17,12 +17,11 @@ if (!OperatingSystem.IsLinux())
 using var stop = new CancellationTokenSource();
 using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, OnStop);
 using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, OnStop);
-var root = new RootCommand("Benchmarks for the server, the SDK and the Raft core.")
+var root = new RootCommand("Benchmarks for the server and the SDK.")
 {
     CompareCommand.Create(),
     LightCommand.Create(),
     LimitsCommand.Create(),
-    ProfileCommand.Create(),
     FailoverCommand.Create(),
     FaultsCommand.Create(),
     FloodCommand.Create(),
@@ -37,8 +36,6 @@ var root = new RootCommand("Benchmarks for the server, the SDK and the Raft core
     LoadCommand.Create(),
     SdkCommand.Create(),
     SettingsCommand.Create(),
-    TestServerCommand.Create(),
-    RaftCommand.Create(),
 };
 root.SetAction(typed => new HelpAction().Invoke(typed));
 ParseResult typed = root.Parse(args is ["help"] ? [] : args);

@@ -28,9 +28,6 @@ internal static class ResultsFile
     /// <summary>The file for a noisy neighbor.</summary>
     public static string OfNeighbor => Default("RESULTS-neighbor.md");
 
-    /// <summary>The file for profiles.</summary>
-    public static string OfProfiles => Default("RESULTS-profile.md");
-
     /// <summary>Writes a report, either as the whole file or as one of its sections.</summary>
     /// <param name="path">The file.</param>
     /// <param name="section">The section to replace; null for the whole file.</param>
