@@ -12,8 +12,8 @@ namespace Etcd.Interop.Tests.Comparison;
 /// <summary>The etcdctl and etcdutl that carry out the lines of a transcript.</summary>
 internal abstract class CtlProgram
 {
-    // As variables only: etcdctl refuses a setting that is given both here and as a flag. They are for a busy machine.
-    private static readonly Dictionary<string, string> Patient = new()
+    /// <summary>Timeouts for a busy machine. etcdctl refuses a setting that is given both here and as a flag.</summary>
+    public static IReadOnlyDictionary<string, string> Patient { get; } = new Dictionary<string, string>
     {
         ["ETCDCTL_DIAL_TIMEOUT"] = "50s",
         ["ETCDCTL_COMMAND_TIMEOUT"] = "50s",

@@ -94,10 +94,9 @@ public sealed class DataFindingTests
         bucket.DeniesDeletes = true;
         await using var cluster = new DiagnosedCluster(1);
         await Archiving(cluster[0], bucket).LaunchAsync();
-        // Only new writes make earlier objects obsolete.
-        await using (EtcdClient client = cluster.Connect())
-        await using (new Repetition(1, TimeSpan.FromMilliseconds(200), async stop => await client.Kv.PutAsync("k", "v", cancellationToken: stop)))
-            await cluster.UntilAsync("archive-cannot-delete");
+        // An idle member replaces its newest mark every second. Diagnosing adds log entries, which would put off the first delete for minutes.
+        await cluster[0].Process.WaitForLineAsync("cannot delete from the archive", Cancel);
+        await cluster.UntilAsync("archive-cannot-delete");
 
         bucket.DeniesDeletes = false;
         await cluster.StartAsync();

@@ -110,7 +110,7 @@ internal sealed partial class Walkthrough(string page) : IAsyncDisposable
         {
             // It saves a backup in its working directory.
             ["etcdctl", "restore", ..] =>
-                CapturedProcess.RunAsync(CtlProgram.Own.Executable, arguments, folder: Folder.Path, cancellation: Token),
+                CapturedProcess.RunAsync(CtlProgram.Own.Executable, arguments, CtlProgram.Patient, folder: Folder.Path, cancellation: Token),
             ["etcdctl", ..] => CtlProgram.Own.RunAsync(arguments, "", Token),
             ["etcdutl", ..] => CtlProgram.Own.RunUtlAsync(arguments, Token),
             ["curl", ..] => CapturedProcess.RunAsync("curl", ["--fail-with-body", "--noproxy", "*", .. arguments], cancellation: Token),

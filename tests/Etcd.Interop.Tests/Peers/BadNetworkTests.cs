@@ -13,7 +13,7 @@ public sealed class BadNetworkTests
 {
     private const string Cluster = """
         server=$1
-        ctl() { i=$1; shift; "$etcdctl" --endpoints 127.0.0.1:${i}2379 --command-timeout 30s "$@"; }
+        ctl() { i=$1; shift; "$etcdctl" --endpoints 127.0.0.1:${i}2379 --dial-timeout 30s --command-timeout 30s "$@"; }
         etcdctl=$2
         echo '127.0.0.1 m1 m2 m3' >hosts
         echo 'nameserver 127.0.0.1' >resolv.conf

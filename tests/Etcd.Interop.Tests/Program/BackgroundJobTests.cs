@@ -57,5 +57,6 @@ public sealed class BackgroundJobTests
         Assert.Contains("closed etcd server", (await job.WaitForExitAsync(Token)).Stderr, StringComparison.Ordinal);
     }
 
-    private static CapturedProcess Start(string[] command) => CapturedProcess.Start("sh", ["-c", "trap '' INT; exec \"$0\" \"$@\"", .. command]);
+    private static CapturedProcess Start(string[] command) =>
+        CapturedProcess.Start("sh", ["-c", "trap '' INT; exec \"$0\" \"$@\"", .. command], new Dictionary<string, string> { ["ETCDCTL_DIAL_TIMEOUT"] = "50s" });
 }
