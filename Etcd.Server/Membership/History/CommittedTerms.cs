@@ -13,8 +13,11 @@ internal sealed class CommittedTerms(IEnumerable<TermSpan> known) : ICommittedTe
 {
     private const int SpansMax = 1024;
 
+    // Peers that are no members are noted too, so their number needs a bound.
+    private const int PeersMax = 256;
+
     private readonly List<TermSpan> _spans = [.. known];
-    private readonly Dictionary<MemberId, IReadOnlyList<TermSpan>> _elsewhere = [];
+    private readonly OrderedDictionary<MemberId, IReadOnlyList<TermSpan>> _elsewhere = [];
     private readonly Lock _gate = new();
 
     /// <summary>The newest spans, oldest first.</summary>
@@ -53,7 +56,12 @@ internal sealed class CommittedTerms(IEnumerable<TermSpan> known) : ICommittedTe
     public void NoteCommitted(MemberId peer, IReadOnlyList<TermSpan> spans)
     {
         lock (_gate)
-            _elsewhere[peer] = spans;
+        {
+            if (!_elsewhere.Remove(peer) && _elsewhere.Count == PeersMax)
+                _elsewhere.RemoveAt(0);
+
+            _elsewhere.Add(peer, spans);
+        }
     }
 
     /// <inheritdoc/>

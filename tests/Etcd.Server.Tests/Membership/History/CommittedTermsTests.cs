@@ -81,6 +81,26 @@ public sealed class CommittedTermsTests : IDisposable
     }
 
     [Fact]
+    public void Of_many_peers_only_those_heard_recently_are_remembered()
+    {
+        var terms = new CommittedTerms([]);
+        terms.Add(Continue([], new Random(1), 60));
+        TermSpan[] spans = terms.Newest();
+        var member = new MemberId(1);
+
+        for (ulong stranger = 100; stranger < 1000; stranger++)
+        {
+            if (stranger % 100 == 0)
+                terms.NoteCommitted(member, spans);
+
+            terms.NoteCommitted(new MemberId(stranger), spans);
+            Assert.Equal(spans[^1].Last, terms.CommittedAt(member));
+        }
+
+        Assert.Equal(default, terms.CommittedAt(new MemberId(100)));
+    }
+
+    [Fact]
     public void A_file_that_is_damaged_or_ahead_of_the_log_proves_nothing_wrong()
     {
         var random = new Random(1);
