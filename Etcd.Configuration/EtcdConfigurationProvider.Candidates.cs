@@ -170,7 +170,10 @@ public sealed partial class EtcdConfigurationProvider : ICandidateTarget
         if (previous is not null && attempt is null)
             ConfigurationLog.CandidateEnded(_log, previous.Candidate.Id, state.Revision);
         if (isOwed || (isNew && previous is null) || Visible.ChangedSince(before).Any())
+        {
+            _host.Health?.OnSettingsChanged(isCandidate: attempt is not null);
             Notify();
+        }
     }
 
     // Nothing can take the gate until that code returns, and it may hang because of the candidate.

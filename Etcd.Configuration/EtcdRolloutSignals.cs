@@ -38,6 +38,12 @@ public sealed class EtcdRolloutSignals
     /// <summary>For each signal, all calls so far, and those of the last 30 to 60 seconds.</summary>
     internal Dictionary<string, (Calls All, Calls Recent)> Read() => _counters.ToDictionary(static c => c.Key, static c => c.Value.Add(default));
 
+    internal void ForgetRecent()
+    {
+        foreach ((_, Counter counter) in _counters)
+            counter.ForgetRecent();
+    }
+
     private sealed class Counter
     {
         private readonly Lock _gate = new();
@@ -45,6 +51,12 @@ public sealed class EtcdRolloutSignals
         private Calls _open;
         private Calls _previous;
         private long _window;
+
+        public void ForgetRecent()
+        {
+            lock (_gate)
+                (_previous, _open) = (default, default);
+        }
 
         public (Calls All, Calls Recent) Add(Calls calls)
         {

@@ -75,6 +75,8 @@ internal sealed partial class RolloutDriver
             throw new RolloutFailedException(failure);
         foreach (string service in judges.Where(static judge => judge.Value.Calls.Total == 0).Select(static judge => judge.Key))
             Say($"Warning: {service} saw no traffic in stage {stage}, so only its health checks count.");
+        foreach ((string service, StageJudge judge) in judges.Where(static judge => judge.Value.Calls.FailureRate >= 0.5))
+            Say($"Warning: {judge.Calls} calls of {service} failed in stage {stage}. That is not significantly worse than without the candidate.");
         Say($"{name} {(IsPromoted() ? "was promoted" : "passed")}: {Calls.Sum(judges.Values.Select(static judge => judge.Calls))} calls failed in this stage.");
 
         bool IsPromoted() => _promotion == RolloutKeys.PromoteAll || _promotion == $"{stage}";

@@ -36,13 +36,11 @@ internal sealed partial class RolloutDriver(IEtcdClient client, EtcdSettingsStor
             Keys = [.. _plan.Changes.Select(static change => change.Key)],
             Stages = [.. options.Stages.Select(static stage => stage.ToString())],
         };
+        IReadOnlyList<EtcdInstanceReport> reports = await store.GetInstancesAsync(cancellation).ConfigureAwait(false);
         if (_plan.Changes.Count == 0)
-        {
-            Say("No setting changes.");
-            return End(options.Stages.Count == 0 ? _progress with { Phase = EtcdRolloutPhase.Checked } : _progress with { Phase = EtcdRolloutPhase.Committed, Revision = now.Revision });
-        }
+            return End(JudgeStored(now, reports));
 
-        _fleet = FleetInstance.Of(await store.GetInstancesAsync(cancellation).ConfigureAwait(false), _progress.Id, _progress.Keys);
+        _fleet = FleetInstance.Of(reports, _progress.Id, _progress.Keys);
         DescribeFleet();
         EtcdSession lease = await client.Leases.CreateSessionAsync(options.Patience, cancellation).ConfigureAwait(false);
         await using (lease.ConfigureAwait(false))
@@ -59,6 +57,20 @@ internal sealed partial class RolloutDriver(IEtcdClient client, EtcdSettingsStor
     private static string Instances(int count) => count == 1 ? "1 instance" : $"{count} instances";
 
     public static bool IsPassing(EtcdException e) => e is EtcdUnavailableException or EtcdTimeoutException or EtcdCompactedException || e.IsTransient;
+
+    /// <summary>A plan without changes is already stored, so the reports tell whether it is accepted.</summary>
+    private EtcdRolloutProgress JudgeStored(FolderSnapshot stored, IReadOnlyList<EtcdInstanceReport> reports)
+    {
+        Say("No setting changes.");
+        if (reports.FirstOrDefault(RejectsNewest) is { } refuser)
+            return RolloutRecords.Aborted(_progress, $"{refuser.Service} {refuser.Instance} rejects the stored settings: {refuser.Reason}");
+        if (reports.FirstOrDefault(static report => report.Problem is not null) is { } failing)
+            Say($"Warning: the options of {failing.Service} {failing.Instance} fail with the stored settings: {failing.Problem}");
+        return options.Stages.Count == 0 ? _progress with { Phase = EtcdRolloutPhase.Checked } : _progress with { Phase = EtcdRolloutPhase.Committed, Revision = stored.Revision };
+
+        bool RejectsNewest(EtcdInstanceReport report) =>
+            report.RejectedRevision is { } rejected && !stored.Items.Any(item => item.Value.ModRevision > rejected && report.Reads(item.Key));
+    }
 
     private void DescribeFleet()
     {

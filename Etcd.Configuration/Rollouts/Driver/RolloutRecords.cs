@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Etcd.Client;
 using Etcd.Configuration.Management;
+using Etcd.Protocol.Errors;
 
 namespace Etcd.Configuration.Rollouts.Driver;
 
@@ -14,6 +15,7 @@ internal static class RolloutRecords
 {
     public const string DriverGone = "The command was killed, or lost contact with etcd.";
 
+    private const string Unrecorded = "The command was killed or lost contact with etcd, or the rollout was aborted while etcd refused writes.";
     private const int RecordsMax = 20;
     private const int BytesMax = 1024 * 1024;
 
@@ -24,7 +26,7 @@ internal static class RolloutRecords
         let entry = SettingsJson.TryRead(pair.Value, SettingsJson.Stored.EtcdSettingsHistoryEntry)
         where entry is not null && entry.Changes.All(change => change is not null)
             && history.Items.GetValueOrDefault(RolloutKeys.StatusBeside(pair.Key))?.CreateRevision != pair.Value.CreateRevision
-        select (pair.Key, entry with { Revision = pair.Value.CreateRevision, AbortReason = entry.AbortReason ?? DriverGone });
+        select (pair.Key, entry with { Revision = pair.Value.CreateRevision, AbortReason = entry.AbortReason ?? Unrecorded });
 
     /// <summary>Makes room for one more record. They have their own limit, so that failed attempts never push out a change.</summary>
     public static IEnumerable<EtcdOp> Expire(FolderSnapshot history)
@@ -51,16 +53,25 @@ internal static class RolloutRecords
     /// <returns>False if it had already ended.</returns>
     public static async Task<bool> AbortAsync(IEtcdKv kv, string prefix, string id, string reason, CancellationToken cancellation)
     {
+        bool mayWrite = true;
         while (await ReadStatusAsync(kv, prefix, cancellation).ConfigureAwait(false) is var (item, status) && status.Progress.Id == id)
         {
             // A check has no record.
             EtcdKeyValue? stored = await kv.GetAsync(RolloutKeys.Record(prefix, id), null, cancellation).ConfigureAwait(false);
-            EtcdOp[] record = SettingsJson.TryRead(stored, SettingsJson.Stored.EtcdSettingsHistoryEntry) is { } entry
+            EtcdOp[] record = mayWrite && SettingsJson.TryRead(stored, SettingsJson.Stored.EtcdSettingsHistoryEntry) is { } entry
                 ? [Put(prefix, entry with { AbortReason = reason, RolloutId = id })]
                 : [];
             EtcdTxn abort = new EtcdTxn().If(EtcdCompare.ModRevision(item.Key).EqualTo(item.ModRevision)).Then(SettingsWriter.Nest([.. record, .. Clear(prefix, status.Scopes)]));
-            if ((await kv.CommitAsync(abort, null, cancellation).ConfigureAwait(false)).Succeeded)
-                return true;
+            try
+            {
+                if ((await kv.CommitAsync(abort, null, cancellation).ConfigureAwait(false)).Succeeded)
+                    return true;
+            }
+            catch (EtcdException e) when (mayWrite && (e.ErrorId == EtcdErrorId.NoSpace || e.Limit is not null))
+            {
+                // Deletes are still accepted, and going back matters more than its reason.
+                mayWrite = false;
+            }
         }
 
         return false;

@@ -70,6 +70,15 @@ internal sealed class HostHealth : IDisposable
     /// <summary>From now on, counts only requests that begin later.</summary>
     public void IgnoreOpenRequests() => _slow.Restart();
 
+    /// <summary>Starts the next rollout's baseline anew. Otherwise the failures of a value that was just taken back would excuse it the next time.</summary>
+    /// <param name="isCandidate">Whether a candidate is in use, whose open requests must still count.</param>
+    public void OnSettingsChanged(bool isCandidate)
+    {
+        if (!isCandidate)
+            IgnoreOpenRequests();
+        _signals.ForgetRecent();
+    }
+
     public void Dispose() => _listener.Dispose();
 
     private static bool IsProbe(string route) =>

@@ -3,6 +3,7 @@ using System.Net;
 using Etcd.Client;
 using Etcd.Configuration.Tests.Suites;
 using Etcd.Testing;
+using Etcd.TestKit.Members;
 using Etcd.TestKit.Network;
 using Etcd.TestKit.Processes;
 using Microsoft.AspNetCore.Builder;
@@ -63,6 +64,101 @@ public sealed class RolloutTests(OurEtcd etcd) : RolloutSuite, IClassFixture<Our
         Assert.StartsWith(reason, (await rollout).AbortReason);
         Assert.Equal((await rollout).AbortReason, (await Store.GetHistoryAsync(Token))[0].AbortReason);
         await UntilAsync(() => apps[0].Configuration["Color"] == "red");
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Failures_with_earlier_settings_do_not_excuse_a_candidate(bool wereRolledOut)
+    {
+        await PutAsync("Color", wereRolledOut ? "red" : "signal");
+        WebApplication app = await StartHostAsync("a");
+        await UntilReportsAsync(1);
+        if (wereRolledOut)
+        {
+            await RollOutWithFailuresAsync();
+        }
+        else
+        {
+            Fail();
+            await PutAsync("Color", "red");
+        }
+
+        await UntilAsync(() => app.Configuration["Color"] == "red");
+
+        Assert.Contains("against 0 of 0 before", (await RollOutWithFailuresAsync()).AbortReason);
+
+        void Fail()
+        {
+            for (int i = 0; i < 10; i++)
+                app.Services.GetRequiredService<EtcdRolloutSignals>().Record("payments", succeeded: false);
+        }
+
+        async Task<EtcdRolloutProgress> RollOutWithFailuresAsync()
+        {
+            Task<EtcdRolloutProgress> rollout = RollOutAsync("signal", "1", Forever);
+            await UntilStageAsync(1);
+            Fail();
+            await Store.PromoteRolloutAsync(all: true, null, Token);
+            return await rollout;
+        }
+    }
+
+    [Fact]
+    public async Task A_stage_that_fails_as_badly_as_before_passes_with_a_warning()
+    {
+        await PutAsync("Color", "red");
+        EtcdRolloutSignals signals = (await StartHostAsync("a")).Services.GetRequiredService<EtcdRolloutSignals>();
+        await UntilReportsAsync(1);
+        signals.Record("payments", succeeded: false);
+        Task<EtcdRolloutProgress> rollout = RollOutAsync("blue", "1", Forever);
+        await UntilStageAsync(1);
+
+        signals.Record("payments", succeeded: false);
+        await Store.PromoteRolloutAsync(all: true, null, Token);
+
+        Assert.Contains((await rollout).Events, static text => text.StartsWith("Warning: 1 of 1 calls of orders failed", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task A_check_of_the_stored_settings_fails_if_they_are_rejected()
+    {
+        await PutAsync("Color", "red");
+        await StartHostAsync("a", static b => b.Services.ValidateEtcdConfiguration().AddOptions<Paint>().Bind(b.Configuration).Validate(static p => p.Color != "pink"));
+        await PutAsync("Color", "pink");
+        await UntilAsync(async () => await Store.GetInstancesAsync(Token) is [{ Reason: not null }]);
+
+        Assert.StartsWith("orders a rejects the stored settings: ", (await Store.CheckAsync(await PlanAsync("pink"), "ann", null, Token)).AbortReason);
+
+        await PutAsync("Color", "blue");
+        Assert.Equal(EtcdRolloutPhase.Checked, (await Store.CheckAsync(await PlanAsync("blue"), "ann", null, Token)).Phase);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_rollout_ends_at_once_in_a_full_store(bool isAborted)
+    {
+        await using InProcessMember server = await InProcessMember.StartAsync(
+            configure: static options => options with { QuotaBackendBytes = 8_000_000, QuotaReservePercent = 50 });
+        await using var client = new EtcdClient(server.Url);
+        var store = new EtcdSettingsStore(client, Prefix);
+        await client.Kv.PutAsync(Prefix + "Color", "red", null, Token);
+        IConfigurationRoot canary = Follow(static source => source.ReportAs = "orders", server.Url);
+        await UntilAsync(async () => (await store.GetInstancesAsync(Token)).Count == 1);
+        EtcdSettingsPlan plan = await store.PlanEditAsync(new Dictionary<string, string?> { ["Color"] = "blue" }, Token);
+        Task<EtcdRolloutProgress> rollout = store.RollOutAsync(plan, "ann", null, Paced(new() { Bake = Forever }), Token);
+        await UntilAsync(() => canary["Color"] == "blue");
+        foreach (int bytes in (int[])[400_000, 40_000, 4000, 1])
+        {
+            await UntilAsync(async () =>
+                await Xunit.Record.ExceptionAsync(async () => await client.Kv.PutAsync("fill", new byte[bytes], null, Token)) is EtcdException { Limit: "reserve" });
+        }
+
+        Assert.True(await (isAborted ? store.AbortRolloutAsync("bob", null, null, Token) : store.PromoteRolloutAsync(all: true, null, Token)));
+
+        Assert.Contains(isAborted ? "etcd refused writes" : "database space exceeded", (await rollout).AbortReason);
+        await UntilAsync(() => canary["Color"] == "red");
     }
 
     [Fact]
