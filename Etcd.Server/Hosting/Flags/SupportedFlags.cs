@@ -111,7 +111,7 @@ internal static class SupportedFlags
         new("quota-reserve-percent", "0", "Keep this part of the quota for leases and small leased writes, and refuse others without raising NOSPACE.",
             (o, v) => o with { QuotaReservePercent = Number(v, 0, Quota.SpaceReserve.PercentMax) }),
         new("user-limits", "", "Limits per user on this member, as USER:LIMIT=VALUE,... with write-bytes=1GiB/1h, requests=500/1s, watches, leases or mode=report.",
-            (o, v) => o with { UserLimits = UserLimitsFlag.Parse(v), UserLimitsText = v }),
+            UserLimitsFlag.Add),
         new("bootstrap-defrag-threshold-megabytes", "0", "Defragment at startup if that frees at least this many megabytes; 0 means never.",
             (o, v) => o with { BootstrapDefragMegabytes = GoInteger.ParseAtMost(v, 0, long.MaxValue >> 20) }),
         new("auto-compaction-mode", "periodic", "Unit of --auto-compaction-retention: 'periodic' for time, 'revision' for revisions.",

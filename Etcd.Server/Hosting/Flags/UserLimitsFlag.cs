@@ -15,6 +15,13 @@ internal static class UserLimitsFlag
 
     private static readonly TimeSpan PeriodMax = TimeSpan.FromDays(30);
 
+    /// <summary>Repeated flags add up. If the last one won, as with etcd's flags, limits would be dropped silently.</summary>
+    public static ServerOptions Add(ServerOptions options, string text)
+    {
+        string all = $"{options.UserLimitsText},{text}".Trim(',');
+        return options with { UserLimits = Parse(all), UserLimitsText = all };
+    }
+
     /// <exception cref="FormatException">An entry is malformed or repeated.</exception>
     public static IReadOnlyDictionary<string, UserLimits> Parse(string text)
     {

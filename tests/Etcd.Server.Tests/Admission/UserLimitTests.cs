@@ -14,6 +14,14 @@ public sealed class UserLimitTests
     private readonly Slots _slots = new("put", 1000);
 
     [Fact]
+    public void Repeated_flags_add_up()
+    {
+        UserLimits limits = ServerFlags.Parse(["--user-limits=a:watches=1", "--user-limits=*:leases=2"], new Dictionary<string, string>()).Options.UserLimits["a"];
+
+        Assert.Equal(new UserLimits { Watches = 1, Leases = 2 }, limits);
+    }
+
+    [Fact]
     public void A_user_inherits_from_everyone_and_root_does_not()
     {
         IReadOnlyDictionary<string, UserLimits> limits = Parse("a%3Ab:write-bytes=2MiB/h, a%3Ab:watches=5,*:watches=9,*:requests=500/1s,*:mode=report,root:leases=3");
