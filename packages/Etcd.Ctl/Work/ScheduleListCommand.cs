@@ -56,7 +56,10 @@ internal sealed class ScheduleListCommand() : WorkCommand("list [name]", "Shows 
 
     // A stalled schedule cannot report the stall. The margin is for the votes, and for this machine's clock.
     private static string ProblemOf(EtcdScheduleStatus status) => status.Problem
-        ?? (DateTimeOffset.UtcNow - status.NextRun > TimeSpan.FromSeconds(15) ? "the next run is overdue; the instances' health checks and logs say why" : "");
+        ?? (DateTimeOffset.UtcNow - status.NextRun > TimeSpan.FromSeconds(15) ? $"the next run is overdue; {AdviceFor(status)}" : "");
+
+    private static string AdviceFor(EtcdScheduleStatus status) =>
+        status.Instances is [] ? "start an instance, or delete the schedule's prefix if it is no longer used" : "the instances' health checks and logs say why";
 
     // 2030-01-01T03:00:00Z on host/17, failed after 2.5 s with System.IO.IOException
     private static string Describe(EtcdScheduleRun run)
