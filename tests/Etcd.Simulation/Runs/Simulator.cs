@@ -78,6 +78,9 @@ internal sealed class Simulator
         }
         finally
         {
+            // A broken connection would wake a member that has failed, and throw its failure again.
+            _cluster.Machines.ForEach(static machine => machine.Process?.WhenEnded.Clear());
+
             // The runtime knows the members' metrics, and would keep each cluster of thousands in memory.
             _cluster.Machines.ForEach(static machine => machine.Destroy());
         }
