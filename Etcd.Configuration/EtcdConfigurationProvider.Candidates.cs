@@ -171,7 +171,7 @@ public sealed partial class EtcdConfigurationProvider : ICandidateTarget
             ConfigurationLog.CandidateEnded(_log, previous.Candidate.Id, state.Revision);
         if (isOwed || (isNew && previous is null) || Visible.ChangedSince(before).Any())
         {
-            _host.Health?.OnSettingsChanged(isCandidate: attempt is not null);
+            _host.Health?.OnSettingsChanged(endsCandidate: previous is not null && attempt is null);
             Notify();
         }
     }

@@ -106,7 +106,7 @@ public sealed partial class EtcdSettingsStore
         ];
     }
 
-    private async Task<IEnumerable<string>> KeysChangedAsync(long since, FolderSnapshot now, CancellationToken cancellation)
+    internal async Task<IEnumerable<string>> KeysChangedAsync(long since, FolderSnapshot now, CancellationToken cancellation)
     {
         try
         {

@@ -38,7 +38,7 @@ internal sealed partial class RolloutDriver(IEtcdClient client, EtcdSettingsStor
         };
         IReadOnlyList<EtcdInstanceReport> reports = await store.GetInstancesAsync(cancellation).ConfigureAwait(false);
         if (_plan.Changes.Count == 0)
-            return End(JudgeStored(now, reports));
+            return End(await JudgeStoredAsync(now, reports, cancellation).ConfigureAwait(false));
 
         _fleet = FleetInstance.Of(reports, _progress.Id, _progress.Keys);
         DescribeFleet();
@@ -59,17 +59,20 @@ internal sealed partial class RolloutDriver(IEtcdClient client, EtcdSettingsStor
     public static bool IsPassing(EtcdException e) => e is EtcdUnavailableException or EtcdTimeoutException or EtcdCompactedException || e.IsTransient;
 
     /// <summary>A plan without changes is already stored, so the reports tell whether it is accepted.</summary>
-    private EtcdRolloutProgress JudgeStored(FolderSnapshot stored, IReadOnlyList<EtcdInstanceReport> reports)
+    private async Task<EtcdRolloutProgress> JudgeStoredAsync(FolderSnapshot stored, IReadOnlyList<EtcdInstanceReport> reports, CancellationToken cancellation)
     {
         Say("No setting changes.");
-        if (reports.FirstOrDefault(RejectsNewest) is { } refuser)
-            return RolloutRecords.Aborted(_progress, $"{refuser.Service} {refuser.Instance} rejects the stored settings: {refuser.Reason}");
+        foreach (IGrouping<long, EtcdInstanceReport> group in reports.Where(static r => r.RejectedRevision is not null).GroupBy(static r => r.RejectedRevision!.Value))
+        {
+            // A report may be older than the fix.
+            string[] changed = [.. await store.KeysChangedAsync(group.Key, stored, cancellation).ConfigureAwait(false)];
+            if (group.FirstOrDefault(report => !changed.Any(report.Reads)) is { } refuser)
+                return RolloutRecords.Aborted(_progress, $"{refuser.Service} {refuser.Instance} rejects the stored settings: {refuser.Reason}");
+        }
+
         if (reports.FirstOrDefault(static report => report.Problem is not null) is { } failing)
             Say($"Warning: the options of {failing.Service} {failing.Instance} fail with the stored settings: {failing.Problem}");
         return options.Stages.Count == 0 ? _progress with { Phase = EtcdRolloutPhase.Checked } : _progress with { Phase = EtcdRolloutPhase.Committed, Revision = stored.Revision };
-
-        bool RejectsNewest(EtcdInstanceReport report) =>
-            report.RejectedRevision is { } rejected && !stored.Items.Any(item => item.Value.ModRevision > rejected && report.Reads(item.Key));
     }
 
     private void DescribeFleet()

@@ -71,10 +71,10 @@ internal sealed class HostHealth : IDisposable
     public void IgnoreOpenRequests() => _slow.Restart();
 
     /// <summary>Starts the next rollout's baseline anew. Otherwise the failures of a value that was just taken back would excuse it the next time.</summary>
-    /// <param name="isCandidate">Whether a candidate is in use, whose open requests must still count.</param>
-    public void OnSettingsChanged(bool isCandidate)
+    /// <param name="endsCandidate">Whether a candidate was taken back. After other changes open requests still count, since a rollout may be comparing them.</param>
+    public void OnSettingsChanged(bool endsCandidate)
     {
-        if (!isCandidate)
+        if (endsCandidate)
             IgnoreOpenRequests();
         _signals.ForgetRecent();
     }
