@@ -312,6 +312,8 @@ internal sealed class TestMember(TestCluster cluster, MemberId id, MemberBootstr
             Calls = new RestorePeers(cluster),
         };
         Member = new EtcdMember(settings, _host, new ClusterBootstrap(bootstrap, []));
+        // Few of these members are ever stopped, and the runtime would keep each one in memory for its metrics.
+        Member.Abandon();
         IsUp = true;
         _archiveDue = default;
         Node.Start();
