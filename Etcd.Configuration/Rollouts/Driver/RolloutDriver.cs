@@ -62,6 +62,8 @@ internal sealed partial class RolloutDriver(IEtcdClient client, EtcdSettingsStor
     private async Task<EtcdRolloutProgress> JudgeStoredAsync(FolderSnapshot stored, IReadOnlyList<EtcdInstanceReport> reports, CancellationToken cancellation)
     {
         Say("No setting changes.");
+        if (reports.Count == 0)
+            Say($"Warning: no instance reports that it reads '{_prefix}', so nothing was checked.");
         foreach (IGrouping<long, EtcdInstanceReport> group in reports.Where(static r => r.RejectedRevision is not null).GroupBy(static r => r.RejectedRevision!.Value))
         {
             // A report may be older than the fix.

@@ -121,6 +121,14 @@ public sealed class RolloutTests(OurEtcd etcd) : RolloutSuite, IClassFixture<Our
     }
 
     [Fact]
+    public async Task A_check_of_the_stored_settings_warns_if_no_instance_reports()
+    {
+        await PutAsync("Color", "red");
+
+        Assert.EndsWith("so nothing was checked.", (await Store.CheckAsync(await PlanAsync("red"), "ann", null, Token)).Events[^1]);
+    }
+
+    [Fact]
     public async Task A_check_of_the_stored_settings_fails_if_they_are_rejected()
     {
         await PutAsync("Color", "red");
