@@ -98,6 +98,12 @@ public sealed partial class EtcdSettingsStore
     }
 
     /// <summary>Applies a plan atomically and records it in the history. A plan without changes writes nothing.</summary>
+    /// <param name="plan">The change, planned for this store's prefix.</param>
+    /// <param name="author">The author for the history.</param>
+    /// <param name="comment">The comment for the history.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <returns>The changes, their revision and the plan's warnings. If nothing had to change, the revision is the current one.</returns>
+    /// <exception cref="ArgumentException">The plan is for another prefix, or the author is null or empty.</exception>
     /// <exception cref="EtcdSettingsConflictException">The plan is out of date.</exception>
     /// <exception cref="EtcdConfigurationException">The change is too large for one transaction, or a permission is missing.</exception>
     public Task<EtcdSettingsResult> ApplyAsync(

@@ -86,6 +86,7 @@ public sealed class EtcdElection
     /// <summary>Waits until this candidate is elected.</summary>
     /// <param name="value">What the candidate proclaims, such as its address.</param>
     /// <param name="cancellationToken">Cancels the wait and withdraws the candidacy.</param>
+    /// <returns>The leadership. It lasts until it is disposed of, or its key or session is lost.</returns>
     /// <exception cref="EtcdSessionLostException">The session was lost before the election was won.</exception>
     public async ValueTask<EtcdLeadership> CampaignAsync(EtcdValue value, CancellationToken cancellationToken = default) =>
         (await SessionCalls.RunAsync<EtcdLeadership>(

@@ -23,7 +23,11 @@ public interface IEtcdLocks
     /// The lock's name. Its keys are below <c>locks/</c>, so "report" is the same lock as <c>etcdctl lock locks/report</c> and an
     /// <see cref="EtcdMutex"/> named "locks/report".
     /// </param>
-    /// <param name="cancellationToken">Cancels the wait, which gives up the place in the line.</param>
+    /// <param name="cancellationToken">Cancels the wait, and leaves the queue.</param>
+    /// <returns>The lock. Dispose of it to release it.</returns>
+    /// <exception cref="ArgumentException">The name is null or empty.</exception>
+    /// <exception cref="EtcdException">A request failed permanently, for example because a permission is missing.</exception>
+    /// <exception cref="OperationCanceledException">The wait was cancelled.</exception>
     ValueTask<EtcdLock> AcquireAsync(string name, CancellationToken cancellationToken = default);
 
     /// <summary>Takes a lock if that is possible within the timeout.</summary>
@@ -31,52 +35,73 @@ public interface IEtcdLocks
     /// <param name="timeout">How long to wait. The default is to ask once, which throws in an outage.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>The lock; null if it did not become free in time, or in an outage (see <see cref="EtcdLocksOptions.ThrowIfUnavailable"/>).</returns>
+    /// <exception cref="ArgumentException">The name is null or empty.</exception>
+    /// <exception cref="ArgumentOutOfRangeException">The timeout is negative and not infinite.</exception>
+    /// <exception cref="EtcdUnavailableException">The timeout passed in an outage, and <see cref="EtcdLocksOptions.ThrowIfUnavailable"/> is set.</exception>
+    /// <exception cref="EtcdException">A request failed permanently. With a zero timeout, transient failures are thrown too.</exception>
+    /// <exception cref="OperationCanceledException">The wait was cancelled.</exception>
     ValueTask<EtcdLock?> TryAcquireAsync(string name, TimeSpan timeout = default, CancellationToken cancellationToken = default);
 
     /// <summary>Takes a lock that many readers or one writer can hold, for reading. Waits for the writers that came before.</summary>
     /// <param name="name">The lock's name. It has nothing to do with a lock of that name from <see cref="AcquireAsync"/>.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
+    /// <returns>The lock. Dispose of it to release it.</returns>
+    /// <inheritdoc cref="AcquireAsync" path="/exception"/>
     ValueTask<EtcdLock> AcquireReadAsync(string name, CancellationToken cancellationToken = default);
 
-    /// <inheritdoc cref="AcquireReadAsync" path="/*[not(self::param)]"/>
+    /// <summary>Takes a read lock, like <see cref="AcquireReadAsync"/>, if that is possible within the timeout.</summary>
     /// <param name="name">The lock's name.</param>
     /// <param name="timeout">How long to wait. The default is to ask once, which throws in an outage.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
-    /// <returns>The lock; null if it did not become free in time.</returns>
+    /// <returns>The lock; null if it did not become free in time, or in an outage (see <see cref="EtcdLocksOptions.ThrowIfUnavailable"/>).</returns>
+    /// <inheritdoc cref="TryAcquireAsync" path="/exception"/>
     ValueTask<EtcdLock?> TryAcquireReadAsync(string name, TimeSpan timeout = default, CancellationToken cancellationToken = default);
 
     /// <summary>Takes a lock that many readers or one writer can hold, for writing. Waits for all readers and writers that came before.</summary>
     /// <param name="name">The lock's name, as for <see cref="AcquireReadAsync"/>.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
+    /// <returns>The lock. Dispose of it to release it.</returns>
+    /// <inheritdoc cref="AcquireAsync" path="/exception"/>
     ValueTask<EtcdLock> AcquireWriteAsync(string name, CancellationToken cancellationToken = default);
 
-    /// <inheritdoc cref="AcquireWriteAsync" path="/*[not(self::param)]"/>
+    /// <summary>Takes a write lock, like <see cref="AcquireWriteAsync"/>, if that is possible within the timeout.</summary>
     /// <param name="name">The lock's name, as for <see cref="AcquireReadAsync"/>.</param>
     /// <param name="timeout">How long to wait. The default is to ask once, which throws in an outage.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
-    /// <returns>The lock; null if it did not become free in time.</returns>
+    /// <returns>The lock; null if it did not become free in time, or in an outage (see <see cref="EtcdLocksOptions.ThrowIfUnavailable"/>).</returns>
+    /// <inheritdoc cref="TryAcquireAsync" path="/exception"/>
     ValueTask<EtcdLock?> TryAcquireWriteAsync(string name, TimeSpan timeout = default, CancellationToken cancellationToken = default);
 
-    /// <summary>Takes one of the places of a semaphore; first come, first served.</summary>
+    /// <summary>Takes one of the slots of a semaphore; first come, first served.</summary>
     /// <param name="name">The semaphore's name.</param>
-    /// <param name="places">How many can hold a place at a time. All users of the semaphore must pass the same number.</param>
+    /// <param name="places">How many can hold a slot at a time. All users of the semaphore must pass the same number.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
+    /// <returns>The slot. Dispose of it to release it.</returns>
+    /// <exception cref="ArgumentException">The name is null or empty.</exception>
+    /// <exception cref="ArgumentOutOfRangeException">There is less than one slot.</exception>
+    /// <exception cref="EtcdException">A request failed permanently, for example because a permission is missing.</exception>
+    /// <exception cref="OperationCanceledException">The wait was cancelled.</exception>
     ValueTask<EtcdLock> AcquirePlaceAsync(string name, int places, CancellationToken cancellationToken = default);
 
-    /// <inheritdoc cref="AcquirePlaceAsync" path="/*[not(self::param)]"/>
+    /// <summary>Takes a slot of a semaphore if one becomes free within the timeout.</summary>
     /// <param name="name">The semaphore's name.</param>
-    /// <param name="places">How many can hold a place at a time. All users of the semaphore must pass the same number.</param>
+    /// <param name="places">How many can hold a slot at a time. All users of the semaphore must pass the same number.</param>
     /// <param name="timeout">How long to wait. The default is to ask once, which throws in an outage.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
-    /// <returns>The place; null if none became free in time.</returns>
+    /// <returns>The slot; null if none became free in time, or in an outage (see <see cref="EtcdLocksOptions.ThrowIfUnavailable"/>).</returns>
+    /// <exception cref="ArgumentException">The name is null or empty.</exception>
+    /// <exception cref="ArgumentOutOfRangeException">There is less than one slot, or the timeout is negative and not infinite.</exception>
+    /// <exception cref="EtcdUnavailableException">The timeout passed in an outage, and <see cref="EtcdLocksOptions.ThrowIfUnavailable"/> is set.</exception>
+    /// <exception cref="EtcdException">A request failed permanently. With a zero timeout, transient failures are thrown too.</exception>
+    /// <exception cref="OperationCanceledException">The wait was cancelled.</exception>
     ValueTask<EtcdLock?> TryAcquirePlaceAsync(string name, int places, TimeSpan timeout = default, CancellationToken cancellationToken = default);
 
-    /// <summary>Takes one of the places of a semaphore; first come, first served. The same as <see cref="AcquirePlaceAsync"/>.</summary>
+    /// <summary>Takes one of the slots of a semaphore; first come, first served. The same as <see cref="AcquirePlaceAsync"/>.</summary>
     /// <inheritdoc cref="AcquirePlaceAsync"/>
     ValueTask<EtcdLock> AcquireSemaphoreAsync(string name, int places, CancellationToken cancellationToken = default) =>
         AcquirePlaceAsync(name, places, cancellationToken);
 
-    /// <summary>Takes a place of a semaphore if one becomes free within the timeout. The same as <see cref="TryAcquirePlaceAsync"/>.</summary>
+    /// <summary>Takes a slot of a semaphore if one becomes free within the timeout. The same as <see cref="TryAcquirePlaceAsync"/>.</summary>
     /// <inheritdoc cref="TryAcquirePlaceAsync"/>
     ValueTask<EtcdLock?> TryAcquireSemaphoreAsync(string name, int places, TimeSpan timeout = default, CancellationToken cancellationToken = default) =>
         TryAcquirePlaceAsync(name, places, timeout, cancellationToken);
