@@ -40,7 +40,7 @@ public sealed class EtcdClientOptions
     public Func<CancellationToken, ValueTask<string>>? TokenProvider { get; set; }
 
     /// <summary>
-    /// A prefix for all keys. The client adds it to requests and removes it from answers, so callers only see keys below it. None by default.
+    /// A prefix for all keys. The client adds it to requests and removes it from responses, so callers only see keys below it. None by default.
     /// </summary>
     public string? Namespace { get; set; }
 
@@ -61,7 +61,7 @@ public sealed class EtcdClientOptions
     public TimeSpan KeepAliveInterval { get; set; } = TimeSpan.FromSeconds(6);
 
     /// <summary>
-    /// How long to wait for the answer to a ping before the connection counts as lost. The default is 4 seconds: with the interval before it, a call to a
+    /// How long to wait for the response to a ping before the connection counts as lost. The default is 4 seconds: with the interval before it, a call to a
     /// member that hangs still has time to try another one.
     /// </summary>
     public TimeSpan KeepAliveTimeout { get; set; } = TimeSpan.FromSeconds(4);
@@ -85,7 +85,7 @@ public sealed class EtcdClientOptions
     /// </summary>
     public bool RequireLeader { get; set; }
 
-    /// <summary>The maximum size of an answer, in bytes; null (the default) for no limit.</summary>
+    /// <summary>The maximum size of a response, in bytes; null (the default) for no limit.</summary>
     public int? MaxReceiveMessageSize { get; set; }
 
     /// <summary>

@@ -19,6 +19,15 @@ public sealed class ReferenceTests
         Require("client-options.md", $"""
             # Client options
 
+            This page lists the options of the client and its locks. The guides describe those of other features:
+
+            | Type | Guide |
+            |---|---|
+            | `EtcdScheduleOptions` | [Schedules](../work.md#schedules), and the [shared options](../work.md#for-both) |
+            | `EtcdPartitionOptions` | [Partitions](../work.md#partitions), and the [shared options](../work.md#for-both) |
+            | `EtcdLeaderElectionOptions` | [Leader election](../../Etcd.Client.Hosting/README.md#leader-election) |
+            | `EtcdRolloutOptions` | [Rollouts](../rollouts.md#sdk) |
+
             ## Connection string keys
 
             A connection string is a list of endpoints, or pairs such as `Endpoints=http://a:2379,http://b:2379;Timeout=00:00:05`. Each key sets

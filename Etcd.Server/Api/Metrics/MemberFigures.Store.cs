@@ -60,7 +60,7 @@ internal sealed partial class MemberFigures
         MvccStore store = api.Reads.Store;
         return
         [
-            Counter("etcd_store_damages_total", "The total number of damaged places found in the store.", () => integrity.Damages)
+            Counter("etcd_store_damages_total", "The total number of corruptions found in the store.", () => integrity.Damages)
                 .As("etcd.server.store.damages", "{place}"),
             Counter(
                 "etcd_store_repairs_total",

@@ -43,6 +43,9 @@ public sealed class ReferenceTests
             A member serves these at `/metrics`, beside Prometheus' usual `process_*` metrics and, on Linux, `os_fd_used` and `os_fd_limit`.
             A metric without samples is left out. [Monitoring](../monitoring.md) has the alerts and the dashboard.
 
+            The SDK has its own metrics, for [the client](../../Etcd.Client/README.md#telemetry),
+            [schedules and partitions](../work.md#monitoring), and [settings](../../Etcd.Configuration/README.md#monitoring).
+
             {Table("Metric | Type | Meaning | OpenTelemetry", rows.OrderBy(row => row[0], StringComparer.Ordinal))}
             """);
     }
