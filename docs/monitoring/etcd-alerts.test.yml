@@ -69,7 +69,7 @@ tests:
             exp_annotations:
               summary: restless changed its leader 4 times in 15 minutes
               description: >-
-                Nobody can write while a leader is elected. The usual causes are a slow disk, a busy processor, and a network that loses packets.
+                Nobody can write while a leader is elected. The usual causes are a slow disk, high CPU load, and a network that loses packets.
       - alertname: EtcdLeaderChanges
         eval_time: 40m
 
@@ -125,7 +125,7 @@ tests:
             exp_annotations:
               summary: a takes 40ms to commit
               description: >-
-                One in a hundred commits to the store takes longer than this; the limit is 25 ms. Look for a slow disk, a busy processor, and very
+                One in a hundred commits to the store takes longer than this; the limit is 25 ms. Look for a slow disk, high CPU load, and very
                 large transactions.
 
   - name: size

@@ -199,7 +199,7 @@ groups:
         annotations:
           summary: "{{ $labels.job }} changed its leader {{ $value | printf \"%.0f\" }} times in 15 minutes"
           description: >-
-            Nobody can write while a leader is elected. The usual causes are a slow disk, a busy processor, and a network that loses packets.
+            Nobody can write while a leader is elected. The usual causes are a slow disk, high CPU load, and a network that loses packets.
 
       - alert: EtcdSlowWalSync
         expr: histogram_quantile(0.99, sum by (job, namespace, cluster, instance, le) (rate(etcd_disk_wal_fsync_duration_seconds_bucket[5m]))) > 0.01
@@ -220,7 +220,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} takes {{ $value | humanizeDuration }} to commit"
           description: >-
-            One in a hundred commits to the store takes longer than this; the limit is 25 ms. Look for a slow disk, a busy processor, and very large
+            One in a hundred commits to the store takes longer than this; the limit is 25 ms. Look for a slow disk, high CPU load, and very large
             transactions.
 
       # A negative quota means that there is none.

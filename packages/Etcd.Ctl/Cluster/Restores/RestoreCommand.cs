@@ -14,7 +14,7 @@ using Grpc.Core;
 namespace Etcd.Ctl.Cluster.Restores;
 
 /// <summary>
-/// <c>restore FILE</c> and <c>restore --archive PLACE --to TIME</c>: gives the running cluster the keys of a snapshot, or those that it had. etcd's own
+/// <c>restore FILE</c> and <c>restore --archive LOCATION --to TIME</c>: gives the running cluster the keys of a snapshot, or those that it had. etcd's own
 /// etcdctl has no such command.
 /// </summary>
 internal sealed class RestoreCommand : ClientCommand
@@ -28,7 +28,10 @@ internal sealed class RestoreCommand : ClientCommand
     private readonly Flag<bool> _exact = ExactMode.NewFlag();
 
     public RestoreCommand()
-        : base("restore [options] {<filename> | --archive <place> --to <time>}", "Restores a snapshot or a point in time into the running cluster", CommandGroups.Maintenance)
+        : base(
+            "restore [options] {<filename> | --archive <location> --to <time>}",
+            "Restores a snapshot or a point in time into the running cluster",
+            CommandGroups.Maintenance)
     {
         Add(_place);
         _archive.AddTo(this);
