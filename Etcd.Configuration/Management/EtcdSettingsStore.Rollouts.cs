@@ -28,6 +28,10 @@ public sealed partial class EtcdSettingsStore
     /// It did not start: no instance can take part, another rollout is in progress, or a permission is missing. Or contact was lost during the commit.
     /// </exception>
     /// <exception cref="EtcdSettingsConflictException">The plan was already out of date.</exception>
+    /// <remarks>
+    /// A plan without changes is judged by the instances' status reports, so none has to take part. If no instance reports, the call warns
+    /// that nothing was checked, and ends as <see cref="EtcdRolloutPhase.Committed"/>.
+    /// </remarks>
     public Task<EtcdRolloutProgress> RollOutAsync(
         EtcdSettingsPlan plan, string author, string? comment = null, EtcdRolloutOptions? options = null, CancellationToken cancellationToken = default)
     {
@@ -43,8 +47,14 @@ public sealed partial class EtcdSettingsStore
     /// <param name="options">The timeout and the progress callback; null for the defaults.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>The end, whose phase is <see cref="EtcdRolloutPhase.Checked"/> or <see cref="EtcdRolloutPhase.Aborted"/>.</returns>
-    /// <exception cref="EtcdConfigurationException">No instance can take part, a rollout is in progress, or a permission is missing.</exception>
+    /// <exception cref="EtcdConfigurationException">
+    /// A permission is missing. Or the plan has changes, and either no instance can take part or a rollout is in progress.
+    /// </exception>
     /// <exception cref="EtcdSettingsConflictException">The plan is out of date.</exception>
+    /// <remarks>
+    /// A plan without changes is judged by the instances' status reports, so none has to take part. If no instance reports, the call warns
+    /// that nothing was checked, and ends as <see cref="EtcdRolloutPhase.Checked"/>.
+    /// </remarks>
     public Task<EtcdRolloutProgress> CheckAsync(EtcdSettingsPlan plan, string author, EtcdRolloutOptions? options = null, CancellationToken cancellationToken = default) =>
         DriveAsync(plan, author, null, (options ?? new()) with { Stages = [] }, cancellationToken);
 
@@ -94,7 +104,7 @@ public sealed partial class EtcdSettingsStore
         }
     }
 
-    /// <summary>Aborts the rollout that is in progress. The instances go back at once, even if its driver hangs.</summary>
+    /// <summary>Aborts the rollout that is in progress. The instances go back immediately, even if its driver hangs.</summary>
     /// <param name="author">Who aborts it, for the history.</param>
     /// <param name="comment">Why, for the history.</param>
     /// <param name="id">The rollout that is meant; null for whichever is in progress.</param>
