@@ -10,31 +10,30 @@ namespace Aspire.Hosting.Start;
 /// </summary>
 internal static class PortClaim
 {
-    private const string FolderName = "aspire-etcd-ports";
+    /// <summary>Takes a port; null if somebody listens on it or another application of this user has claimed it.</summary>
+    /// <exception cref="DistributedApplicationException">The temporary directory is not writable.</exception>
+    public static IDisposable? TryTake(int port) => TryTake(port, Path.GetTempPath());
 
-    /// <summary>Takes a port; null if somebody listens on it or another application has claimed it.</summary>
-    public static IDisposable? TryTake(int port)
+    /// <inheritdoc cref="TryTake(int)"/>
+    public static IDisposable? TryTake(int port, string temporaryDirectory)
     {
-        FileStream? claim = null;
+        // On Linux all users share the temporary directory, and none may write to a folder that another has created.
+        string folder = Path.Combine(temporaryDirectory, $"aspire-etcd-ports-{Environment.UserName}");
+        FileStream claim;
         try
         {
-            string folder = Directory.CreateDirectory(Path.Combine(Path.GetTempPath(), FolderName)).FullName;
-            claim = new FileStream(
-                Path.Combine(folder, $"{port}.lock"), FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None, bufferSize: 1, FileOptions.DeleteOnClose);
+            claim = Lock(folder, $"{port}.lock");
         }
-        catch (IOException)
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
+            RequireWritable(folder);
             return null;
-        }
-        catch (UnauthorizedAccessException)
-        {
-            // Another user's folder. Then only listeners count.
         }
 
         if (!IsListenedTo(port))
-            return claim ?? (IDisposable)new MemoryStream();
+            return claim;
 
-        claim?.Dispose();
+        claim.Dispose();
         return null;
     }
 
@@ -42,6 +41,26 @@ internal static class PortClaim
     public static bool IsListenedTo(int port) =>
         !CanListen(IPAddress.Loopback, port) || (Socket.OSSupportsIPv6 && !CanListen(IPAddress.IPv6Loopback, port))
         || (!OperatingSystem.IsLinux() && HasWildcardListener(port));
+
+    private static FileStream Lock(string folder, string name)
+    {
+        Directory.CreateDirectory(folder);
+        return new(Path.Combine(folder, name), FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None, bufferSize: 1, FileOptions.DeleteOnClose);
+    }
+
+    // A held lock and an unusable folder throw the same exception types. A file that nobody holds tells them apart.
+    private static void RequireWritable(string folder)
+    {
+        try
+        {
+            Lock(folder, Path.GetRandomFileName()).Dispose();
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new DistributedApplicationException(
+                $"Cannot reserve ports for etcd in '{folder}'. Make it writable, or set TMPDIR (TMP on Windows) to another directory. {e.Message}", e);
+        }
+    }
 
     /// <summary>
     /// Windows and macOS allow binding loopback beside a listener on all addresses, such as a container's published port, which then loses its local
