@@ -29,10 +29,10 @@ internal static class Failures
         _ => null,
     };
 
-    /// <summary>The failure as etcd's Go client tells it.</summary>
+    /// <summary>The failure as etcd's Go client reports it.</summary>
     public static string TextOf(EtcdException failure) =>
-        failure.ErrorId is not null && AnswerOf(failure) is { } answer ? answer.Detail
-        : EndsWithTheTime(failure) ? "context deadline exceeded"
+        failure.ErrorId is not null && AnswerOf(failure) is { } answer ? answer.Detail + LimitOf(failure)
+        : EndsWithTheTime(failure) ? "context deadline exceeded" + LimitOf(failure)
         : StatusTextOf(failure);
 
     /// <summary>The failure as Go prints a gRPC status.</summary>
@@ -44,6 +44,10 @@ internal static class Failures
             : (failure.Code, InFlags(failure.Message));
         return $"rpc error: code = {(code == StatusCode.Cancelled ? "Canceled" : code.ToString())} desc = {detail}";
     }
+
+    // Only limits that an operator turns on. Otherwise the text is exactly etcd's, which scripts may compare.
+    private static string LimitOf(EtcdException failure) =>
+        failure.Limit is { } limit && (limit == "reserve" || limit.StartsWith("user_", StringComparison.Ordinal)) ? $" (limit: {limit})" : "";
 
     private static string InFlags(string message) => message
         .Replace("EtcdTlsOptions.CaFile", "the file of --cacert", StringComparison.Ordinal)

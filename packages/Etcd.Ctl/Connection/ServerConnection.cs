@@ -85,7 +85,7 @@ internal sealed class ServerConnection : IAsyncDisposable
         }
         catch (EtcdException e)
         {
-            _log.Tell("", Failures.StatusTextOf(e));
+            _log.Tell("", Failures.StatusTextOf(e), e.Limit);
             throw;
         }
     }

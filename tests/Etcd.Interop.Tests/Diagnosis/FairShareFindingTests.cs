@@ -32,6 +32,19 @@ public sealed class FairShareFindingTests
     }
 
     [Fact]
+    public async Task Etcdctl_names_the_limit_that_refuses_a_command()
+    {
+        await using var cluster = new DiagnosedCluster(1, "--user-limits=*:write-bytes=1KB/720h");
+        await cluster.LaunchAsync();
+        await cluster.RunAsync("get", "k");
+        await cluster.RunAsync("put", "k", new string('v', 10_000));
+
+        string[][] commands = [["put", "k", "v"], ["lock", "report"], ["elect", "report", "me"]];
+        foreach (string[] command in commands)
+            Assert.Contains("Error: etcdserver: too many requests (limit: user_write_bytes)", (await cluster.TryAsync("20s", command)).Stderr, StringComparison.Ordinal);
+    }
+
+    [Fact]
     [Needs("etcd")]
     public async Task A_member_of_etcd_has_the_same_hash_after_refusals()
     {
