@@ -142,6 +142,23 @@ public sealed class RolloutTests(OurEtcd etcd) : RolloutSuite, IClassFixture<Our
         Assert.Equal(EtcdRolloutPhase.Checked, (await Store.CheckAsync(await PlanAsync("blue"), "ann", null, Token)).Phase);
     }
 
+    [Fact]
+    public async Task A_check_ignores_a_rejection_that_is_older_than_a_deletion()
+    {
+        await PutAsync("Color", "red");
+        long bad = (await Client.Kv.PutAsync(Prefix + "Size", "-1", null, Token)).Revision;
+        await Client.Kv.PutAsync(
+            $"config-status/slow/a/{Prefix}",
+            $$"""{"service":"slow","instance":"a","layers":["{{Prefix}}"],"revision":{{bad - 1}},"rejectedRevision":{{bad}},"reason":"negative"}""",
+            null,
+            Token);
+        Assert.Equal("slow a rejects the stored settings: negative", (await Store.CheckAsync(await PlanAsync("red"), "ann", null, Token)).AbortReason);
+
+        await Client.Kv.DeleteAsync(Prefix + "Size", Token);
+
+        Assert.Equal(EtcdRolloutPhase.Checked, (await Store.CheckAsync(await PlanAsync("red"), "ann", null, Token)).Phase);
+    }
+
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
