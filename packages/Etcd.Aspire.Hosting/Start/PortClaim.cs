@@ -7,6 +7,7 @@ namespace Aspire.Hosting.Start;
 /// <summary>
 /// The right to a port of this machine, until this is disposed of or the process ends. Members listen some time after their ports are chosen. Without
 /// the claim, two applications that start together would choose the same ones, and the second would use the first one's cluster.
+/// Claims hold among one user's applications. Another user's ports count as taken only once their members listen.
 /// </summary>
 internal static class PortClaim
 {

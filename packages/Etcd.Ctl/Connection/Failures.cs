@@ -45,7 +45,7 @@ internal static class Failures
         return $"rpc error: code = {(code == StatusCode.Cancelled ? "Canceled" : code.ToString())} desc = {detail}";
     }
 
-    // Only limits that an operator turns on. Otherwise the text is exactly etcd's, which scripts may compare.
+    // Only limits that a flag of this server turns on. Otherwise the text is exactly etcd's, which scripts may compare.
     private static string LimitOf(EtcdException failure) =>
         failure.Limit is { } limit && (limit == "reserve" || limit.StartsWith("user_", StringComparison.Ordinal)) ? $" (limit: {limit})" : "";
 

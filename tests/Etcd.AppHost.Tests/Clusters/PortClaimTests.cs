@@ -15,7 +15,6 @@ public sealed class PortClaimTests : IDisposable
     public void What_other_users_have_left_does_not_matter()
     {
         Block("aspire-etcd-ports");
-        Block($"aspire-etcd-ports-not-{Environment.UserName}");
 
         using IDisposable? claim = PortClaim.TryTake(_port, _temporary.Path);
 
