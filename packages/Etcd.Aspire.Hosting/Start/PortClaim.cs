@@ -7,31 +7,34 @@ namespace Aspire.Hosting.Start;
 /// <summary>
 /// The right to a port of this machine, until this is disposed of or the process ends. Members listen some time after their ports are chosen. Without
 /// the claim, two applications that start together would choose the same ones, and the second would use the first one's cluster.
-/// Claims hold among one user's applications. Another user's ports count as taken only once their members listen.
 /// </summary>
 internal static class PortClaim
 {
-    /// <summary>Takes a port; null if somebody listens on it or another application of this user has claimed it.</summary>
-    /// <exception cref="DistributedApplicationException">The temporary directory is not writable.</exception>
-    public static IDisposable? TryTake(int port) => TryTake(port, Path.GetTempPath());
+    // Ports belong to the machine, so claims must hold across users and temporary directories.
+    private static readonly NamedWaitHandleOptions s_machineWide = new() { CurrentUserOnly = false, CurrentSessionOnly = false };
 
-    /// <inheritdoc cref="TryTake(int)"/>
-    public static IDisposable? TryTake(int port, string temporaryDirectory)
+    /// <summary>Takes a port; null if somebody listens on it or another application has claimed it.</summary>
+    /// <exception cref="DistributedApplicationException">The system cannot create named mutexes.</exception>
+    public static IDisposable? TryTake(int port)
     {
-        // On Linux all users share the temporary directory, and none may write to a folder that another has created.
-        string folder = Path.Combine(temporaryDirectory, $"aspire-etcd-ports-{Environment.UserName}");
-        FileStream claim;
+        Mutex claim;
+        bool isNew;
         try
         {
-            claim = Lock(folder, $"{port}.lock");
+            // The claim is that the mutex exists. Nobody owns it, since ownership is bound to a thread.
+            claim = new Mutex(initiallyOwned: false, $"aspire-etcd-port-{port}", s_machineWide, out isNew);
+        }
+        catch (UnauthorizedAccessException) when (OperatingSystem.IsWindows())
+        {
+            // It exists, and is another user's.
+            return null;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            RequireWritable(folder);
-            return null;
+            throw new DistributedApplicationException($"Cannot reserve port {port} for etcd: {e.Message}", e);
         }
 
-        if (!IsListenedTo(port))
+        if (isNew && !IsListenedTo(port))
             return claim;
 
         claim.Dispose();
@@ -42,26 +45,6 @@ internal static class PortClaim
     public static bool IsListenedTo(int port) =>
         !CanListen(IPAddress.Loopback, port) || (Socket.OSSupportsIPv6 && !CanListen(IPAddress.IPv6Loopback, port))
         || (!OperatingSystem.IsLinux() && HasWildcardListener(port));
-
-    private static FileStream Lock(string folder, string name)
-    {
-        Directory.CreateDirectory(folder);
-        return new(Path.Combine(folder, name), FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None, bufferSize: 1, FileOptions.DeleteOnClose);
-    }
-
-    // A held lock and an unusable folder throw the same exception types. A file that nobody holds tells them apart.
-    private static void RequireWritable(string folder)
-    {
-        try
-        {
-            Lock(folder, Path.GetRandomFileName()).Dispose();
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            throw new DistributedApplicationException(
-                $"Cannot reserve ports for etcd in '{folder}'. Make it writable, or set TMPDIR (TMP on Windows) to another directory. {e.Message}", e);
-        }
-    }
 
     /// <summary>
     /// Windows and macOS allow binding loopback beside a listener on all addresses, such as a container's published port, which then loses its local

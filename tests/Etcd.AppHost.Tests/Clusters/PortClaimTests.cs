@@ -3,39 +3,32 @@ using Etcd.TestKit.Processes;
 
 namespace Etcd.AppHost.Tests.Clusters;
 
-/// <summary>Goal: a claim is exclusive, or fails with its cause. Method: a file stands in for an unwritable folder, since root may write to any.</summary>
-public sealed class PortClaimTests : IDisposable
+/// <summary>Goal: no two applications of a machine get the same port, whoever runs them.</summary>
+public sealed class PortClaimTests
 {
-    private readonly TempFolder _temporary = new();
     private readonly int _port = FreePorts.Take();
 
-    public void Dispose() => _temporary.Dispose();
-
     [Fact]
-    public void What_other_users_have_left_does_not_matter()
+    public void A_claim_is_exclusive_until_it_is_disposed()
     {
-        Block("aspire-etcd-ports");
+        using (IDisposable? first = PortClaim.TryTake(_port))
+        {
+            Assert.NotNull(first);
+            Assert.Null(PortClaim.TryTake(_port));
+            // A refused attempt must not have released it.
+            Assert.Null(PortClaim.TryTake(_port));
+        }
 
-        using IDisposable? claim = PortClaim.TryTake(_port, _temporary.Path);
-
-        Assert.NotNull(claim);
-        Assert.Null(PortClaim.TryTake(_port, _temporary.Path));
+        using IDisposable? second = PortClaim.TryTake(_port);
+        Assert.NotNull(second);
     }
 
+    /// <summary>AppHosts of other users and releases meet at this name.</summary>
     [Fact]
-    public void An_unusable_folder_is_not_reported_as_a_port_in_use()
+    public void A_claim_in_the_scope_of_all_users_is_respected()
     {
-        string folder = Block($"aspire-etcd-ports-{Environment.UserName}");
+        using var other = new Mutex(initiallyOwned: false, $@"Global\aspire-etcd-port-{_port}");
 
-        Exception failure = Assert.Throws<DistributedApplicationException>(() => PortClaim.TryTake(_port, _temporary.Path));
-
-        Assert.StartsWith($"Cannot reserve ports for etcd in '{folder}'.", failure.Message, StringComparison.Ordinal);
-    }
-
-    private string Block(string name)
-    {
-        string path = Path.Combine(_temporary.Path, name);
-        File.WriteAllText(path, "");
-        return path;
+        Assert.Null(PortClaim.TryTake(_port));
     }
 }
