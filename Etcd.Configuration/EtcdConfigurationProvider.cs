@@ -69,6 +69,7 @@ public sealed partial class EtcdConfigurationProvider : ConfigurationProvider, I
     internal EtcdConfigurationProvider(EtcdConfigurationSource source, IConfigurationBuilder configuration)
     {
         _source = source;
+        HostLogging.ObserveHosts();
         _logging = new LateLoggerFactory(source.LoggerFactory);
         _log = _logging.CreateLogger(EtcdConfigurationTelemetry.LogCategory);
         _outage = new OutageLog(_log);

@@ -15,7 +15,7 @@ public static class EtcdConfigurationServicesExtensions
     /// <summary>The default name of the health check.</summary>
     public const string HealthCheckName = "Etcd.Configuration";
 
-    /// <summary>Connects the providers to the application's logging. Earlier messages are logged when the application starts.</summary>
+    /// <summary>Connects the providers to the host's lifetime, and to its logging before hosted services start. Earlier messages are logged then.</summary>
     public static IServiceCollection AddEtcdConfiguration(this IServiceCollection services)
     {
         ArgumentNullException.ThrowIfNull(services);

@@ -15,6 +15,7 @@ internal sealed class UnconnectedProvider : ConfigurationProvider
     public UnconnectedProvider(EtcdConfigurationSource source)
     {
         Name = string.Join(",", source.Selections.Select(s => s.Name));
+        HostLogging.ObserveHosts();
         if (source.LoggerFactory is { } logging)
             Warn(logging);
     }

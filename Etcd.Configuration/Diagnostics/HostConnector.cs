@@ -9,14 +9,9 @@ internal sealed class HostConnector(IConfiguration configuration, ILoggerFactory
 {
     public Task StartingAsync(CancellationToken cancellationToken)
     {
+        HostLogging.Connect(configuration, logging);
         foreach (EtcdConfigurationProvider provider in configuration.GetEtcdProviders())
-        {
-            provider.UseLogging(logging);
             provider.OnHostStarting(configuration);
-        }
-
-        foreach (UnconnectedProvider provider in UnconnectedProvider.In(configuration))
-            provider.Warn(logging);
         return Task.CompletedTask;
     }
 

@@ -18,14 +18,17 @@ public sealed class HostingTests(OurEtcd etcd) : ConfigurationSuite, IClassFixtu
 {
     protected override string Url => etcd.Url;
 
-    [Fact]
-    public async Task What_was_logged_before_there_was_logging_is_logged_at_the_start()
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task What_was_logged_before_there_was_logging_is_logged_at_the_start(bool isRegistered)
     {
         await PutAsync("Color", "blue");
         HostApplicationBuilder builder = NewHost();
         var log = new FakeLogCollector();
         builder.Logging.ClearProviders().Services.AddSingleton<ILoggerProvider>(new FakeLoggerProvider(log));
-        builder.Services.AddEtcdConfiguration();
+        if (isRegistered)
+            builder.Services.AddEtcdConfiguration();
         using IHost host = builder.Build();
         Assert.Equal(0, log.Count);
 
@@ -34,6 +37,23 @@ public sealed class HostingTests(OurEtcd etcd) : ConfigurationSuite, IClassFixtu
         Assert.Contains(log.Messages, line => line.StartsWith("Loaded the configuration at revision", StringComparison.Ordinal));
         await host.StopAsync(Token);
         Assert.DoesNotContain(log.Messages, line => line.Contains("blue", StringComparison.Ordinal));
+    }
+
+    /// <summary>This builder creates its providers only while it builds the host.</summary>
+    [Fact]
+    public async Task A_HostBuilder_gets_the_log_without_a_registration()
+    {
+        await PutAsync("Color", "blue");
+        var log = new FakeLogCollector();
+        using IHost host = new HostBuilder()
+            .ConfigureAppConfiguration(c => c.AddEtcd(source => (source.AddPrefix(Prefix).ConnectionString, source.LoadTimeout) = (Url, Patience)))
+            .ConfigureServices(s => s.AddSingleton<ILoggerProvider>(new FakeLoggerProvider(log)))
+            .Build();
+
+        await host.StartAsync(Token);
+
+        Assert.Single(log.Messages, line => line.StartsWith("Loaded the configuration at revision", StringComparison.Ordinal));
+        await host.StopAsync(Token);
     }
 
     [Fact]
