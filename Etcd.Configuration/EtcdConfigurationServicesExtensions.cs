@@ -15,7 +15,7 @@ public static class EtcdConfigurationServicesExtensions
     /// <summary>The default name of the health check.</summary>
     public const string HealthCheckName = "Etcd.Configuration";
 
-    /// <summary>Connects the providers to the host's lifetime, and to its logging before hosted services start. Earlier messages are logged then.</summary>
+    /// <summary>Connects the providers to the host's lifetime and logging, including providers that are added after the host is built.</summary>
     public static IServiceCollection AddEtcdConfiguration(this IServiceCollection services)
     {
         ArgumentNullException.ThrowIfNull(services);

@@ -112,7 +112,7 @@ public sealed class EtcdConfigurationSource : IConfigurationSource
     public Func<EtcdWatchExceptionContext, TimeSpan>? OnWatchException { get; set; }
 
     /// <summary>
-    /// Creates the loggers of the provider and its client. With null (the default), messages are kept until the host starts, and then go to
+    /// Creates the loggers of the provider and its client. With null (the default), messages are kept until the host is built, and then go to
     /// its logging. Set it in an application without a host.
     /// </summary>
     public ILoggerFactory? LoggerFactory { get; set; }

@@ -39,7 +39,8 @@ internal sealed class HostLogging : IObserver<DiagnosticListener>, IObserver<Key
             && services.GetService<IConfiguration>() is { } configuration
             && services.GetService<ILoggerFactory>() is { } logging)
         {
-            _ = services.GetService<IHostApplicationLifetime>()?.ApplicationStarted.Register(() => Connect(configuration, logging));
+            // Not at the start: missing settings may be why it fails.
+            Connect(configuration, logging);
         }
     }
 

@@ -21,7 +21,7 @@ public sealed class HostingTests(OurEtcd etcd) : ConfigurationSuite, IClassFixtu
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task What_was_logged_before_there_was_logging_is_logged_at_the_start(bool isRegistered)
+    public async Task What_was_logged_before_there_was_logging_is_logged_when_the_host_is_built(bool isRegistered)
     {
         await PutAsync("Color", "blue");
         HostApplicationBuilder builder = NewHost();
@@ -30,13 +30,23 @@ public sealed class HostingTests(OurEtcd etcd) : ConfigurationSuite, IClassFixtu
         if (isRegistered)
             builder.Services.AddEtcdConfiguration();
         using IHost host = builder.Build();
-        Assert.Equal(0, log.Count);
-
-        await host.StartAsync(Token);
 
         Assert.Contains(log.Messages, line => line.StartsWith("Loaded the configuration at revision", StringComparison.Ordinal));
+        await host.StartAsync(Token);
         await host.StopAsync(Token);
         Assert.DoesNotContain(log.Messages, line => line.Contains("blue", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void A_missing_connection_is_logged_without_a_registration()
+    {
+        var log = new FakeLogCollector();
+        using IHost host = new HostBuilder()
+            .ConfigureAppConfiguration(c => c.AddEtcd(source => source.AddPrefix(Prefix).Optional = true))
+            .ConfigureServices(s => s.AddSingleton<ILoggerProvider>(new FakeLoggerProvider(log)))
+            .Build();
+
+        Assert.Contains(Prefix, Assert.Single(log.GetSnapshot(), record => record.Level == LogLevel.Warning).Message, StringComparison.Ordinal);
     }
 
     /// <summary>This builder creates its providers only while it builds the host.</summary>
