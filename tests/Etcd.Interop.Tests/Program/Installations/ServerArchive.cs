@@ -4,7 +4,7 @@ using Etcd.TestKit.Processes;
 
 namespace Etcd.Interop.Tests.Program.Installations;
 
-/// <summary>What <c>tools/archive</c> makes; or, if ETCD_ARCHIVE names one, that archive.</summary>
+/// <summary>What <c>tools/archive</c> makes; or, if ETCD_TARBALL names one, that archive.</summary>
 public sealed class ServerArchive : IAsyncLifetime
 {
     // Three native executables on two cores, if none of their parts has been built before.
@@ -13,7 +13,7 @@ public sealed class ServerArchive : IAsyncLifetime
     private readonly TempFolder _folder = new();
 
     /// <summary>The archive.</summary>
-    public string File { get; private set; } = Environment.GetEnvironmentVariable("ETCD_ARCHIVE") ?? "";
+    public string File { get; private set; } = Environment.GetEnvironmentVariable("ETCD_TARBALL") ?? "";
 
     public async ValueTask InitializeAsync()
     {
