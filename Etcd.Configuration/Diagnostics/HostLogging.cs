@@ -39,7 +39,7 @@ internal sealed class HostLogging : IObserver<DiagnosticListener>, IObserver<Key
             && services.GetService<IConfiguration>() is { } configuration
             && services.GetService<ILoggerFactory>() is { } logging)
         {
-            // Not at the start: missing settings may be why it fails.
+            // Connect before the host starts, since missing settings may make its startup fail.
             Connect(configuration, logging);
         }
     }

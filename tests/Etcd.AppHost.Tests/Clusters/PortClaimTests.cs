@@ -23,7 +23,7 @@ public sealed class PortClaimTests
         Assert.NotNull(second);
     }
 
-    /// <summary>AppHosts of other users and releases meet at this name.</summary>
+    /// <summary>AppHosts of other users meet at this name.</summary>
     [Fact]
     public void A_claim_in_the_scope_of_all_users_is_respected()
     {
