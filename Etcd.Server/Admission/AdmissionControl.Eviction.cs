@@ -71,7 +71,7 @@ internal sealed partial class AdmissionControl
         if (now < nextScan)
             return false;
 
-        (Stalled small, Stalled large) = (default, default);
+        (Stalled essential, Stalled small, Stalled large) = (default, default, default);
         (long due, long shared) = (now - Timestamps(patience), SharedBytes);
         lock (_gate)
         {
@@ -83,14 +83,19 @@ internal sealed partial class AdmissionControl
 
                 // Shared events count once.
                 bool shares = holder.ReleaseShared is not null;
-                (holder.Bytes <= holder.Slots.BytesEach + BytesMin && !shares ? ref small : ref large).Add(holder, began, holder.Bytes + (shares ? shared : 0));
+                bool isLarge = shares || holder.Bytes > holder.Slots.BytesEach + BytesMin;
+                ref Stalled group = ref isLarge ? ref large : ref holder.Slots.Kind == SlotKind.Essential ? ref essential : ref small;
+                group.Add(holder, began, holder.Bytes + (shares ? shared : 0));
                 shared = shares ? 0 : shared;
             }
         }
 
-        // A small call that is late beside large stalled ones is not the cause, and evicting it would not help.
+        // Only the group with the most memory is the cause. Evicting from another would not help, and may cost a lease: a keep-alive's first
+        // request is late if it queues behind a flood of calls on its connection.
         Stalled cause = large.Bytes > small.Bytes ? large : small;
-        Reservation? oldest = small.Bytes + large.Bytes > fewBytes || cause.Since <= now - Timestamps(PatienceWithFew) ? cause.Oldest : null;
+        cause = essential.Bytes > cause.Bytes ? essential : cause;
+        bool areMany = essential.Bytes + small.Bytes + large.Bytes > fewBytes;
+        Reservation? oldest = areMany || cause.Since <= now - Timestamps(PatienceWithFew) ? cause.Oldest : null;
         if (oldest is null)
             nextScan = now + Timestamps(rest ?? ScanInterval);
         else

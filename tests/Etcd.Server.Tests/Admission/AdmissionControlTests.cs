@@ -94,6 +94,25 @@ public sealed class AdmissionControlTests
     }
 
     [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_late_keep_alive_is_evicted_only_if_stalled_keep_alives_hold_the_memory(bool floodsKeepAlives)
+    {
+        var late = new Client();
+        var renewals = new Slots("essential", 100_000, SlotKind.Essential);
+        _control.Open(renewals, late)!.AwaitRequest(0);
+        _clock.Advance(TimeSpan.FromMilliseconds(100));
+        List<(Reservation Memory, Client Client)> holders = Fill(floodsKeepAlives ? renewals : new Slots("flood", 100_000), Use.Request, 20_000);
+        Fill(_calls, Use.Request, MiB);
+        holders.ForEach(static holder => holder.Memory.AwaitRequest(0));
+        _clock.Advance(AdmissionControl.Patience);
+
+        Assert.Null(_control.Open(_calls)!.Add(Use.Request, 2 * MiB));
+        Assert.Contains(holders, static holder => holder.Client.IsEvicted);
+        Assert.Equal(floodsKeepAlives, late.IsEvicted);
+    }
+
+    [Theory]
     [InlineData(1, true)]
     [InlineData(20_000, false)]
     public void A_trickle_is_no_progress(int bytesPerStep, bool isEvicted)
