@@ -90,7 +90,9 @@ public sealed partial class EtcdConfigurationProvider : ConfigurationProvider, I
             _reporter = new StatusReporter(_client, source, _log);
         if (_reporter is not null && source.ReloadOnChange)
             _participant = new RolloutParticipant(_client, [.. _selections.Select(static s => s.Layer)], this, _reporter, source, _log);
-        _hostObserver = NeedsHost && !source.HasHost ? HostObserver.Start() : null;
+        _hostObserver = NeedsHost && !source.HasHost
+            ? HostObserver.OnBuilding(static host => host.ConfigureServices(static (_, services) => OptionsValidation.AddIfNeeded(services)))
+            : null;
         _host = new HostLink(IsAwaited: source.HasHost);
         _ended = new Lazy<Task>(EndAsync);
         Telemetry.Add(this);

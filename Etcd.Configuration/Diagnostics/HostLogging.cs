@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -8,12 +7,12 @@ namespace Etcd.Configuration.Diagnostics;
 
 /// <summary>
 /// Connects providers to their host's logging, even if the application registers nothing for them. Otherwise it would never learn that its
-/// settings have stopped following etcd. Hosts are found through the event that WebApplicationFactory uses.
+/// settings have stopped following etcd.
 /// </summary>
-internal sealed class HostLogging : IObserver<DiagnosticListener>, IObserver<KeyValuePair<string, object?>>
+internal static class HostLogging
 {
     // One for the process. It holds no provider and no host.
-    private static readonly Lazy<IDisposable> Subscription = new(static () => DiagnosticListener.AllListeners.Subscribe(new HostLogging()));
+    private static readonly Lazy<IDisposable> Subscription = new(static () => HostObserver.OnBuilt(Connect));
 
     public static void ObserveHosts() => _ = Subscription.Value;
 
@@ -26,29 +25,10 @@ internal sealed class HostLogging : IObserver<DiagnosticListener>, IObserver<Key
             provider.Warn(logging);
     }
 
-    public void OnNext(DiagnosticListener value)
+    // Before the host starts, since missing settings may make its startup fail.
+    private static void Connect(IHost host)
     {
-        // The subscription ends with the listener, when the host is built.
-        if (value.Name == "Microsoft.Extensions.Hosting")
-            _ = value.Subscribe(this, static name => name == "HostBuilt");
-    }
-
-    public void OnNext(KeyValuePair<string, object?> value)
-    {
-        if (value is { Key: "HostBuilt", Value: IHost { Services: var services } }
-            && services.GetService<IConfiguration>() is { } configuration
-            && services.GetService<ILoggerFactory>() is { } logging)
-        {
-            // Connect before the host starts, since missing settings may make its startup fail.
+        if (host.Services.GetService<IConfiguration>() is { } configuration && host.Services.GetService<ILoggerFactory>() is { } logging)
             Connect(configuration, logging);
-        }
-    }
-
-    public void OnCompleted()
-    {
-    }
-
-    public void OnError(Exception error)
-    {
     }
 }
