@@ -103,7 +103,7 @@ internal sealed partial class EtcdMember
         LogTakeOver(recovered);
         _prepared.Recover(recovered.Log.Applied, _machine.PreparedState);
         if (recovered.HasLongLog)
-            recovered = recovered with { Log = LongLog.Replay(host.Files, settings.Folders.Wal, recovered.Log, _machine, Store, ref damage) };
+            recovered = recovered with { Log = LongLog.Replay(host.Files, settings.Folders.Wal, recovered.Log, _machine, Store, _terms, ref damage) };
 
         _copyCheck = new CopyCheck(_options, identity, CopyCheck.UrlsAfter(_cluster.Current.Members, recovered.Log.Entries), _peers.Calls, _clock, _log);
         _metadata = new MetadataSize(auth, _cluster, _machine.Alarms, Admission);

@@ -21,17 +21,13 @@ internal sealed partial class EtcdMember : IMemberEvents
 
     void IStoreEvents.OnDiskWork() => _host.Wake(MemberStep.Store);
 
-    // The store can raise these three while the folder is still being opened. The other parts do not exist yet, and need not know.
+    // The store can raise events while the folder is still being opened. The other parts do not exist yet, and need not know.
     void IStoreEvents.OnHistoryReleased() => _node?.ExpectMaintenance();
 
     void IStoreEvents.OnDamage(StoreDamage damage) => _upkeep?.OnDamage(damage);
 
     // A restart cannot read the terms of the entries that a checkpoint or a snapshot has replaced, so they are saved first.
-    void IStoreEvents.BeforeCheckpoint()
-    {
-        if (_node is not null)
-            _termsFile.Save(_terms);
-    }
+    void IStoreEvents.BeforeCheckpoint() => _termsFile.Save(_terms);
 
     void IMemberEvents.BeforeSnapshotRecord() => _termsFile.Save(_terms);
 

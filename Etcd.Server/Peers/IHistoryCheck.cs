@@ -20,6 +20,9 @@ internal interface IHistoryCheck
     /// <summary>Whether a peer that has responded shares this member's history, in the judgement of both.</summary>
     bool AdmitsResponse(string header);
 
+    /// <summary>Gives a snapshot the terms in the header of its own request. Any other header may be older than the snapshot, however late it arrives.</summary>
+    Message WithSenderTerms(in Message message, string header);
+
     /// <summary>Whether to send a message as a request, which compares the terms again, even if a stream is open.</summary>
     bool NeedsRequest(MessageType type);
 

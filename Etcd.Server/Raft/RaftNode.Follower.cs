@@ -109,7 +109,7 @@ internal sealed partial class RaftNode
             else
             {
                 _log.Restore(snapshot);
-                _options.Terms?.AddSnapshot(from, snapshot.Index);
+                _options.Terms?.AddSnapshot(snapshot);
                 _members.Restore(configuration, _log.Last.Next);
             }
         }

@@ -10,4 +10,8 @@ namespace Etcd.Server.Raft;
 /// <param name="Term">That entry's term.</param>
 /// <param name="Configuration">The configuration at that entry.</param>
 /// <param name="Data">Opaque bytes that are part of the message itself.</param>
-internal sealed record Snapshot(LogIndex Index, Term Term, ConfState Configuration, ReadOnlyMemory<byte> Data);
+internal sealed record Snapshot(LogIndex Index, Term Term, ConfState Configuration, ReadOnlyMemory<byte> Data)
+{
+    /// <summary>What its sender had committed when it sent it, oldest first; empty if unknown. Not part of the encoding.</summary>
+    public IReadOnlyList<TermSpan> SenderTerms { get; init; } = [];
+}

@@ -22,14 +22,15 @@ internal sealed class LongLog
     private readonly RecoveredLog _log;
     private readonly StateMachine _machine;
     private readonly MvccStore _store;
+    private readonly ICommittedTerms _terms;
     private Entry _last;
     private long _unpublishedBytes;
     private long _keptBytes;
     private StoreException? _damage;
 
-    private LongLog(RecoveredLog log, StateMachine machine, MvccStore store, StoreException? damage)
+    private LongLog(RecoveredLog log, StateMachine machine, MvccStore store, ICommittedTerms terms, StoreException? damage)
     {
-        (_log, _machine, _store, _damage) = (log, machine, store, damage);
+        (_log, _machine, _store, _terms, _damage) = (log, machine, store, terms, damage);
         _last = new Entry(log.Snapshot?.Term ?? default, log.Applied, EntryType.Normal, default);
     }
 
@@ -57,12 +58,14 @@ internal sealed class LongLog
     /// <param name="log">The result of the first read.</param>
     /// <param name="machine">Has the state that the log starts from.</param>
     /// <param name="store">Its store.</param>
+    /// <param name="terms">Gets the applied entries, which raft never sees.</param>
     /// <param name="damage">Corruption of the store that is known, or found here.</param>
     /// <returns>What raft starts from.</returns>
     /// <exception cref="InsufficientMemoryException">The state, or the entries that cannot be applied yet, do not fit.</exception>
-    public static RecoveredLog Replay(IFileSystem files, string wal, RecoveredLog log, StateMachine machine, MvccStore store, ref StoreException? damage)
+    public static RecoveredLog Replay(
+        IFileSystem files, string wal, RecoveredLog log, StateMachine machine, MvccStore store, ICommittedTerms terms, ref StoreException? damage)
     {
-        var replay = new LongLog(log, machine, store, damage);
+        var replay = new LongLog(log, machine, store, terms, damage);
         machine.Awaiting = static _ => null;
         var from = new WalSnapshotMark(log.Applied, replay._last.Term, null);
         IReadOnlyList<Entry> entries = WriteAheadLog.Read(files, wal, from, replay.ApplyOrKeep).Entries;
@@ -115,6 +118,7 @@ internal sealed class LongLog
             return false;
         }
 
+        _terms.Add([entry]);
         _last = entry with { Data = default };
         if ((_unpublishedBytes += EntryOverheadBytes + entry.Data.Length) >= BatchBytes || _machine.IsBacklogged)
             Publish();

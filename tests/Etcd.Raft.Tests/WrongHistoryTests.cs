@@ -46,7 +46,7 @@ public sealed class WrongHistoryTests
     [InlineData(5, 11)]
     public void A_member_yields_ten_campaigns_to_a_peer_that_has_committed_more(ulong committedByPeer, int timeouts)
     {
-        _terms.NoteCommitted(Group.Id(3), [new TermSpan(new Term(1), new LogIndex(1), new LogIndex(committedByPeer), 0)]);
+        _terms.NoteCommitted(Group.Id(3), new LogIndex(committedByPeer));
         int found = 0;
         for (; _raft.Role == RaftRole.Follower; found++)
             _raft.Step(new Message { Type = MessageType.Hup });

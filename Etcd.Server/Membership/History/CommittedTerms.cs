@@ -13,11 +13,8 @@ internal sealed class CommittedTerms(IEnumerable<TermSpan> known) : ICommittedTe
 {
     private const int SpansMax = 1024;
 
-    // Peers that are no members are noted too, so their number needs a bound.
-    private const int PeersMax = 256;
-
     private readonly List<TermSpan> _spans = [.. known];
-    private readonly OrderedDictionary<MemberId, IReadOnlyList<TermSpan>> _elsewhere = [];
+    private readonly Dictionary<MemberId, LogIndex> _elsewhere = [];
     private readonly Lock _gate = new();
 
     /// <summary>The newest spans, oldest first.</summary>
@@ -52,24 +49,20 @@ internal sealed class CommittedTerms(IEnumerable<TermSpan> known) : ICommittedTe
         return null;
     }
 
-    /// <summary>Notes what a peer with the same history has committed. It says so with each snapshot.</summary>
-    public void NoteCommitted(MemberId peer, IReadOnlyList<TermSpan> spans)
+    /// <summary>Notes how far a member with the same history has committed.</summary>
+    public void NoteCommitted(MemberId peer, LogIndex index)
     {
         lock (_gate)
-        {
-            if (!_elsewhere.Remove(peer) && _elsewhere.Count == PeersMax)
-                _elsewhere.RemoveAt(0);
-
-            _elsewhere.Add(peer, spans);
-        }
+            _elsewhere[peer] = index;
     }
 
     /// <inheritdoc/>
-    public void AddSnapshot(MemberId sender, LogIndex last)
+    public void AddSnapshot(Snapshot snapshot)
     {
+        LogIndex last = snapshot.Index;
         lock (_gate)
         {
-            foreach (TermSpan theirs in _elsewhere.GetValueOrDefault(sender, []).Where(span => span.First <= last))
+            foreach (TermSpan theirs in snapshot.SenderTerms.Where(span => span.First <= last))
             {
                 TermSpan span = theirs.Last <= last ? theirs : theirs with { Last = last, Fingerprint = theirs.First < last ? theirs.Fingerprint : 0 };
                 TermSpan own = _spans.Count > 0 ? _spans[^1] : default;
@@ -88,7 +81,7 @@ internal sealed class CommittedTerms(IEnumerable<TermSpan> known) : ICommittedTe
     public LogIndex CommittedAt(MemberId peer)
     {
         lock (_gate)
-            return _elsewhere.GetValueOrDefault(peer) is [.., var newest] ? newest.Last : default;
+            return _elsewhere.GetValueOrDefault(peer);
     }
 
     private void Add(in Entry entry)

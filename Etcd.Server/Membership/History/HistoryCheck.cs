@@ -40,6 +40,12 @@ internal sealed class HistoryCheck(MemberId self, CommittedTerms terms, ClusterS
     public bool AdmitsResponse(string header) => Judge(header, isResponse: true) ?? true;
 
     /// <inheritdoc/>
+    public Message WithSenderTerms(in Message message, string header) =>
+        message.Snapshot is { } snapshot && header.Split(';') is [_, var text, ..]
+            ? message with { Snapshot = snapshot with { SenderTerms = TermsFile.Parse(text) } }
+            : message;
+
+    /// <inheritdoc/>
     public bool NeedsRequest(MessageType type)
     {
         if (type is not (MessageType.PreVote or MessageType.Vote))
@@ -68,13 +74,11 @@ internal sealed class HistoryCheck(MemberId self, CommittedTerms terms, ClusterS
         List<TermSpan> theirs = TermsFile.Parse(text);
         TermSpan? contradicted = terms.FindContradiction(theirs);
         bool agrees = contradicted is null && verdict is not [Refused, ..];
-
-        // Also for an unknown peer: a member that joins or lags learns of a snapshot's sender only from that snapshot.
-        if (agrees)
-            terms.NoteCommitted(peer, theirs);
-
         if (now.Find(peer) is null)
             return agrees;
+
+        if (agrees)
+            terms.NoteCommitted(peer, theirs is [.., var newest] ? newest.Last : default);
 
         lock (_gate)
         {

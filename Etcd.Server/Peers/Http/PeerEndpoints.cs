@@ -175,6 +175,7 @@ internal static class PeerEndpoints
 
         context.Metrics[message.From].CountReceived(taken);
         buffer.Take(taken);
+        message = context.Identity.History?.WithSenderTerms(message, http.Request.Headers[PeerHeaders.Terms].ToString()) ?? message;
         await new SnapshotReceiver(context, transport.Snapshots).ReceiveAsync(http, message, taken, buffer);
     }
 

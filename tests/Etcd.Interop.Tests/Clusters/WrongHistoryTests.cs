@@ -142,6 +142,26 @@ public sealed class WrongHistoryTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_survivor_that_got_its_writes_in_a_snapshot_notices_the_rollback_too()
+    {
+        _cluster.Flags = ["--auto-bootstrap", "--snapshot-count=4", "--snapshot-catchup-entries=2"];
+        await _cluster.KillAsync(Deployment.All);
+        _cluster.SaveVolumes(0, 1);
+        await _cluster.StartAsync(0, 1);
+        await _cluster.PutAsync(0, "late", 20);
+        await _cluster.Launch(2).WaitForLineAsync("applied snapshot", Cancel);
+        await _cluster.PutAsync(2, "last", 1);
+        await _cluster.KillAsync(Deployment.All);
+
+        _cluster.RestoreVolumes(0, 1);
+        await _cluster.StartAsync(0, 1);
+        await _cluster.PutAsync(0, "other", 40);
+
+        await _cluster.Launch(2).WaitForLineAsync(Withdrawn, Cancel);
+        await RequireAlertAsync(2, "diverged");
+    }
+
+    [Fact]
     public async Task A_survivor_that_runs_when_two_rolled_back_members_return_restores_their_writes()
     {
         await RollBackTwoAsync();

@@ -138,6 +138,11 @@ public sealed partial class AmplificationTests : IAsyncDisposable
         Assert.Equal(63, await CountAsync(Cluster.Members[0]));
         await Kv.PutAsync(new() { Key = Key(0), Value = Megabyte }, Options);
         await RequireEqualAfterRestartAsync();
+
+        // A gap in the committed terms would hide a rollback of the other members.
+        string terms = (await File.ReadAllLinesAsync(Path.Combine(Cluster.Members[0].DataFolder, "member", "TERMS"), Token))[0];
+        long[][] spans = [.. terms.Split(',').Select(static span => Array.ConvertAll(span.Split(':'), static number => Convert.ToInt64(number, 16)))];
+        Assert.Equal([1, .. spans.SkipLast(1).Select(static span => span[2] + 1)], spans.Select(static span => span[1]));
     }
 
     [Fact]

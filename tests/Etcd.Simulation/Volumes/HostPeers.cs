@@ -87,6 +87,7 @@ internal sealed class HostPeers(VolumeCluster cluster, HostProcess process, Peer
     public void SendSnapshot(in Message message, ISnapshotContent content)
     {
         (Message copy, CommittedLog log, byte[] state) = (SimNetwork.Copied(message), Host.Facts.Log, SimPeers.Written(content)!);
+        copy = self.History!.WithSenderTerms(copy, self.History.Header);
         Request(
             Observe(copy) ?? "",
             other => other.Receive(copy, log, state),

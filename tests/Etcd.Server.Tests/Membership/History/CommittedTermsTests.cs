@@ -44,7 +44,7 @@ public sealed class CommittedTermsTests : IDisposable
     }
 
     [Fact]
-    public void A_snapshot_leaves_the_record_that_its_entries_would_have()
+    public void A_snapshot_leaves_the_record_that_its_entries_would_have_whatever_header_arrives_last()
     {
         for (int seed = 0; seed < 100; seed++)
         {
@@ -53,51 +53,23 @@ public sealed class CommittedTermsTests : IDisposable
             int had = random.Next(0, 30);
             int sent = random.Next(had + 1, log.Length);
             (CommittedTerms leader, CommittedTerms follower) = (new([]), new([]));
+            (HistoryCheck sender, HistoryCheck receiver) = (CheckOf(1, leader), CheckOf(2, follower));
+            leader.Add(log.AsSpan(0, random.Next(sent)));
+            string delayed = sender.Header;
             leader.Add(log);
             follower.Add(log.AsSpan(0, had));
 
-            follower.NoteCommitted(new MemberId(1), leader.Newest());
-            follower.AddSnapshot(new MemberId(1), log[sent - 1].Index);
+            Assert.True(receiver.AdmitsRequest(sender.Header, out _));
+            Message message = receiver.WithSenderTerms(new Message { Type = MessageType.Snap, Snapshot = Recovered(log, sent, sent).Snapshot }, sender.Header);
+            Assert.True(receiver.AdmitsRequest(delayed, out _));
+            follower.AddSnapshot(message.Snapshot!);
             follower.Add(log.AsSpan(sent));
 
             Assert.Equal(leader.Newest(), follower.Newest());
         }
-    }
-
-    [Fact]
-    public void A_member_that_joins_by_snapshot_inherits_the_record_of_a_sender_that_it_does_not_know_yet()
-    {
-        Entry[] log = Continue([], new Random(1), 60);
-        (CommittedTerms leader, CommittedTerms joiner) = (new([]), new([]));
-        leader.Add(log);
-
-        Assert.True(CheckOf(2, joiner).AdmitsRequest(CheckOf(1, leader).Header, out _));
-        joiner.AddSnapshot(new MemberId(1), log[^1].Index);
-
-        Assert.Equal(leader.Newest(), joiner.Newest());
 
         static HistoryCheck CheckOf(ulong id, CommittedTerms terms) =>
             new(new MemberId(id), terms, new ClusterState(clusterId: 1), static e => Assert.Fail(e.Message), NullLogger.Instance);
-    }
-
-    [Fact]
-    public void Of_many_peers_only_those_heard_recently_are_remembered()
-    {
-        var terms = new CommittedTerms([]);
-        terms.Add(Continue([], new Random(1), 60));
-        TermSpan[] spans = terms.Newest();
-        var member = new MemberId(1);
-
-        for (ulong stranger = 100; stranger < 1000; stranger++)
-        {
-            if (stranger % 100 == 0)
-                terms.NoteCommitted(member, spans);
-
-            terms.NoteCommitted(new MemberId(stranger), spans);
-            Assert.Equal(spans[^1].Last, terms.CommittedAt(member));
-        }
-
-        Assert.Equal(default, terms.CommittedAt(new MemberId(100)));
     }
 
     [Fact]

@@ -1,6 +1,6 @@
 using Etcd.Server.Primitives;
 
-namespace Etcd.Server.Membership.History;
+namespace Etcd.Server.Raft;
 
 /// <summary>Committed entries of one term. The term may have more of them before and after.</summary>
 /// <param name="Term">The term.</param>
