@@ -63,8 +63,8 @@ internal sealed partial class MemberKeeper(
         }
     }
 
-    [LoggerMessage(LogLevel.Warning, "{Member} exited with code {ExitCode}; restarting it in {Seconds} s.")]
-    private static partial void LogRestart(ILogger logger, string member, int? exitCode, double seconds);
+    [LoggerMessage(LogLevel.Warning, "{Member} exited with code {ExitCode}; restarting it in {Seconds} s.{Cause}")]
+    private static partial void LogRestart(ILogger logger, string member, int? exitCode, double seconds, string cause);
 
     [LoggerMessage(LogLevel.Error, "{Member} was removed from the cluster. The command Replace adds a new member in its place.")]
     private static partial void LogRemoved(ILogger logger, string member);
@@ -109,8 +109,9 @@ internal sealed partial class MemberKeeper(
             return;
         }
 
-        LogRestart(log, member.Name, e.Snapshot.ExitCode, delay.TotalSeconds);
-        LogRestart(loggers.GetLogger(member), member.Name, e.Snapshot.ExitCode, delay.TotalSeconds);
+        string cause = await FatalError.FindAsync(loggers, e.ResourceId, stoppingToken) is { } error ? $" Cause: {error}" : "";
+        LogRestart(log, member.Name, e.Snapshot.ExitCode, delay.TotalSeconds, cause);
+        LogRestart(loggers.GetLogger(member), member.Name, e.Snapshot.ExitCode, delay.TotalSeconds, cause);
         await Task.Delay(delay, _clock, stoppingToken);
         // A command has taken it out of the cluster in the meantime, and would find its process in the way.
         if (member.IsLeaving)
