@@ -11,6 +11,7 @@ internal sealed class ClusterClients : IAsyncDisposable
     private static readonly EtcdCallOptions StatusOptions = new() { Timeout = TimeSpan.FromSeconds(5) };
 
     private readonly ConcurrentDictionary<EtcdClusterResource, EtcdClient> _clients = new();
+    private readonly MemberIdentity _identity = new();
 
     /// <summary>The client of a cluster. Waits until its addresses are known.</summary>
     public async ValueTask<EtcdClient> GetAsync(EtcdClusterResource cluster, CancellationToken cancellationToken)
@@ -43,6 +44,14 @@ internal sealed class ClusterClients : IAsyncDisposable
         // Not sampled, so that the dashboard does not list a trace for each of these questions.
         using Activity unseen = new Activity("etcd status").SetIdFormat(ActivityIdFormat.W3C).Start();
         unseen.ActivityTraceFlags = ActivityTraceFlags.None;
+        MemberReport report = await GetStatusAsync(member, cancellationToken);
+        return report.Responds && await _identity.IsPortTakenAsync(member, cancellationToken)
+            ? new(member, null) { IsPortTaken = true }
+            : report;
+    }
+
+    private async Task<MemberReport> GetStatusAsync(EtcdMemberResource member, CancellationToken cancellationToken)
+    {
         try
         {
             EtcdClient client = await GetAsync(member.Parent, cancellationToken);
@@ -61,6 +70,7 @@ internal sealed class ClusterClients : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
+        _identity.Dispose();
         foreach (EtcdClient client in _clients.Values)
             await client.DisposeAsync();
     }

@@ -5,6 +5,7 @@ internal sealed record ClusterReport(IReadOnlyList<MemberReport> Members)
 {
     private const string NoSpace = "NOSPACE";
     private const string Corrupt = "CORRUPT";
+    private const string PortRemedy = "Stop that server, or start the cluster on other ports.";
     private const string PasswordRemedy = "The root password is stored with the data. Pass the stored one to WithPassword, "
         + "change it with 'etcdctl user passwd root', or delete the data directory.";
 
@@ -27,7 +28,9 @@ internal sealed record ClusterReport(IReadOnlyList<MemberReport> Members)
 
     /// <summary>Why the cluster does not serve all requests; null if it does.</summary>
     public string? Failure =>
-        Members.FirstOrDefault(static m => m.RejectsCredentials) is { } member ? $"{member.Member.Name} {member.Problem}. {PasswordRemedy}"
+        // Even if a majority serves: the connection string would lead some requests to the other server.
+        Members.FirstOrDefault(static m => m.IsPortTaken) is { } displaced ? $"{displaced.Member.Name} {displaced.Problem}. {PortRemedy}"
+        : Members.FirstOrDefault(static m => m.RejectsCredentials) is { } member ? $"{member.Member.Name} {member.Problem}. {PasswordRemedy}"
         : Serving < Needed ? $"{Serving} of {Votes} members serve, and {Needed} are needed: {string.Join("; ", Problems)}."
         : Has(NoSpace) ? $"Writes are refused, because the store is full: {string.Join("; ", Problems)}. Compact, defragment each member, then disarm the alarm."
         : Has(Corrupt) ? $"Requests are refused, because members have different data: {string.Join("; ", Problems)}."

@@ -15,6 +15,9 @@ internal sealed record MemberReport(EtcdMemberResource Member, EtcdMemberStatus?
     /// <summary>Whether it rejected the AppHost's credentials instead of reporting its status.</summary>
     public bool RejectsCredentials { get; init; }
 
+    /// <summary>Whether another etcd server responded on its client port.</summary>
+    public bool IsPortTaken { get; init; }
+
     public bool Responds => Status is not null || RejectsCredentials;
 
     public bool Leads => Status is { Leader: > 0 } status && status.Leader == status.Header.MemberId;
@@ -30,7 +33,8 @@ internal sealed record MemberReport(EtcdMemberResource Member, EtcdMemberStatus?
 
     /// <summary>Why it does not serve as it should; null if it does.</summary>
     public string? Problem =>
-        Member.IsPaused ? "is paused: its process is suspended"
+        IsPortTaken ? $"cannot use port {Member.Client.Port}: another etcd server listens there"
+        : Member.IsPaused ? "is paused: its process is suspended"
         : Member.IsRemoved ? "was removed from the cluster"
         : RejectsCredentials ? Member.Parent.PasswordParameter is null ? "requires a password" : "rejects the password"
         : Status is null ? "does not respond"

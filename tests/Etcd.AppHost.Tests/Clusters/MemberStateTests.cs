@@ -48,6 +48,17 @@ public sealed class MemberStateTests
         Assert.NotNull(ReportOf(Stalled, Stalled, Healthy).Failure);
     }
 
+    [Fact]
+    public void Another_server_on_one_port_fails_the_cluster_even_if_a_majority_serves()
+    {
+        EndpointAnnotation endpoint = _cluster.Members[2].Endpoint("client");
+        endpoint.AllocatedEndpoint = new AllocatedEndpoint(endpoint, "localhost", 5004);
+
+        ClusterReport report = new([.. ReportOf(Healthy, Healthy).Members, new(_cluster.Members[2], null) { IsPortTaken = true }]);
+
+        Assert.StartsWith("etcd-2 cannot use port 5004", report.Failure, StringComparison.Ordinal);
+    }
+
     private static CustomResourceSnapshot Started(int process) =>
         new() { ResourceType = "Executable", State = KnownResourceStates.Running, Properties = [new("executable.pid", process)] };
 
