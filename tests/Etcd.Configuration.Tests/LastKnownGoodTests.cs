@@ -9,7 +9,7 @@ using Microsoft.Extensions.Logging.Testing;
 namespace Etcd.Configuration.Tests;
 
 /// <summary>Goal: an application starts with the last good settings while etcd is down, and with no others.</summary>
-public sealed class LastKnownGoodTests(OurEtcd etcd) : ConfigurationSuite, IClassFixture<OurEtcd>, IDisposable
+public sealed class LastKnownGoodTests(OurEtcd etcd) : ConfigurationSuite, IClassFixture<OurEtcd>
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("etcd-good-").FullName;
 
@@ -17,7 +17,11 @@ public sealed class LastKnownGoodTests(OurEtcd etcd) : ConfigurationSuite, IClas
 
     private string File => Path.Combine(_folder, "deeper", "settings.json");
 
-    public void Dispose() => Directory.Delete(_folder, recursive: true);
+    public override async ValueTask DisposeAsync()
+    {
+        await base.DisposeAsync();
+        Directory.Delete(_folder, recursive: true);
+    }
 
     [Fact]
     public async Task The_file_has_the_settings_and_only_its_owner_may_read_it()

@@ -15,7 +15,7 @@ using Microsoft.Extensions.Options;
 namespace Etcd.Configuration.Tests;
 
 /// <summary>Goal: a value that fails the application's options reaches neither the application nor the last known good file.</summary>
-public sealed class ValidationTests(OurEtcd etcd) : ConfigurationSuite, IClassFixture<OurEtcd>, IDisposable
+public sealed class ValidationTests(OurEtcd etcd) : ConfigurationSuite, IClassFixture<OurEtcd>
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("etcd-valid-").FullName;
     private readonly FakeLogCollector _log = new();
@@ -33,7 +33,11 @@ public sealed class ValidationTests(OurEtcd etcd) : ConfigurationSuite, IClassFi
 
     private string GoodFile => Path.Combine(_folder, "settings.json");
 
-    public void Dispose() => Directory.Delete(_folder, recursive: true);
+    public override async ValueTask DisposeAsync()
+    {
+        await base.DisposeAsync();
+        Directory.Delete(_folder, recursive: true);
+    }
 
     [Theory]
     [InlineData(Setup.Hosting, "Shop/Limit", "-500", "between 1 and 100")]

@@ -6,7 +6,7 @@ using Microsoft.Extensions.Configuration;
 namespace Etcd.Configuration.Tests;
 
 /// <summary>Goal: secrets from a vault arrive quickly, follow rotations, and stay off the disk. Method: the README's example, with a fake vault.</summary>
-public sealed class VaultTests(OurEtcd etcd) : ConfigurationSuite, IClassFixture<OurEtcd>, IDisposable
+public sealed class VaultTests(OurEtcd etcd) : ConfigurationSuite, IClassFixture<OurEtcd>
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("etcd-vault-").FullName;
     private readonly FakeVault _vault = new();
@@ -16,7 +16,11 @@ public sealed class VaultTests(OurEtcd etcd) : ConfigurationSuite, IClassFixture
 
     private string GoodFile => Path.Combine(_folder, "settings.json");
 
-    public void Dispose() => Directory.Delete(_folder, recursive: true);
+    public override async ValueTask DisposeAsync()
+    {
+        await base.DisposeAsync();
+        Directory.Delete(_folder, recursive: true);
+    }
 
     [Fact]
     public async Task References_are_resolved_concurrently_and_only_once()

@@ -73,7 +73,8 @@ public abstract class ClientSuite : IAsyncDisposable
         return watch.Current;
     }
 
-    public async ValueTask DisposeAsync()
+    /// <summary>Override this to clean up: xunit does not call Dispose on a class that has DisposeAsync.</summary>
+    public virtual async ValueTask DisposeAsync()
     {
         foreach (IAsyncDisposable disposable in _open)
             await disposable.DisposeAsync();
