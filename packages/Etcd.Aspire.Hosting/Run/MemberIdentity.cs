@@ -17,8 +17,8 @@ internal sealed class MemberIdentity : IDisposable
     /// <summary>Whether another server has the member's client port. False if that cannot be determined.</summary>
     public async Task<bool> IsPortTakenAsync(EtcdMemberResource member, CancellationToken cancellationToken)
     {
-        // With TLS, the cluster's own CA rules other servers out. A custom executable may be a script that rewrites the arguments.
-        if (member.Parent.HasTls || member.Parent.Executable is not null || member.DataDirectory.Length == 0)
+        // With TLS, the cluster's own CA rules other servers out. A custom executable or a callback may rewrite the arguments.
+        if (member.Parent is not { HasTls: false, Executable: null, ConfigureMember: null } || member.DataDirectory.Length == 0)
             return false;
 
         try
