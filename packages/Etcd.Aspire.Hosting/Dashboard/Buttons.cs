@@ -15,7 +15,8 @@ internal static class Buttons
             text,
             icon,
             question,
-            async (services, cancellationToken) => await run(await services.GetRequiredService<ClusterClients>().GetAsync(cluster, cancellationToken), cancellationToken),
+            async (services, cancellationToken) =>
+                await run(await services.GetRequiredService<ClusterClients>().GetForCommandAsync(cluster, cancellationToken), cancellationToken),
             IsRunning);
 
     /// <summary>Adds a command.</summary>

@@ -89,7 +89,7 @@ internal sealed class MemberChanges(
 
     private async Task RemoveFromClusterAsync(EtcdMemberResource member, CancellationToken cancellationToken)
     {
-        EtcdClient client = await clients.GetAsync(member.Parent, cancellationToken);
+        EtcdClient client = await clients.GetForCommandAsync(member.Parent, cancellationToken);
         foreach (EtcdMember known in await client.Cluster.ListMembersAsync(cancellationToken: cancellationToken))
         {
             if (known.PeerUrls.Contains(member.Peer.Url))

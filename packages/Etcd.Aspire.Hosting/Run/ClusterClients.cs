@@ -11,6 +11,7 @@ internal sealed class ClusterClients : IAsyncDisposable
     private static readonly EtcdCallOptions StatusOptions = new() { Timeout = TimeSpan.FromSeconds(5) };
 
     private readonly ConcurrentDictionary<EtcdClusterResource, EtcdClient> _clients = new();
+    private readonly ConcurrentDictionary<EtcdMemberResource, MemberReport> _displaced = new();
     private readonly MemberIdentity _identity = new();
 
     /// <summary>The client of a cluster. Waits until its addresses are known.</summary>
@@ -45,10 +46,19 @@ internal sealed class ClusterClients : IAsyncDisposable
         using Activity unseen = new Activity("etcd status").SetIdFormat(ActivityIdFormat.W3C).Start();
         unseen.ActivityTraceFlags = ActivityTraceFlags.None;
         MemberReport report = await GetStatusAsync(member, cancellationToken);
-        return report.Responds && await _identity.IsPortTakenAsync(member, cancellationToken)
-            ? new(member, null) { IsPortTaken = true }
-            : report;
+        if (report.Responds && (await _identity.IsPortTakenAsync(member, cancellationToken) ?? _displaced.ContainsKey(member)))
+            return _displaced[member] = new(member, null) { IsPortTaken = true };
+
+        _displaced.TryRemove(member, out _);
+        return report;
     }
+
+    /// <summary>The client for a command, which must not act on another cluster.</summary>
+    /// <exception cref="DistributedApplicationException">The last report found another server on a member's port.</exception>
+    public ValueTask<EtcdClient> GetForCommandAsync(EtcdClusterResource cluster, CancellationToken cancellationToken) =>
+        _displaced.Values.FirstOrDefault(report => cluster.Members.Contains(report.Member)) is { } displaced
+            ? throw new DistributedApplicationException(new ClusterReport([displaced]).Failure!)
+            : GetAsync(cluster, cancellationToken);
 
     private async Task<MemberReport> GetStatusAsync(EtcdMemberResource member, CancellationToken cancellationToken)
     {

@@ -14,8 +14,8 @@ internal sealed class MemberIdentity : IDisposable
         Timeout = TimeSpan.FromSeconds(5),
     };
 
-    /// <summary>Whether another server has the member's client port. False if that cannot be determined.</summary>
-    public async Task<bool> IsPortTakenAsync(EtcdMemberResource member, CancellationToken cancellationToken)
+    /// <summary>Whether another server has the member's client port. Null if the request fails.</summary>
+    public async Task<bool?> IsPortTakenAsync(EtcdMemberResource member, CancellationToken cancellationToken)
     {
         // With TLS, the cluster's own CA rules other servers out. A custom executable or a callback may rewrite the arguments.
         if (member.Parent is not { HasTls: false, Executable: null, ConfigureMember: null } || member.DataDirectory.Length == 0)
@@ -28,9 +28,8 @@ internal sealed class MemberIdentity : IDisposable
         }
         catch (Exception e) when (e is HttpRequestException or IOException or JsonException or OperationCanceledException)
         {
-            // The member has just stopped, or serves HTTP on another port (--listen-client-http-urls).
             cancellationToken.ThrowIfCancellationRequested();
-            return false;
+            return null;
         }
     }
 

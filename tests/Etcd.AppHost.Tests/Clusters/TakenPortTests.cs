@@ -68,6 +68,11 @@ public sealed class TakenPortTests : IAsyncLifetime
         HealthReportSnapshot health = Assert.Single(first.Snapshot.HealthReports);
         Assert.Equal(HealthStatus.Unhealthy, health.Status);
         Assert.StartsWith($"etcd-0 cannot use port {_port}: another etcd server", health.Description, StringComparison.Ordinal);
+        foreach (string command in new[] { "compact", "add-member" })
+        {
+            ExecuteCommandResult result = await _application.ResourceCommands.ExecuteCommandAsync("etcd", command, _limit.Token);
+            Assert.Equal((false, health.Description), (result.Success, result.Message));
+        }
 
         await _other.KillAsync(_limit.Token);
         await _application.ResourceNotifications.WaitForResourceHealthyAsync("etcd", _limit.Token);
