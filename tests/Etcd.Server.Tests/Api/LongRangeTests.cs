@@ -83,7 +83,10 @@ public sealed class LongRangeTests
     private static async Task<ApiHost> StartAsync()
     {
         ApiHost host = await ApiHost.StartAsync();
-        var kv = new KV.KVClient(host.Channel);
+
+        // Concurrent first calls may open several connections, which count as memory until the channel is disposed of.
+        using var channel = GrpcChannel.ForAddress(host.Http.BaseAddress!);
+        var kv = new KV.KVClient(channel);
         foreach (int[] keys in Enumerable.Range(0, Keys).Chunk(50))
         {
             await Task.WhenAll(keys.Select(Name).Select(name =>
@@ -91,7 +94,7 @@ public sealed class LongRangeTests
         }
 
         // A checkpoint: the records are in files then.
-        await new Maintenance.MaintenanceClient(host.Channel).DefragmentAsync(new DefragmentRequest(), cancellationToken: Cancel);
+        await new Maintenance.MaintenanceClient(channel).DefragmentAsync(new DefragmentRequest(), cancellationToken: Cancel);
         return host;
     }
 
