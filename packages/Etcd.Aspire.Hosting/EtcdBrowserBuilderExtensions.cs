@@ -1,3 +1,5 @@
+using Aspire.Hosting.Run;
+
 namespace Aspire.Hosting;
 
 /// <summary>Adds a web page that shows what is in an etcd cluster.</summary>
@@ -40,6 +42,7 @@ public static class EtcdBrowserBuilderExtensions
             .WithHttpHealthCheck("/ready")
             .WithUrlForEndpoint(EtcdBrowserResource.EndpointName, static url => url.DisplayText = "keys")
             .ExcludeFromManifest();
+        ShutdownAwareHealthCheck.Wrap(builder.Services, resource.Annotations.OfType<HealthCheckAnnotation>().Single().Key);
         configure?.Invoke(browser);
         return cluster;
     }

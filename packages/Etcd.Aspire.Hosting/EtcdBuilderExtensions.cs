@@ -45,7 +45,7 @@ public static class EtcdBuilderExtensions
         builder.Services.TryAddSingleton<ClusterFolders>();
         builder.Services.TryAddSingleton<MemberChanges>();
         builder.Services.AddHealthChecks().Add(
-            new HealthCheckRegistration(check, services => ClusterHealthCheck.Create(cluster, services), null, null));
+            ShutdownAwareHealthCheck.CreateRegistration(check, services => ClusterHealthCheck.Create(cluster, services)));
         if (!cluster.IsPublished)
         {
             builder.Services.AddBeforeOthers<MemberKeeper>();

@@ -38,7 +38,8 @@ internal static class MemberBuilder
     {
         EtcdMemberResource it = member.Resource;
         string check = $"{it.Name}_check";
-        addCheck(new HealthCheckRegistration(check, services => new MemberHealthCheck(it, services.GetRequiredService<ClusterClients>()), null, null));
+        addCheck(ShutdownAwareHealthCheck.CreateRegistration(
+            check, services => new MemberHealthCheck(it, services.GetRequiredService<ClusterClients>())));
         return member
             .WithArgs(context =>
             {

@@ -31,7 +31,7 @@ internal sealed record ClusterReport(IReadOnlyList<MemberReport> Members)
         // Even if a majority serves: the connection string would lead some requests to the other server.
         Members.FirstOrDefault(static m => m.IsPortTaken) is { } displaced ? $"{displaced.Member.Name} {displaced.Problem}. {PortRemedy}"
         : Members.FirstOrDefault(static m => m.RejectsCredentials) is { } member ? $"{member.Member.Name} {member.Problem}. {PasswordRemedy}"
-        : Serving < Needed ? $"{Serving} of {Votes} members serve, and {Needed} are needed: {string.Join("; ", Problems)}."
+        : Serving < Needed ? $"{Serving} of {Votes} members serve, and a quorum is {Needed}: {string.Join("; ", Problems)}."
         : Has(NoSpace) ? $"Writes are refused, because the store is full: {string.Join("; ", Problems)}. Compact, defragment each member, then disarm the alarm."
         : Has(Corrupt) ? $"Requests are refused, because members have different data: {string.Join("; ", Problems)}."
         : null;

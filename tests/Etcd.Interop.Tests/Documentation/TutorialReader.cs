@@ -63,6 +63,9 @@ internal sealed partial class TutorialReader : IAsyncDisposable
     [GeneratedRegex(@"(?<=localhost:|Port\()\d+")]
     private static partial Regex Port { get; }
 
+    [GeneratedRegex("warning|fail:|crit:")]
+    private static partial Regex Complaint { get; }
+
     /// <summary>Follows the first block, in the repository. The results go to the temporary directory, with a version that no cache has.</summary>
     public async Task PackAsync()
     {
@@ -115,7 +118,7 @@ internal sealed partial class TutorialReader : IAsyncDisposable
                 await _terminals[terminal].DisposeAsync();
                 _terminals.Remove(terminal);
                 Assert.True(result.ExitCode == 0, result.ToString());
-                Assert.DoesNotMatch("warning|fail:|crit:", result.Output);
+                Assert.False(Complaint.IsMatch(result.Output), result.ToString());
             }
             else if (line.StartsWith("$ ", StringComparison.Ordinal))
             {
