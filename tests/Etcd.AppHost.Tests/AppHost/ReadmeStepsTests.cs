@@ -13,6 +13,8 @@ namespace Etcd.AppHost.Tests.AppHost;
 /// are packed, and the steps are read from the README and done. That takes a minute:
 /// <c>dotnet test tests/Etcd.AppHost.Tests -p:RunSettingsFilePath= --filter ReadmeStepsTests</c>.
 /// </summary>
+[CollectionDefinition(nameof(ReadmeStepsTests), DisableParallelization = true)] // Beside the soak test, packing can time out.
+[Collection(nameof(ReadmeStepsTests))]
 public sealed partial class ReadmeStepsTests : IDisposable
 {
     private static readonly string[] Packed = ["Etcd.Protocol", "Etcd.Client", "Etcd.Configuration", "packages/Etcd.Aspire.Hosting"];
@@ -68,7 +70,7 @@ public sealed partial class ReadmeStepsTests : IDisposable
         DateTime now = DateTime.UtcNow;
         string version = string.Create(CultureInfo.InvariantCulture, $"0.1.{now:yyMM}.{(now.Day * 2000) + (int)(now.TimeOfDay.TotalMinutes)}");
         foreach (string project in Packed)
-            await RunAsync(Repository.Root, "dotnet", "pack", project, "-c", "Release", $"-p:Version={version}", "-v", "q", "-o", packages);
+            await RunAsync(Repository.Root, "dotnet", "pack", project, "-c", "Release", $"-p:Version={version}", "-p:RunAnalyzers=false", "-v", "q", "-o", packages);
 
         string settings = Path.Combine(_directory, "nuget.config");
         await File.WriteAllTextAsync(settings, "<configuration />", Cancel);
