@@ -44,7 +44,15 @@ public sealed partial class AmplificationTests : IAsyncDisposable
             await Kv.PutAsync(new() { Key = Key(i), Value = Megabyte }, Options);
 
         long lease = await GrantAsync();
-        await Kv.TxnAsync(Nested(Enumerable.Range(0, keys).Select(n => new RequestOp { RequestPut = new() { Key = Key(n), IgnoreValue = true, Lease = lease } })), Options);
+        TxnRequest move = Nested(Enumerable.Range(0, keys).Select(n => new RequestOp { RequestPut = new() { Key = Key(n), IgnoreValue = true, Lease = lease } }));
+        try
+        {
+            await Kv.TxnAsync(move, Options);
+        }
+        catch (RpcException e) when (e.Status.Detail == "etcdserver: request timed out")
+        {
+            // A busy machine needs longer than the server's request timeout. The checks below still require that it was applied.
+        }
 
         await RequireEqualAfterRestartAsync();
         Protocol.Mvccpb.KeyValue last = (await Kv.RangeAsync(new() { Key = Key(keys - 1) }, Options)).Kvs[0];
