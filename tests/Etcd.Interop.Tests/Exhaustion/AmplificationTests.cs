@@ -51,7 +51,8 @@ public sealed partial class AmplificationTests : IAsyncDisposable
         }
         catch (RpcException e) when (e.Status.Detail == "etcdserver: request timed out")
         {
-            // A busy machine needs longer than the server's request timeout. The checks below still require that it was applied.
+            // A busy machine needs longer than the server's request timeout.
+            await WaitUntilAllServeAsync();
         }
 
         await RequireEqualAfterRestartAsync();
@@ -215,9 +216,23 @@ public sealed partial class AmplificationTests : IAsyncDisposable
             await member.KillAsync(Token);
 
         await Cluster.StartAsync(Token);
-        await Task.WhenAll(Cluster.Members.Select(CountAsync));
+        await WaitUntilAllServeAsync();
         HashKVResponse[] hashes = await Task.WhenAll(
             Cluster.Members.Select(static member => new Maintenance.MaintenanceClient(member.Channel).HashKVAsync(new(), Options).ResponseAsync));
         Assert.Single(hashes.DistinctBy(static hash => hash.Hash));
     }
+
+    // A linearizable read succeeds once its member has applied the log. During a long entry, it may time out or be refused.
+    private Task WaitUntilAllServeAsync() => Cluster.WaitUntilAsync("all members to serve reads", async () =>
+    {
+        try
+        {
+            await Task.WhenAll(Cluster.Members.Select(CountAsync));
+            return true;
+        }
+        catch (RpcException e) when (e.StatusCode == StatusCode.Unavailable)
+        {
+            return false;
+        }
+    }, Token);
 }
