@@ -1,16 +1,15 @@
+using Etcd.Server.Primitives;
+
 namespace Etcd.Server.Auth;
 
-/// <summary>A user that the deployment declares (--managed-users). Not a record, whose ToString would print the password.</summary>
-internal sealed class ManagedUser(string name, string password, IReadOnlyList<KeyPermission> permissions)
+/// <summary>A user that the deployment declares (--managed-users).</summary>
+internal sealed record ManagedUser(string Name, Secret Password, IReadOnlyList<KeyPermission> Permissions)
 {
     /// <summary>Precedes the user's name in that of its role, and so marks the user as managed.</summary>
     public const string RolePrefix = "managed:";
 
-    public string Name => name;
+    public string Role => RolePrefix + Name;
 
-    public string Role => RolePrefix + name;
-
-    public string Password => password;
-
-    public IReadOnlyList<KeyPermission> Permissions => permissions;
+    /// <summary>The password that is being replaced; never equal to <see cref="Password"/>.</summary>
+    public Secret? PreviousPassword { get; init; }
 }

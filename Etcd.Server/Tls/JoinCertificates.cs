@@ -1,7 +1,6 @@
 using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Primitives;
 using Etcd.Server.Tls.Trust;
 

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Net.Security;
 using Etcd.Server.Hosting.Flags;
+using Etcd.Server.Primitives;
 using Etcd.Server.Tls.Trust;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;

@@ -82,12 +82,12 @@ internal sealed class ManagedUsers(StartupProposals proposals, CallerAuth auth, 
     {
         if (!auth.Current.Users.TryGetValue(user.Name, out AuthUser? stored))
             yield return (RaftCommandKind.AuthUserAdd, new AuthUserAddRequest { Name = user.Name, HashedPassword = Hash() });
-        else if (!PasswordHash.Matches(stored.PasswordHash, user.Password))
+        else if (!PasswordHash.Matches(stored.PasswordHash, user.Password.Value))
             yield return (RaftCommandKind.AuthUserChangePassword, new AuthUserChangePasswordRequest { Name = user.Name, HashedPassword = Hash() });
 
         if (!auth.Current.HasRole(user.Name, user.Role))
             yield return (RaftCommandKind.AuthUserGrantRole, new AuthUserGrantRoleRequest { User = user.Name, Role = user.Role });
 
-        string Hash() => Convert.ToBase64String(PasswordHash.Make(user.Password, auth.Options.PasswordCost));
+        string Hash() => Convert.ToBase64String(PasswordHash.Make(user.Password.Value, auth.Options.PasswordCost));
     }
 }

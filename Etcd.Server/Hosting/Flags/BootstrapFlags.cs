@@ -1,4 +1,6 @@
+using System.Text;
 using Etcd.Server.Auth;
+using Etcd.Server.Primitives;
 using static Etcd.Server.Hosting.Flags.FlagChecks;
 
 namespace Etcd.Server.Hosting.Flags;
@@ -7,6 +9,8 @@ namespace Etcd.Server.Hosting.Flags;
 internal static class BootstrapFlags
 {
     private const int JoinSecretCharsMin = 16;
+
+    private static readonly UTF8Encoding StrictUtf8 = new(encoderShouldEmitUTF8Identifier: true, throwOnInvalidBytes: true);
 
     /// <summary>Returns the options with the contents of the secrets' files.</summary>
     /// <exception cref="FlagException">A check failed.</exception>
@@ -34,7 +38,26 @@ internal static class BootstrapFlags
     {
         Require(value is null || file is null, $"--{flag} and --{flag}-file are mutually exclusive");
         Require(file is not "", $"--{flag}-file is empty");
-        return file is null ? value : Secret.Read(flag + "-file", file);
+        return file is null ? value : Read(flag + "-file", file);
+    }
+
+    /// <summary>Reads a text file, without the byte order mark and the final line breaks that editors add.</summary>
+    /// <exception cref="FlagException">The file cannot be read.</exception>
+    private static Secret Read(string flag, string path)
+    {
+        try
+        {
+            return new Secret(File.ReadAllText(path, StrictUtf8).TrimEnd('\r', '\n'));
+        }
+        catch (DecoderFallbackException)
+        {
+            // The exception's message would quote the content.
+            throw new FlagException($"--{flag}: {path} is not UTF-8 text");
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new FlagException($"--{flag}: {e.Message}");
+        }
     }
 
     private static void CheckRootPassword(Secret? password, IReadOnlyDictionary<string, string> environment)

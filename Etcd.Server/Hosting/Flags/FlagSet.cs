@@ -43,7 +43,7 @@ internal sealed class FlagSet<TOptions>(IReadOnlyList<Flag<TOptions>> flags)
     /// <summary>The result of parsing.</summary>
     /// <param name="Options">The options.</param>
     /// <param name="Set">The names of the flags that the command line or the environment set.</param>
-    /// <param name="Warnings">Warnings for the operator: overridden or unknown variables.</param>
+    /// <param name="Warnings">Warnings for the operator: overridden or invalid variables.</param>
     public sealed record Result(TOptions Options, IReadOnlySet<string> Set, IReadOnlyList<string> Warnings);
 
     /// <summary>Parses a command line and an environment.</summary>
@@ -140,12 +140,6 @@ internal sealed class FlagSet<TOptions>(IReadOnlyList<Flag<TOptions>> flags)
             }
         }
 
-        HashSet<string> known = [.. flags.Where(f => !f.IsArgumentOnly).Select(f => f.EnvironmentVariable), "ETCD_VERIFY", "ETCD_UNSUPPORTED_ARCH"];
-        warnings.AddRange(environment.Keys
-            .Where(name => name.StartsWith("ETCD_", StringComparison.Ordinal) && !known.Contains(name))
-            .Where(static name => !name.StartsWith(ManagedUserFlag.PasswordVariablePrefix, StringComparison.Ordinal))
-            .Order(StringComparer.Ordinal)
-            .Select(name => $"unrecognized environment variable {name}"));
         return options;
     }
 

@@ -1,5 +1,6 @@
 using System.Text;
 using Etcd.Server.Auth;
+using Etcd.Server.Primitives;
 using static Etcd.Server.Hosting.Flags.FlagChecks;
 
 namespace Etcd.Server.Hosting.Flags;
@@ -10,7 +11,11 @@ namespace Etcd.Server.Hosting.Flags;
 /// </summary>
 internal static class ManagedUserFlag
 {
-    public const string PasswordVariablePrefix = "ETCD_MANAGED_PASSWORD_";
+    private const string PasswordPrefix = "ETCD_MANAGED_PASSWORD_";
+    private const string PreviousPasswordPrefix = "ETCD_MANAGED_PREVIOUS_PASSWORD_";
+
+    /// <summary>The variables that hold a user's secrets.</summary>
+    public static string[] VariablesOf(string user) => [Variable(PasswordPrefix, user), Variable(PreviousPasswordPrefix, user)];
 
     /// <exception cref="FlagException">A grant is malformed, or a password is missing.</exception>
     public static ManagedUser[] Parse(string grants, IReadOnlyDictionary<string, string> environment) =>
@@ -18,7 +23,7 @@ internal static class ManagedUserFlag
         .. grants.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)
             .Select(ParseGrant)
             .GroupBy(static grant => grant.User, static grant => grant.Permission)
-            .Select(user => new ManagedUser(user.Key, PasswordOf(user.Key, environment), [.. Widest(user)])),
+            .Select(user => Declare(user.Key, [.. Widest(user)], environment)),
     ];
 
     private static (string User, KeyPermission Permission) ParseGrant(string grant)
@@ -39,11 +44,20 @@ internal static class ManagedUserFlag
     private static IEnumerable<KeyPermission> Widest(IEnumerable<KeyPermission> permissions) =>
         permissions.OrderByDescending(static p => p.Kind).DistinctBy(static p => Convert.ToHexString(p.Key));
 
-    private static string PasswordOf(string user, IReadOnlyDictionary<string, string> environment)
+    private static ManagedUser Declare(string name, KeyPermission[] permissions, IReadOnlyDictionary<string, string> environment)
     {
-        string variable = PasswordVariablePrefix + user.ToUpperInvariant().Replace('-', '_');
+        var user = new ManagedUser(name, Password(Variable(PasswordPrefix, name), environment), permissions);
+        string variable = Variable(PreviousPasswordPrefix, name);
+        string previous = environment.GetValueOrDefault(variable, "");
+        return previous.Length == 0 || previous == user.Password.Value ? user : user with { PreviousPassword = Password(variable, environment) };
+    }
+
+    private static string Variable(string prefix, string user) => prefix + user.ToUpperInvariant().Replace('-', '_');
+
+    private static Secret Password(string variable, IReadOnlyDictionary<string, string> environment)
+    {
         string password = environment.GetValueOrDefault(variable, "");
         Require(password.Length > 0 && !PasswordHash.IsTooLong(password), $"{variable} must have 1 to {PasswordHash.PasswordBytesMax} bytes");
-        return password;
+        return new Secret(password);
     }
 }

@@ -37,7 +37,8 @@ internal static class ServerFlags
         FlagSet<ServerOptions>.Result result =
             file.Length > 0 ? FromFile(file, given.Set, environment) : Flags.Parse(new ServerOptions(), arguments, environment);
         ServerOptions options = FlagChecks.Check(result.Options, result.Set, file.Length > 0 ? new HashSet<string>() : given.Set);
-        return result with { Options = BootstrapFlags.Load(options, environment) };
+        options = BootstrapFlags.Load(options, environment);
+        return result with { Options = options, Warnings = [.. result.Warnings, .. Unrecognized(file.Length > 0 ? Nothing : environment, options)] };
     }
 
     public static string Help()
@@ -79,6 +80,13 @@ internal static class ServerFlags
             .Append("Each flag can also be set by an environment variable, such as ETCD_LISTEN_CLIENT_URLS for --listen-client-urls.\n")
             .ToString();
     }
+
+    private static IEnumerable<string> Unrecognized(IReadOnlyDictionary<string, string> environment, ServerOptions options) => environment.Keys
+        .Where(static name => name.StartsWith("ETCD_", StringComparison.Ordinal) && name is not ("ETCD_VERIFY" or "ETCD_UNSUPPORTED_ARCH"))
+        .Except(All.Where(static flag => !flag.IsArgumentOnly).Select(static flag => flag.EnvironmentVariable))
+        .Except((options.ManagedUsers ?? []).SelectMany(static user => ManagedUserFlag.VariablesOf(user.Name)))
+        .Order(StringComparer.Ordinal)
+        .Select(static name => $"unrecognized environment variable {name}");
 
     private static void Describe(StringBuilder text, IEnumerable<Flag<ServerOptions>> flags)
     {

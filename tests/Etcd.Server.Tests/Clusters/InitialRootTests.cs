@@ -2,6 +2,7 @@ using Etcd.Protocol.Etcdserverpb;
 using Etcd.Server.Auth;
 using Etcd.Server.Commands;
 using Etcd.Server.Hosting.Flags;
+using Etcd.Server.Primitives;
 using Etcd.TestKit;
 using Google.Protobuf;
 using Microsoft.Extensions.Logging.Testing;

@@ -60,6 +60,24 @@ public sealed class BootstrapFlagsTests
         Assert.DoesNotContain("hush", options + string.Join(' ', EffectiveSettings.Of(options, "")), StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("", null)]
+    [InlineData("new", null)]
+    [InlineData("old", "old")]
+    public void A_previous_password_counts_if_it_differs_and_its_user_is_declared(string given, string? expected)
+    {
+        FlagSet<ServerOptions>.Result parsed = ServerFlags.Parse(
+            ["--initial-root-password=hush", "--managed-users=a-b:read:x"],
+            new Dictionary<string, string>
+            {
+                ["ETCD_MANAGED_PASSWORD_A_B"] = "new",
+                ["ETCD_MANAGED_PREVIOUS_PASSWORD_A_B"] = given,
+                ["ETCD_MANAGED_PREVIOUS_PASSWORD_AB"] = given,
+            });
+        Assert.Equal(expected, Assert.Single(parsed.Options.ManagedUsers!).PreviousPassword?.Value);
+        Assert.Equal(["unrecognized environment variable ETCD_MANAGED_PREVIOUS_PASSWORD_AB"], parsed.Warnings);
+    }
+
     private static ServerOptions Parse(params string[] flags) => ServerFlags.Parse(flags, new Dictionary<string, string>()).Options;
 
     private static ServerOptions FromFile(byte[] content)
