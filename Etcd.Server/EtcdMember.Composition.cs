@@ -2,6 +2,7 @@ using Etcd.Server.Admission;
 using Etcd.Server.Admission.Estimates;
 using Etcd.Server.Api.Authentication;
 using Etcd.Server.Api.Metrics;
+using Etcd.Server.Api.Provisioning;
 using Etcd.Server.Apply;
 using Etcd.Server.Auth;
 using Etcd.Server.Diagnostics;
@@ -83,7 +84,10 @@ internal sealed partial class EtcdMember
         {
             HasReserve = _options.QuotaReservePercent > 0,
         };
-        var auth = new AuthStore(AuthSettings.Tokens(_options, _clock, recovered.Log.HardState.Commit, settings.Memory, _log));
+        var auth = new AuthStore(AuthSettings.Tokens(_options, _clock, recovered.Log.HardState.Commit, settings.Memory, _log))
+        {
+            OnChanging = Watches.OnAuthChanging,
+        };
         var compactions = new CompactionMetrics(_clock);
         _machine = new StateMachine(Store, Leases, _cluster, _options.MaxLearners, Quota, auth)
         {
@@ -198,6 +202,7 @@ internal sealed partial class EtcdMember
             Store.ReportDamage(damage);
 
         _auth = new CallerAuth(auth, this, this, AuthSettings.Callers(_options, _log), _log);
+        _managedUsers = _options.ManagedUsers is { } users ? new ManagedUsers(_options.Name, users, _auth, _log) : null;
         _replacement = new MemberReplacement(_node, _cluster, _changes, _peers, _starts, recovered.Log.HardState.Commit)
         {
             Self = recovered.Id,

@@ -1,6 +1,6 @@
 using Etcd.Protocol.Errors;
 using Etcd.Server.Admission;
-using Etcd.Server.Api.Authentication;
+using Etcd.Server.Api.Provisioning;
 using Etcd.Server.Leadership;
 using Etcd.Server.Membership;
 using Etcd.Server.Membership.Bootstrap;
@@ -389,12 +389,12 @@ internal sealed partial class EtcdMember
 
     private async Task ProvisionUsersAsync(StartupProposals proposals, CancellationToken stopping)
     {
-        if (_options.ManagedUsers is not { } users)
+        if (_managedUsers is null)
             return;
 
         await _started.Task.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         if (_started.Task.IsCompletedSuccessfully)
-            await new ManagedUsers(proposals, _auth, _log).ProvisionAsync(users, stopping);
+            await _managedUsers.ProvisionAsync(proposals, stopping);
     }
 
     /// <summary>A misspelt name would leave its user without limits. A certificate names a caller even without authentication.</summary>

@@ -5,6 +5,7 @@ using Etcd.Server.Api;
 using Etcd.Server.Api.Audit;
 using Etcd.Server.Api.Authentication;
 using Etcd.Server.Api.Metrics;
+using Etcd.Server.Api.Provisioning;
 using Etcd.Server.Apply;
 using Etcd.Server.Archive.Writing;
 using Etcd.Server.Diagnostics;
@@ -77,6 +78,7 @@ internal sealed partial class EtcdMember : IMemberStatus, IReads, IWatchesAndLea
     private readonly MemberMetrics _metrics;
     private readonly MemberMeter _meter;
     private readonly CallerAuth _auth;
+    private readonly ManagedUsers? _managedUsers;
     private readonly FirstStarts _starts;
     private readonly TermsFile _termsFile;
     private readonly CommittedTerms _terms;
@@ -213,6 +215,7 @@ internal sealed partial class EtcdMember : IMemberStatus, IReads, IWatchesAndLea
         Metrics = _metrics,
         Clock = _settings.Leases.Clock ?? _clock,
         Auth = _auth,
+        ManagedUsers = _managedUsers,
         Audit = AuditOutput is null ? null : new AuditLog(AuditOutput, _auth, this, _clock),
         Downgrades = _downgrades,
         Restores = _restores,

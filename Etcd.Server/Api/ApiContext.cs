@@ -3,6 +3,7 @@ using Etcd.Server.Admission.Estimates;
 using Etcd.Server.Api.Audit;
 using Etcd.Server.Api.Authentication;
 using Etcd.Server.Api.Metrics;
+using Etcd.Server.Api.Provisioning;
 using Etcd.Server.Node;
 using Etcd.Server.Primitives;
 using Etcd.Server.Quota;
@@ -52,6 +53,9 @@ internal sealed record ApiContext(
 
     /// <summary>Identifies callers and checks their permissions.</summary>
     public required CallerAuth Auth { get; init; }
+
+    /// <summary>Null without --managed-users.</summary>
+    public ManagedUsers? ManagedUsers { get; init; }
 
     /// <summary>Null without --audit-log.</summary>
     public AuditLog? Audit { get; init; }

@@ -54,7 +54,8 @@ internal static class EtcdApiExtensions
             // CallRoutes answers calls of unknown services.
             grpc.IgnoreUnknownServices = true;
         });
-        services.AddSingleton(_ => new PasswordHasher(api.Auth.Options.PasswordCost) { Refusals = api.Admission.Refusals });
+        services.AddSingleton(_ => new PasswordHasher(api.Auth.Options.PasswordCost, api.Admission.Refusals));
+        services.AddSingleton<SignIns>();
         services.AddGenerated<AuthService>(Protocol.Etcdserverpb.Auth.BindService);
         services.AddGenerated<LeaseService>(Protocol.Etcdserverpb.Lease.BindService);
         services.AddGenerated<ClusterService>(Protocol.Etcdserverpb.Cluster.BindService);

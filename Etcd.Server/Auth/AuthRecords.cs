@@ -130,7 +130,10 @@ internal static class AuthRecords
             ImmutableSortedDictionary<string, AuthRole> roles = empty.Roles.SetItems(_roles.Select(r => new AuthRole(r.Name.ToStringUtf8(), [.. r.KeyPermission.Select(Read)]))
                 .Select(r => KeyValuePair.Create(r.Name, r)));
             ImmutableSortedDictionary<string, AuthUser> users = empty.Users.SetItems(_users
-                .Select(u => new AuthUser(u.Name.ToStringUtf8(), u.Password.ToByteArray(), [.. u.Roles], u.Options?.NoPassword, roles))
+                .Select(u => new AuthUser(u.Name.ToStringUtf8(), u.Password.ToByteArray(), [.. u.Roles], u.Options?.NoPassword, roles)
+                {
+                    PasswordRevision = _revision,
+                })
                 .Select(u => KeyValuePair.Create(u.Name, u)));
             return new AuthSnapshot { WasEnabled = _enabled, Revision = _revision, Roles = roles, Users = users };
         }

@@ -42,6 +42,9 @@ internal sealed class AuthSnapshot
         return user.IsRoot ? null : EtcdErrors.PermissionDenied;
     }
 
+    /// <summary>Whether the user still exists, with the password that it had when it was identified.</summary>
+    public bool HasSamePassword(AuthInfo who) => Users.TryGetValue(who.Username, out AuthUser? user) && user.PasswordRevision <= who.Revision;
+
     public bool HasRole(string username, string role) => Users.TryGetValue(username, out AuthUser? user) && user.Roles.Contains(role);
 
     internal AuthSnapshot With(

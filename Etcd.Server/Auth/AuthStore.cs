@@ -27,6 +27,9 @@ internal sealed class AuthStore(ITokens tokens)
 
     public ITokens Tokens { get; } = tokens;
 
+    /// <summary>Receives each new state before it is visible. It must not block.</summary>
+    public Action<AuthSnapshot>? OnChanging { get; init; }
+
     /// <summary>Replaces the whole state after installing a snapshot or loading a checkpoint.</summary>
     public void Replace(AuthSnapshot state)
     {
@@ -37,7 +40,13 @@ internal sealed class AuthStore(ITokens tokens)
             Tokens.Clear();
         }
 
-        Publish(state);
+        // The streams of users whose password has not changed must continue.
+        IEnumerable<KeyValuePair<string, AuthUser>> unchanged =
+            from known in _current.Users.Values
+            let user = state.Users.GetValueOrDefault(known.Name)
+            where user is not null && user.PasswordHash.AsSpan().SequenceEqual(known.PasswordHash)
+            select KeyValuePair.Create(user.Name, user with { PasswordRevision = Math.Min(known.PasswordRevision, state.Revision) });
+        Publish(new AuthSnapshot { WasEnabled = state.WasEnabled, Revision = state.Revision, Users = state.Users.SetItems(unchanged), Roles = state.Roles });
     }
 
     /// <summary>Enables auth; no effect if it is enabled.</summary>
@@ -82,7 +91,7 @@ internal sealed class AuthStore(ITokens tokens)
         if (!noPassword && passwordHash is null)
             return EtcdErrors.NoPasswordUser;
 
-        PutUser(new AuthUser(name, noPassword ? [] : passwordHash!, [], noPassword, _current.Roles));
+        PutUser(new AuthUser(name, noPassword ? [] : passwordHash!, [], noPassword, _current.Roles) { PasswordRevision = _current.Revision + 1 });
         return null;
     }
 
@@ -113,7 +122,7 @@ internal sealed class AuthStore(ITokens tokens)
             return EtcdErrors.NoPasswordUser;
 
         Tokens.InvalidateUser(name);
-        PutUser(user.WithPassword(none ? [] : passwordHash!, _current.Roles));
+        PutUser(user with { PasswordHash = none ? [] : passwordHash!, PasswordRevision = _current.Revision + 1 });
         return null;
     }
 
@@ -225,5 +234,9 @@ internal sealed class AuthStore(ITokens tokens)
         Publish(_current.With(users, roles));
     }
 
-    private void Publish(AuthSnapshot state) => Volatile.Write(ref _current, state);
+    private void Publish(AuthSnapshot state)
+    {
+        OnChanging?.Invoke(state);
+        Volatile.Write(ref _current, state);
+    }
 }

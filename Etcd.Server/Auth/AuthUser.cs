@@ -1,7 +1,7 @@
 namespace Etcd.Server.Auth;
 
 /// <summary>A user with the combined permissions of all roles. Immutable.</summary>
-internal sealed class AuthUser
+internal sealed record AuthUser
 {
     private readonly KeyRanges _reads;
     private readonly KeyRanges _writes;
@@ -30,7 +30,13 @@ internal sealed class AuthUser
     public string Name { get; }
 
     /// <summary>The password's bcrypt hash; empty if there is none.</summary>
-    public byte[] PasswordHash { get; }
+    public byte[] PasswordHash { get; init; }
+
+    /// <summary>
+    /// An auth revision since which the user has had this password. etcd's records lack it, so after a restart it may be later than the change.
+    /// It differs between members: apply must not depend on it.
+    /// </summary>
+    public required ulong PasswordRevision { get; init; }
 
     /// <summary>The names of the roles, sorted by their bytes.</summary>
     public IReadOnlyList<string> Roles { get; }
@@ -48,8 +54,5 @@ internal sealed class AuthUser
         IsRoot || (access == KeyAccess.Read ? _reads : _writes).Contain(key, rangeEnd);
 
     internal AuthUser WithRoles(IReadOnlyList<string> roles, IReadOnlyDictionary<string, AuthRole> existing) =>
-        new(Name, PasswordHash, roles, NoPassword, existing);
-
-    internal AuthUser WithPassword(byte[] passwordHash, IReadOnlyDictionary<string, AuthRole> existing) =>
-        new(Name, passwordHash, Roles, NoPassword, existing);
+        new(Name, PasswordHash, roles, NoPassword, existing) { PasswordRevision = PasswordRevision };
 }

@@ -26,6 +26,8 @@ internal readonly struct KeyRangeEnd : IComparable<KeyRangeEnd>
         _ => new KeyRangeEnd(rangeEnd.ToArray(), false),
     };
 
+    public ReadOnlySpan<byte> ToRequest() => _isUnbounded ? "\0"u8 : _bound;
+
     /// <summary>Whether the range from <paramref name="key"/> to this end is empty.</summary>
     public bool IsEmptyFrom(ReadOnlySpan<byte> key) => _bound is not null && key.SequenceCompareTo(_bound) >= 0;
 

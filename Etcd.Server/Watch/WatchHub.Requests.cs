@@ -84,11 +84,16 @@ internal sealed partial class WatchHub
 
     private void Run(Request request)
     {
+        // A request was checked before it was posted. The hub must know that state, and access may have been lost since.
+        TakeAuthChanges();
         if (request.Stream.HasEnded)
             return;
 
         switch (request.Kind)
         {
+            case RequestKind.Create when request.Create.StartRevision >= 0 && !IsSignedIn(request.Stream):
+                SignOut(request.Stream);
+                break;
             case RequestKind.Create:
                 Create(request.Stream, request.Create);
                 break;
@@ -117,6 +122,7 @@ internal sealed partial class WatchHub
         string? refusal = create switch
         {
             { StartRevision: < 0 } => CompactedText,
+            _ when !MayRead(stream, key, end) => EtcdErrors.PermissionDenied.StatusText,
             _ when end.IsEmptyFrom(key) => EmptyRangeText,
             _ when create.WatchId != 0 && stream.Watchers.ContainsKey(create.WatchId) => DuplicateIdText,
             _ => stream.Counted is { } call ? _admission.AddWatcher(call) : null,
@@ -175,17 +181,22 @@ internal sealed partial class WatchHub
 
     private void Cancel(WatchStream stream, long watchId)
     {
-        if (!stream.Watchers.Remove(watchId, out Watcher? watcher))
+        if (!stream.Watchers.TryGetValue(watchId, out Watcher? watcher))
         {
             stream.DropAnswer();
             return;
         }
 
-        End(watcher);
-        if (stream.Watchers.Count == 0)
-            _streams.Remove(stream);
-
+        Remove(watcher);
         stream.Answer(new WatchBatch(watchId, _revision) { Canceled = true, AnswersRequest = true });
+    }
+
+    private void Remove(Watcher watcher)
+    {
+        End(watcher);
+        watcher.Stream.Watchers.Remove(watcher.Id);
+        if (watcher.Stream.Watchers.Count == 0)
+            _streams.Remove(watcher.Stream);
     }
 
     private void Resume(WatchStream stream)

@@ -79,12 +79,14 @@ internal sealed partial class WatchHub : IEventSink
     /// <param name="output">Notified when there is something to send.</param>
     /// <param name="memory">The reservation of the call, which counts its watchers. Evicting it closes the stream.</param>
     /// <param name="isInternal">Whether it serves a lock or an election. Its one watcher is then part of the call, and is never refused.</param>
+    /// <param name="access">Whose permissions apply; null for no checks.</param>
     /// <returns>The stream; close it when the call ends.</returns>
-    public WatchStream OpenStream(IWatchOutput output, Reservation? memory = null, bool isInternal = false)
+    public WatchStream OpenStream(IWatchOutput output, Reservation? memory = null, bool isInternal = false, IWatchAccess? access = null)
     {
         var stream = new WatchStream(this, output, _options.StreamPendingBytesMax, memory)
         {
             IsInternal = isInternal,
+            Access = access,
             Ordinal = Interlocked.Increment(ref _ordinal),
             OpenedAt = _time.GetTimestamp(),
             ProgressPeriod = NextProgressPeriod(),
@@ -251,7 +253,10 @@ internal sealed partial class WatchHub : IEventSink
 
     private void TakeCommitted()
     {
-        if (_inbox.Take() is not { } taken)
+        CommittedBatch? taken = _inbox.Take();
+        // In this order, so that the changes include all that precede these events.
+        TakeAuthChanges();
+        if (taken is null)
             return;
 
         if (taken.HasGap)

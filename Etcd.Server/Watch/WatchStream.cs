@@ -223,6 +223,8 @@ internal sealed class WatchStream
 
     internal bool IsInternal { get; init; }
 
+    internal IWatchAccess? Access { get; init; }
+
     internal IClient? Client => _memory?.Client;
 
     internal Reservation? Counted => IsInternal ? null : _memory;

@@ -709,3 +709,21 @@ tests:
             exp_annotations:
               summary: Nothing can be deleted from the archive of etcd
               description: Backups continue, but the archive grows without limit. Allow the members to delete from it.
+
+  - name: sign-ins fail across members, and a few typos do not count
+    interval: 1m
+    input_series:
+      - series: etcd_server_auth_failures_total{job="etcd", instance="a"}
+        values: 0+1x15
+      - series: etcd_server_auth_failures_total{job="etcd", instance="b"}
+        values: 0+2x15
+      - series: etcd_server_auth_failures_total{job="etcd-2", instance="a"}
+        values: 0x10 5x5
+    alert_rule_test:
+      - alertname: EtcdSignInsFailing
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: etcd}
+            exp_annotations:
+              summary: Sign-ins to etcd keep failing
+              description: An instance has an outdated password, or somebody is guessing. The members' logs name the address.

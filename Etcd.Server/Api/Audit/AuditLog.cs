@@ -47,7 +47,11 @@ internal sealed class AuditLog(IAuditOutput output, CallerAuth auth, IMemberStat
         Write(new AuditRecord(User: "", Address: "", operation, request));
     }
 
-    private static string AddressOf(ConnectionInfo connection) => connection.RemoteIpAddress is { } ip
+    /// <summary>Records that open watches have lost their access.</summary>
+    public void WatchEnded(string user, string address, string reason) =>
+        Write(new AuditRecord(user, address, "Watch", Request: null) { Error = reason, IsDenied = true });
+
+    public static string AddressOf(ConnectionInfo connection) => connection.RemoteIpAddress is { } ip
         ? new IPEndPoint(ip.IsIPv4MappedToIPv6 ? ip.MapToIPv4() : ip, connection.RemotePort).ToString()
         : "unix";
 

@@ -7,7 +7,7 @@ namespace Etcd.Server.Api.Authentication;
 internal static partial class AuthLog
 {
     [LoggerMessage(1500, LogLevel.Warning, "invalid authentication was requested")]
-    public static partial void SignInRefused(ILogger log, string user, string error);
+    public static partial void SignInRefused(ILogger log, string user, string address, string error);
 
     [LoggerMessage(1502, LogLevel.Warning, "invalid auth token")]
     public static partial void InvalidToken(ILogger log, string tokenFingerprint);
@@ -26,4 +26,10 @@ internal static partial class AuthLog
 
     [LoggerMessage(1508, LogLevel.Information, "changed a managed user")]
     public static partial void ManagedUserChanged(ILogger log, string user, RaftCommandKind change);
+
+    [LoggerMessage(1509, LogLevel.Warning, "a managed user differs from this member's declaration, and stays as it is; run etcdctl diagnose")]
+    public static partial void ManagedUserDiffers(ILogger log, string user, string difference);
+
+    [LoggerMessage(1503, LogLevel.Warning, "granting a declared permission that an earlier release's managed user lacked; revoke it again if that was intended")]
+    public static partial void UnrecordedGrant(ILogger log, string user, string prefix);
 }

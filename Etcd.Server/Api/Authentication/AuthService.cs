@@ -1,4 +1,3 @@
-using Etcd.Protocol.Errors;
 using Etcd.Protocol.Etcdserverpb;
 using Etcd.Server.Admission.Calls;
 using Etcd.Server.Auth;
@@ -10,9 +9,10 @@ using Microsoft.Extensions.Logging;
 namespace Etcd.Server.Api.Authentication;
 
 /// <summary>
-/// etcdserverpb.Auth. All requests go through the log, even queries. Passwords never do: they are compared and hashed here.
+/// etcdserverpb.Auth. Even queries of users and roles go through the log. Passwords never do: they are compared and hashed before.
 /// </summary>
-internal sealed class AuthService(ApiContext api, PasswordHasher passwords, ILogger<AuthService> log) : Protocol.Etcdserverpb.Auth.AuthBase
+internal sealed class AuthService(ApiContext api, PasswordHasher passwords, SignIns signIns, ILogger<AuthService> log)
+    : Protocol.Etcdserverpb.Auth.AuthBase
 {
     /// <summary>Signs a user in: checks the password and returns a token.</summary>
     public override async Task<AuthenticateResponse> Authenticate(AuthenticateRequest request, ServerCallContext context)
@@ -21,8 +21,8 @@ internal sealed class AuthService(ApiContext api, PasswordHasher passwords, ILog
         await api.Reads.LinearizeAsync(context.CancellationToken);
         while (true)
         {
-            ulong revision = await CheckPasswordAsync(request, context.CancellationToken);
-            var command = new InternalAuthenticateRequest { Name = request.Name, SimpleToken = api.Auth.Tokens.NewPrefix() };
+            (ulong revision, string prefix) = await signIns.CheckAsync(request, context);
+            var command = new InternalAuthenticateRequest { Name = request.Name, SimpleToken = prefix };
             ApplyOutcome outcome = await api.Proposals.ProposeAsync(
                 RaftCommand.Create(RaftCommandKind.Authenticate, command.ToByteArray()));
             if (revision != api.Auth.Current.Revision)
@@ -50,17 +50,18 @@ internal sealed class AuthService(ApiContext api, PasswordHasher passwords, ILog
     /// <inheritdoc/>
     public override async Task<AuthStatusResponse> AuthStatus(AuthStatusRequest request, ServerCallContext context)
     {
-        ApplyOutcome outcome = await Ask(RaftCommandKind.AuthStatus, request, context);
-        AuthStatusResponse response = AuthStatusResponse.Parser.ParseFrom(outcome.Body.Span);
-        response.Header = Header(outcome);
-        return response;
+        // A read, unlike in etcd: anybody may ask, and must not fill the log.
+        await api.Reads.LinearizeAsync(context.CancellationToken);
+        await api.Auth.IdentifyAsync(context);
+        AuthSnapshot now = api.Auth.Current;
+        return new() { Header = ResponseHeader.Message(api.Status, api.Status.Revision), Enabled = now.IsEnabled, AuthRevision = now.Revision };
     }
 
     /// <inheritdoc/>
     public override async Task<AuthUserAddResponse> UserAdd(AuthUserAddRequest request, ServerCallContext context)
     {
         // Check before the expensive hashing, so that not anyone can trigger it; the permission is checked again when applied.
-        await api.Auth.RequireAdminAsync(context);
+        await api.Auth.RequireCurrentAdminAsync(context);
         request.HashedPassword = request.Options is { NoPassword: true }
             ? ""
             : await HashAsync(request.Password, context.CancellationToken);
@@ -85,7 +86,7 @@ internal sealed class AuthService(ApiContext api, PasswordHasher passwords, ILog
     /// <inheritdoc/>
     public override async Task<AuthUserChangePasswordResponse> UserChangePassword(AuthUserChangePasswordRequest request, ServerCallContext context)
     {
-        await api.Auth.RequireAdminAsync(context);
+        await api.Auth.RequireCurrentAdminAsync(context);
         if (request.Password.Length > 0)
         {
             request.HashedPassword = await HashAsync(request.Password, context.CancellationToken);
@@ -144,12 +145,16 @@ internal sealed class AuthService(ApiContext api, PasswordHasher passwords, ILog
         return response;
     }
 
-    private Task<ApplyOutcome> Ask(RaftCommandKind kind, IMessage request, ServerCallContext context)
+    private async Task<ApplyOutcome> Ask(RaftCommandKind kind, IMessage request, ServerCallContext context)
     {
+        // Apply checks the user, but not the token. It may have been revoked through another member.
+        if (api.Auth.IsEnabled)
+            await api.Reads.LinearizeAsync(context.CancellationToken);
+
         if (kind is RaftCommandKind.AuthUserAdd or RaftCommandKind.AuthUserGrantRole or RaftCommandKind.AuthRoleAdd or RaftCommandKind.AuthRoleGrantPermission)
             api.Metadata.RequireRoom(context.Memory());
 
-        return api.ProposeAsync(RaftCommand.Create(kind, request.ToByteArray(), api.Auth.UserRoom), context);
+        return await api.ProposeAsync(RaftCommand.Create(kind, request.ToByteArray(), api.Auth.UserRoom), context);
     }
 
     private Protocol.Etcdserverpb.ResponseHeader Header(ApplyOutcome outcome) => ResponseHeader.Message(api.Status, outcome.Revision);
@@ -163,23 +168,5 @@ internal sealed class AuthService(ApiContext api, PasswordHasher passwords, ILog
         }
 
         return Convert.ToBase64String(await passwords.HashAsync(password, cancellation));
-    }
-
-    /// <summary>Checks the password; returns the auth revision at which it was valid.</summary>
-    private async ValueTask<ulong> CheckPasswordAsync(AuthenticateRequest request, CancellationToken cancellation)
-    {
-        AuthSnapshot now = api.Auth.Current;
-        if (!now.IsEnabled)
-            throw EtcdErrors.AuthNotEnabled.ToException();
-
-        EtcdError? refusal = !now.Users.TryGetValue(request.Name, out AuthUser? user) ? EtcdErrors.AuthFailed
-            : user.NoPassword == true ? EtcdErrors.NoPasswordUser
-            : await passwords.MatchesAsync(user.PasswordHash, request.Password, cancellation) ? null
-            : EtcdErrors.AuthFailed;
-        if (refusal is null)
-            return now.Revision;
-
-        AuthLog.SignInRefused(log, request.Name, refusal.Text);
-        throw refusal.ToException();
     }
 }

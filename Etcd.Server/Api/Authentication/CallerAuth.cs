@@ -71,7 +71,7 @@ internal sealed class CallerAuth(AuthStore store, IMemberStatus status, IReads r
     public string UserOf(string? token, HttpContext http)
     {
         if (token is not null)
-            return IsEnabled && store.Tokens.TryFind(WithoutScheme(token), Current.Revision, out AuthInfo who) ? who.Username : "";
+            return IsEnabled && TryFind(WithoutScheme(token), out AuthInfo who, out _) ? who.Username : "";
 
         return options.ByCertificate ? NamedByCertificate(http)?.Username ?? "" : "";
     }
@@ -81,6 +81,14 @@ internal sealed class CallerAuth(AuthStore store, IMemberStatus status, IReads r
     public async ValueTask<AuthInfo> IdentifyOrAnonymousAsync(ServerCallContext call) =>
         await IdentifyAsync(call) ?? AuthInfo.Anonymous;
 
+    /// <summary>
+    /// The user of a stream that <paramref name="who"/> has opened. A certificate names one even before auth is enabled, and outlasts every password.
+    /// </summary>
+    public AuthInfo StreamUser(AuthInfo who, ServerCallContext call) =>
+        options.ByCertificate && call.GetHttpContext() is var http && TokenOf(http.Request.Headers) is null && NamedByCertificate(http) is { } named
+            ? named with { Revision = ulong.MaxValue }
+            : who;
+
     /// <summary>Finds the user of a token.</summary>
     /// <param name="token">The token, with or without "Bearer" before it.</param>
     /// <param name="cancellation">Stops the wait.</param>
@@ -89,11 +97,10 @@ internal sealed class CallerAuth(AuthStore store, IMemberStatus status, IReads r
     {
         ArgumentNullException.ThrowIfNull(token);
         token = WithoutScheme(token);
-        // Read the applied index first: a token issued by an entry up to there must be found. And the revision before the token: see AuthStore.
+        // Read the applied index first: a token issued by an entry up to there must be found.
         LogIndex applied = status.Applied;
-        ulong revision = store.Current.Revision;
-        if (store.Tokens.TryFind(token, revision, out AuthInfo who))
-            return new ValueTask<AuthInfo?>(who);
+        if (TryFind(token, out AuthInfo who, out bool isAhead))
+            return isAhead ? FindLaterAsync(token, cancellation) : new ValueTask<AuthInfo?>(who);
 
         LogIndex origin = store.Tokens.OriginOf(token);
         // An index further ahead than members can be from each other is made up.
@@ -116,6 +123,18 @@ internal sealed class CallerAuth(AuthStore store, IMemberStatus status, IReads r
     {
         if (IsEnabled && Current.CheckAdmin(await IdentifyOrAnonymousAsync(call)) is { } refusal)
             throw refusal.ToException();
+    }
+
+    /// <summary>
+    /// As <see cref="RequireAdminAsync(ServerCallContext)"/>, for changes to the cluster. Apply does not check their token, so a member that
+    /// lags must not accept one that has been revoked.
+    /// </summary>
+    public async ValueTask RequireCurrentAdminAsync(ServerCallContext call)
+    {
+        if (IsEnabled)
+            await reads.LinearizeAsync(call.CancellationToken);
+
+        await RequireAdminAsync(call);
     }
 
     /// <summary>As <see cref="RequireAdminAsync(ServerCallContext)"/>, for requests that another member forwards for a user.</summary>
@@ -190,8 +209,21 @@ internal sealed class CallerAuth(AuthStore store, IMemberStatus status, IReads r
             throw Refuse(token);
         }
 
-        ulong revision = store.Current.Revision;
-        return store.Tokens.TryFind(token, revision, out AuthInfo who) ? who : throw Refuse(token);
+        if (!TryFind(token, out AuthInfo who, out bool isAhead))
+            throw Refuse(token);
+
+        // It is from before a restore, so its revision says nothing about today's password.
+        return isAhead ? throw EtcdErrors.AuthOldRevision.ToException() : who;
+    }
+
+    /// <summary>Also fails for a JWT that is older than its user's password. One that is ahead of this member cannot be judged yet.</summary>
+    private bool TryFind(string token, out AuthInfo who, out bool isAhead)
+    {
+        // The state before the token: see AuthStore.
+        AuthSnapshot now = Current;
+        bool isKnown = store.Tokens.TryFind(token, now.Revision, out who);
+        isAhead = who.Revision > now.Revision;
+        return isKnown && (who.Revision >= now.Revision || now.HasSamePassword(who));
     }
 
     private EtcdErrorException Refuse(string token)

@@ -1,53 +1,56 @@
 using System.Collections.Concurrent;
 using System.Security.Cryptography;
 using System.Text;
-using Etcd.Protocol.Errors;
 using Etcd.Server.Admission;
 using Etcd.Server.Auth;
-using Etcd.Server.Primitives;
 
 namespace Etcd.Server.Api.Authentication;
 
 /// <summary>
-/// Hashes and compares passwords, which takes tens of milliseconds of CPU time each. Of either, at most one less than there are cores run
-/// at a time, so that other requests get served, and only as many wait as can be answered in time. Thread-safe.
+/// Hashes and compares passwords, which takes tens of milliseconds of CPU time each. Thread-safe.
 /// <para>A correct password is remembered for its hash, as an HMAC under a key that never leaves the process: repeated sign-ins pay the
 /// cost once. A changed password has a new hash and is compared again. Concurrent logins with the same hash and password share one
 /// check.</para>
 /// </summary>
-internal sealed class PasswordHasher : IDisposable
+internal sealed class PasswordHasher(int cost, Refusals? refusals = null)
 {
     // Users who sign in repeatedly. Beyond this, entries are dropped, which only costs time.
     private const int RememberedMax = 4096;
 
-    // Beyond this: "too many requests". At the default cost, about what one core can do within etcd's request timeout.
-    private const int WaitingMax = 128;
-
-    private readonly SemaphoreSlim _hashing = new(Math.Max(1, Environment.ProcessorCount - 1));
-    private readonly SemaphoreSlim _comparing = new(Math.Max(1, Environment.ProcessorCount - 1));
-    private int _waiting;
+    // Apart, so that a flood of sign-ins cannot keep root from changing a password.
+    private readonly HashQueue _hashing = new(refusals);
+    private readonly HashQueue _comparing = new(refusals);
     private readonly Dictionary<string, byte[]> _right = new(StringComparer.Ordinal);
     private readonly byte[] _key = RandomNumberGenerator.GetBytes(32);
-    private readonly int _cost;
 
     // The checks in progress, by their HMAC. One that is cancelled or refused yields null.
     private readonly ConcurrentDictionary<string, Task<bool?>> _checks = new(StringComparer.Ordinal);
-
-    public PasswordHasher(int cost) => _cost = cost;
 
     /// <summary>Hashes a new password.</summary>
     /// <param name="password">The password; the caller has checked its length.</param>
     /// <param name="cancellation">Stops the wait.</param>
     public Task<byte[]> HashAsync(string password, CancellationToken cancellation) =>
-        WorkAsync(_hashing, () => PasswordHash.Make(password, _cost), cancellation);
+        _hashing.RunAsync(() => PasswordHash.Make(password, cost), static () => 0, cancellation);
 
-    public async ValueTask<bool> MatchesAsync(byte[] hash, string password, CancellationToken cancellation)
+    /// <summary>Returns the index of a hash that the password matches, or -1.</summary>
+    /// <param name="hashes">The hashes.</param>
+    /// <param name="password">The password.</param>
+    /// <param name="rank">The caller's place in the <see cref="HashQueue"/>.</param>
+    /// <param name="cancellation">Stops the wait.</param>
+    public async ValueTask<int> FindAsync(string[] hashes, string password, Func<IComparable> rank, CancellationToken cancellation)
     {
-        string name = Encoding.ASCII.GetString(hash);
-        byte[] proof = HMACSHA256.HashData(_key, Encoding.UTF8.GetBytes($"{name}\n{password}"));
-        if (IsRemembered(name, proof))
-            return true;
+        int found = Array.FindIndex(hashes, hash => IsRemembered(hash, ProofOf(hash, password)));
+        for (int i = 0; found < 0 && i < hashes.Length; i++)
+            found = await MatchesAsync(hashes[i], password, rank, cancellation) ? i : -1;
 
+        return found;
+    }
+
+    private byte[] ProofOf(string hash, string password) => HMACSHA256.HashData(_key, Encoding.UTF8.GetBytes($"{hash}\n{password}"));
+
+    private async ValueTask<bool> MatchesAsync(string hash, string password, Func<IComparable> rank, CancellationToken cancellation)
+    {
+        byte[] proof = ProofOf(hash, password);
         string id = Convert.ToHexString(proof);
         var own = new TaskCompletionSource<bool?>(TaskCreationOptions.RunContinuationsAsynchronously);
         while (_checks.GetOrAdd(id, own.Task) is var check && check != own.Task)
@@ -60,9 +63,10 @@ internal sealed class PasswordHasher : IDisposable
         try
         {
             // Another check may have ended since the first lookup.
-            right = IsRemembered(name, proof) || await WorkAsync(_comparing, () => PasswordHash.Matches(hash, password), cancellation);
+            right = IsRemembered(hash, proof)
+                || await _comparing.RunAsync(() => PasswordHash.Matches(Encoding.ASCII.GetBytes(hash), password), rank, cancellation);
             if (right.Value)
-                Remember(name, proof);
+                Remember(hash, proof);
 
             return right.Value;
         }
@@ -70,42 +74,6 @@ internal sealed class PasswordHasher : IDisposable
         {
             _checks.TryRemove(id, out _);
             own.SetResult(right);
-        }
-    }
-
-    /// <inheritdoc/>
-    public void Dispose()
-    {
-        _hashing.Dispose();
-        _comparing.Dispose();
-    }
-
-    /// <summary>Counts the calls that are refused because too many wait.</summary>
-    public Refusals? Refusals { private get; init; }
-
-    private async Task<T> WorkAsync<T>(SemaphoreSlim seats, Func<T> work, CancellationToken cancellation)
-    {
-        if (Interlocked.Increment(ref _waiting) > WaitingMax)
-        {
-            Interlocked.Decrement(ref _waiting);
-            throw (Refusals?.Refuse(Refusal.Passwords, "bcrypt") ?? EtcdErrors.TooManyRequests).ToException();
-        }
-
-        try
-        {
-            await seats.WaitAsync(cancellation);
-            try
-            {
-                return await LongWork.RunAsync(work, CancellationToken.None);
-            }
-            finally
-            {
-                seats.Release();
-            }
-        }
-        finally
-        {
-            Interlocked.Decrement(ref _waiting);
         }
     }
 

@@ -33,6 +33,12 @@ internal static class StreamEnds
     public static bool HasClientLeft(this ServerCallContext context, Exception failure) =>
         context.CancellationToken.IsCancellationRequested || CallErrors.IsOfConnection(failure);
 
+    /// <summary>
+    /// Ends a stream whose password was replaced, or that began before auth was enabled. After Unavailable, etcd's client signs in and resumes;
+    /// after Unauthenticated, it gives up.
+    /// </summary>
+    public static RpcException SignedOut() => new(new Status(StatusCode.Unavailable, "etcdserver: credentials have changed; sign in again"));
+
     /// <summary>The error for a cancelled stream.</summary>
     /// <param name="api">The node.</param>
     /// <param name="otherwise">The error if the client disconnected.</param>

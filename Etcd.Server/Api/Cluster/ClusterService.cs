@@ -12,7 +12,7 @@ internal sealed class ClusterService(ApiContext api) : Protocol.Etcdserverpb.Clu
     {
         // Before the permission check, as in etcd.
         api.Changes.CheckUrls(request.PeerURLs);
-        await api.Auth.RequireAdminAsync(context);
+        await api.Auth.RequireCurrentAdminAsync(context);
         (Membership.Member added, IReadOnlyList<Membership.Member> members) = await api.Changes.AddAsync(
             request.PeerURLs, request.IsLearner, context.CancellationToken);
         var response = new MemberAddResponse { Header = Header(), Member = Message(added) };
@@ -23,7 +23,7 @@ internal sealed class ClusterService(ApiContext api) : Protocol.Etcdserverpb.Clu
     /// <inheritdoc/>
     public override async Task<MemberRemoveResponse> MemberRemove(MemberRemoveRequest request, ServerCallContext context)
     {
-        await api.Auth.RequireAdminAsync(context);
+        await api.Auth.RequireCurrentAdminAsync(context);
         IReadOnlyList<Membership.Member> members = await api.Changes.RemoveAsync(
             new MemberId(request.ID), context.CancellationToken);
         var response = new MemberRemoveResponse { Header = Header() };
@@ -34,7 +34,7 @@ internal sealed class ClusterService(ApiContext api) : Protocol.Etcdserverpb.Clu
     /// <inheritdoc/>
     public override async Task<MemberUpdateResponse> MemberUpdate(MemberUpdateRequest request, ServerCallContext context)
     {
-        await api.Auth.RequireAdminAsync(context);
+        await api.Auth.RequireCurrentAdminAsync(context);
         IReadOnlyList<Membership.Member> members = await api.Changes.UpdateAsync(
             new MemberId(request.ID), request.PeerURLs, context.CancellationToken);
         var response = new MemberUpdateResponse { Header = Header() };
@@ -45,7 +45,7 @@ internal sealed class ClusterService(ApiContext api) : Protocol.Etcdserverpb.Clu
     /// <inheritdoc/>
     public override async Task<MemberPromoteResponse> MemberPromote(MemberPromoteRequest request, ServerCallContext context)
     {
-        await api.Auth.RequireAdminAsync(context);
+        await api.Auth.RequireCurrentAdminAsync(context);
         string? token = context.RequestHeaders.GetValue("token") ?? context.RequestHeaders.GetValue("authorization");
         IReadOnlyList<Membership.Member> members = await api.Changes.PromoteAsync(
             new MemberId(request.ID), token, context.CancellationToken);

@@ -99,7 +99,7 @@ internal sealed class Candidacy(LocalKeys keys, Line line, LeaseId lease, Server
             if (before.Kv is null)
                 break;
 
-            await keys.WhenDeletedAsync(before.Kv.Key.ToByteArray(), before.Header.Revision, call, cancellation);
+            await keys.WhenDeletedAsync(before, call, cancellation);
         }
 
         FoundKey own = await keys.GetAsync(Key.ToByteArray(), call, cancellation);

@@ -163,7 +163,7 @@ internal sealed class ElectionService(ApiContext api) : Election.ElectionBase
     {
         FoundKey leader = await _keys.FirstAsync(line, context, cancellation);
         if (leader.Kv is null)
-            leader = await WhenElectedAsync(line, leader.Header, context, cancellation);
+            leader = await WhenElectedAsync(line, leader, context, cancellation);
         if (leader.Kv is null)
             return;
 
@@ -172,14 +172,14 @@ internal sealed class ElectionService(ApiContext api) : Election.ElectionBase
         // Or each observer would hold a copy for the leader's whole term.
         leader.Kv.Value = ByteString.Empty;
         context.Memory().Rest();
-        await FollowAsync(leader.Kv.Key.ToByteArray(), leader.Header, responses, context, cancellation);
+        await FollowAsync(leader, responses, context, cancellation);
     }
 
     /// <summary>Waits for the first key in an empty queue; returns none if the caller must look again.</summary>
     private async Task<FoundKey> WhenElectedAsync(
-        Line line, Protocol.Etcdserverpb.ResponseHeader seen, ServerCallContext context, CancellationToken cancellation)
+        Line line, FoundKey seen, ServerCallContext context, CancellationToken cancellation)
     {
-        using var watch = KeyWatch.OfLine(api.Local.Watches, line, seen.Revision + 1, context);
+        using var watch = new KeyWatch(api, line.Prefix, line.End, seen, context);
         while (await watch.NextAsync(cancellation) is { } batch)
         {
             for (int i = 0; i < batch.EventCount; i++)
@@ -189,7 +189,7 @@ internal sealed class ElectionService(ApiContext api) : Election.ElectionBase
                     continue;
 
                 context.Memory().HoldResponse(e.KeyValue.Length);
-                return new FoundKey(ResponseHeader.Message(api.Status, e.Revision.Main), KeyValue.Parser.ParseFrom(e.KeyValue.Span));
+                return new FoundKey(ResponseHeader.Message(api.Status, e.Revision.Main), KeyValue.Parser.ParseFrom(e.KeyValue.Span), seen.Reader);
             }
         }
 
@@ -198,9 +198,9 @@ internal sealed class ElectionService(ApiContext api) : Election.ElectionBase
 
     /// <summary>Streams a leader's proclamations until its key is deleted.</summary>
     private async Task FollowAsync(
-        byte[] key, Protocol.Etcdserverpb.ResponseHeader seen, IServerStreamWriter<LeaderResponse> responses, ServerCallContext context, CancellationToken cancellation)
+        FoundKey leader, IServerStreamWriter<LeaderResponse> responses, ServerCallContext context, CancellationToken cancellation)
     {
-        using var watch = KeyWatch.OfKey(api.Local.Watches, key, seen.Revision + 1, context);
+        using var watch = new KeyWatch(api, leader.Kv!.Key.ToByteArray(), [], leader, context);
         while (await watch.NextAsync(cancellation) is { } batch)
         {
             for (int i = 0; i < batch.EventCount; i++)

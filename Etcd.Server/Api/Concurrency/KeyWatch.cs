@@ -1,5 +1,8 @@
+using Etcd.Protocol.Errors;
 using Etcd.Server.Admission.Calls;
+using Etcd.Server.Api.Calls;
 using Etcd.Server.Api.Watch;
+using Etcd.Server.Auth;
 using Etcd.Server.Watch;
 using Grpc.Core;
 
@@ -8,25 +11,36 @@ namespace Etcd.Server.Api.Concurrency;
 /// <summary>
 /// An internal watch on its own stream. Waits without blocking a thread; for one task at a time, which disposes it.
 /// </summary>
-internal sealed class KeyWatch : IDisposable
+internal sealed class KeyWatch : IWatchAccess, IDisposable
 {
     private readonly WatchOutput _output = new();
     private readonly WatchStream _stream;
+    private volatile bool _isSignedOut;
 
-    private KeyWatch(WatchHub hub, byte[] key, byte[] rangeEnd, long fromRevision, ServerCallContext call)
+    /// <summary>Watches for the changes after a read, as the user of that read.</summary>
+    public KeyWatch(ApiContext api, byte[] key, byte[] rangeEnd, FoundKey seen, ServerCallContext call)
     {
-        _stream = hub.OpenStream(_output, call.Memory(), isInternal: true);
+        User = api.Auth.StreamUser(seen.Reader, call);
+        _stream = api.Local.Watches.OpenStream(_output, call.Memory(), isInternal: true, access: this);
         _stream.Create(new WatchCreate(
-            WatchId: 0, key, rangeEnd, fromRevision, WatchFilters.None, WithPreviousKeyValue: false, ProgressNotify: false, Fragment: false));
+            WatchId: 0, key, rangeEnd, seen.Header.Revision + 1, WatchFilters.None, WithPreviousKeyValue: false, ProgressNotify: false, Fragment: false));
         _stream.Submit();
     }
 
-    /// <summary>Watches one key.</summary>
-    public static KeyWatch OfKey(WatchHub hub, byte[] key, long fromRevision, ServerCallContext call) => new(hub, key, [], fromRevision, call);
+    /// <inheritdoc/>
+    public AuthInfo User { get; }
 
-    /// <summary>Watches a whole queue.</summary>
-    public static KeyWatch OfLine(WatchHub hub, Line line, long fromRevision, ServerCallContext call) =>
-        new(hub, line.Prefix, line.End, fromRevision, call);
+    /// <summary><see cref="NextAsync"/> finds the cancellation.</summary>
+    public void OnDenied()
+    {
+    }
+
+    /// <inheritdoc/>
+    public void OnSignedOut()
+    {
+        _isSignedOut = true;
+        _output.OnAvailable();
+    }
 
     /// <summary>
     /// Returns the next events; null if the watch ended because the history it needs is compacted. The caller must then
@@ -36,9 +50,16 @@ internal sealed class KeyWatch : IDisposable
     {
         while (true)
         {
+            if (_isSignedOut)
+                throw StreamEnds.SignedOut();
+
             if (!_stream.TryTake(out WatchBatch? batch))
             {
                 await _output.WaitAsync(cancellation);
+            }
+            else if (batch.CancelReason == EtcdErrors.PermissionDenied.StatusText)
+            {
+                throw EtcdErrors.PermissionDenied.ToException();
             }
             else if (batch.Canceled)
             {

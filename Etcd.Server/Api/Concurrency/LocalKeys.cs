@@ -128,14 +128,13 @@ internal sealed class LocalKeys(ApiContext api)
     }
 
     /// <summary>Waits until a key is deleted.</summary>
-    /// <param name="key">The key, which exists at <paramref name="revision"/>.</param>
-    /// <param name="revision">The revision.</param>
+    /// <param name="found">The read that found the key.</param>
     /// <param name="call">The client's call.</param>
     /// <param name="cancellation">Ends the wait.</param>
     /// <returns>Completes when the key was deleted, or when the caller must look again.</returns>
-    public async Task WhenDeletedAsync(byte[] key, long revision, ServerCallContext call, CancellationToken cancellation)
+    public async Task WhenDeletedAsync(FoundKey found, ServerCallContext call, CancellationToken cancellation)
     {
-        using var watch = KeyWatch.OfKey(api.Local.Watches, key, revision + 1, call);
+        using var watch = new KeyWatch(api, found.Kv!.Key.ToByteArray(), [], found, call);
         while (await watch.NextAsync(cancellation) is { } batch)
         {
             for (int i = 0; i < batch.EventCount; i++)
@@ -167,11 +166,12 @@ internal sealed class LocalKeys(ApiContext api)
 
         memory?.HoldResponse(result.KvBytes);
         KeyValue? found = result.Kvs.Length > 0 ? KeyValue.Parser.ParseFrom(result.Kvs[0].Span) : null;
-        return new FoundKey(ResponseHeader.Message(api.Status, result.Revision), found);
+        return new FoundKey(ResponseHeader.Message(api.Status, result.Revision), found, who);
     }
 }
 
 /// <summary>The result of reading one key.</summary>
 /// <param name="Header">The header with the revision that was read.</param>
 /// <param name="Kv">The key-value; null if the key does not exist.</param>
-internal readonly record struct FoundKey(Protocol.Etcdserverpb.ResponseHeader Header, KeyValue? Kv);
+/// <param name="Reader">The user who read it.</param>
+internal readonly record struct FoundKey(Protocol.Etcdserverpb.ResponseHeader Header, KeyValue? Kv, AuthInfo Reader);

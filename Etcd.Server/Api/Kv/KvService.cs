@@ -206,48 +206,24 @@ internal sealed class KvService(ApiContext api)
         return ReadOnlyAsync(txn, command.Payload, context);
     }
 
+    /// <summary>Without permission, a caller may neither spend the member's time on an estimate nor learn from it.</summary>
     private async Task<ApplyOutcome> RunAsUserAsync(RaftCommand command, ServerCallContext context)
     {
-        await RequirePermissionAsync(context, isSerializable: false, (rights, who) => command.Kind == RaftCommandKind.Put
-            ? RequestPermissions.Put(rights, who, api.Local.Leases, new PutRequestView(command.Payload.Span))
-            : RequestPermissions.DeleteRange(rights, who, new DeleteRangeRequestView(command.Payload.Span)));
+        await api.RequirePermissionAsync(command, context);
+        await Trampoline.LeaveAsync();
         return await Run(command, context);
     }
 
     private async Task<ApplyOutcome> RunAsUserAsync(RaftCommand command, TxnRequestTree txn, int keyed, bool readsStore, ServerCallContext context)
     {
-        // Permissions are checked by key, so they would not stop this one.
-        if (keyed == 0)
-            await api.Auth.RequireUserAsync(context);
-
-        await RequirePermissionAsync(context, txn.IsReadOnly && txn.IsSerializable, (rights, who) => RequestPermissions.Txn(rights, who, api.Local.Leases, txn));
+        await api.RequirePermissionAsync(command, context, txn.IsReadOnly && txn.IsSerializable);
+        await Trampoline.LeaveAsync();
         return await Run(command, txn, keyed, readsStore, context);
-    }
-
-    /// <summary>
-    /// Without permission, a caller may neither spend the member's time on an estimate nor learn from it. Its request is not proposed either:
-    /// apply might permit it by then.
-    /// </summary>
-    private async Task RequirePermissionAsync(ServerCallContext context, bool isSerializable, Func<AuthSnapshot, AuthInfo, EtcdError?> check)
-    {
-        for (bool isCurrent = isSerializable; ; isCurrent = true)
-        {
-            await Trampoline.LeaveAsync();
-            AuthSnapshot rights = api.Auth.Current;
-            if (check(rights, await api.Auth.IdentifyOrAnonymousAsync(context)) is not { } refusal)
-                return;
-            if (isCurrent && rights == api.Auth.Current)
-                throw refusal.ToException();
-
-            // The permissions here may be outdated.
-            if (!isCurrent)
-                await api.Reads.LinearizeAsync(context.CancellationToken);
-        }
     }
 
     private async Task<ApplyOutcome> CompactAsRootAsync(RaftCommand command, ServerCallContext context)
     {
-        await api.Auth.RequireAdminAsync(context);
+        await api.Auth.RequireCurrentAdminAsync(context);
         return await api.ProposeAsync(command, context);
     }
 
@@ -350,7 +326,7 @@ internal sealed class KvService(ApiContext api)
     {
         outcome = null;
         AuthSnapshot rights = api.Auth.Current;
-        if (RequestPermissions.Txn(rights, who, api.Local.Leases, txn) is { } refusal)
+        if (new RequestPermissions(rights, who, api.Local.Leases).Txn(txn) is { } refusal)
             return refusal;
 
         outcome = ReadStore(txn, context);

@@ -157,7 +157,7 @@ internal sealed class LeaseService(ApiContext api) : Protocol.Etcdserverpb.Lease
 
         Throw(who is null ? EtcdErrors.UserEmpty : null);
         foreach (LeaseId lease in leases)
-            Throw(RequestPermissions.LeaseKeys(rights, who!.Value, api.Local.Leases, lease, access));
+            Throw(new RequestPermissions(rights, who!.Value, api.Local.Leases).LeaseKeys(lease, access));
     }
 
     private void Recheck(AuthSnapshot rights) => Throw(api.Auth.Recheck(rights, AuthInfo.Anonymous));

@@ -93,7 +93,7 @@ internal sealed class MaintenanceService(ApiContext api) : Protocol.Etcdserverpb
     /// <summary>Validates, starts or cancels a downgrade of the cluster by one minor version.</summary>
     public override async Task<DowngradeResponse> Downgrade(DowngradeRequest request, ServerCallContext context)
     {
-        await api.Auth.RequireAdminAsync(context);
+        await api.Auth.RequireCurrentAdminAsync(context);
         CancellationToken cancellation = context.CancellationToken;
         string version = request.Action switch
         {
@@ -139,7 +139,7 @@ internal sealed class MaintenanceService(ApiContext api) : Protocol.Etcdserverpb
         await api.Auth.RequireAdminAsync(context);
         ReserveExport(context);
         context.Memory().PinsFiles = true;
-        await new SnapshotStreamer(api).StreamAsync(responseStream, context.CancellationToken);
+        await new SnapshotStreamer(api).StreamAsync(responseStream, context);
     }
 
     /// <summary>A hash of the whole state, except what differs between members.</summary>

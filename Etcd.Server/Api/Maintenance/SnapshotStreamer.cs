@@ -20,10 +20,13 @@ internal sealed class SnapshotStreamer(ApiContext api)
     // Same as etcd; tools only rely on responses being small.
     private const int ResponseBytes = 32 * 1024;
 
-    public async Task StreamAsync(IServerStreamWriter<SnapshotResponse> responses, CancellationToken cancellation)
+    public async Task StreamAsync(IServerStreamWriter<SnapshotResponse> responses, ServerCallContext call)
     {
+        CancellationToken cancellation = call.CancellationToken;
         using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellation, api.Stopping);
         using StateExport state = (await api.Reads.ExportAsync()).WithWholeLeases();
+        // The state may be newer than the first check.
+        await api.Auth.RequireAdminAsync(call);
         try
         {
             long began = Stopwatch.GetTimestamp();

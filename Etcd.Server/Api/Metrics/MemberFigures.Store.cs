@@ -104,6 +104,8 @@ internal sealed partial class MemberFigures
             Gauge("etcd_debugging_mvcc_keys_total", "Total number of keys.", () => Keys(store)).As("etcd.server.store.keys", "{key}"),
             Gauge("etcd_debugging_mvcc_current_revision", "The current revision of store.", () => store.CurrentRevision),
             Gauge("etcd_debugging_mvcc_compact_revision", "The revision of the last compaction in store.", () => store.CompactRevision),
+            Counter("etcd_server_auth_failures_total", "Sign-ins that were refused, or abandoned during the password check.", () => api.Metrics.SignInFailures.Value)
+                .As("etcd.server.auth.failures", "{failure}"),
             Gauge("etcd_debugging_auth_revision", "The current revision of auth store.", () => api.Auth.Current.Revision),
             .. Compactions(store),
             Histogram("etcd_mvcc_hash_duration_seconds", "The latency distribution of storage hash operation.", _metrics.Hashes),

@@ -68,6 +68,8 @@ internal sealed record MemberMetrics
     /// <summary>Damage to the store, and repairs.</summary>
     public IntegrityMetrics Integrity { get; } = new();
 
+    public Tally SignInFailures { get; } = new();
+
     public HealthMetrics Health { get; } = new();
 
     /// <summary>etcd_server_range_duration_seconds of successful reads.</summary>

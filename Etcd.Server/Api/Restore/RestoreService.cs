@@ -14,7 +14,7 @@ internal sealed class RestoreService(ApiContext api) : Protocol.Restorepb.Restor
     /// <summary>Receives the snapshot. A client that stalls is disconnected.</summary>
     public override async Task<PrepareResponse> Prepare(IAsyncStreamReader<PrepareRequest> requestStream, ServerCallContext context)
     {
-        await api.Auth.RequireAdminAsync(context);
+        await api.Auth.RequireCurrentAdminAsync(context);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken, api.Stopping);
         context.Memory().PinsFiles = true;
         try
@@ -53,7 +53,7 @@ internal sealed class RestoreService(ApiContext api) : Protocol.Restorepb.Restor
     /// <inheritdoc/>
     public override async Task<DiscardResponse> Discard(DiscardRequest request, ServerCallContext context)
     {
-        await api.Auth.RequireAdminAsync(context);
+        await api.Auth.RequireCurrentAdminAsync(context);
         try
         {
             await api.Restores.DiscardAsync(request.Id, context.CancellationToken);
@@ -68,7 +68,7 @@ internal sealed class RestoreService(ApiContext api) : Protocol.Restorepb.Restor
     private async Task<SwitchResponse> SwitchAsync(
         Func<ulong, CancellationToken, Task<SwitchedState>> switchTo, SwitchRequest request, ServerCallContext context)
     {
-        await api.Auth.RequireAdminAsync(context);
+        await api.Auth.RequireCurrentAdminAsync(context);
         try
         {
             SwitchedState switched = await switchTo(request.Id, context.CancellationToken);

@@ -1,11 +1,14 @@
 using Etcd.Protocol.Usagepb;
 using Etcd.Server.Admission;
+using Etcd.Server.Api.Authentication;
+using Etcd.Server.Api.Maintenance;
+using Etcd.Server.Primitives;
 using Grpc.Core;
 
 namespace Etcd.Server.Api.Usage;
 
-/// <summary>usagepb.Usage: the heaviest callers of this member. Not part of etcd's protocol.</summary>
-internal sealed class UsageService(ApiContext api) : Protocol.Usagepb.Usage.UsageBase
+/// <summary>usagepb.Usage: the heaviest callers and the managed users of this member. Not part of etcd's protocol.</summary>
+internal sealed class UsageService(ApiContext api, SignIns signIns) : Protocol.Usagepb.Usage.UsageBase
 {
     private const int CallersPerMeasure = 20;
 
@@ -27,6 +30,23 @@ internal sealed class UsageService(ApiContext api) : Protocol.Usagepb.Usage.Usag
             Saturated = api.Admission.IsSaturated,
             ReserveInUse = api.Reserve.IsInUse,
             Callers = { heaviest.Distinct().Select(MessageOf) },
+        };
+    }
+
+    /// <inheritdoc/>
+    public override async Task<ManagedUsersResponse> ManagedUsers(ManagedUsersRequest request, ServerCallContext context)
+    {
+        await api.Auth.RequireAdminAsync(context);
+        // It may have to run bcrypt.
+        return await FullReads.RunAsync(() => LongWork.RunAsync(Compare, context.CancellationToken), context.CancellationToken);
+
+        ManagedUsersResponse Compare() => new()
+        {
+            Header = ResponseHeader.Message(api.Status, api.Status.Revision),
+            Declared = api.ManagedUsers is not null,
+            Superseded = api.ManagedUsers?.IsSuperseded ?? false,
+            Differences = { api.ManagedUsers?.Differences() ?? [] },
+            Overlaps = { signIns.Overlaps() },
         };
     }
 

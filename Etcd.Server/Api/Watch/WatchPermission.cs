@@ -1,25 +1,50 @@
+using System.Runtime.CompilerServices;
 using Etcd.Protocol.Errors;
 using Etcd.Protocol.Etcdserverpb;
-using Etcd.Server.Api.Authentication;
+using Etcd.Server.Api.Audit;
+using Etcd.Server.Api.Calls;
 using Etcd.Server.Auth;
 using Etcd.Server.Auth.Permissions;
 using Etcd.Server.Node;
 using Etcd.Server.Primitives;
+using Etcd.Server.Watch;
 using Grpc.Core;
 
 namespace Etcd.Server.Api.Watch;
 
-/// <summary>
-/// Checks that the user may read all watched keys when the watch is created. As in etcd, a running watch continues after the user
-/// loses the permission, until the call ends.
-/// </summary>
-internal static class WatchPermission
+/// <summary>The access of one Watch call. It checks each new watch, and the hub ends those whose user loses access later.</summary>
+internal sealed class WatchPermission(ApiContext api, ServerCallContext call) : IWatchAccess
 {
     // An empty key stands for the smallest one.
     private static readonly byte[] SmallestKey = [0];
 
+    private readonly TaskCompletionSource _signedOut = TaskSource.New();
+
+    // Boxed, because the hub reads it while the call's reader replaces it.
+    private volatile StrongBox<AuthInfo> _user = new(api.Auth.StreamUser(AuthInfo.Anonymous, call));
+
+    // The hub may report after the call has ended, when its context serves another one.
+    private readonly string _address = api.Audit is null ? "" : AuditLog.AddressOf(call.GetHttpContext().Connection);
+
+    /// <inheritdoc/>
+    public AuthInfo User => _user.Value;
+
+    /// <summary>Fails when the client must sign in again.</summary>
+    public Task SignedOut => _signedOut.Task;
+
+    /// <inheritdoc/>
+    public void OnDenied() => api.Audit?.WatchEnded(User.Username, _address, EtcdErrors.PermissionDenied.Text);
+
+    /// <inheritdoc/>
+    public void OnSignedOut()
+    {
+        RpcException reason = StreamEnds.SignedOut();
+        api.Audit?.WatchEnded(User.Username, _address, reason.Status.Detail);
+        _signedOut.TryFail(reason);
+    }
+
     /// <summary>The error if the request must be refused; null if it is allowed or creates no watch.</summary>
-    public static async ValueTask<EtcdError?> RefuseAsync(CallerAuth auth, WatchRequest request, ServerCallContext call, CancellationToken ended)
+    public async ValueTask<EtcdError?> RefuseAsync(WatchRequest request, CancellationToken ended)
     {
         // The hub refuses a negative revision; in etcd's order that check comes first.
         if (request.RequestUnionCase != WatchRequest.RequestUnionOneofCase.CreateRequest || request.CreateRequest.StartRevision < 0)
@@ -27,11 +52,12 @@ internal static class WatchPermission
 
         try
         {
-            ValueTask<AuthInfo> identified = auth.IdentifyOrAnonymousAsync(call);
+            ValueTask<AuthInfo> identified = api.Auth.IdentifyOrAnonymousAsync(call);
             // A new token may wait for a leader, which must not delay the end of the stream.
             AuthInfo who = identified.IsCompleted ? await identified : await identified.AsTask().MayFailLate().WaitAsync(ended);
+            _user = new(api.Auth.StreamUser(who, call));
             WatchCreateRequest create = request.CreateRequest;
-            return auth.Current.CheckKeys(who, KeyAccess.Read, create.Key.IsEmpty ? SmallestKey : create.Key.Span, create.RangeEnd.Span);
+            return api.Auth.Current.CheckKeys(who, KeyAccess.Read, create.Key.IsEmpty ? SmallestKey : create.Key.Span, create.RangeEnd.Span);
         }
         catch (EtcdErrorException e) when (!Outage.IsRefusal(e.Error))
         {

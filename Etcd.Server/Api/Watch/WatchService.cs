@@ -26,20 +26,21 @@ internal sealed class WatchService(ApiContext api)
         CancellationToken leaderLost = context.LeaderLost(api.Status);
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken, api.Stopping, leaderLost);
         var output = new WatchSender(api, _metrics, body);
-        WatchStream stream = api.Local.Watches.OpenStream(output, context.Memory());
+        var permission = new WatchPermission(api, context);
+        WatchStream stream = api.Local.Watches.OpenStream(output, context.Memory(), access: permission);
         Task sender = output.RunAsync(stream, ended.Token);
-        Task reader = ReadAsync(stream, requests, context, ended.Token);
+        Task reader = ReadAsync(stream, permission, requests, context, ended.Token);
         try
         {
-            Task first = await Task.WhenAny(sender, reader);
+            Task first = await Task.WhenAny(sender, reader, permission.SignedOut);
             // A client may half-close the call and keep listening, as with etcd.
-            await (reader.IsCompletedSuccessfully ? sender : first);
+            await (reader.IsCompletedSuccessfully ? await Task.WhenAny(sender, permission.SignedOut) : first);
         }
         catch (OperationCanceledException)
         {
             throw api.EndReason(EtcdErrors.WatchCanceled, leaderLost).ToException();
         }
-        catch (Exception e) when (CountBreak(context, e))
+        catch (Exception e) when (!permission.SignedOut.IsCompleted && CountBreak(context, e))
         {
             throw;
         }
@@ -64,7 +65,7 @@ internal sealed class WatchService(ApiContext api)
     }
 
     private async Task ReadAsync(
-        WatchStream stream, IAsyncStreamReader<WatchRequest> requests, ServerCallContext context, CancellationToken cancellation)
+        WatchStream stream, WatchPermission permission, IAsyncStreamReader<WatchRequest> requests, ServerCallContext context, CancellationToken cancellation)
     {
         while (true)
         {
@@ -81,7 +82,7 @@ internal sealed class WatchService(ApiContext api)
                 return;
             }
 
-            if (api.Auth.IsEnabled && await WatchPermission.RefuseAsync(api.Auth, requests.Current, context, cancellation) is { } refusal)
+            if (api.Auth.IsEnabled && await permission.RefuseAsync(requests.Current, cancellation) is { } refusal)
             {
                 api.Audit?.CallFailed(context, requests.Current.CreateRequest, refusal.ToException());
                 stream.Refuse(refusal.StatusText);

@@ -101,7 +101,7 @@ internal sealed class JwtTokens(JwtKey key, TimeSpan lifetime, TimeProvider cloc
         }
     }
 
-    /// <summary>No effect: a signed token cannot be revoked.</summary>
+    /// <summary>No effect: callers compare a token's revision with <see cref="AuthUser.PasswordRevision"/>.</summary>
     public void InvalidateUser(string username)
     {
     }

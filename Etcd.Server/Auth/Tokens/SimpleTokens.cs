@@ -89,6 +89,11 @@ internal sealed class SimpleTokens : ITokens
         return false;
     }
 
+    /// <summary>The time since one of a user's tokens was last used here; null if there is none.</summary>
+    public TimeSpan? IdleTimeOf(string username, Func<string, bool> counts) =>
+        _holders.Where(pair => pair.Value.Username == username && counts(pair.Key))
+            .Min(pair => (TimeSpan?)_clock.GetElapsedTime(pair.Value.Expiry - _lifetime));
+
     /// <inheritdoc/>
     public void InvalidateUser(string username)
     {

@@ -332,6 +332,14 @@ groups:
           description: >-
             Renew the certificate, or remove a retired CA from the bundle. If the metric is 0, the file is unreadable or does not match its key.
 
+      - alert: EtcdSignInsFailing
+        expr: sum by (job, namespace, cluster) (increase(etcd_server_auth_failures_total[10m])) > 20
+        labels:
+          severity: warning
+        annotations:
+          summary: "Sign-ins to {{ $labels.job }} keep failing"
+          description: An instance has an outdated password, or somebody is guessing. The members' logs name the address.
+
       - alert: EtcdAuditRecordsDropped
         expr: increase(etcd_server_audit_dropped_records_total[15m]) > 0
         labels:

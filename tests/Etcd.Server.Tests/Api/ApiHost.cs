@@ -39,6 +39,8 @@ internal sealed class ApiHost : IAsyncDisposable
     /// <summary>The member.</summary>
     public EtcdMember Member => _member;
 
+    public IServiceProvider Services => _server.Services;
+
     /// <summary>What serves the calls.</summary>
     public ApiContext Api => _server.Services.GetRequiredService<ApiContext>();
 

@@ -23,7 +23,7 @@ public sealed class RoomTests
         ["Wal"] = ["Io", "Raft", "RaftWire"],
         ["Archive"] = ["Io", "Raft", "RaftWire", "Wal"],
         ["Storage"] = ["Admission", "Io"],
-        ["Watch"] = ["Admission", "Storage", "Io"],
+        ["Watch"] = ["Admission", "Auth", "Storage", "Io"],
         ["Lease"] = ["Storage", "Io"],
         ["Membership"] = [],
         ["Auth"] = [],

@@ -293,12 +293,6 @@ public sealed class AuthCallTests
         await FailsAsync(EtcdErrors.InvalidAuthToken, host.Kv.RangeAsync(Get("k"), [new("token", unused)], cancellationToken: Cancel).ResponseAsync);
     }
 
-    private static async Task FailsAsync(EtcdError expected, Task call)
-    {
-        RpcException error = await Assert.ThrowsAsync<RpcException>(() => call);
-        Assert.Equal((expected.WireCode, expected.Text), (error.StatusCode, error.Status.Detail));
-    }
-
     /// <summary>The system's clock, and as much later as a test says; timers take the time that they take.</summary>
     private sealed class LeapingClock : TimeProvider
     {

@@ -1,9 +1,12 @@
 using Etcd.Protocol.Authpb;
+using Etcd.Protocol.Errors;
 using Etcd.Protocol.Etcdserverpb;
 using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Tests.Api;
+using Etcd.TestKit.Processes;
 using Google.Protobuf;
 using Grpc.Core;
+using Microsoft.Extensions.Logging;
 using Metadata = Grpc.Core.Metadata;
 
 namespace Etcd.Server.Tests.Auth;
@@ -32,11 +35,24 @@ internal sealed class AuthHost : IAsyncDisposable
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
-    public static async Task<AuthHost> StartAsync(Func<ServerOptions, ServerOptions>? configure = null, TimeProvider? clock = null)
+    public static async Task<AuthHost> StartAsync(Func<ServerOptions, ServerOptions>? configure = null, TimeProvider? clock = null, ILoggerFactory? log = null)
     {
-        var host = new AuthHost(await ApiHost.StartAsync(o => (configure ?? (static x => x))(o with { BcryptCost = 4 }), clock));
+        var host = new AuthHost(await ApiHost.StartAsync(o => (configure ?? (static x => x))(o with { BcryptCost = 4 }), clock, serverLog: log));
         await host.SetUpAsync();
         return host;
+    }
+
+    /// <summary>The value of --auth-token for "simple" or "jwt".</summary>
+    public static string Tokens(string kind, TempFolder folder)
+    {
+        folder.Write("jwt.key", "secret");
+        return kind == "jwt" ? $"jwt,sign-method=HS256,priv-key={folder.File("jwt.key")}" : kind;
+    }
+
+    public static async Task FailsAsync(EtcdError expected, Task call)
+    {
+        RpcException error = await Assert.ThrowsAnyAsync<RpcException>(() => call);
+        Assert.Equal((expected.WireCode, expected.Text), (error.StatusCode, error.Status.Detail));
     }
 
     public static PutRequest Put(string key, string value = "v", long lease = 0) =>

@@ -1,3 +1,4 @@
+using System.Text;
 using Etcd.Server.Api.Authentication;
 using Etcd.Server.Auth;
 
@@ -13,10 +14,10 @@ public sealed class PasswordHasherTests
     [Fact]
     public async Task A_cancelled_login_does_not_fail_those_that_wait_for_its_check()
     {
-        using var hasher = new PasswordHasher(Cost);
+        var hasher = new PasswordHasher(Cost);
         using var gone = new CancellationTokenSource();
-        byte[] hash = PasswordHash.Make("pw", Cost);
-        Task<bool> CheckAsync(string password, CancellationToken cancellation) => hasher.MatchesAsync(hash, password, cancellation).AsTask();
+        string hash = Encoding.ASCII.GetString(PasswordHash.Make("pw", Cost));
+        async Task<bool> CheckAsync(string password, CancellationToken cancellation) => await hasher.FindAsync([hash], password, static () => 0, cancellation) == 0;
         Task<bool>[] wrong = [.. Enumerable.Range(0, Math.Min(Environment.ProcessorCount, 64)).Select(i => CheckAsync($"{i}", Cancel))];
 
         _ = CheckAsync("pw", gone.Token);

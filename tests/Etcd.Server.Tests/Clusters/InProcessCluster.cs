@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Etcd.Protocol.Errors;
 using Etcd.Protocol.Etcdserverpb;
+using Etcd.Server.Api.Authentication;
 using Etcd.Server.Api.Cluster;
 using Etcd.Server.Commands;
 using Etcd.Server.Hosting;
@@ -167,6 +168,9 @@ internal sealed record RunningMember(string Name, EtcdMember Member, PeerPort Pe
 {
     public ClusterService Cluster => new(Member.Api);
 
+    public AuthService Auth => new(
+        Member.Api, new(cost: 4), new(Member.Api, new(cost: 4), NullLogger<SignIns>.Instance), NullLogger<AuthService>.Instance);
+
     public bool KnowsAndReachesAll => Member.Members.All(m => m.ClientUrls.Count > 0 && (m.Id == Member.MemberId || Member.Peers.ActiveFor(m.Id) is not null));
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
@@ -174,6 +178,23 @@ internal sealed record RunningMember(string Name, EtcdMember Member, PeerPort Pe
     /// <summary>Waits until the cluster knows it; if it cannot go on, says why.</summary>
     public async Task StartedAsync() =>
         await await Task.WhenAny(Member.Failed, Member.Started).WaitAsync(InProcessCluster.Patience, Cancel);
+
+    /// <summary>Returns a token, or null if the password is wrong.</summary>
+    public async Task<string?> SignInAsync(string user, string password)
+    {
+        string? token = null;
+        await DoAsync($"a sign-in of {user}", async () =>
+        {
+            try
+            {
+                token = (await Auth.Authenticate(new() { Name = user, Password = password }, new TestCall(Cancel))).Token;
+            }
+            catch (EtcdErrorException e) when (e.Error == EtcdErrors.AuthFailed)
+            {
+            }
+        });
+        return token;
+    }
 
     /// <summary>Puts, as often as it takes while leaders change.</summary>
     public Task PutAsync(string key, string value)

@@ -29,6 +29,13 @@ internal sealed class TestCall(CancellationToken cancellation, Metadata? headers
 
     protected override AuthContext AuthContextCore { get; } = new(null, []);
 
+    public static TestCall With(string? token)
+    {
+        var call = new TestCall(TestContext.Current.CancellationToken);
+        call.GetHttpContext().Request.Headers["token"] = token;
+        return call;
+    }
+
     protected override ContextPropagationToken CreatePropagationTokenCore(ContextPropagationOptions? options) =>
         throw new NotSupportedException();
 

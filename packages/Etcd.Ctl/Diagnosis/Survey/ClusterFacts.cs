@@ -1,5 +1,6 @@
 using Etcd.Configuration;
 using Etcd.Protocol.Etcdserverpb;
+using Etcd.Protocol.Usagepb;
 
 namespace Etcd.Ctl.Diagnosis.Survey;
 
@@ -18,6 +19,9 @@ internal sealed record EndpointFacts(Observation First, bool IsGiven)
 
     /// <summary>Whether it runs with <c>--archive</c>; null if unknown.</summary>
     public bool? HasArchive { get; set; }
+
+    /// <summary>Null unless the user is root and the member reports them.</summary>
+    public ManagedUsersResponse? ManagedUsers { get; set; }
 }
 
 /// <summary>All that a survey has found out. The rules draw their conclusions from this alone.</summary>

@@ -4,6 +4,8 @@ using Etcd.Configuration;
 using Etcd.Protocol.Errors;
 using Etcd.Protocol.Etcdserverpb;
 using Etcd.Protocol.Historypb;
+using Etcd.Protocol.Usagepb;
+using Grpc.Core;
 
 namespace Etcd.Ctl.Diagnosis.Survey;
 
@@ -47,6 +49,7 @@ internal sealed class ClusterSurvey(SurveyClients clients, EtcdClientOptions opt
 
         await Task.WhenAll(facts.Running.Where(static e => e.Last.Status is not null).Select(e => AskForArchiveAsync(e, cancellation)));
         await ReadCallersAsync(facts, cancellation);
+        facts.Gaps.AddRange((await Task.WhenAll(serving.Select(e => AskForUsersAsync(e, cancellation)))).OfType<string>().Distinct());
         await HashAsync(facts, cancellation);
         await ReadInstancesAsync(facts, serving.Where(static e => e.CommitFailure is null).MaxBy(static e => e.IsGiven), cancellation);
         foreach (EndpointFacts endpoint in facts.Running.Where(static e => e.Last.Metrics is null))
@@ -171,6 +174,22 @@ internal sealed class ClusterSurvey(SurveyClients clients, EtcdClientOptions opt
         catch (EtcdException)
         {
             // etcd has no such service, and other users than root may not ask.
+        }
+    }
+
+    /// <summary>Returns the gap, if there is one.</summary>
+    private async Task<string?> AskForUsersAsync(EndpointFacts member, CancellationToken cancellation)
+    {
+        try
+        {
+            var usage = new Usage.UsageClient(clients[member.Last.Endpoint].CreateCallInvoker(member.Last.Endpoint));
+            member.ManagedUsers = await usage.ManagedUsersAsync(new ManagedUsersRequest(), cancellationToken: cancellation);
+            return null;
+        }
+        catch (EtcdException e)
+        {
+            return e.Code == StatusCode.Unimplemented ? null
+                : $"the managed users: {(e.ErrorId == EtcdErrorId.PermissionDenied ? "that needs the role root" : e.Message)}";
         }
     }
 

@@ -5,7 +5,7 @@ using Etcd.Server.Commands;
 using Etcd.Server.Node;
 using Google.Protobuf;
 
-namespace Etcd.Server.Api.Authentication;
+namespace Etcd.Server.Api.Provisioning;
 
 /// <summary>Proposes the changes to users and roles that a member's own flags ask for.</summary>
 internal sealed class StartupProposals(IProposals proposals, AuditLog? audit, TimeProvider clock)
@@ -15,8 +15,9 @@ internal sealed class StartupProposals(IProposals proposals, AuditLog? audit, Ti
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(50);
 
     /// <summary>Returns false, after a short delay, if another member was faster or there is no quorum.</summary>
-    public async Task<bool> TryAsync(RaftCommandKind kind, IMessage request, AuthInfo? user, CancellationToken stopping)
+    public async Task<bool> TryAsync(AuthChange change, AuthInfo? user, CancellationToken stopping)
     {
+        (RaftCommandKind kind, IMessage request) = change;
         var command = RaftCommand.Create(kind, request.ToByteArray());
         if (user is { } who)
             command.Identify(who);
@@ -24,7 +25,9 @@ internal sealed class StartupProposals(IProposals proposals, AuditLog? audit, Ti
         try
         {
             await proposals.ProposeAsync(command).WaitAsync(ProposalTimeout, clock, stopping);
-            audit?.ChangedAtStartup(kind, request);
+            if (!ManagedRecord.IsIn(request))
+                audit?.ChangedAtStartup(kind, request);
+
             return true;
         }
         catch (Exception e) when (e is EtcdErrorException or TimeoutException)
@@ -34,3 +37,6 @@ internal sealed class StartupProposals(IProposals proposals, AuditLog? audit, Ti
         }
     }
 }
+
+/// <summary>One log entry that changes users or roles.</summary>
+internal readonly record struct AuthChange(RaftCommandKind Kind, IMessage Request);

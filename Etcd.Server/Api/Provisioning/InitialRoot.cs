@@ -1,10 +1,10 @@
 using Etcd.Protocol.Etcdserverpb;
+using Etcd.Server.Api.Authentication;
 using Etcd.Server.Auth;
 using Etcd.Server.Commands;
-using Google.Protobuf;
 using Microsoft.Extensions.Logging;
 
-namespace Etcd.Server.Api.Authentication;
+namespace Etcd.Server.Api.Provisioning;
 
 /// <summary>
 /// Enables authentication in a cluster that never had it (--initial-root-password). Each step is an ordinary log entry that follows from
@@ -18,8 +18,8 @@ internal sealed class InitialRoot(StartupProposals proposals, CallerAuth auth, I
         var hash = new Lazy<string>(() => Convert.ToBase64String(PasswordHash.Make(password, auth.Options.PasswordCost)));
         while (auth.Current is { WasEnabled: null } state)
         {
-            (RaftCommandKind kind, IMessage request) = NextStep(state, hash);
-            if (await proposals.TryAsync(kind, request, user: null, stopping) && kind == RaftCommandKind.AuthEnable)
+            AuthChange step = NextStep(state, hash);
+            if (await proposals.TryAsync(step, user: null, stopping) && step.Kind == RaftCommandKind.AuthEnable)
                 AuthLog.EnabledAtStart(logger);
         }
 
@@ -30,16 +30,16 @@ internal sealed class InitialRoot(StartupProposals proposals, CallerAuth auth, I
             AuthLog.StoredPasswordKept(logger);
     }
 
-    private static (RaftCommandKind Kind, IMessage Request) NextStep(AuthSnapshot state, Lazy<string> hash)
+    private static AuthChange NextStep(AuthSnapshot state, Lazy<string> hash)
     {
         if (!state.Users.TryGetValue(AuthUser.Root, out AuthUser? root))
-            return (RaftCommandKind.AuthUserAdd, new AuthUserAddRequest { Name = AuthUser.Root, HashedPassword = hash.Value });
+            return new(RaftCommandKind.AuthUserAdd, new AuthUserAddRequest { Name = AuthUser.Root, HashedPassword = hash.Value });
 
         if (!state.Roles.ContainsKey(AuthRole.Root))
-            return (RaftCommandKind.AuthRoleAdd, new AuthRoleAddRequest { Name = AuthRole.Root });
+            return new(RaftCommandKind.AuthRoleAdd, new AuthRoleAddRequest { Name = AuthRole.Root });
 
         return root.IsRoot
-            ? (RaftCommandKind.AuthEnable, new AuthEnableRequest())
-            : (RaftCommandKind.AuthUserGrantRole, new AuthUserGrantRoleRequest { User = AuthUser.Root, Role = AuthRole.Root });
+            ? new(RaftCommandKind.AuthEnable, new AuthEnableRequest())
+            : new(RaftCommandKind.AuthUserGrantRole, new AuthUserGrantRoleRequest { User = AuthUser.Root, Role = AuthRole.Root });
     }
 }

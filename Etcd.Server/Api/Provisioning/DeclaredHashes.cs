@@ -1,0 +1,27 @@
+using System.Collections.Concurrent;
+using System.Text;
+using Etcd.Server.Auth;
+using Etcd.Server.Primitives;
+
+namespace Etcd.Server.Api.Provisioning;
+
+/// <summary>Hashes and compares declared passwords, and pays for each comparison once. It blocks the thread. Thread-safe.</summary>
+internal sealed class DeclaredHashes(int cost)
+{
+    private readonly ConcurrentDictionary<(string Hash, Secret Password), bool> _compared = new();
+
+    /// <summary>Returns a hash with a new salt.</summary>
+    public string Make(Secret password)
+    {
+        string hash = Encoding.ASCII.GetString(PasswordHash.Make(password.Value, cost));
+        _compared[(hash, password)] = true;
+        return hash;
+    }
+
+    /// <summary>Returns a known hash of the password, or a new one.</summary>
+    public string Of(Secret? password) => password is null ? ManagedRecord.None
+        : _compared.FirstOrDefault(pair => pair.Value && pair.Key.Password == password).Key.Hash ?? Make(password);
+
+    public bool Matches(string hash, Secret? password) => password is null ? hash == ManagedRecord.None
+        : _compared.GetOrAdd((hash, password), static pair => PasswordHash.Matches(Encoding.ASCII.GetBytes(pair.Hash), pair.Password.Value));
+}

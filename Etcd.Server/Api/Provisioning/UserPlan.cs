@@ -1,0 +1,157 @@
+using System.Buffers.Text;
+using System.Security.Cryptography;
+using System.Text;
+using Etcd.Protocol.Etcdserverpb;
+using Etcd.Protocol.Usagepb;
+using Etcd.Server.Auth;
+using Etcd.Server.Commands;
+using Etcd.Server.Primitives;
+using Google.Protobuf;
+using static Etcd.Protocol.Usagepb.UserDifference.Types;
+
+namespace Etcd.Server.Api.Provisioning;
+
+/// <summary>
+/// Compares one managed user's declaration with its record and with the cluster. Access is given only for what is new in the declaration:
+/// whatever else is missing, an administrator has revoked. After any of the steps, a new plan finds the rest.
+/// </summary>
+internal sealed class UserPlan(ManagedUser user, AuthSnapshot state, DeclaredHashes hashes)
+{
+    private readonly AuthUser? _stored = state.Users.GetValueOrDefault(user.Name);
+    private readonly AuthRole? _role = state.Roles.GetValueOrDefault(user.Role);
+    private readonly ManagedRecord[] _records = [.. ManagedRecord.All(state, ManagedRecord.User, user.Name)];
+
+    /// <summary>The grants that the plan adds without knowing whether they are new or were revoked.</summary>
+    public IEnumerable<KeyPermission> UnrecordedGrants => _records is [] && _role is not null ? Missing : [];
+
+    private ManagedRecord Last => _records[0];
+
+    private bool IsNew => Last[0] == ManagedRecord.None;
+
+    private string StoredHash => Encoding.ASCII.GetString(_stored?.PasswordHash ?? []);
+
+    private IEnumerable<string> NewHashes => _stored is null ? [] : ManagedRecord.NewHashesOf(state, _stored);
+
+    private IReadOnlyList<KeyPermission> Granted => _role?.Permissions ?? [];
+
+    private IEnumerable<KeyPermission> Missing => user.Permissions.Where(p => !Granted.Any(g => g.Kind == p.Kind && g.IsAbout(p.Key, p.RangeEnd)));
+
+    private IEnumerable<KeyPermission> Surplus => Granted.Where(g => !user.Permissions.Any(p => p.IsAbout(g.Key, g.RangeEnd)));
+
+    /// <summary>Records where the work begins, so that an interrupted creation does not look like a revocation.</summary>
+    public IEnumerable<AuthChange> FirstSteps()
+    {
+        if (_records is [] && _role is null)
+            return [Record(ManagedRecord.None, ManagedRecord.None).Add];
+
+        // Releases up to 0.2.0 kept no records. Only a previous password that works proves that the declared one is new.
+        if (_records is [])
+            return [Record(hashes.Of(Works(user.PreviousPassword) ? user.PreviousPassword : user.Password), hashes.Of(user.PreviousPassword)).Add];
+
+        // A new password brings a deleted user back, but not its previous password.
+        return _stored is null && !IsNew && !hashes.Matches(Last[0], user.Password)
+            ? [Record([ManagedRecord.None, hashes.Of(user.PreviousPassword), .. Last.Values.Skip(2)]).Add]
+            : [];
+    }
+
+    /// <summary>The changes, and then their record. Empty if another member has removed the user since the <see cref="FirstSteps"/>.</summary>
+    public IEnumerable<AuthChange> Steps() => _records is [] ? [] : RoleSteps().Concat(PasswordSteps()).Concat(LastSteps());
+
+    public IEnumerable<UserDifference> Differences()
+    {
+        (bool Differs, Kind Kind)[] checks =
+        [
+            (_stored is null, Kind.UserMissing),
+            (_stored is not null && !Works(user.Password), Kind.PasswordDiffers),
+            (user.PreviousPassword is not null && NewHashes.Any() && !Works(user.PreviousPassword), Kind.PreviousPasswordDiffers),
+            (_role is null, Kind.RoleMissing),
+            (!state.HasRole(user.Name, user.Role), Kind.RoleNotGranted),
+        ];
+        return
+        [
+            .. checks.Where(static check => check.Differs).Select(check => new UserDifference { User = user.Name, Kind = check.Kind }),
+            .. Missing.Select(p => new UserDifference { User = user.Name, Kind = Kind.PermissionMissing, Permission = AuthRecords.Message(p) }),
+            .. Surplus.Select(p => new UserDifference { User = user.Name, Kind = Kind.PermissionUndeclared, Permission = AuthRecords.Message(p) }),
+        ];
+    }
+
+    public static string DigestOf(KeyPermission grant) => Base64Url.EncodeToString(SHA256.HashData([(byte)grant.Kind, .. grant.Key]).AsSpan(0, 9));
+
+    private ManagedRecord Record(params string[] values) => new(ManagedRecord.User, user.Name, state.Revision, values);
+
+    private bool Works(Secret? password) => password is not null && NewHashes.Prepend(StoredHash).Any(hash => hashes.Matches(hash, password));
+
+    private IEnumerable<AuthChange> RoleSteps()
+    {
+        // A grant replaces the one for the same keys, so it also takes undeclared write access away.
+        KeyPermission[] grants =
+            [.. Missing.Where(p => !Last.Values.Contains(DigestOf(p)) || Granted.Any(g => g.Kind == PermissionKind.ReadWrite && g.IsAbout(p.Key, p.RangeEnd)))];
+        if (_role is null && (IsNew || grants.Length > 0))
+            yield return new(RaftCommandKind.AuthRoleAdd, new AuthRoleAddRequest { Name = user.Role });
+
+        // Grants come first: if a prefix is replaced by a wider one, the watches below it must not end in between.
+        foreach (KeyPermission grant in grants)
+            yield return new(RaftCommandKind.AuthRoleGrantPermission, new AuthRoleGrantPermissionRequest { Name = user.Role, Perm = AuthRecords.Message(grant) });
+
+        foreach (KeyPermission surplus in Surplus)
+        {
+            yield return new(RaftCommandKind.AuthRoleRevokePermission, new AuthRoleRevokePermissionRequest
+            {
+                Role = user.Role,
+                Key = ByteString.CopyFrom(surplus.Key),
+                RangeEnd = ByteString.CopyFrom(surplus.RangeEnd),
+            });
+        }
+    }
+
+    /// <summary>During an overlap, the previous password is the stored one. So running clients keep their tokens, also at members that run etcd.</summary>
+    private IEnumerable<AuthChange> PasswordSteps()
+    {
+        bool isPasswordNew = !hashes.Matches(Last[0], user.Password);
+        bool isPreviousNew = !hashes.Matches(Last[1], user.PreviousPassword);
+        if (!isPasswordNew && !(isPreviousNew && Works(user.Password)))
+            return [];
+
+        // Beside a new password, a previous one that does not work may have been revoked. Added on its own, it had been forgotten.
+        if (user.PreviousPassword is { } previous && (Works(previous) || (isPreviousNew && (IsNew || !isPasswordNew))))
+        {
+            if (hashes.Matches(StoredHash, previous) && NewHashes.All(hash => hashes.Matches(hash, user.Password)))
+                return NewHashes.Any() ? [] : [Beside(StoredHash)];
+
+            string fresh = hashes.Make(previous);
+            return [Beside(fresh), Store(fresh)];
+        }
+
+        // It may also be mistyped, which must not lock out the running instances.
+        if (user.PreviousPassword is not null && isPreviousNew && _stored is not null)
+            return Works(user.Password) ? [] : [Beside(StoredHash)];
+
+        return hashes.Matches(StoredHash, user.Password) && !NewHashes.Any() ? [] : [Store(hashes.Make(user.Password))];
+    }
+
+    private AuthChange Beside(string stored) => new ManagedRecord(ManagedRecord.Overlap, user.Name, state.Revision, stored, hashes.Of(user.Password)).Add;
+
+    private AuthChange Store(string hash)
+    {
+        string encoded = Convert.ToBase64String(Encoding.ASCII.GetBytes(hash));
+        return _stored is null
+            ? new(RaftCommandKind.AuthUserAdd, new AuthUserAddRequest { Name = user.Name, HashedPassword = encoded })
+            : new(RaftCommandKind.AuthUserChangePassword, new AuthUserChangePasswordRequest { Name = user.Name, HashedPassword = encoded });
+    }
+
+    private IEnumerable<AuthChange> LastSteps()
+    {
+        if (IsNew && !state.HasRole(user.Name, user.Role))
+            yield return new(RaftCommandKind.AuthUserGrantRole, new AuthUserGrantRoleRequest { User = user.Name, Role = user.Role });
+
+        string[] grants = [.. user.Permissions.Select(DigestOf).Order(StringComparer.Ordinal)];
+        bool isRecorded = hashes.Matches(Last[0], user.Password) && hashes.Matches(Last[1], user.PreviousPassword) && Last.Values.Skip(2).SequenceEqual(grants);
+        if (!isRecorded)
+            yield return Record([hashes.Of(user.Password), hashes.Of(user.PreviousPassword), .. grants]).Add;
+
+        // With a previous password, an overlap that looks ended may be one that another member is about to begin.
+        IEnumerable<ManagedRecord> overlaps = user.PreviousPassword is null ? ManagedRecord.All(state, ManagedRecord.Overlap, user.Name) : [];
+        foreach (ManagedRecord old in _records.Skip(isRecorded ? 1 : 0).Concat(overlaps))
+            yield return old.Remove;
+    }
+}

@@ -1,0 +1,16 @@
+using Etcd.Server.Auth;
+
+namespace Etcd.Server.Watch;
+
+/// <summary>The call that a stream serves. The hub calls it under its lock, so it must not block.</summary>
+internal interface IWatchAccess
+{
+    /// <summary>The call's user, and the auth revision at which it was identified.</summary>
+    AuthInfo User { get; }
+
+    /// <summary>Watches were cancelled, because the user has lost the permission.</summary>
+    void OnDenied();
+
+    /// <summary>The stream was closed, because its client must sign in again. The call must end.</summary>
+    void OnSignedOut();
+}

@@ -1,0 +1,87 @@
+using System.Globalization;
+using Etcd.Ctl.Diagnosis.Survey;
+using Etcd.Protocol.Authpb;
+using Etcd.Protocol.Usagepb;
+using Google.Protobuf;
+using static Etcd.Protocol.Usagepb.UserDifference.Types;
+
+namespace Etcd.Ctl.Diagnosis.Rules;
+
+/// <summary>Managed users that differ from their declaration, and unfinished rotations.</summary>
+internal static class UserRules
+{
+    public static IEnumerable<Finding> OfDeclarations(ClusterFacts facts)
+    {
+        ILookup<bool, EndpointFacts> superseded = facts.Running.Where(static e => e.ManagedUsers is { Declared: true }).ToLookup(static e => e.ManagedUsers!.Superseded);
+        if (superseded.Count > 1)
+        {
+            yield return Finding.Warning(
+                "declarations-differ",
+                $"The managed users are those of {string.Join(", ", superseded[false].Select(facts.NameOf))}. "
+                + $"An older declaration is still set on {string.Join(", ", superseded[true].Select(facts.NameOf))}.",
+                "Finish the deployment, so that all members have the same users and passwords.");
+        }
+
+        EndpointFacts? newest = superseded[false].Concat(superseded[true]).FirstOrDefault();
+        foreach (IGrouping<string, UserDifference> user in newest?.ManagedUsers!.Differences.GroupBy(static d => d.User) ?? [])
+        {
+            (string Text, string Command)[] differences = [.. user.Select(Describe)];
+            yield return Finding.Warning(
+                "managed-user-differs",
+                $"The user {Word(user.Key)} differs from its declaration: {string.Join("; ", differences.Select(static d => d.Text))}.",
+                "If that is intended, change the declaration to match: docs/services.md#managed-users",
+                new Step("To return to the declaration, with the declared password at any prompt:", [.. differences.Select(static d => "etcdctl " + d.Command)]));
+        }
+    }
+
+    public static IEnumerable<Finding> OfRotations(ClusterFacts facts) =>
+        from member in facts.Running
+        from overlap in member.ManagedUsers?.Overlaps.AsEnumerable() ?? []
+        group overlap by overlap.User into user
+        let last = user.MaxBy(static o => o.LastSignIn)
+        let used = user.Max(static o => o.LastTokenUse)
+        select Finding.Warning(
+            "password-overlap",
+            $"The previous password of {Word(user.Key)} still works. "
+            + (last.LastSignIn == 0 ? "No member has seen a sign-in with it since it started." : $"Its last sign-in was at {Time(last.LastSignIn)}, from {last.Address}.")
+            + (used == 0 ? "" : $" A token that it got was last used at {Time(used)}."),
+            "Once all instances have the new password, remove the previous one from the members: docs/auth.md#rotate-a-password");
+
+    private static (string Text, string Command) Describe(UserDifference difference)
+    {
+        (string user, string role) = (Word(difference.User), Word("managed:" + difference.User));
+        Permission permission = difference.Permission ?? new();
+        string access = permission.PermType.ToString().ToLowerInvariant();
+        string key = Word(permission.Key);
+        string range = permission.RangeEnd.Span switch
+        {
+            [] => $"-- {key}",
+            [0] => $"--from-key -- {(permission.Key.Span is [0] ? "''" : key)}",
+            _ => $"-- {key} {Word(permission.RangeEnd)}",
+        };
+        return difference.Kind switch
+        {
+            Kind.UserMissing => ("it was deleted", $"user add {user}"),
+            Kind.PasswordDiffers => ("it has another password", $"user passwd {user}"),
+            Kind.PreviousPasswordDiffers => ("its previous password is not the declared one, and works until the next change", $"user passwd {user}"),
+            Kind.RoleMissing => ("its role was deleted", $"role add {role}"),
+            Kind.RoleNotGranted => ("it lacks its role", $"user grant-role {user} {role}"),
+            Kind.PermissionMissing => ($"its access to {key} is not {access}", $"role grant-permission {role} {access} --prefix -- {key}"),
+            Kind.PermissionUndeclared => ($"it also has {access} access to {key}", $"role revoke-permission {role} {range}"),
+            Kind.UserUndeclared => ("it is not declared", $"user delete {user}"),
+            _ => ("this etcdctl is too old to say how", $"user get {user} --detail"),
+        };
+    }
+
+    private static string Time(long seconds) => DateTimeOffset.FromUnixTimeSeconds(seconds).ToString("u", CultureInfo.InvariantCulture);
+
+    private static string Word(string text) => Word(ByteString.CopyFromUtf8(text));
+
+    /// <summary>Quotes bytes for a shell, and keeps control characters from the terminal.</summary>
+    private static string Word(ByteString bytes) =>
+        bytes.All(static b => char.IsAsciiLetterOrDigit((char)b) || "/-_.:@%"u8.Contains(b)) ? bytes.ToStringUtf8()
+        : bytes.All(IsPrintable) ? $"'{bytes.ToStringUtf8()}'"
+        : $"$'{string.Concat(bytes.Select(static b => IsPrintable(b) ? $"{(char)b}" : $"\\x{b:x2}"))}'";
+
+    private static bool IsPrintable(byte b) => (char)b is >= ' ' and <= '~' and not ('\'' or '\\');
+}
