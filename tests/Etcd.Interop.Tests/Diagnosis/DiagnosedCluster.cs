@@ -33,6 +33,9 @@ internal sealed class DiagnosedCluster : IAsyncDisposable
     /// <summary>etcdctl's flags for TLS and the user.</summary>
     public string[] Credentials { get; set; } = [];
 
+    /// <summary>What the operator types at prompts.</summary>
+    public string Input { get; set; } = "";
+
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     public DiagnosedMember this[int member] => _members[member];
@@ -68,7 +71,7 @@ internal sealed class DiagnosedCluster : IAsyncDisposable
 
     public Task<CommandResult> TryAsync(string timeout, params string[] words) => CtlProgram.Own.RunAsync(
         [$"--endpoints={string.Join(',', Endpoints ?? _members.Select(static m => m.Url))}", .. Credentials, .. words],
-        "",
+        Input,
         Cancel,
         new Dictionary<string, string> { ["ETCDCTL_COMMAND_TIMEOUT"] = timeout });
 

@@ -17,7 +17,7 @@ internal static partial class ShellLine
                 commands[^1].Add(word);
         }
 
-        return commands.Select(words => words.TakeWhile(word => word[0] != '>').Select(word => Quoted().Replace(word, "$2")).ToArray());
+        return commands.Select(words => words.TakeWhile(word => word[0] != '>' && word != "<").Select(word => Quoted().Replace(word, "$2")).ToArray());
     }
 
     [GeneratedRegex("""(?:"[^"]*"|'[^']*'|\S)+""")]

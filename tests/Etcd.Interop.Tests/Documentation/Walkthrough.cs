@@ -13,6 +13,7 @@ internal sealed partial class Walkthrough(string page) : IAsyncDisposable
 {
     private readonly Queue<string> _commands = new(MarkdownPage.All[page].BlockCommands);
     private readonly Dictionary<string, int> _ports = [];
+    private readonly Dictionary<string, string> _variables = [];
     private readonly List<CapturedProcess> _servers = [];
 
     public TempFolder Folder { get; } = new();
@@ -57,15 +58,30 @@ internal sealed partial class Walkthrough(string page) : IAsyncDisposable
             return "";
         }
 
-        CommandResult result = await RunClientAsync(Words(line));
+        if (Words(line) is ["export", .. var variables])
+        {
+            foreach (string[] variable in variables.Select(static text => text.Split('=', 2)))
+                _variables[variable[0]] = variable[1];
+
+            return "";
+        }
+
+        CommandResult result = await TryAsync(line);
         Assert.True(result.ExitCode == 0, $"{page}: {line}\n{result}");
         return result.Stdout.Trim();
+    }
+
+    /// <summary>Runs a client's command that may fail; by default, the page's next one.</summary>
+    public async Task<CommandResult> TryAsync(string? line = null)
+    {
+        line ??= _commands.Dequeue();
+        return await RunClientAsync(Words(line), line.Split(" < ") is [_, var file] ? await File.ReadAllTextAsync(Folder.File(file), Token) : "");
     }
 
     /// <summary>Repeats a command until it succeeds and prints a text.</summary>
     public Task RetryAsync(string line, string output = "") => _servers[0].WaitUntilAsync(
         line,
-        async () => await RunClientAsync(Words(line)) is { ExitCode: 0 } result && result.Stdout.Contains(output, StringComparison.Ordinal),
+        async () => await TryAsync(line) is { ExitCode: 0 } result && result.Stdout.Contains(output, StringComparison.Ordinal),
         Token);
 
     public async Task StopServersAsync()
@@ -97,13 +113,13 @@ internal sealed partial class Walkthrough(string page) : IAsyncDisposable
             string[] arguments = [
                 .. Default(flags, "--listen-client-urls", 2379), .. Default(flags, "--advertise-client-urls", 2379),
                 .. Default(flags, "--listen-peer-urls", 2380), .. Default(flags, "--initial-advertise-peer-urls", 2380), .. flags];
-            _servers.Add(CapturedProcess.Start(ServerProgram.Ours.Executable, Relocate(arguments), folder: Folder.Path));
+            _servers.Add(CapturedProcess.Start(ServerProgram.Ours.Executable, Relocate(arguments), _variables, folder: Folder.Path));
         }
 
         await Task.WhenAll(_servers.Select(server => server.WaitForLineAsync("serving client traffic", Token)));
     }
 
-    private Task<CommandResult> RunClientAsync(string[] words)
+    private Task<CommandResult> RunClientAsync(string[] words, string input)
     {
         string[] arguments = Relocate(words[0] == "etcdctl" ? [.. Default(words, "--endpoints", 2379), .. words[1..]] : words[1..]);
         return words switch
@@ -111,7 +127,7 @@ internal sealed partial class Walkthrough(string page) : IAsyncDisposable
             // It saves a backup in its working directory.
             ["etcdctl", "restore", ..] =>
                 CapturedProcess.RunAsync(CtlProgram.Own.Executable, arguments, CtlProgram.Patient, folder: Folder.Path, cancellation: Token),
-            ["etcdctl", ..] => CtlProgram.Own.RunAsync(arguments, "", Token),
+            ["etcdctl", ..] => CtlProgram.Own.RunAsync(arguments, input, Token),
             ["etcdutl", ..] => CtlProgram.Own.RunUtlAsync(arguments, Token),
             ["curl", ..] => CapturedProcess.RunAsync("curl", ["--fail-with-body", "--noproxy", "*", .. arguments], cancellation: Token),
             _ => throw new NotSupportedException($"{page}: cannot run {words[0]}"),

@@ -87,7 +87,7 @@ public sealed class WalkthroughTests
     }
 
     [Fact]
-    public async Task A_user_signs_in_with_both_token_types()
+    public async Task Users_sign_in_and_a_password_is_rotated_and_replaced_after_a_leak()
     {
         await using var page = new Walkthrough("docs/auth.md");
         using var key = RSA.Create();
@@ -95,9 +95,26 @@ public sealed class WalkthroughTests
         page.Folder.Write("jwt.pub", key.ExportSubjectPublicKeyInfoPem());
         await StartWithKeyAsync(page);
 
-        await page.FollowAsync();
-
+        await page.FollowAsync(until: "export");
         Assert.Equal("1", await page.RunAsync("etcdctl --user web:secret2 get app/x --print-value-only"));
+
+        await AssertWorkAsync(until: "diagnose", "old", "new");
+        Assert.Matches("password-overlap: .* last sign-in was at .* from 127.0.0.1", (await page.TryAsync()).Stdout);
+        await AssertWorkAsync(until: "passwd", "new");
+
+        page.Folder.Write("password.txt", "PASSWORD\n");
+        await AssertWorkAsync(until: "export", "PASSWORD");
+        await page.RunAsync("Etcd.Server --data-dir data");
+        await AssertWorkAsync(until: "export", "PASSWORD");
+        await AssertWorkAsync(until: null, "PASSWORD");
+        Assert.DoesNotContain("managed-user-differs", (await page.TryAsync("etcdctl --user root:secret diagnose")).Stdout, StringComparison.Ordinal);
+
+        async Task AssertWorkAsync(string? until, params string[] passwords)
+        {
+            await page.FollowAsync(until);
+            foreach (string password in (string[])["old", "new", "PASSWORD"])
+                Assert.Equal(passwords.Contains(password), (await page.TryAsync($"etcdctl --user orders:{password} put orders/k v")).ExitCode == 0);
+        }
     }
 
     [Fact]

@@ -1,0 +1,86 @@
+using Etcd.Interop.Tests.Users;
+using Etcd.TestKit.Processes;
+
+namespace Etcd.Interop.Tests.Diagnosis;
+
+/// <summary>Goal: diagnose follows managed users through revocations and a rotation, also beside etcd, and its advice works. Method: processes.</summary>
+[Collection(ClustersInTurn.Name)]
+[Trait("Category", "CI")]
+public sealed class UserFindingTests
+{
+    [Fact]
+    public async Task The_advice_returns_to_the_declaration()
+    {
+        await using var cluster = new DiagnosedCluster(1) { Credentials = ["--user=root:toor"], Input = "old\nold\n" };
+        Declare(cluster[0], "old");
+        await cluster.StartAsync();
+        string[][] changes =
+        [
+            ["user delete orders", "role delete managed:orders"],
+            ["user delete orders", "user add orders:other", "role grant-permission managed:orders read --prefix orders/"],
+            ["role grant-permission managed:orders read k", "role grant-permission managed:orders write a b", "role grant-permission managed:orders read --prefix ''"],
+            ["role add managed:gone", "user add gone:pw"],
+        ];
+        foreach (string[] commands in changes)
+        {
+            await cluster.FollowAsync([.. commands.Select(static command => "etcdctl " + command)]);
+            await cluster.FollowAsync((await cluster.UntilAsync("managed-user-differs")).Commands("managed-user-differs"));
+            await cluster.UntilHealthyAsync();
+        }
+
+        cluster.Credentials = ["--user=orders:old"];
+        await cluster.FollowAsync("etcdctl put orders/k v", "etcdctl get -- '-a $b/k'");
+    }
+
+    [Fact]
+    [Needs("etcd")]
+    public async Task A_rotation_is_reported_and_leaves_etcd_with_the_same_users()
+    {
+        await using var cluster = new DiagnosedCluster(3) { Credentials = ["--user=root:toor"] };
+        cluster[2].Program = ServerProgram.Real;
+        foreach (DiagnosedMember member in cluster.Members.Take(2))
+        {
+            member.Flags = [.. member.Flags, "--claimed-version=3.5"];
+            Declare(member, "old");
+        }
+
+        await cluster.LaunchAsync();
+        await cluster.UntilAsync("mixed-versions");
+
+        await DeployAsync(0, previous: "old");
+        await Setup.OkAsync(cluster[1].Url, "--user orders:new put orders/k v");
+        Assert.EndsWith("since it started.", await OverlapAsync(), StringComparison.Ordinal);
+        await Setup.OkAsync(cluster[2].Url, "--user orders:old put orders/k v");
+        Assert.Contains("was last used at", await OverlapAsync(), StringComparison.Ordinal);
+
+        await DeployAsync(1, previous: "");
+        await DeployAsync(0, previous: "");
+        await cluster.UntilAsync("mixed-versions");
+        HashSet<string> states = [];
+        foreach (string url in cluster.Members.Select(static member => member.Url))
+        {
+            await Setup.OkAsync(url, "--user orders:new put orders/k v");
+            await Setup.FailsAsync(url, "--user orders:old put orders/k v");
+            states.Add(await Setup.OkAsync(url, "--user root:toor role get managed@records") + await Setup.OkAsync(url, "--user root:toor auth status"));
+        }
+
+        Assert.Single(states);
+
+        async Task<string> OverlapAsync() => (await cluster.UntilAsync("declarations-differ", "mixed-versions", "password-overlap")).Summary("password-overlap");
+
+        async Task DeployAsync(int member, string previous)
+        {
+            Declare(cluster[member], "new", previous);
+            await cluster[member].LaunchAsync();
+            await cluster[member].Process.WaitForLineAsync("serving client traffic", TestContext.Current.CancellationToken);
+        }
+    }
+
+    private static void Declare(DiagnosedMember member, string password, string previous = "")
+    {
+        member.Variables["ETCD_INITIAL_ROOT_PASSWORD"] = "toor";
+        member.Variables["ETCD_MANAGED_USERS"] = "orders:readwrite:orders/,orders:read:-a%20$b/";
+        member.Variables["ETCD_MANAGED_PASSWORD_ORDERS"] = password;
+        member.Variables["ETCD_MANAGED_PREVIOUS_PASSWORD_ORDERS"] = previous;
+    }
+}
