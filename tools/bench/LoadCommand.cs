@@ -3,6 +3,8 @@ using System.CommandLine.Parsing;
 using System.Globalization;
 using Etcd.Bench.Load;
 using Etcd.Bench.Options;
+using Etcd.Bench.Watch;
+using Google.Protobuf;
 
 namespace Etcd.Bench;
 
@@ -35,20 +37,31 @@ internal static class LoadCommand
     private static readonly Option<bool> WithPreload = new("--preload") { Description = "first put each key of the key space once" };
     private static readonly Option<int> Process = Values.Whole("--pid", "server process whose CPU time to report", null);
 
+    private static readonly Option<string> Token = new("--token") { Description = "token of a user who may read and write the keys from 0 to :" };
+    private static readonly Option<int> Watchers = Values.Whole("--watchers", "number of watchers of all its keys, a hundred per stream", null);
+
     public static Command Create()
     {
-        var command = new Command("load", "Generates load against a running server.") { Endpoint, Workload, Clients, Rate, Total, WithPreload, Process };
+        var command = new Command("load", "Generates load against a running server.")
+        {
+            Endpoint, Workload, Clients, Rate, Total, WithPreload, Process, Token, Watchers,
+        };
         command.AddLoad();
-        command.SetAction((typed, stop) => Task.FromResult(Run(Read(typed), typed.GetValue(Process), typed.GetValue(WithPreload), stop)));
+        command.SetAction((typed, stop) => RunAsync(Read(typed), typed.GetValue(Process), typed.GetValue(WithPreload), typed.GetValue(Watchers), stop));
         return command;
     }
 
-    private static int Run(LoadOptions options, int process, bool preload, CancellationToken cancellationToken)
+    private static async Task<int> RunAsync(LoadOptions options, int process, bool preload, int watchers, CancellationToken cancellationToken)
     {
         if (preload)
             Preload(options, cancellationToken);
+        await using var crowd = new WatchCrowd(options.Ports[0], watchers, watchersPerStream: 100, options.Host, options.Token);
+        if (watchers > 0)
+            await crowd.CreateAsync(watchers, new() { Key = ByteString.CopyFromUtf8("0"), RangeEnd = ByteString.CopyFromUtf8(":") }, cancellationToken).ConfigureAwait(false);
         LoadResult result = LoadGenerator.Run(options, process == 0 ? [] : [process], cancellationToken);
         Print(options, result);
+        if (watchers > 0)
+            Console.WriteLine($"watch events    {crowd.Events}, including the ramp-up");
         return result.Errors.Total == 0 ? 0 : 1;
     }
 
@@ -60,6 +73,7 @@ internal static class LoadCommand
             Workload = typed.GetValue(Workload),
             Clients = typed.GetValue(Clients),
             Rate = typed.GetValue(Rate),
+            Token = typed.GetValue(Token),
             CallsMax = typed.GetValue(Total),
         };
     }

@@ -24,6 +24,9 @@ internal sealed class RequestHeaders(string authority, params string[] paths)
     public int TableSizeMin { get; } = ":authoritycontent-typeteuser-agent".Length + authority.Length + "application/grpc".Length + "trailers".Length
         + UserAgent.Length + (SharedFields * 32) + paths.Sum(path => ":path".Length + path.Length + 32);
 
+    /// <summary>Ends each block, as a literal; null for none.</summary>
+    public string? Token { get; init; }
+
     /// <summary>The block of the connection's next request.</summary>
     /// <param name="path">The index of its path.</param>
     /// <param name="tableSize">The size of the server's dynamic table. That at the first request counts.</param>
@@ -49,7 +52,7 @@ internal sealed class RequestHeaders(string authority, params string[] paths)
         ByteBuffer block = Start();
         Literal(block, 0x40, 6, StaticTable.Path, null, paths[path]);
         WriteSharedIndexes(block);
-        return block.Written.ToArray();
+        return End(block);
     }
 
     private byte[] Literals(int path, byte literalBits, int prefixBits, bool resizeToZero)
@@ -60,7 +63,7 @@ internal sealed class RequestHeaders(string authority, params string[] paths)
         Literal(block, literalBits, prefixBits, StaticTable.ContentType, null, "application/grpc");
         Literal(block, literalBits, prefixBits, 0, "te", "trailers");
         Literal(block, literalBits, prefixBits, StaticTable.UserAgent, null, UserAgent);
-        return block.Written.ToArray();
+        return End(block);
     }
 
     private byte[] Indexes(int path)
@@ -71,13 +74,20 @@ internal sealed class RequestHeaders(string authority, params string[] paths)
         // The newest field has the lowest index. The first path is older than the shared fields, the others are newer.
         HpackInteger.Write(block, 0x80, 7, NewestIndex + newerPaths + (position == 0 ? SharedFields : 0));
         WriteSharedIndexes(block);
-        return block.Written.ToArray();
+        return End(block);
     }
 
     private void WriteSharedIndexes(ByteBuffer block)
     {
         for (int age = SharedFields - 1; age >= 0; age--)
             HpackInteger.Write(block, 0x80, 7, NewestIndex + _inTable.Count - 1 + age);
+    }
+
+    private byte[] End(ByteBuffer block)
+    {
+        if (Token is not null)
+            Literal(block, 0x00, 4, 0, "token", Token);
+        return block.Written.ToArray();
     }
 
     private static ByteBuffer Start(bool resizeToZero = false)

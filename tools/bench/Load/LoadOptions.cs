@@ -24,6 +24,9 @@ internal sealed record LoadOptions
 
     public required string Host { get; init; }
 
+    /// <summary>Identifies the user; null for none.</summary>
+    public string? Token { get; init; }
+
     /// <summary>The servers' ports. Connections are spread over them round-robin.</summary>
     public required IReadOnlyList<int> Ports { get; init; }
 

@@ -129,7 +129,7 @@ internal sealed class LoadWorker : ICallObserver, IDisposable
         {
             // Number the connections across all threads, so that each server gets its share.
             int port = _options.Ports[((i * _stride) + _index) % _options.Ports.Count];
-            var headers = new RequestHeaders($"{_options.Host}:{port}", [.. _workload.Paths]);
+            var headers = new RequestHeaders($"{_options.Host}:{port}", [.. _workload.Paths]) { Token = _options.Token };
             var connection = new LoadConnection(_options.Host, port, _epoll, i, new Http2Session(headers, this));
             _connections.Add(connection);
             connection.Session.Start();

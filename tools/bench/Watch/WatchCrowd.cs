@@ -33,16 +33,17 @@ internal sealed class WatchCrowd : IAsyncDisposable
     private long _created;
     private string? _refused;
 
-    public WatchCrowd(int port, int watchers, int watchersPerStream)
+    public WatchCrowd(int port, int watchers, int watchersPerStream, string host = "127.0.0.1", string? token = null)
     {
+        Metadata? headers = token is null ? null : [new("token", token)];
         int streams = (watchers + watchersPerStream - 1) / watchersPerStream;
         int perConnection = Math.Min(WatchersPerConnection / watchersPerStream, StreamsPerConnectionMax);
         for (int i = 0; i < streams; i++)
         {
             if (i % perConnection == 0)
-                _channels.Add(GrpcChannel.ForAddress($"http://127.0.0.1:{port}"));
+                _channels.Add(GrpcChannel.ForAddress(new UriBuilder("http", host, port).Uri));
             AsyncDuplexStreamingCall<WatchRequest, News> stream =
-                _channels[^1].CreateCallInvoker().AsyncDuplexStreamingCall(Method, null, new CallOptions(cancellationToken: _ended.Token));
+                _channels[^1].CreateCallInvoker().AsyncDuplexStreamingCall(Method, null, new CallOptions(headers, cancellationToken: _ended.Token));
             _streams.Add(stream);
             _readers.Add(ReadAsync(stream));
         }
