@@ -60,14 +60,13 @@ internal sealed class MaintenanceService(ApiContext api) : Protocol.Etcdserverpb
     /// </summary>
     public override async Task<AlarmResponse> Alarm(AlarmRequest request, ServerCallContext context)
     {
-        if (request.Action == AlarmRequest.Types.AlarmAction.Get)
+        // A corrupt member cannot catch up, but must still disarm alarms.
+        await (request.Action switch
         {
-            await api.Auth.RequireUserAsync(context);
-        }
-        else
-        {
-            await api.Auth.RequireAdminAsync(context);
-        }
+            AlarmRequest.Types.AlarmAction.Get => api.Auth.RequireUserAsync(context),
+            AlarmRequest.Types.AlarmAction.Activate => api.Auth.RequireCurrentAdminAsync(context),
+            _ => api.Auth.RequireAdminAsync(context),
+        });
 
         if (request.Action == AlarmRequest.Types.AlarmAction.Activate && api.Status.Members.All(member => member.Id.Value != request.MemberID))
             api.Metadata.RequireRoom(context.Memory());

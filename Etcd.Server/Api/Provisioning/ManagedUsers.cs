@@ -25,11 +25,7 @@ internal sealed class ManagedUsers(string member, IReadOnlyList<ManagedUser> use
     // A quick hash of passwords, which is only stored under bcrypt.
     private readonly Secret _declaration = new(Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(string.Join('\0', users
         .OrderBy(static user => user.Name, StringComparer.Ordinal)
-        .SelectMany(static user => (string?[])
-        [
-            user.Name, user.Password.Value, user.PreviousPassword?.Value,
-            string.Concat(user.Permissions.Select(UserPlan.DigestOf).Order(StringComparer.Ordinal)),
-        ]))))));
+        .SelectMany(static user => new[] { user.Name, user.Password.Value, user.PreviousPassword?.Value, string.Concat(UserPlan.DigestsOf(user.Permissions)) }))))));
 
     /// <summary>Whether another member has applied a different declaration since. It blocks the thread.</summary>
     public bool IsSuperseded => ManagedRecord.All(auth.Current, ManagedRecord.Member).FirstOrDefault() is { } newest && !IsThisDeclaration(newest);
@@ -46,8 +42,11 @@ internal sealed class ManagedUsers(string member, IReadOnlyList<ManagedUser> use
         }
         else if (own is null || !IsThisDeclaration(own))
         {
-            // If the work is interrupted, a return to the old declaration must count as a change too.
-            await ApplyAsync("", state => RecordSteps(state, new(ManagedRecord.Member, member, state.Revision, ManagedRecord.None)));
+            // If the work is interrupted, a return to the old declaration must count as a change too. Each entry makes clients sign in again,
+            // so members that only follow another leave this out.
+            if (own is not null && IsSuperseded)
+                await ApplyAsync("", state => RecordSteps(state, new(ManagedRecord.Member, member, state.Revision, ManagedRecord.None)));
+
             foreach (string name in Undeclared(auth.Current))
                 await ApplyAsync(name, state => RemovalSteps(state, name));
 
@@ -68,14 +67,18 @@ internal sealed class ManagedUsers(string member, IReadOnlyList<ManagedUser> use
 
         async Task ApplyAsync(string user, Func<AuthSnapshot, IEnumerable<AuthChange>> plan)
         {
-            var steps = new Queue<AuthChange>(plan(auth.Current));
+            Queue<AuthChange> steps = Plan(auth.Current);
             while (steps.TryDequeue(out AuthChange step))
             {
                 if (!await proposals.TryAsync(step, new AuthInfo(AuthUser.Root, auth.Current.Revision), stopping))
-                    steps = new Queue<AuthChange>(plan(auth.Current));
+                    steps = Plan(auth.Current);
                 else if (user.Length > 0 && !ManagedRecord.IsIn(step.Request))
                     AuthLog.ManagedUserChanged(logger, user, step.Kind);
             }
+
+            Queue<AuthChange> Plan(AuthSnapshot state) => new(state.Roles.ContainsKey(ManagedRecord.Role)
+                ? plan(state)
+                : plan(state).Prepend(new(RaftCommandKind.AuthRoleAdd, new AuthRoleAddRequest { Name = ManagedRecord.Role })));
         }
     }
 
@@ -97,9 +100,6 @@ internal sealed class ManagedUsers(string member, IReadOnlyList<ManagedUser> use
 
     private static IEnumerable<AuthChange> RecordSteps(AuthSnapshot state, ManagedRecord record)
     {
-        if (!state.Roles.ContainsKey(ManagedRecord.Role))
-            yield return new(RaftCommandKind.AuthRoleAdd, new AuthRoleAddRequest { Name = ManagedRecord.Role });
-
         yield return record.Add;
         foreach (ManagedRecord old in ManagedRecord.All(state, ManagedRecord.Member)
             .Where((other, age) => other.Name == record.Name ? other.Revision < record.Revision : age >= MemberRecordsMax))

@@ -10,9 +10,10 @@ namespace Etcd.Server.Api.Provisioning;
 /// <summary>Proposes the changes to users and roles that a member's own flags ask for.</summary>
 internal sealed class StartupProposals(IProposals proposals, AuditLog? audit, TimeProvider clock)
 {
-    // A proposal that is forwarded to the leader may get lost.
-    private static readonly TimeSpan ProposalTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(50);
+
+    // A proposal that is forwarded to the leader may get lost. The timeout grows, because the cluster may only be slow.
+    private TimeSpan _timeout = TimeSpan.FromSeconds(2);
 
     /// <summary>Returns false, after a short delay, if another member was faster or there is no quorum.</summary>
     public async Task<bool> TryAsync(AuthChange change, AuthInfo? user, CancellationToken stopping)
@@ -24,7 +25,7 @@ internal sealed class StartupProposals(IProposals proposals, AuditLog? audit, Ti
 
         try
         {
-            await proposals.ProposeAsync(command).WaitAsync(ProposalTimeout, clock, stopping);
+            await proposals.ProposeAsync(command).WaitAsync(_timeout, clock, stopping);
             if (!ManagedRecord.IsIn(request))
                 audit?.ChangedAtStartup(kind, request);
 
@@ -32,6 +33,7 @@ internal sealed class StartupProposals(IProposals proposals, AuditLog? audit, Ti
         }
         catch (Exception e) when (e is EtcdErrorException or TimeoutException)
         {
+            _timeout *= e is TimeoutException ? 2 : 1;
             await Task.Delay(RetryDelay, clock, stopping);
             return false;
         }

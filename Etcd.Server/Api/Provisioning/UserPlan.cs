@@ -46,7 +46,10 @@ internal sealed class UserPlan(ManagedUser user, AuthSnapshot state, DeclaredHas
 
         // Releases up to 0.2.0 kept no records. Only a previous password that works proves that the declared one is new.
         if (_records is [])
-            return [Record(hashes.Of(Works(user.PreviousPassword) ? user.PreviousPassword : user.Password), hashes.Of(user.PreviousPassword)).Add];
+        {
+            string password = hashes.Of(Works(user.PreviousPassword) ? user.PreviousPassword : user.Password);
+            return [Record([password, hashes.Of(user.PreviousPassword), .. DigestsOf(user.Permissions.Except(Missing))]).Add];
+        }
 
         // A new password brings a deleted user back, but not its previous password.
         return _stored is null && !IsNew && !hashes.Matches(Last[0], user.Password)
@@ -75,7 +78,9 @@ internal sealed class UserPlan(ManagedUser user, AuthSnapshot state, DeclaredHas
         ];
     }
 
-    public static string DigestOf(KeyPermission grant) => Base64Url.EncodeToString(SHA256.HashData([(byte)grant.Kind, .. grant.Key]).AsSpan(0, 9));
+    public static string[] DigestsOf(IEnumerable<KeyPermission> grants) => [.. grants.Select(DigestOf).Order(StringComparer.Ordinal)];
+
+    private static string DigestOf(KeyPermission grant) => Base64Url.EncodeToString(SHA256.HashData([(byte)grant.Kind, .. grant.Key]).AsSpan(0, 9));
 
     private ManagedRecord Record(params string[] values) => new(ManagedRecord.User, user.Name, state.Revision, values);
 
@@ -85,7 +90,7 @@ internal sealed class UserPlan(ManagedUser user, AuthSnapshot state, DeclaredHas
     {
         // A grant replaces the one for the same keys, so it also takes undeclared write access away.
         KeyPermission[] grants =
-            [.. Missing.Where(p => !Last.Values.Contains(DigestOf(p)) || Granted.Any(g => g.Kind == PermissionKind.ReadWrite && g.IsAbout(p.Key, p.RangeEnd)))];
+            [.. Missing.Where(p => !Last.Values.Contains(DigestOf(p)) || (p.Kind == PermissionKind.Read && Granted.Any(g => g.IsAbout(p.Key, p.RangeEnd))))];
         if (_role is null && (IsNew || grants.Length > 0))
             yield return new(RaftCommandKind.AuthRoleAdd, new AuthRoleAddRequest { Name = user.Role });
 
@@ -109,7 +114,7 @@ internal sealed class UserPlan(ManagedUser user, AuthSnapshot state, DeclaredHas
     {
         bool isPasswordNew = !hashes.Matches(Last[0], user.Password);
         bool isPreviousNew = !hashes.Matches(Last[1], user.PreviousPassword);
-        if (!isPasswordNew && !(isPreviousNew && Works(user.Password)))
+        if (!isPasswordNew && !(isPreviousNew && (Works(user.Password) || Works(user.PreviousPassword))))
             return [];
 
         // Beside a new password, a previous one that does not work may have been revoked. Added on its own, it had been forgotten.
@@ -144,7 +149,7 @@ internal sealed class UserPlan(ManagedUser user, AuthSnapshot state, DeclaredHas
         if (IsNew && !state.HasRole(user.Name, user.Role))
             yield return new(RaftCommandKind.AuthUserGrantRole, new AuthUserGrantRoleRequest { User = user.Name, Role = user.Role });
 
-        string[] grants = [.. user.Permissions.Select(DigestOf).Order(StringComparer.Ordinal)];
+        string[] grants = DigestsOf(user.Permissions);
         bool isRecorded = hashes.Matches(Last[0], user.Password) && hashes.Matches(Last[1], user.PreviousPassword) && Last.Values.Skip(2).SequenceEqual(grants);
         if (!isRecorded)
             yield return Record([hashes.Of(user.Password), hashes.Of(user.PreviousPassword), .. grants]).Add;

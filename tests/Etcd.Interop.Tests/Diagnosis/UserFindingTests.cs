@@ -53,8 +53,12 @@ public sealed class UserFindingTests
         await Setup.OkAsync(cluster[2].Url, "--user orders:old put orders/k v");
         Assert.Contains("was last used at", await OverlapAsync(), StringComparison.Ordinal);
 
-        await DeployAsync(1, previous: "");
+        // The older declaration must not become advice.
+        await cluster[0].DisposeAsync();
+        await cluster.UntilAsync("declarations-differ", "member-down", "mixed-versions", "no-failure-tolerance", "password-overlap");
+
         await DeployAsync(0, previous: "");
+        await DeployAsync(1, previous: "");
         await cluster.UntilAsync("mixed-versions");
         HashSet<string> states = [];
         foreach (string url in cluster.Members.Select(static member => member.Url))

@@ -96,6 +96,7 @@ public sealed class ManagedUsersTests : IAsyncDisposable
     [InlineData("1=1 2+1=12 delete= 2= 3=3")]
     [InlineData("1=1 passwd=4 legacy=4 1=4 1=4 2=2")]
     [InlineData("1=1 delete= legacy= 1= 2=2")]
+    [InlineData("1=1 legacy=1 2=1 2+1=12")]
     [InlineData("1=1 legacy=1 2+1=12 2=2")]
     public async Task Passwords_follow_deployments_and_revocations(string history)
     {

@@ -13,24 +13,28 @@ internal static class UserRules
     public static IEnumerable<Finding> OfDeclarations(ClusterFacts facts)
     {
         ILookup<bool, EndpointFacts> superseded = facts.Running.Where(static e => e.ManagedUsers is { Declared: true }).ToLookup(static e => e.ManagedUsers!.Superseded);
-        if (superseded.Count > 1)
+        // An older declaration is no guide while the member with the newer one may return.
+        EndpointFacts? newest = superseded[superseded[true].Count() >= Math.Max(1, facts.Members.Count)].FirstOrDefault();
+        if (superseded[true].Any() && newest is not { ManagedUsers.Superseded: true })
         {
             yield return Finding.Warning(
                 "declarations-differ",
-                $"The managed users are those of {string.Join(", ", superseded[false].Select(facts.NameOf))}. "
-                + $"An older declaration is still set on {string.Join(", ", superseded[true].Select(facts.NameOf))}.",
+                $"Another member has applied a newer declaration of managed users than that of {string.Join(", ", superseded[true].Select(facts.NameOf))}.",
                 "Finish the deployment, so that all members have the same users and passwords.");
         }
 
-        EndpointFacts? newest = superseded[false].Concat(superseded[true]).FirstOrDefault();
         foreach (IGrouping<string, UserDifference> user in newest?.ManagedUsers!.Differences.GroupBy(static d => d.User) ?? [])
         {
-            (string Text, string Command)[] differences = [.. user.Select(Describe)];
+            (string Text, string? Command)[] differences = [.. user.Select(Describe)];
+            string[] commands = [.. differences.Where(static d => d.Command is not null).Select(static d => "etcdctl " + d.Command)];
             yield return Finding.Warning(
                 "managed-user-differs",
                 $"The user {Word(user.Key)} differs from its declaration: {string.Join("; ", differences.Select(static d => d.Text))}.",
-                "If that is intended, change the declaration to match: docs/services.md#managed-users",
-                new Step("To return to the declaration, with the declared password at any prompt:", [.. differences.Select(static d => "etcdctl " + d.Command)]));
+                commands.Length == 0 ? ["Correct or remove the declared previous password: docs/auth.md#rotate-a-password"] :
+                [
+                    "If that is intended, change the declaration to match: docs/services.md#managed-users",
+                    new Step("To return to the declaration, with the declared password at any prompt:", commands),
+                ]);
         }
     }
 
@@ -47,7 +51,7 @@ internal static class UserRules
             + (used == 0 ? "" : $" A token that it got was last used at {Time(used)}."),
             "Once all instances have the new password, remove the previous one from the members: docs/auth.md#rotate-a-password");
 
-    private static (string Text, string Command) Describe(UserDifference difference)
+    private static (string Text, string? Command) Describe(UserDifference difference)
     {
         (string user, string role) = (Word(difference.User), Word("managed:" + difference.User));
         Permission permission = difference.Permission ?? new();
@@ -63,7 +67,7 @@ internal static class UserRules
         {
             Kind.UserMissing => ("it was deleted", $"user add {user}"),
             Kind.PasswordDiffers => ("it has another password", $"user passwd {user}"),
-            Kind.PreviousPasswordDiffers => ("its previous password is not the declared one, and works until the next change", $"user passwd {user}"),
+            Kind.PreviousPasswordDiffers => ("the previous password that still works is not the declared one", null),
             Kind.RoleMissing => ("its role was deleted", $"role add {role}"),
             Kind.RoleNotGranted => ("it lacks its role", $"user grant-role {user} {role}"),
             Kind.PermissionMissing => ($"its access to {key} is not {access}", $"role grant-permission {role} {access} --prefix -- {key}"),
