@@ -1,4 +1,5 @@
 using System.Globalization;
+using Etcd.Ctl.Cluster.Restores;
 using Etcd.Ctl.Diagnosis.Survey;
 using Etcd.Protocol.Authpb;
 using Etcd.Protocol.Usagepb;
@@ -82,10 +83,7 @@ internal static class UserRules
     private static string Word(string text) => Word(ByteString.CopyFromUtf8(text));
 
     /// <summary>Quotes bytes for a shell, and keeps control characters from the terminal.</summary>
-    private static string Word(ByteString bytes) =>
-        bytes.All(static b => char.IsAsciiLetterOrDigit((char)b) || "/-_.:@%"u8.Contains(b)) ? bytes.ToStringUtf8()
-        : bytes.All(IsPrintable) ? $"'{bytes.ToStringUtf8()}'"
-        : $"$'{string.Concat(bytes.Select(static b => IsPrintable(b) ? $"{(char)b}" : $"\\x{b:x2}"))}'";
-
-    private static bool IsPrintable(byte b) => (char)b is >= ' ' and <= '~' and not ('\'' or '\\');
+    private static string Word(ByteString bytes) => bytes.ToStringUtf8().Any(static c => char.IsControl(c) || c == '\uFFFD')
+        ? $"$'{string.Concat(bytes.Select(static b => $"\\x{b:x2}"))}'"
+        : ShellWord.Of(bytes.ToStringUtf8());
 }
