@@ -16,7 +16,7 @@ public sealed class EtcdConfigurationSettings
     /// <summary>The prefix to use if none is configured.</summary>
     public const string DefaultPrefix = "config/";
 
-    /// <summary>A list of URIs, or <c>Endpoints=..;Username=..;Password=..</c>.</summary>
+    /// <summary>A list of URIs, or <c>Endpoints=..;Username=..;Password=..</c> (or <c>PasswordFile=..</c>).</summary>
     public string? ConnectionString { get; set; }
 
     /// <summary>The prefixes of the keys; later ones override earlier ones. If empty, <see cref="DefaultPrefix"/> applies.</summary>

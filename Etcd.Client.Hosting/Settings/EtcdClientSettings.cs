@@ -34,6 +34,9 @@ public sealed class EtcdClientSettings
     /// <summary>The user's password.</summary>
     public string? Password { get; set; }
 
+    /// <summary>A file with the user's password, instead of <see cref="Password"/>; see <see cref="EtcdClientOptions.PasswordFile"/>.</summary>
+    public string? PasswordFile { get; set; }
+
     /// <summary>Whether to add no health check. False by default.</summary>
     public bool DisableHealthChecks { get; set; }
 
@@ -77,6 +80,10 @@ public sealed class EtcdClientSettings
             options.Username = Username;
             options.Password = Password;
         }
+
+        // The connection string may name the user and leave the file to each deployment.
+        if (options.Token is null && options.TokenProvider is null && (options.Password is null || options.Password == Password))
+            options.PasswordFile ??= PasswordFile;
 
         if (options.Endpoints.Count == 0)
         {

@@ -35,6 +35,9 @@ internal static partial class ClientLog
     [LoggerMessage(9, LogLevel.Warning, "DNS is slow or failing; using the last known addresses of {Host}.")]
     public static partial void StaleAddresses(ILogger log, string host);
 
+    [LoggerMessage(10, LogLevel.Warning, "The password file {Path} {Problem}; still using the previous password.")]
+    public static partial void PasswordFileNotUsed(ILogger log, string path, string problem);
+
     [LoggerMessage(20, LogLevel.Debug, "The watch stream to {Endpoint} broke; resuming {Watches} watches: {Reason}")]
     public static partial void WatchStreamBroke(ILogger log, string endpoint, int watches, string reason);
 

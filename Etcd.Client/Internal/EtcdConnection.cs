@@ -87,8 +87,10 @@ internal sealed class EtcdConnection : IAsyncDisposable
 
     private TokenSource CreateTokens()
     {
-        if (Options.Username is not null)
-            return new TokenSource(null, AuthenticateAsync);
+        if (Options.PasswordFile is { } file)
+            return new TokenSource(null, new PasswordFileSignIn(Path.GetFullPath(file), AuthenticateAsync, Log).SignInAsync);
+        if (Options.Password is { } password)
+            return new TokenSource(null, cancellation => AuthenticateAsync(password, cancellation));
         if (Options.TokenProvider is { } provider)
             return new TokenSource(null, cancellation => AskAsync(provider, cancellation));
         return new TokenSource(new CallHeaders(Options.Token), null);
@@ -119,9 +121,9 @@ internal sealed class EtcdConnection : IAsyncDisposable
         }
     }
 
-    private async ValueTask<string?> AuthenticateAsync(CancellationToken cancellation)
+    private async ValueTask<string?> AuthenticateAsync(string password, CancellationToken cancellation)
     {
-        var request = new AuthenticateRequest { Name = Options.Username, Password = Options.Password };
+        var request = new AuthenticateRequest { Name = Options.Username, Password = password };
         try
         {
             return (await _anonymous.CallAsync(Methods.Authenticate, request, null, cancellation).ConfigureAwait(false)).Token;

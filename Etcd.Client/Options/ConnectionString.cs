@@ -21,6 +21,7 @@ internal static partial class ConnectionString
         ["Username"] = static (o, v) => o.Username = v,
         ["User"] = static (o, v) => o.Username = v,
         ["Password"] = static (o, v) => o.Password = v,
+        ["PasswordFile"] = static (o, v) => o.PasswordFile = v,
         ["Token"] = static (o, v) => o.Token = v,
         ["Namespace"] = static (o, v) => o.Namespace = v,
         ["Timeout"] = static (o, v) => o.Timeout = Time(v),

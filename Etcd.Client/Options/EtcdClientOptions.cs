@@ -24,11 +24,20 @@ public sealed class EtcdClientOptions
     [SuppressMessage("Usage", "CA2227:Collection properties should be read only", Justification = "Options are bound from configuration.")]
     public IList<string> Endpoints { get; set; } = [];
 
-    /// <summary>The user name; requires <see cref="Password"/>. The client signs in with them and renews its token when it expires.</summary>
+    /// <summary>
+    /// The user name; requires <see cref="Password"/> or <see cref="PasswordFile"/>. The client signs in and renews its token when it expires.
+    /// </summary>
     public string? Username { get; set; }
 
     /// <summary>The user's password.</summary>
     public string? Password { get; set; }
+
+    /// <summary>
+    /// A file with the user's password; use it instead of <see cref="Password"/>. It is read at every sign-in. If it is unreadable or its
+    /// password is refused, the client tries the last password that worked.
+    /// </summary>
+    /// <remarks>The file is UTF-8, or UTF-16 with a byte order mark. Trailing line breaks are ignored.</remarks>
+    public string? PasswordFile { get; set; }
 
     /// <summary>A token to send as it is, such as a JWT; use it instead of <see cref="Username"/>.</summary>
     public string? Token { get; set; }
@@ -182,8 +191,12 @@ public sealed class EtcdClientOptions
 
     private void CheckCredentials(List<string> problems)
     {
-        if (Username is null != Password is null)
-            problems.Add("Set both Username and Password, or neither.");
+        if (Username is null != (Password ?? PasswordFile) is null)
+            problems.Add("Set both Username and Password (or PasswordFile), or neither.");
+        if (Password is not null && PasswordFile is not null)
+            problems.Add("Password and PasswordFile are mutually exclusive: set only one of them.");
+        if (PasswordFile is { Length: 0 })
+            problems.Add("PasswordFile is empty.");
         if (Username is { Length: 0 })
             problems.Add("Username is empty.");
         int ways = (Username is null ? 0 : 1) + (Token is null ? 0 : 1) + (TokenProvider is null ? 0 : 1);

@@ -104,7 +104,7 @@ internal sealed class BrowserCommand : RootCommand
             if (parts.Length != 2)
                 throw new FormatException("--user takes name:password. Leave it out to sign in on the page.");
 
-            (store.Username, store.Password) = (parts[0], parts[1]);
+            (store.Username, store.Password, store.PasswordFile) = (parts[0], parts[1], null);
         }
 
         (string? ca, string? cert, string? key) = (values.GetValue(_caFile), values.GetValue(_certFile), values.GetValue(_keyFile));

@@ -57,6 +57,23 @@ public sealed class RegistrationTests(OurMember member) : ClientSuite, IClassFix
         Assert.Equal((true, false, TimeSpan.FromSeconds(3)), (seen!.DisableTracing, seen.DisableMetrics, seen.HealthCheckTimeout));
     }
 
+    [Theory]
+    [InlineData("", "section")]
+    [InlineData("Username=app", "section")]
+    [InlineData("PasswordFile=string", "string")]
+    [InlineData("Username=app;Password=p", null)]
+    [InlineData("Token=t", null)]
+    public void The_password_file_of_the_section_applies_unless_the_connection_string_has_a_credential(string pairs, string? file)
+    {
+        HostApplicationBuilder builder = NewBuilder(
+            ("Aspire:Etcd:Client:Username", "app"),
+            ("Aspire:Etcd:Client:PasswordFile", "section"),
+            ("ConnectionStrings:etcd", $"Endpoints=http://a:1;{pairs}"));
+        builder.AddEtcdClient("etcd");
+
+        Assert.Equal(file, OptionsOf(builder).PasswordFile);
+    }
+
     [Fact]
     public void Endpoints_of_the_name_replace_those_of_the_section()
     {
