@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using Microsoft.Extensions.Hosting;
 
@@ -17,6 +18,7 @@ public sealed class EtcdConfigurationSettings
     public const string DefaultPrefix = "config/";
 
     /// <summary>A list of URIs, or <c>Endpoints=..;Username=..;Password=..</c> (or <c>PasswordFile=..</c>).</summary>
+    [PasswordPropertyText(true)]
     public string? ConnectionString { get; set; }
 
     /// <summary>The prefixes of the keys; later ones override earlier ones. If empty, <see cref="DefaultPrefix"/> applies.</summary>

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using Etcd.Client;
@@ -31,6 +32,7 @@ public sealed class EtcdConfigurationSource : IConfigurationSource
     private const string LoadTimeoutVariable = "ETCD_CONFIGURATION_DEFAULT_LOAD_TIMEOUT";
 
     /// <summary>How to reach etcd; see <see cref="EtcdClientOptions.Parse"/> for the format.</summary>
+    [PasswordPropertyText(true)]
     public string? ConnectionString { get; set; }
 
     /// <summary>Options for the client; use them instead of <see cref="ConnectionString"/>.</summary>

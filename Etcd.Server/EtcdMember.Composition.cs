@@ -141,6 +141,8 @@ internal sealed partial class EtcdMember
             SnapshotFiles = recovered.Snapshots.Metrics = new SnapshotMetrics(_clock),
             Peers = _peers.Metrics,
             Grpc = new GrpcMetrics(_options.Metrics == MetricsDetail.Extensive) { SlowCall = _options.WarningUnaryRequestDuration, Slow = _slow.Called },
+            HidesCallers = _options.HidesCallers,
+            CommandLine = _options.CommandLine,
             SlowRead = _options.WarningApplyDuration,
             PendingProposals = () => _node.PendingProposals,
             Progress = () => _node.LastProgress(),

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Microsoft.Extensions.Logging;
 
 namespace Etcd.Testing;
@@ -41,5 +42,11 @@ public sealed record EtcdTestServerOptions
     /// The password of the user <c>root</c>; null (the default) for a server without users. The server's connection string and clients sign in as
     /// root. For other users, see <see cref="EtcdTestServer.AddUserAsync"/>.
     /// </summary>
+    [PasswordPropertyText(true)]
     public string? RootPassword { get; init; }
+
+    /// <summary>Describes the options without the password, because test runners print their arguments.</summary>
+    /// <returns>The description.</returns>
+    public override string ToString() =>
+        $"{nameof(EtcdTestServerOptions)} {new { Port, DataDirectory, LogLevel, UseTls, RequireClientCertificate, HasUsers = RootPassword is not null }}";
 }

@@ -51,7 +51,10 @@ internal sealed record AppHostArguments
                     or "--include-exception-details" or "--clear-cache" or "--yes" => parsed.WithHostOption(name, value ?? Next(args, ref i)),
                 _ when name.Contains(':', StringComparison.Ordinal) =>
                     parsed with { HostArguments = [.. parsed.HostArguments, args[i]] },
-                _ => parsed.Refused($"unknown argument '{args[i]}'"),
+                // Errors quote no value, which may be a password.
+                _ when !name.StartsWith('-') && parsed.HostArguments is [.., var last] && last == args[i - 1] =>
+                    parsed.Refused($"unknown argument after '{Split(last).Name}'; write settings as Section:Key=value"),
+                _ => parsed.Refused($"unknown argument '{name}{(value is null ? "" : "=***")}'"),
             };
         }
 

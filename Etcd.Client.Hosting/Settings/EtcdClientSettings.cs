@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 
 namespace Etcd.Client.Hosting;
@@ -22,6 +23,7 @@ public sealed class EtcdClientSettings
     public const string SectionName = "Aspire:Etcd:Client";
 
     /// <summary>A list of URIs, or <c>Endpoints=..;Username=..;Password=..</c>; see <see cref="EtcdClientOptions.Parse"/>.</summary>
+    [PasswordPropertyText(true)]
     public string? ConnectionString { get; set; }
 
     /// <summary>The members' client addresses, used if <see cref="ConnectionString"/> contains none.</summary>
@@ -32,6 +34,7 @@ public sealed class EtcdClientSettings
     public string? Username { get; set; }
 
     /// <summary>The user's password.</summary>
+    [PasswordPropertyText(true)]
     public string? Password { get; set; }
 
     /// <summary>A file with the user's password, instead of <see cref="Password"/>; see <see cref="EtcdClientOptions.PasswordFile"/>.</summary>

@@ -9,12 +9,23 @@ namespace Etcd.Client;
 internal sealed record EndpointAddress(string Text, Uri Uri, string? SocketPath)
 {
     private const string SchemeEnd = "://";
+    private const string UnquotedProblem =
+        "An endpoint is invalid, and not shown because it may contain a secret. Use http://host:port, and give the credentials separately.";
 
     public bool IsTls => Uri.Scheme == Uri.UriSchemeHttps;
 
     public static EndpointAddress Parse(string text) => TryParse(text, out EndpointAddress? address)
         ? address
-        : throw new FormatException($"'{text}' is not a valid endpoint address.");
+        : throw new FormatException(MayHaveSecret(text) ? UnquotedProblem : $"'{text}' is not a valid endpoint address.");
+
+    /// <summary>Describes the invalid endpoints. If one may contain a secret, none is quoted: a comma in a password splits it.</summary>
+    public static IEnumerable<string> FindProblems(IEnumerable<string> endpoints)
+    {
+        string[] invalid = [.. endpoints.Where(static endpoint => !TryParse(endpoint, out _))];
+        return invalid.Any(MayHaveSecret)
+            ? [UnquotedProblem]
+            : invalid.Select(static endpoint => $"Endpoints has '{endpoint}', which is neither an http, https, unix or unixs URI nor host:port.");
+    }
 
     public static bool TryParse([NotNullWhen(true)] string? text, [NotNullWhen(true)] out EndpointAddress? address)
     {
@@ -30,6 +41,9 @@ internal sealed record EndpointAddress(string Text, Uri Uri, string? SocketPath)
         url = Replace(url, "etcds://", "https://");
         return TryHttp(text, url, out address);
     }
+
+    // User information, a query, or the rest of a connection string.
+    private static bool MayHaveSecret(string? text) => text.AsSpan().ContainsAny('@', '?', '=');
 
     private static bool TryUnix(string text, string path, string scheme, out EndpointAddress? address)
     {

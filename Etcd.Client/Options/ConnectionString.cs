@@ -77,7 +77,7 @@ internal static partial class ConnectionString
         }
         catch (ArgumentException)
         {
-            throw new FormatException($"The connection string must consist of key=value pairs separated by ';'. {QuotingHint}");
+            throw Malformed();
         }
 
         foreach (string key in pairs.Keys)
@@ -97,9 +97,13 @@ internal static partial class ConnectionString
             options.Password = raw.Groups["password"].Value;
     }
 
-    // What looks like a key after a secret may be the rest of that secret.
+    private static FormatException Malformed() => new($"The connection string must consist of key=value pairs separated by ';'. {QuotingHint}");
+
+    // What looks like a key may be the rest of a secret, or a pair that lacks its '='.
     private static FormatException UnknownKey(string key, string text)
     {
+        if (key.AsSpan().ContainsAny(';', ':', '@'))
+            return Malformed();
         Match secret = SecretKey().Match(text);
         string problem = !secret.Success || text.AsSpan(0, secret.Index + secret.Length).Contains(key, StringComparison.OrdinalIgnoreCase)
             ? $"the unknown key '{key}'."

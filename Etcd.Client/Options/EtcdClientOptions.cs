@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 
 namespace Etcd.Client;
@@ -30,6 +31,7 @@ public sealed class EtcdClientOptions
     public string? Username { get; set; }
 
     /// <summary>The user's password.</summary>
+    [PasswordPropertyText(true)]
     public string? Password { get; set; }
 
     /// <summary>
@@ -40,6 +42,7 @@ public sealed class EtcdClientOptions
     public string? PasswordFile { get; set; }
 
     /// <summary>A token to send as it is, such as a JWT; use it instead of <see cref="Username"/>.</summary>
+    [PasswordPropertyText(true)]
     public string? Token { get; set; }
 
     /// <summary>
@@ -155,12 +158,7 @@ public sealed class EtcdClientOptions
         var problems = new List<string>();
         if (Endpoints is null || Endpoints.Count == 0)
             problems.Add("Endpoints is empty: add at least one, such as http://localhost:2379.");
-        foreach (string endpoint in Endpoints ?? [])
-        {
-            if (!EndpointAddress.TryParse(endpoint, out _))
-                problems.Add($"Endpoints has '{endpoint}', which is neither an http, https, unix or unixs URI nor host:port.");
-        }
-
+        problems.AddRange(EndpointAddress.FindProblems(Endpoints ?? []));
         CheckCredentials(problems);
         CheckTimes(problems);
         if (WatchBufferEvents < 1 || WatchBufferBytes < 1)

@@ -89,7 +89,7 @@ internal static class EtcdApiExtensions
         app.MapGrpcService<Metered<UsageService>>();
         app.MapGrpcService<Metered<HealthService>>();
         app.MapExact("/version", http => VersionEndpoint.Handle(http, api.Status));
-        app.MapExact("/debug/vars", http => VariablesEndpoint.Handle(http, api.Status));
+        app.MapExact("/debug/vars", http => VariablesEndpoint.Handle(http, api));
         if (withGateway)
             app.MapGateway(api);
 

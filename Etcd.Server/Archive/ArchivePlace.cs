@@ -1,5 +1,6 @@
 using Amazon.Runtime;
 using Etcd.Server.Io;
+using Etcd.Server.Primitives;
 
 namespace Etcd.Server.Archive;
 
@@ -17,6 +18,9 @@ internal sealed record ArchivePlace(string Name, string S3Endpoint)
     /// <exception cref="FormatException">It is malformed.</exception>
     public void Check()
     {
+        if (Redaction.HasUrlCredentials(Name) || Redaction.HasUrlCredentials(S3Endpoint))
+            throw new FormatException($"{Redaction.UrlRefusal}; use AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY");
+
         if (IsS3)
             new S3Target(Name, S3Endpoint, CancellationToken.None).Dispose();
         else if (Name.Contains("://", StringComparison.Ordinal) || Name.StartsWith("s3:", StringComparison.OrdinalIgnoreCase))

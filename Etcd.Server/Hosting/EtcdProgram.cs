@@ -79,6 +79,8 @@ internal static class EtcdProgram
             return 1;
         }
 
+        string[] commandLine = [Environment.GetCommandLineArgs()[0], .. ServerFlags.Flags.Redact(arguments)];
+        parsed = parsed with { Options = parsed.Options with { CommandLine = commandLine } };
         CrashHandler.Install(provider);
         // After an exception the crash handler still needs the provider, and disposes of it.
         int exitCode = await RunAsync(parsed, provider);

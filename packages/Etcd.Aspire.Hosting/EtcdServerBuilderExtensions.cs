@@ -1,5 +1,6 @@
 using System.Globalization;
 using Aspire.Hosting.Publish;
+using Etcd.Server.Primitives;
 
 namespace Aspire.Hosting;
 
@@ -50,6 +51,10 @@ public static class EtcdServerBuilderExtensions
         ArgumentNullException.ThrowIfNull(cluster);
         ArgumentException.ThrowIfNullOrWhiteSpace(location);
         ArgumentOutOfRangeException.ThrowIfNegative(retentionDays);
+
+        // The server refuses them too, but its arguments would show in the dashboard and in published files.
+        if (Redaction.HasUrlCredentials(location) || Redaction.HasUrlCredentials(s3Endpoint ?? ""))
+            throw new ArgumentException($"The archive is invalid: {Redaction.UrlRefusal}.", nameof(location));
 
         var archive = new ArchiveSettings(location, s3Endpoint, retentionDays);
         if (!archive.IsS3 && (s3Endpoint is not null || location.Contains("://", StringComparison.Ordinal)))

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.CommandLine.Parsing;
 using Etcd.Browser.Hosting;
 using Etcd.Client;
+using Etcd.Server.Primitives;
 
 namespace Etcd.Browser;
 
@@ -19,7 +20,12 @@ internal sealed class BrowserCommand : RootCommand
         AllowMultipleArgumentsPerToken = true,
     };
 
-    private readonly Option<string?> _user = new("--user") { Description = "name:password to use for all visitors; by default, each visitor signs in" };
+    private readonly Option<Secret?> _user = new("--user")
+    {
+        Description = "name:password to use for all visitors; by default, each visitor signs in",
+        CustomParser = static given => new Secret(given.Tokens[^1].Value),
+    };
+
     private readonly Option<string?> _caFile = new("--cacert") { Description = "CA bundle for verifying server certificates" };
     private readonly Option<string?> _certFile = new("--cert") { Description = "client certificate file" };
     private readonly Option<string?> _keyFile = new("--key") { Description = "client private key file" };
@@ -46,6 +52,8 @@ internal sealed class BrowserCommand : RootCommand
         Add(_keyFile);
         Add(_listen);
         Add(_names);
+        // The parser would quote them all, including the value of a misspelled --user.
+        TreatUnmatchedTokensAsErrors = false;
         SetAction(RunAsync);
     }
 
@@ -53,8 +61,11 @@ internal sealed class BrowserCommand : RootCommand
     internal BrowserOptions? Read(ParseResult values, out string? problem)
     {
         // A list takes the words after it, including options that do not exist.
-        string? unknown = Split(values.GetValue(_endpoints)).Concat(Split(values.GetValue(_names))).FirstOrDefault(static word => word.StartsWith('-'));
-        problem = unknown is null ? null : $"Unrecognized option '{unknown}'. See --help.";
+        string? unknown = Split(values.GetValue(_endpoints)).Concat(Split(values.GetValue(_names))).Concat(values.UnmatchedTokens)
+            .FirstOrDefault(static word => word.StartsWith('-'));
+        problem = unknown is not null ? $"Unrecognized option '{Redaction.OfUnknown(unknown)}'. See --help."
+            : values.UnmatchedTokens.Count > 0 ? "An argument belongs to no option. See --help."
+            : null;
         if (problem is not null)
             return null;
 
@@ -84,10 +95,10 @@ internal sealed class BrowserCommand : RootCommand
     private static Uri? ReadListen(ArgumentResult given)
     {
         string text = given.Tokens[^1].Value;
-        if (Uri.TryCreate(text, UriKind.Absolute, out Uri? uri) && uri.Scheme is "http" or "https" && uri.PathAndQuery == "/")
+        if (Uri.TryCreate(text, UriKind.Absolute, out Uri? uri) && uri is { Scheme: "http" or "https", PathAndQuery: "/", UserInfo: "" })
             return uri;
 
-        given.AddError($"--listen takes an address such as {BrowserOptions.DefaultListen}, not '{text}'.");
+        given.AddError($"--listen takes an address such as {BrowserOptions.DefaultListen}, not '{Redaction.OfValue(text)}'.");
         return null;
     }
 
@@ -100,7 +111,7 @@ internal sealed class BrowserCommand : RootCommand
         var store = EtcdClientOptions.Parse(connection);
         if (values.GetValue(_user) is { } user)
         {
-            string[] parts = user.Split(':', 2);
+            string[] parts = user.Value.Split(':', 2);
             if (parts.Length != 2)
                 throw new FormatException("--user takes name:password. Leave it out to sign in on the page.");
 

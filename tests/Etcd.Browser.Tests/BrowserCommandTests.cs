@@ -25,7 +25,7 @@ public sealed class BrowserCommandTests
     [InlineData("--user takes name:password. Leave it out to sign in on the page.", "--user", "ann")]
     [InlineData("Tls.CaFile 'none.pem' does not exist.", "--cacert", "none.pem")]
     [InlineData("--listen takes an address such as http://127.0.0.1:8379, not '8379'.", "--listen", "8379")]
-    [InlineData("Unrecognized command or argument '--endpoint'.", "--endpoint")]
+    [InlineData("Unrecognized option '--endpoint'. See --help.", "--endpoint")]
     [InlineData("Unrecognized option '--urls'. See --help.", "--endpoints", "localhost:2379", "--urls", "http://127.0.0.1:1")]
     public void What_is_wrong_is_named(string expected, params string[] arguments)
     {

@@ -13,9 +13,7 @@ namespace Etcd.Server.Api.Http;
 /// </summary>
 internal static class VariablesEndpoint
 {
-    private const string Secret = "--discovery-password";
-
-    public static Task Handle(HttpContext http, IMemberStatus status)
+    public static Task Handle(HttpContext http, ApiContext api)
     {
         if (!HttpMethods.IsGet(http.Request.Method))
             return Reply.MethodNotAllowedAsync(http);
@@ -24,30 +22,27 @@ internal static class VariablesEndpoint
         using (var json = new Utf8JsonWriter(text, new JsonWriterOptions { Indented = true }))
         {
             json.WriteStartObject();
-            WriteCommandLine(json, Environment.GetCommandLineArgs());
+            // Flags such as --managed-users and --user-limits name users.
+            if (api.Metrics is { HidesCallers: false, CommandLine: { } arguments })
+                WriteCommandLine(json, arguments);
+
             json.WriteNumber("file_descriptor_limit", ProcessMetrics.DescriptorsMax() ?? 0);
             WriteMemory(json);
-            WriteRaft(json, status);
+            WriteRaft(json, api.Status);
             json.WriteEndObject();
         }
 
         return Reply.TextAsync(http, Encoding.UTF8.GetString(text.WrittenSpan), "application/json; charset=utf-8");
     }
 
-    /// <summary>Writes the command line as typed, but without passwords.</summary>
-    internal static void WriteCommandLine(Utf8JsonWriter json, IReadOnlyList<string> arguments)
+    private static void WriteCommandLine(Utf8JsonWriter json, IReadOnlyList<string> arguments)
     {
         json.WriteStartArray("cmdline");
-        for (int i = 0; i < arguments.Count; i++)
-        {
-            bool isSecret = i > 0 && IsSecret(arguments[i - 1]);
-            json.WriteStringValue(isSecret ? "***" : IsSecret(arguments[i].Split('=')[0]) ? arguments[i].Split('=')[0] : arguments[i]);
-        }
+        foreach (string argument in arguments)
+            json.WriteStringValue(argument);
 
         json.WriteEndArray();
     }
-
-    private static bool IsSecret(string flag) => flag.Length > 1 && flag[0] == '-' && Secret.EndsWith(flag, StringComparison.Ordinal);
 
     private static void WriteMemory(Utf8JsonWriter json)
     {

@@ -7,6 +7,11 @@ internal sealed partial class MemberFigures
 {
     public const int CallersPerFigure = 10;
 
+    /// <summary>Whether labels have aliases instead of user names and client addresses.</summary>
+    public bool HidesCallers { get; init; }
+
+    private string Shown(string caller) => HidesCallers ? CallerAlias.Of(caller) : caller;
+
     private IEnumerable<Figure> FairShares() =>
     [
         Gauge("etcd_server_saturated", "1 if heavy callers are held back because light ones are slow.", () => api.Admission.IsSaturated ? 1 : 0)
@@ -33,5 +38,5 @@ internal sealed partial class MemberFigures
         .Where(caller => count(caller).Total > 0)
         .OrderByDescending(caller => (count(caller).PerSecond, count(caller).Total))
         .Take(CallersPerFigure)
-        .Select(caller => new Sample(count(caller).Total, ("caller", caller.Name), ("kind", caller.IsUser ? "user" : "address")));
+        .Select(caller => new Sample(count(caller).Total, ("caller", Shown(caller.Name)), ("kind", caller.IsUser ? "user" : "address")));
 }

@@ -31,7 +31,7 @@ internal sealed partial class MemberFigures
             "etcd_network_peer_received_failures_total",
             "The total number of receive failures from peers.",
             () => PerPeer("From", c => c.ReceivedFailures).Where(static s => s.Value != 0)
-                .Concat(_metrics.Peers.ReceiveFailuresByAddress.Select(static f => new Sample(f.Value, ("From", f.Key))))),
+                .Concat(_metrics.Peers.ReceiveFailuresByAddress.Select(f => new Sample(f.Value, ("From", Shown(f.Key)))))),
         Gauge(
             "etcd_server_certificate_expiry_timestamp_seconds",
             "The earliest expiry of the certificates in the flag's file, in Unix time; 0 if the file or its key is unusable.",

@@ -8,7 +8,7 @@ internal sealed class MetricsPage(ApiContext api)
     /// <summary>The page of a process whose member is not running.</summary>
     public static string WriteIdle(MemberState state) => Collect(MemberStateFigures.Idle(state)).ToString();
 
-    internal MetricText Collect() => Collect(new MemberFigures(api).All);
+    internal MetricText Collect() => Collect(new MemberFigures(api) { HidesCallers = api.Metrics.HidesCallers }.All);
 
     private static MetricText Collect(IEnumerable<Figure> figures)
     {

@@ -61,11 +61,14 @@ internal static class ConfigFile
         {
             throw new FlagException($"the configuration file cannot be read: {e.Message.TrimEnd('.')}");
         }
+        catch (AnchorNotFoundException)
+        {
+            // The alias may be a password. It has no position, because aliases are resolved after parsing.
+            throw new FlagException($"{path}: an alias has no anchor; quote a value that starts with '*'");
+        }
         catch (YamlException e)
         {
-            // Aliases are resolved after parsing, without their positions.
-            string line = e is AnchorNotFoundException ? "" : $", line {e.Start.Line}";
-            throw new FlagException($"{path}{line}: {e.Message.TrimEnd('.')}");
+            throw new FlagException($"{path}, line {e.Start.Line}: {e.Message.TrimEnd('.')}");
         }
     }
 

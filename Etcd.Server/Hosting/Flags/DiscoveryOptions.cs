@@ -1,3 +1,5 @@
+using Etcd.Server.Primitives;
+
 namespace Etcd.Server.Hosting.Flags;
 
 /// <summary>How to reach the etcd cluster through which the initial members of a new cluster find each other (--discovery-...).</summary>
@@ -34,20 +36,20 @@ internal sealed record DiscoveryOptions
     public string CaFile { get; init; } = "";
 
     /// <summary>The user, as name or name:password; empty for none.</summary>
-    public string User { get; init; } = "";
+    public Secret User { get; init; } = new("");
 
-    public string Password { get; init; } = "";
+    public Secret Password { get; init; } = new("");
 
-    /// <summary>The user's name and password, from either property; null for none.</summary>
-    public (string Name, string Password)? Credentials
+    /// <summary>The user's name and password, from either property; null for none. Not public, so that ToString omits it.</summary>
+    internal (string Name, Secret Password)? Credentials
     {
         get
         {
-            if (User.Length == 0)
+            if (User.Value.Length == 0)
                 return null;
 
-            string[] parts = User.Split(':', 2);
-            return Password.Length > 0 || parts.Length == 1 ? (User, Password) : (parts[0], parts[1]);
+            string[] parts = User.Value.Split(':', 2);
+            return Password.Value.Length > 0 || parts.Length == 1 ? (User.Value, Password) : (parts[0], new Secret(parts[1]));
         }
     }
 }

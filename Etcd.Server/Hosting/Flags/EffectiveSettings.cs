@@ -55,7 +55,7 @@ internal static class EffectiveSettings
         {
             yield return new("discovery-endpoints", o.Discovery.Endpoints);
             yield return new("discovery-token", o.Discovery.Token);
-            yield return new("discovery-user", o.Discovery.User.Split(':')[0]);
+            yield return new("discovery-user", o.Discovery.User.Value.Split(':')[0]);
         }
 
         yield return new("force-new-cluster", o.ForceNewCluster);
@@ -123,6 +123,7 @@ internal static class EffectiveSettings
         new("enable-log-rotation", o.EnableLogRotation),
         new("audit-log", o.AuditLog),
         new("metrics", o.Metrics == MetricsDetail.Extensive ? "extensive" : "basic"),
+        new("hide-callers", o.HidesCallers),
         new("distributed-tracing-address", o.DistributedTracing.IsEnabled ? o.DistributedTracing.Address : ""),
     ];
 

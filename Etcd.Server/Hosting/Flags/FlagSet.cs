@@ -1,3 +1,5 @@
+using Etcd.Server.Primitives;
+
 namespace Etcd.Server.Hosting.Flags;
 
 /// <summary>An invalid flag, value or environment variable. The message explains it to the operator.</summary>
@@ -27,6 +29,13 @@ internal sealed record Flag<TOptions>(
     /// Whether current etcd no longer has this flag, and ignores its environment variable. An invalid variable then only causes a warning.
     /// </summary>
     public bool IsLegacy { get; init; }
+
+    /// <summary>Whether the value must never be shown.</summary>
+    public bool IsSecret { get; private init; }
+
+    /// <summary>Declares a flag whose value is, or may contain, a secret.</summary>
+    public static Flag<TOptions> Secret(string name, string help, Func<TOptions, Secret, TOptions> apply) =>
+        new(name, "", help, (options, value) => apply(options, new Secret(value))) { IsSecret = true };
 }
 
 /// <summary>
@@ -75,15 +84,30 @@ internal sealed class FlagSet<TOptions>(IReadOnlyList<Flag<TOptions>> flags)
             (Flag<TOptions> flag, string value) = Take(arguments, ref i);
             options = Set(flag, options, value, $"flag -{flag.Name}", UnparsedExitCode);
             set.Add(flag.Name);
+            if (flag.IsSecret && words is null && i + 1 < arguments.Count && !arguments[i + 1].StartsWith('-'))
+                throw new FlagException($"the argument after --{flag.Name} is not a valid flag; quote a value that contains spaces");
         }
 
         return new Result(options, set, warnings);
     }
 
+    /// <summary>Returns a valid command line of flags as it was typed, with its secrets masked.</summary>
+    public string[] Redact(IReadOnlyList<string> arguments)
+    {
+        string[] shown = [.. arguments];
+        for (int i = 0; i < shown.Length && shown[i] != "--"; i++)
+        {
+            if (Take(arguments, ref i) is ({ IsSecret: true }, string value))
+                shown[i] = shown[i][..^value.Length] + Redaction.Mask;
+        }
+
+        return shown;
+    }
+
     private static void TakeRest(IReadOnlyList<string> arguments, int from, List<string>? words)
     {
         if (from < arguments.Count && words is null)
-            throw new FlagException($"'{arguments[from]}' is not a valid flag");
+            throw new FlagException($"'{Redaction.OfUnknown(arguments[from])}' is not a valid flag");
 
         words?.AddRange(arguments.Skip(from));
     }
@@ -92,13 +116,13 @@ internal sealed class FlagSet<TOptions>(IReadOnlyList<Flag<TOptions>> flags)
     {
         string text = arguments[at];
         if (text.Length < 2 || text[0] != '-')
-            throw new FlagException($"'{text}' is not a valid flag");
+            throw new FlagException($"'{Redaction.OfUnknown(text)}' is not a valid flag");
 
         string body = text.StartsWith("--", StringComparison.Ordinal) ? text[2..] : text[1..];
         int equals = body.IndexOf('=', StringComparison.Ordinal);
         string name = equals < 0 ? body : body[..equals];
         if (!_byName.TryGetValue(name, out Flag<TOptions>? flag))
-            throw new FlagException($"flag provided but not defined: -{name}", UnparsedExitCode);
+            throw new FlagException($"flag provided but not defined: -{Redaction.OfUnknown(name)}", UnparsedExitCode);
 
         if (equals >= 0)
             return (flag, body[(equals + 1)..]);
@@ -145,17 +169,31 @@ internal sealed class FlagSet<TOptions>(IReadOnlyList<Flag<TOptions>> flags)
 
     private static bool IsGiven(IReadOnlyList<string> arguments, string name) => arguments
         .TakeWhile(a => a != "--")
-        .Any(a => a.StartsWith('-') && a.TrimStart('-').Split('=', 2)[0] == name);
+        .Any(a => a.StartsWith('-') && NameOf(a) == name);
 
-    private static TOptions Set(Flag<TOptions> flag, TOptions options, string value, string source, int exitCode)
+    /// <summary>Finds a secret flag that a missing value, a misplaced quote or YAML indentation has made part of another flag's value.</summary>
+    private string? SwallowedSecret(string value) => value.Split(' ', '\t', '\n', ',')
+        .Where(static word => word.StartsWith('-') || word.Contains('=', StringComparison.Ordinal))
+        .Select(NameOf)
+        .FirstOrDefault(name => _byName.GetValueOrDefault(name) is { IsSecret: true });
+
+    private static string NameOf(string argument) => argument.TrimStart('-').Split('=', 2)[0];
+
+    private TOptions Set(Flag<TOptions> flag, TOptions options, string value, string source, int exitCode)
     {
+        if (!flag.IsSecret && Redaction.HasUrlCredentials(value))
+            throw new FlagException($"invalid value for {source}: {Redaction.UrlRefusal}", exitCode);
+
+        if (!flag.IsSecret && SwallowedSecret(value) is { } secret)
+            throw new FlagException($"invalid value for {source}: it contains the flag --{secret}", exitCode);
+
         try
         {
             return flag.Apply(options, value);
         }
         catch (FormatException e)
         {
-            throw new FlagException($"invalid value \"{value}\" for {source}: {e.Message}", exitCode);
+            throw new FlagException($"invalid value \"{(flag.IsSecret ? Redaction.Mask : value)}\" for {source}: {e.Message}", exitCode);
         }
     }
 }

@@ -41,7 +41,8 @@ internal static class LegacyFlags
         Gone("experimental-enable-v2v3", "", (o, v) => o with { EnableV2OverV3 = v }),
         Gone("proxy", "off", (o, v) => o with { Proxy = v }),
         Gone("discovery", "", (o, v) => o with { V2Discovery = v }),
-        IgnoredFlags.Text("discovery-proxy", "", "v2 discovery is not supported.") with { IsLegacy = true },
+        // A proxy's URL often has credentials, which must not prevent the start.
+        Flag<ServerOptions>.Secret("discovery-proxy", "", (o, v) => v.Value.Length > 0 ? o.Ignoring("discovery-proxy") : o) with { IsLegacy = true },
         .. new[] { "failure-wait", "refresh-interval", "dial-timeout", "write-timeout", "read-timeout" }
             .Select(name => IgnoredFlags.Number("proxy-" + name, "0", "The v2 proxy is not supported.") with { IsLegacy = true }),
         IgnoredFlags.Text("log-package-levels", "", "Use --log-level.") with { IsLegacy = true },

@@ -14,7 +14,7 @@ internal static class ServerFlags
     private static readonly Dictionary<string, string> Nothing = [];
 
     // Environment variables are applied in this order, so that current flags override legacy ones.
-    private static readonly Flag<ServerOptions>[] All = [.. LegacyFlags.All, .. SupportedFlags.All, .. IgnoredFlags.All];
+    public static IReadOnlyList<Flag<ServerOptions>> All { get; } = [.. LegacyFlags.All, .. SupportedFlags.All, .. IgnoredFlags.All];
 
     public static FlagSet<ServerOptions> Flags { get; } = new(All);
 
@@ -102,7 +102,7 @@ internal static class ServerFlags
         settings = [.. settings.Where(s => !idle.Contains(s.Name))];
         string[] unknown = [.. settings.Select(s => s.Name).Where(n => n == "config-file" || !All.Any(f => f.Name == n && !f.IsArgumentOnly))];
         if (unknown.Length > 0)
-            throw new FlagException($"{path} has unknown settings: {string.Join(", ", unknown)}");
+            throw new FlagException($"{path} has unknown settings: {string.Join(", ", unknown.Select(Redaction.OfUnknown))}");
 
         FlagSet<ServerOptions>.Result read = Flags.Parse(
             new ServerOptions { ConfigFile = path, WithoutEffect = idle }, [.. settings.Select(s => $"--{s.Name}={AsFlag(s.Name, s.Value)}")], Nothing);

@@ -80,7 +80,7 @@ internal sealed class DiscoveryConnection : IDisposable
             {
                 if (_options.Credentials is { } user && _token is null)
                 {
-                    var request = new AuthenticateRequest { Name = user.Name, Password = user.Password };
+                    var request = new AuthenticateRequest { Name = user.Name, Password = user.Password.Value };
                     _token = (await new Protocol.Etcdserverpb.Auth.AuthClient(_channels[_current]).AuthenticateAsync(request, Options(cancellation))).Token;
                 }
 

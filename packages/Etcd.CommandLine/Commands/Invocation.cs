@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Etcd.CommandLine.Parsing;
+using Etcd.Server.Primitives;
 
 namespace Etcd.CommandLine.Commands;
 
@@ -47,11 +48,12 @@ public sealed class Invocation
     /// <summary>The value of a flag.</summary>
     public T Get<T>(Flag<T> flag) => _values.GetValue(flag)!;
 
-    /// <summary>The value of a flag as it was given, or its default.</summary>
-    public string TextOf(IFlag flag) => Given.LastOrDefault(g => g.Flag == flag)?.Value ?? flag.DefaultText;
+    /// <summary>The value of a flag as it was given, or its default, with secrets and URL credentials masked.</summary>
+    public string TextOf(IFlag flag) => Redaction.OfValue(TextsOf(flag).LastOrDefault() ?? flag.DefaultText);
 
-    /// <summary>Each value of a repeatable flag as it was given.</summary>
-    public IEnumerable<string> TextsOf(IFlag flag) => Given.Where(g => g.Flag == flag).Select(g => g.Value);
+    /// <summary>Each value of a repeatable flag as it was given, with secrets masked.</summary>
+    public IEnumerable<string> TextsOf(IFlag flag) =>
+        Given.Where(g => g.Flag == flag).Select(g => flag.IsSecret ? Redaction.Mask : g.Value);
 
     /// <summary>Whether the command line or an environment variable has the flag.</summary>
     public bool Has(IFlag flag) => Given.Any(g => g.Flag == flag);

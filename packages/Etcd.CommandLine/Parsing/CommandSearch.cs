@@ -1,5 +1,6 @@
 using Etcd.CommandLine.Commands;
 using Etcd.CommandLine.Output;
+using Etcd.Server.Primitives;
 
 namespace Etcd.CommandLine.Parsing;
 
@@ -30,13 +31,21 @@ internal static class CommandSearch
             }
 
             if (command == program || command is CommandFamily { RejectsUnknownCommands: true })
-                throw new UnknownCommandException($"unknown command {GoText.Quote(rest[at])} for {GoText.Quote(command.Name)}{Propose(command, rest[at])}");
+            {
+                string word = FollowsSecret(command, rest[..at]) ? Redaction.Mask : Redaction.OfUnknown(rest[at]);
+                throw new UnknownCommandException($"unknown command {GoText.Quote(word)} for {GoText.Quote(command.Name)}{Propose(command, rest[at])}");
+            }
 
             break;
         }
 
         return (command, rest);
     }
+
+    // As in "--user root PASSWORD", or an unquoted password with a space.
+    private static bool FollowsSecret(ConsoleCommand command, List<string> before) =>
+        before.FindLast(static argument => argument.StartsWith('-')) is { } last
+        && command.AllFlags.Any(flag => flag.IsSecret && last.Split('=')[0] == "--" + flag.LongName);
 
     // The value of a flag is no word. An unknown flag counts as one with a value.
     private static int FindWord(ConsoleCommand command, List<string> input)

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Etcd.CommandLine.Output;
+using Etcd.Server.Primitives;
 
 namespace Etcd.CommandLine.Parsing;
 
@@ -53,6 +54,13 @@ public static class Flag
     /// <summary>Creates a flag with text.</summary>
     public static Flag<string> Text(string name, string description, string value = "", char? letter = null, params IReadOnlyList<string> choices) =>
         new(name, description, "string", value, value, text => text) { Letter = letter, Choices = choices };
+
+    /// <summary>Creates a flag whose value is, or may contain, a secret.</summary>
+    public static Flag<SecretValue> Secret(string name, string description) => new(name, description, "string", new(""), "", text => new(text));
+
+    /// <summary>Creates a flag with URLs, which must have no credentials.</summary>
+    public static Flag<string> Urls(string name, string description, string value = "") => new(
+        name, description, "string", value, value, text => Redaction.HasUrlCredentials(text) ? throw new FormatException(Redaction.UrlRefusal) : text);
 
     /// <summary>Creates a flag with a whole number.</summary>
     public static Flag<long> Number(string name, string description, long value = 0) =>

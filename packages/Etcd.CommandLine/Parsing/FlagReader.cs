@@ -1,4 +1,5 @@
 using Etcd.CommandLine.Output;
+using Etcd.Server.Primitives;
 
 namespace Etcd.CommandLine.Parsing;
 
@@ -55,12 +56,13 @@ internal sealed class FlagReader
     {
         string name = argument[2..];
         if (name[0] is '-' or '=')
-            throw new UsageException($"bad flag syntax: {argument}");
+            throw new UsageException($"bad flag syntax: {Redaction.OfUnknown(argument)}");
 
         int end = name.IndexOf('=', StringComparison.Ordinal);
         string? value = end < 0 ? null : name[(end + 1)..];
         name = end < 0 ? name : name[..end];
-        IFlag flag = _flags.FirstOrDefault(f => f.LongName == name) ?? throw new UsageException($"unknown flag: --{name}");
+        IFlag flag = _flags.FirstOrDefault(f => f.LongName == name)
+            ?? throw new UsageException($"unknown flag: --{Redaction.OfUnknown(name)}");
         Add(flag, value ?? (flag.IsSwitch ? "true" : TakeNext() ?? throw new UsageException($"flag needs an argument: --{name}")));
     }
 
@@ -70,7 +72,7 @@ internal sealed class FlagReader
         {
             string rest = letters[1..];
             IFlag flag = _flags.FirstOrDefault(f => f.Letter == letters[0])
-                ?? throw new UsageException($"unknown shorthand flag: {GoText.QuoteCharacter(letters[0])} in -{letters}");
+                ?? throw new UsageException($"unknown shorthand flag: {GoText.QuoteCharacter(letters[0])} in -{Redaction.OfUnknown(letters)}");
             bool hasValue = rest.Length > 1 && rest[0] == '=';
             if (flag.IsSwitch && !hasValue)
             {
@@ -89,6 +91,10 @@ internal sealed class FlagReader
 
     private void Add(IFlag flag, string value)
     {
+        // In "--cacert $UNSET --password=x", the password would become a file name, and so part of an error.
+        if (_flags.Any(f => f.IsSecret && value.StartsWith($"--{f.LongName}=", StringComparison.Ordinal)))
+            throw new UsageException($"flag needs an argument: --{flag.LongName}");
+
         try
         {
             flag.Check(value);
@@ -96,7 +102,7 @@ internal sealed class FlagReader
         catch (FormatException e)
         {
             string name = flag.Letter is { } letter ? $"-{letter}, --{flag.LongName}" : $"--{flag.LongName}";
-            throw new UsageException($"invalid argument {GoText.Quote(value)} for {GoText.Quote(name)} flag: {e.Message}");
+            throw new UsageException($"invalid argument {GoText.Quote(Redaction.OfValue(value))} for {GoText.Quote(name)} flag: {e.Message}");
         }
 
         _given.Add(new GivenFlag(flag, value));

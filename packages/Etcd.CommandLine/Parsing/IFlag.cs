@@ -27,6 +27,9 @@ public interface IFlag
     /// <summary>Whether it may be given several times. Of any other flag the last value counts.</summary>
     bool IsList => ValueName == "strings";
 
+    /// <summary>Whether its value must never be shown.</summary>
+    bool IsSecret => this is Flag<SecretValue>;
+
     /// <summary>Checks a value.</summary>
     /// <exception cref="FormatException">The flag cannot have it; the message says why in Go's words.</exception>
     void Check(string value);

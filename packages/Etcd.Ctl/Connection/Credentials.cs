@@ -10,7 +10,7 @@ internal static class Credentials
     /// <summary>Reads the flags, and asks for a password that is missing.</summary>
     public static void Apply(Invocation call, GlobalFlags flags, EtcdClientOptions options)
     {
-        (string user, string password, string token) = (call.Get(flags.User), call.Get(flags.Password), call.Get(flags.Token));
+        (string user, string password, string token) = (call.Get(flags.User).Value, call.Get(flags.Password).Value, call.Get(flags.Token).Value);
         if (token.Length > 0)
         {
             options.Token = token;

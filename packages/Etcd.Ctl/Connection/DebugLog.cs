@@ -14,10 +14,7 @@ internal sealed class DebugLog : ILoggerFactory, ILogger
     {
         _error = call.Terminal.Error;
         foreach (IFlag flag in flags.All)
-        {
-            bool isSecret = flag == flags.Password || flag == flags.Token || flag == flags.User;
-            _error.WriteLine($"ETCDCTL_{flag.LongName.Replace('-', '_').ToUpperInvariant()}={(isSecret && call.Has(flag) ? "***" : call.TextOf(flag))}");
-        }
+            _error.WriteLine($"ETCDCTL_{flag.LongName.Replace('-', '_').ToUpperInvariant()}={call.TextOf(flag)}");
 
         _error.Flush();
     }

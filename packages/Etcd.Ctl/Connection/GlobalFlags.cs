@@ -25,9 +25,9 @@ internal sealed class GlobalFlags
     public readonly Flag<string> Certificate = Flag.Text("cert", "client certificate file");
     public readonly Flag<string> Key = Flag.Text("key", "client private key file");
     public readonly Flag<string> Authorities = Flag.Text("cacert", "CA bundle for verifying server certificates");
-    public readonly Flag<string> Token = Flag.Text("auth-jwt-token", "JWT to authenticate with, instead of --user and --password");
-    public readonly Flag<string> User = Flag.Text("user", "name[:password] to authenticate with; prompts if the password is omitted");
-    public readonly Flag<string> Password = Flag.Text("password", "password to authenticate with; --user is then only the name");
+    public readonly Flag<SecretValue> Token = Flag.Secret("auth-jwt-token", "JWT to authenticate with, instead of --user and --password");
+    public readonly Flag<SecretValue> User = Flag.Secret("user", "name[:password] to authenticate with; prompts if the password is omitted");
+    public readonly Flag<SecretValue> Password = Flag.Secret("password", "password to authenticate with; --user is then only the name");
     public readonly Flag<string> DiscoveryDomain = Flag.Text("discovery-srv", "domain whose SRV records list the members", letter: 'd');
     public readonly Flag<string> DiscoveryName = Flag.Text("discovery-srv-name", "suffix of the service name in SRV discovery");
 

@@ -11,18 +11,19 @@ internal static class ProgramLine
     public static string Of(Invocation call)
     {
         var global = GlobalFlags.Of(call);
+        string user = call.Get(global.User).Value;
         List<string> variables = [];
         List<string> flags = [];
         foreach (IFlag flag in global.All.Where(flag => call.Has(flag) && flag != global.Password && flag != global.WriteOut))
         {
             string name = call.NameOf(flag);
             string value = flag == global.Token ? "\"$TOKEN\""
-                : flag == global.User && !call.Has(global.Password) ? ShellWord.Of(call.Get(global.User).Split(':')[0])
+                : flag == global.User ? ShellWord.Of(call.Has(global.Password) ? user : user.Split(':')[0])
                 : ShellWord.Of(flag.IsList ? string.Join(',', call.TextsOf(flag)) : call.TextOf(flag));
             // A variable may have been set for this call only. It cannot become a flag, because both together are refused.
             if (name.StartsWith('-'))
                 flags.Add($"{name}={value}");
-            else if (flag != global.Token && flag != global.User && !OperatingSystem.IsWindows())
+            else if (!flag.IsSecret && !OperatingSystem.IsWindows())
                 variables.Add($"{name}={value}");
         }
 

@@ -12,7 +12,7 @@ namespace Etcd.Ctl.Users;
 internal sealed class UserAddCommand : ClientCommand
 {
     private readonly Flag<bool> _interactive = Flag.Switch("interactive", "prompt for the password; if false, read it from stdin", isOn: true);
-    private readonly Flag<string> _password = Flag.Text("new-user-password", "the password");
+    private readonly Flag<SecretValue> _password = Flag.Secret("new-user-password", "the password");
     private readonly Flag<bool> _noPassword = Flag.Switch("no-password", "create a user for certificate authentication only");
 
     public UserAddCommand()
@@ -35,7 +35,7 @@ internal sealed class UserAddCommand : ClientCommand
 
     private (string User, string Password) Read(Invocation call, string argument)
     {
-        if (call.Get(_password) is { Length: > 0 } given)
+        if (call.Get(_password).Value is { Length: > 0 } given)
             return (argument, given);
 
         int end = argument.IndexOf(':', StringComparison.Ordinal);

@@ -12,13 +12,13 @@ internal sealed class NewMemberFlags(string folder)
     private static readonly RestoreOptions Defaults = new();
 
     private readonly Flag<string> _walDir = Flag.Text("wal-dir", "WAL directory; inside the data directory by default");
-    private readonly Flag<string> _cluster = Flag.Text("initial-cluster", "members of the new cluster, as name=url,...", Defaults.InitialCluster);
+    private readonly Flag<string> _cluster = Flag.Urls("initial-cluster", "members of the new cluster, as name=url,...", Defaults.InitialCluster);
 
     private readonly Flag<string> _token =
         Flag.Text("initial-cluster-token", "token that makes the new cluster's IDs unique", Defaults.InitialClusterToken);
 
     private readonly Flag<string> _peerUrls =
-        Flag.Text("initial-advertise-peer-urls", "peer URLs that this member advertises", Defaults.InitialAdvertisePeerUrls);
+        Flag.Urls("initial-advertise-peer-urls", "peer URLs that this member advertises", Defaults.InitialAdvertisePeerUrls);
 
     private readonly Flag<string> _name = Flag.Text("name", "name of this member", Defaults.Name);
     private readonly Flag<ulong> _bump = Flag.Unsigned("bump-revision", "amount to add to the latest revision; requires --mark-compacted");

@@ -59,7 +59,7 @@ public sealed class AppHostArgumentsTests
 
     [Theory]
     [InlineData("unknown argument '--fesh'", "--fesh")]
-    [InlineData("unknown argument '--fresh=1'", "--fresh=1")]
+    [InlineData("unknown argument '--fresh=***'", "--fresh=1")]
     [InlineData("unknown argument 'x'", "x")]
     [InlineData("--port-base must be a port from 1 to 65534, not '65535'", "--port-base", "65535")]
     [InlineData("--port-base must be a port from 1 to 65534, not 'x'", "--port-base=x")]

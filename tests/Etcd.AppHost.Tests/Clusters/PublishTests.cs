@@ -265,7 +265,9 @@ public sealed partial class PublishTests : IDisposable
     [Theory]
     [InlineData("gs://bucket", null)]
     [InlineData("bucket/prefix", "https://store.example")]
-    public async Task A_mistyped_bucket_is_not_taken_for_a_directory(string location, string? endpoint) =>
+    [InlineData("s3://key:secret@bucket", null)]
+    [InlineData("s3://bucket", "http://key:secret@127.0.0.1:1")]
+    public async Task A_mistyped_bucket_or_one_with_credentials_is_refused(string location, string? endpoint) =>
         await Assert.ThrowsAsync<ArgumentException>(() => PublishAsync(builder => builder.AddEtcd("etcd").WithArchive(location, endpoint)));
 
     [Fact]

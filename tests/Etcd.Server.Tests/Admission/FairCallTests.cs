@@ -2,6 +2,7 @@ using Etcd.Protocol.Errors;
 using Etcd.Protocol.Etcdserverpb;
 using Etcd.Protocol.Usagepb;
 using Etcd.Server.Admission;
+using Etcd.Server.Api.Metrics;
 using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Tests.Api;
 using Google.Protobuf;
@@ -57,6 +58,20 @@ public sealed class FairCallTests : IAsyncLifetime
 
         page = await _host.Http.GetStringAsync(new Uri("/metrics", UriKind.Relative), Cancel);
         Assert.Equal(10, page.Split('\n').Count(static line => line.StartsWith("etcd_server_caller_written_bytes_total{", StringComparison.Ordinal)));
+    }
+
+    [Fact]
+    public async Task Hidden_callers_keep_their_series_and_only_root_sees_their_names()
+    {
+        await StartAsync("--hide-callers");
+        await Kv.PutAsync(Put("k", 999), _noisy);
+        _host.Member.Api.Metrics.Peers.CountReceiveFailure("127.0.0.1");
+
+        string page = await _host.Http.GetStringAsync(new Uri("/metrics", UriKind.Relative), Cancel);
+        Assert.DoesNotMatch(@"noisy|quiet|""root""|127\.0\.0\.1", page);
+        Assert.Contains($"written_bytes_total{{caller=\"{CallerAlias.Of("noisy")}\",kind=\"user\"}} 1256\n", page, StringComparison.Ordinal);
+        Assert.Contains("etcd_network_peer_received_failures_total{From=\"hidden-", page, StringComparison.Ordinal);
+        Assert.Contains(await CallersAsync(), static c => c.Name == "noisy");
     }
 
     [Fact]

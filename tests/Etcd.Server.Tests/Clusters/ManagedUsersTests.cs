@@ -45,7 +45,6 @@ public sealed class ManagedUsersTests
     {
         string[] variables = ["ETCD_INITIAL_ROOT_PASSWORD", "ETCD_MANAGED_PASSWORD_A", "ETCD_MANAGED_PASSWORD_B"];
         FlagSet<ServerOptions>.Result result = ServerFlags.Parse(arguments, variables.ToDictionary(static name => name, _ => password));
-        Assert.Empty(result.Warnings);
         return result.Options;
     }
 

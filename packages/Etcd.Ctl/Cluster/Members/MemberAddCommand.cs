@@ -10,7 +10,7 @@ namespace Etcd.Ctl.Cluster.Members;
 /// <summary><c>member add NAME</c>: also shows the settings that the new member starts with.</summary>
 internal sealed class MemberAddCommand : ClientCommand
 {
-    private readonly Flag<string> _peerUrls = Flag.Text("peer-urls", "the member's peer URLs, comma-separated");
+    private readonly Flag<string> _peerUrls = Flag.Urls("peer-urls", "the member's peer URLs, comma-separated");
     private readonly Flag<bool> _learner = Flag.Switch("learner", "add the member as a non-voting learner");
 
     public MemberAddCommand()

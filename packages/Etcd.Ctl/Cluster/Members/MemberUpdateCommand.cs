@@ -8,7 +8,7 @@ namespace Etcd.Ctl.Cluster.Members;
 /// <summary><c>member update ID</c>: changes where the others reach a member.</summary>
 internal sealed class MemberUpdateCommand : ClientCommand
 {
-    private readonly Flag<string> _peerUrls = Flag.Text("peer-urls", "the member's peer URLs, comma-separated");
+    private readonly Flag<string> _peerUrls = Flag.Urls("peer-urls", "the member's peer URLs, comma-separated");
 
     public MemberUpdateCommand()
         : base("update <memberID> [options]", "Changes the peer URLs of a member") => Add(_peerUrls);

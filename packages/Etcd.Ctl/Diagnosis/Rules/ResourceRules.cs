@@ -107,7 +107,8 @@ internal static class ResourceRules
                 yield return Finding.Warning(
                     "over-limit",
                     $"On {name}, these callers exceed a limit that is only reported: {string.Join(", ", over)}.",
-                    "Find 'a limit that is only reported' in its log. Fix the caller or raise the limit before you enforce it: docs/fair-shares.md#limits-per-user");
+                    "Find 'a limit that is only reported' in its log. Fix the caller or raise the limit before you enforce it: docs/fair-shares.md#limits-per-user",
+                    new Step("See them by name:", "etcdctl top --once"));
             }
         }
     }

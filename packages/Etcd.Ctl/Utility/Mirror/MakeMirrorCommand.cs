@@ -26,8 +26,8 @@ internal sealed class MakeMirrorCommand : ClientCommand
     private readonly Flag<bool> _insecure = Flag.Switch(
         "dest-insecure-transport", "connect to the destination without TLS unless its endpoint or a certificate flag requires it", isOn: true);
 
-    private readonly Flag<string> _user = Flag.Text("dest-user", "name[:password] for the destination; prompts if the password is omitted");
-    private readonly Flag<string> _password = Flag.Text("dest-password", "password for the destination; --dest-user is then only the name");
+    private readonly Flag<SecretValue> _user = Flag.Secret("dest-user", "name[:password] for the destination; prompts if the password is omitted");
+    private readonly Flag<SecretValue> _password = Flag.Secret("dest-password", "password for the destination; --dest-user is then only the name");
 
     public MakeMirrorCommand()
         : base("make-mirror [options] <destination>", "Continuously mirrors keys to another cluster", CommandGroups.Utility)
@@ -90,8 +90,8 @@ internal sealed class MakeMirrorCommand : ClientCommand
             MaxSendMessageSize = source.MaxSendMessageSize,
             MaxReceiveMessageSize = source.MaxReceiveMessageSize,
         };
-        if (call.Get(_user) is { Length: > 0 } user)
-            (options.Username, options.Password) = Credentials.Read(call.Terminal, user, call.Get(_password), "Destination Password: ");
+        if (call.Get(_user).Value is { Length: > 0 } user)
+            (options.Username, options.Password) = Credentials.Read(call.Terminal, user, call.Get(_password).Value, "Destination Password: ");
 
         return options.FindProblems() is [] ? options : throw Refuse(string.Join(' ', options.FindProblems()));
     }

@@ -78,6 +78,22 @@ public sealed class BootstrapFlagsTests
         Assert.Equal(["unrecognized environment variable ETCD_MANAGED_PREVIOUS_PASSWORD_AB"], parsed.Warnings);
     }
 
+    [Theory]
+    [InlineData("--data-dir=/var/lib/etcd@1")]
+    [InlineData(@"--data-dir=C:\etcd@1")]
+    [InlineData("--archive=s3://bucket/ann@example.test")]
+    [InlineData("--advertise-client-urls=http://[::1]:1,http://a:1,unix://etcd@1:0")]
+    [InlineData("--initial-cluster=a@x=http://a:1,b@x=http://b:1")]
+    [InlineData("--user-limits=ann@example.test:watches=1,bob@example.test:watches=2")]
+    [InlineData("--peer-cert-allowed-cn=system:node@a")]
+    [InlineData("--join-secret-file=join-secret")]
+    public void A_value_that_only_resembles_a_secret_is_accepted_and_shown(string flag)
+    {
+        string[] arguments = [flag, "-join-secret", "--name=a", "--initial-root-password=http://u:p@h", "--pre-vote"];
+        Assert.Equal(4, ServerFlags.Flags.Parse(new(), arguments, new Dictionary<string, string>()).Set.Count);
+        Assert.Equal([flag, "-join-secret", "***", "--initial-root-password=***", "--pre-vote"], ServerFlags.Flags.Redact(arguments));
+    }
+
     private static ServerOptions Parse(params string[] flags) => ServerFlags.Parse(flags, new Dictionary<string, string>()).Options;
 
     private static ServerOptions FromFile(byte[] content)

@@ -139,8 +139,8 @@ public sealed class EtcdFlagTests : IDisposable
         Assert.Equal((7.0, 60.0, 5.0), (options.GrpcKeepAliveMinTime.TotalSeconds, options.RaftReadTimeout.TotalSeconds, options.RaftWriteTimeout.TotalSeconds));
         Assert.Equal((16L, 5L << 20, true), (options.BootstrapDefragMegabytes, options.LogRotation.BytesMax, options.LogRotation.Compresses));
         Assert.Equal(["http://a:1", "b:2"], options.Discovery.Endpoints);
-        Assert.Equal(("u", "p:q"), options.Discovery.Credentials);
-        Assert.Equal(("u:p", "q"), Parse("--discovery-user=u:p", "--discovery-password=q").Discovery.Credentials);
+        Assert.Equal(("u", new Secret("p:q")), options.Discovery.Credentials);
+        Assert.Equal(("u:p", new Secret("q")), Parse("--discovery-user=u:p", "--discovery-password=q").Discovery.Credentials);
     }
 
     [Fact]

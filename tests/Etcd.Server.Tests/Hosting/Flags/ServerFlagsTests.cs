@@ -135,7 +135,7 @@ public sealed class ServerFlagsTests : IDisposable
     [InlineData("name: a\ndata-dir: \"d\nwal-dir: w\n", "etcd.yml, line 2: ")]
     [InlineData("name: a\nname: b\n\nwal-dir: w\n", "etcd.yml, line 2: ")]
     [InlineData("name: a\ncors: [b\nwal-dir: w\ndata-dir: d\n", "etcd.yml, line 3: ")]
-    [InlineData("name: a\ncors: *b\nwal-dir: w\n", "etcd.yml: The anchor 'b'")]
+    [InlineData("name: a\ncors: *b\nwal-dir: w\n", "etcd.yml: an alias has no anchor")]
     [InlineData("max-txn-ops: many", "invalid value \"many\" for flag -max-txn-ops")]
     [InlineData("config-file: other", "has unknown settings: config-file")]
     public void A_wrong_configuration_file_is_refused(string content, string? problem)
