@@ -31,7 +31,7 @@ public sealed partial class LeakTests
         await using OtlpReceiver telemetry = await OtlpReceiver.StartAsync();
         await using FakeS3 s3 = await FakeS3.StartAsync();
         int requests = 0;
-        s3.Fault = http => http.Request.Method == "PUT" && Interlocked.Increment(ref requests) == 1
+        s3.Fault = http => http.Request.Method == "CONNECT" || (http.Request.Method == "PUT" && Interlocked.Increment(ref requests) == 1)
             ? FakeS3.RefuseAsync(http, 403, "AccessDenied")
             : Task.FromResult(false);
         Dictionary<string, string> environment = MemberEnvironment(telemetry);
@@ -180,6 +180,16 @@ public sealed partial class LeakTests
         ];
         foreach (string[] command in commands)
             _markers.Search(command[1], (await CapturedProcess.RunAsync(command[0], command[1..], environment, cancellation: Cancel)).Output);
+
+        var proxied = new Dictionary<string, string>(environment)
+        {
+            ["https_proxy"] = s3.Url.Replace("://", $"://user:{_markers["proxy"]}@", StringComparison.Ordinal),
+            ["no_proxy"] = "none.test",
+        };
+        CommandResult refused = await CapturedProcess.RunAsync(
+            etcdutl, ["archive", "list", s3.Place.Name, "--s3-endpoint=https://127.0.0.1:1"], proxied, cancellation: Cancel);
+        Assert.Matches("proxy.*status.*403", refused.Stderr);
+        _markers.Search("a proxy's refusal", refused.Output);
 
         // A fourth member takes the cluster for its discovery service, which refuses its password.
         string[] discovery = ["--auto-bootstrap=false", "--initial-cluster=", "--discovery-token=t", "--discovery-user=ann", "--discovery-endpoints", ClientUrl(0)];
