@@ -13,6 +13,9 @@ internal static class AlarmCommands
     /// <summary>An AlarmRequest that clears an alarm.</summary>
     public static byte[] Lower(RaisedAlarm alarm) => Request(Action.Deactivate, alarm);
 
+    /// <summary>An AlarmRequest that only lists the alarms.</summary>
+    public static byte[] List() => Request(Action.Get, default);
+
     private static byte[] Request(Action action, RaisedAlarm alarm) =>
         new AlarmRequest { Action = action, MemberID = alarm.Member.Value, Alarm = (AlarmType)alarm.Kind }.ToByteArray();
 }

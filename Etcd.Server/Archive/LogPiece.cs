@@ -1,6 +1,5 @@
 using System.IO.Compression;
 using Etcd.Server.Io;
-using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
 using Etcd.Server.RaftWire;
 using Etcd.Server.Wal;
@@ -17,19 +16,18 @@ internal static class LogPiece
     private const int UsualRatio = 4;
 
     /// <summary>Encodes entries.</summary>
-    /// <param name="entries">The entries.</param>
-    /// <param name="through">The last one to include.</param>
+    /// <param name="entries">Consecutive entries, as <see cref="EntryCodec"/> writes them.</param>
     /// <param name="owner">The member.</param>
     /// <param name="target">Receives the piece.</param>
-    public static void Write(EntryRun entries, LogIndex through, MemberMetadata owner, Stream target)
+    public static void Write(IEnumerable<ReadOnlyMemory<byte>> entries, MemberMetadata owner, Stream target)
     {
         using var gzip = new GZipStream(target, CompressionLevel.Fastest, leaveOpen: true);
         using var segment = new StreamFile(gzip);
         var writer = new RecordWriter(segment, 0, 0, BufferBytes);
         writer.WriteCrc();
         writer.WriteBytes(RecordType.Metadata, owner.Encode());
-        for (LogIndex index = entries.First; index <= through; index = index.Next)
-            writer.WriteBytes(RecordType.Entry, entries[index].Span);
+        foreach (ReadOnlyMemory<byte> entry in entries)
+            writer.WriteBytes(RecordType.Entry, entry.Span);
 
         writer.Flush();
     }

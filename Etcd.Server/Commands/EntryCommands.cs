@@ -5,8 +5,11 @@ namespace Etcd.Server.Commands;
 /// <summary>Questions about the command in a log entry.</summary>
 internal static class EntryCommands
 {
+    /// <summary>Whether it is a command as it was proposed: not a membership change, a leader's first entry or a redacted one.</summary>
+    public static bool IsRequest(this Entry entry) => entry.Type == EntryType.Normal && !entry.Data.IsEmpty;
+
     /// <summary>When it was proposed; zero for membership changes, a leader's first entry, and requests to members of etcd.</summary>
-    public static long Second(this Entry entry) => entry.Type == EntryType.Normal && !entry.Data.IsEmpty ? CommandReader.Read(entry.Data).Second : 0;
+    public static long Second(this Entry entry) => entry.IsRequest() ? CommandReader.Read(entry.Data).Second : 0;
 
     /// <summary>Whether it restores a prepared state into the running cluster.</summary>
     public static bool IsSwitch(this Entry entry) => entry.Type == EntryType.Normal && CommandFields.IsSwitch(CommandReader.PeekField(entry.Data.Span));

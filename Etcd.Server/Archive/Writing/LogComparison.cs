@@ -1,3 +1,4 @@
+using Etcd.Server.Commands;
 using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
 using Etcd.Server.RaftWire;
@@ -27,6 +28,7 @@ internal readonly record struct LogComparison(LogRelation Relation, Entry LastRe
     {
         LogIndex applied = parts.Node.Applied;
         string? damage = null;
+        Entry? end = null;
         foreach (PieceName piece in pieces.OrderByDescending(static p => p.Last.Value))
         {
             if (piece.Last > applied)
@@ -37,9 +39,17 @@ internal readonly record struct LogComparison(LogRelation Relation, Entry LastRe
 
             (List<Entry> entries, string? fault) = LogPiece.Decode(piece, content);
             damage ??= fault;
+            end ??= entries is [.., var last] ? last : null;
             // A cluster's first membership changes, and a leader's first entry, may be the same in another log.
-            if (entries.FindLast(static e => e.Type == EntryType.Normal && !e.Data.IsEmpty) is { Data.IsEmpty: false } request)
-                return new LogComparison(Find(parts, request, applied), request, damage);
+            if (entries.FindLast(static e => e.IsRequest()) is not { Data.IsEmpty: false } request)
+                continue;
+
+            LogRelation relation = Find(parts, request, applied);
+            // Redacted entries may follow, where a member that started from an old volume has writes of another term.
+            if (relation == LogRelation.Same && end?.Index > request.Index)
+                relation = Find(parts, end.Value, applied);
+
+            return new LogComparison(relation, request, damage);
         }
 
         return new LogComparison(LogRelation.Unknown, Damage: damage);
@@ -48,15 +58,15 @@ internal readonly record struct LogComparison(LogRelation Relation, Entry LastRe
     /// <summary>Whether an error means that the member's log no longer has an entry.</summary>
     public static bool IsPurged(WalException error) => error.Error is WalError.FileNotFound or WalError.SliceOutOfRange;
 
-    private static LogRelation Find(ArchiveParts parts, in Entry request, LogIndex applied)
+    private static LogRelation Find(ArchiveParts parts, in Entry archived, LogIndex applied)
     {
         try
         {
-            using var tail = new LogTail(parts.Files, parts.LogFolder, request.Index);
+            using var tail = new LogTail(parts.Files, parts.LogFolder, archived.Index);
             tail.Read(applied, 1);
-            return EntryCodec.TryRead(tail.Entries[request.Index], out Entry own)
-                && own.Term == request.Term
-                && own.Data.Span.SequenceEqual(request.Data.Span) ? LogRelation.Same : LogRelation.Different;
+            return EntryCodec.TryRead(tail.Entries[archived.Index], out Entry own)
+                && own.Term == archived.Term
+                && (!archived.IsRequest() || own.Data.Span.SequenceEqual(archived.Data.Span)) ? LogRelation.Same : LogRelation.Different;
         }
         catch (WalException e) when (IsPurged(e))
         {

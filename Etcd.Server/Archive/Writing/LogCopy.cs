@@ -1,3 +1,4 @@
+using Etcd.Server.Alarms;
 using Etcd.Server.Commands;
 using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
@@ -22,6 +23,7 @@ internal sealed class LogCopy : IDisposable
     private int _recentBytes;
     private long _revision;
     private long _second;
+    private bool _endsRedacted;
 
     /// <summary>Begins a timeline with the last entry of its first state, which proves to the next leader that its log continues this one.</summary>
     /// <exception cref="WalException">The log's files with this entry are deleted.</exception>
@@ -88,8 +90,11 @@ internal sealed class LogCopy : IDisposable
             _second = LastSecond(last) ?? _second;
             var name = new PieceName(entries.First, last, _revision, _second);
             _piece.SetLength(0);
-            LogPiece.Write(entries, last, _parts.Owner, _piece);
+            LogPiece.Write(WithoutCredentials(last), _parts.Owner, _piece);
             Write(name, _piece.GetBuffer().AsMemory(0, (int)_piece.Length));
+            if (_endsRedacted && !hasMore)
+                ProposeAnchor();
+
             int bytes = entries.Bytes;
             entries.DropThrough(last);
             bytes -= entries.Bytes;
@@ -110,6 +115,31 @@ internal sealed class LogCopy : IDisposable
         }
     }
 
+    private IEnumerable<ReadOnlyMemory<byte>> WithoutCredentials(LogIndex last)
+    {
+        for (LogIndex index = _tail.Entries.First; index <= last; index = index.Next)
+        {
+            if (EntryCodec.TryRead(_tail.Entries[index], out Entry entry) && entry.Redacted() is { } redacted)
+            {
+                byte[] encoded = new byte[EntryCodec.Size(redacted)];
+                EntryCodec.Write(encoded, redacted);
+                _endsRedacted = true;
+                yield return encoded;
+            }
+            else
+            {
+                _endsRedacted &= !entry.IsRequest();
+                yield return _tail.Entries[index];
+            }
+        }
+    }
+
+    /// <summary>
+    /// Gives <see cref="LogComparison"/> a recent request, which changes nothing. If clients only sign in and read, the last one would leave the WAL,
+    /// and no leader could continue the timeline.
+    /// </summary>
+    private void ProposeAnchor() => _parts.Node.ProposeAsync(RaftCommand.Create(RaftCommandKind.Alarm, AlarmCommands.List())).MayFailLate();
+
     private void Write(PieceName name, ReadOnlyMemory<byte> content)
     {
         Written.Add(name);
@@ -121,8 +151,11 @@ internal sealed class LogCopy : IDisposable
     {
         for (ulong index = last.Value; index >= _tail.Entries.First.Value; index--)
         {
-            if (EntryCodec.TryRead(_tail.Entries[new LogIndex(index)], out Entry entry) && entry.Second() is > 0 and var second)
+            if (EntryCodec.TryRead(_tail.Entries[new LogIndex(index)], out Entry entry) && entry.Second() is > 0 and var second
+                && entry.Redacted() is null)
+            {
                 return second;
+            }
         }
 
         return null;
