@@ -63,7 +63,7 @@ internal abstract class CallState(string operation, bool repeatable, DateTime de
     }
 
     /// <summary>Whether this call may be retried after the failure.</summary>
-    public bool MayRetry(Exception? exception, bool canRenewToken, EndpointPool pool)
+    public bool MayRetry(Exception? exception, TokenSource tokens, EndpointPool pool)
     {
         if (exception is not EtcdException failure || DateTime.UtcNow >= Deadline)
             return false;
@@ -73,7 +73,7 @@ internal abstract class CallState(string operation, bool repeatable, DateTime de
             RetryAdvice.AfterPause => !IsOutOfTime,
             RetryAdvice.IfRepeatable => Repeatable,
             RetryAdvice.Elsewhere => pool.HasOtherThan(_refusing ?? []),
-            RetryAdvice.WithNewToken => MayRenew(failure, canRenewToken),
+            RetryAdvice.WithNewToken => tokens.Outlasts(failure) || MayRenew(failure, tokens.CanRenew),
             _ => false,
         };
     }

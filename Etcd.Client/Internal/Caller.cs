@@ -272,7 +272,7 @@ internal sealed class Caller
     private async ValueTask<TResponse> RetryAsync<TResponse>(
         CallState<TResponse> state, bool requireLeader, long started, Activity? activity, CancellationToken cancellation)
     {
-        if (state.LastFailure is { } first && (_options.Retry.MaxRetries == 0 || !state.MayRetry(first, _tokens.CanRenew, _pool)))
+        if (state.LastFailure is { } first && (_options.Retry.MaxRetries == 0 || !state.MayRetry(first, _tokens, _pool)))
         {
             Telemetry.Failed(state.Operation, state.LastEndpoint, started, activity, first);
             throw first;
@@ -347,7 +347,7 @@ internal sealed class Caller
             {
                 MaxRetryAttempts = options.Retry.MaxRetries,
                 ShouldHandle = arguments => ValueTask.FromResult(
-                    StateOf(arguments.Context).MayRetry(arguments.Outcome.Exception, _tokens.CanRenew, _pool)),
+                    StateOf(arguments.Context).MayRetry(arguments.Outcome.Exception, _tokens, _pool)),
                 DelayGenerator = arguments => ValueTask.FromResult<TimeSpan?>(PauseBefore(StateOf(arguments.Context))),
                 OnRetry = arguments =>
                 {

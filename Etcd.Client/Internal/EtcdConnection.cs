@@ -12,7 +12,6 @@ internal sealed class EtcdConnection : IAsyncDisposable
     private static readonly TimeSpan LongestTokenWait = TimeSpan.FromDays(1);
 
     private readonly CancellationTokenSource _ending = new();
-    private readonly TokenSource _tokens;
     private readonly Caller _anonymous;
     private readonly Task _syncing;
     private int _disposed;
@@ -24,10 +23,10 @@ internal sealed class EtcdConnection : IAsyncDisposable
         Options = options.Copy();
         Log = (loggers ?? NullLoggerFactory.Instance).CreateLogger("Etcd.Client");
         Pool = new EndpointPool(Options, Log);
-        _tokens = CreateTokens();
+        Tokens = CreateTokens();
         var contact = new ClusterContact(Log);
         _anonymous = new Caller(Pool, new TokenSource(new CallHeaders(null), null), Options, contact, Log);
-        Caller = new Caller(Pool, _tokens, Options, contact, Log);
+        Caller = new Caller(Pool, Tokens, Options, contact, Log);
         WatchHubs = new WatchHubs(this);
         Lines = new LineWatches(this);
         Leases = new KeepAliveHub(this);
@@ -41,6 +40,8 @@ internal sealed class EtcdConnection : IAsyncDisposable
     public TimeProvider Time => Options.TimeProvider;
 
     public EndpointPool Pool { get; }
+
+    public TokenSource Tokens { get; }
 
     public Caller Caller { get; }
 
@@ -79,7 +80,7 @@ internal sealed class EtcdConnection : IAsyncDisposable
         await WatchHubs.DisposeAsync().ConfigureAwait(false);
         await Leases.DisposeAsync().ConfigureAwait(false);
         Pool.Dispose();
-        _tokens.Dispose();
+        Tokens.Dispose();
         _ending.Dispose();
     }
 
@@ -88,9 +89,9 @@ internal sealed class EtcdConnection : IAsyncDisposable
     private TokenSource CreateTokens()
     {
         if (Options.PasswordFile is { } file)
-            return new TokenSource(null, new PasswordFileSignIn(Path.GetFullPath(file), AuthenticateAsync, Log).SignInAsync);
+            return new TokenSource(null, new PasswordFileSignIn(Path.GetFullPath(file), AuthenticateAsync, Log).SignInAsync) { SignsIn = true };
         if (Options.Password is { } password)
-            return new TokenSource(null, cancellation => AuthenticateAsync(password, cancellation));
+            return new TokenSource(null, cancellation => AuthenticateAsync(password, cancellation)) { SignsIn = true };
         if (Options.TokenProvider is { } provider)
             return new TokenSource(null, cancellation => AskAsync(provider, cancellation));
         return new TokenSource(new CallHeaders(Options.Token), null);

@@ -17,6 +17,12 @@ internal sealed class TokenSource(CallHeaders? fixedHeaders, Func<CancellationTo
     /// <summary>The headers, if known.</summary>
     public CallHeaders? Current => Volatile.Read(ref _current);
 
+    /// <summary>Whether tokens come from the cluster, and so are current when they are issued. An application's own may never be.</summary>
+    public bool SignsIn { get; init; }
+
+    /// <summary>Whether a refusal only means that users or roles changed again. Provisioning makes many changes in a row.</summary>
+    public bool Outlasts(EtcdException refusal) => SignsIn && refusal.ErrorId == Protocol.Errors.EtcdErrorId.AuthOldRevision;
+
     /// <summary>Gets the headers, requesting a token if needed.</summary>
     public async ValueTask<CallHeaders> GetAsync(CancellationToken cancellation)
     {

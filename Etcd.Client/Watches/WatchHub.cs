@@ -141,6 +141,7 @@ internal sealed class WatchHub(EtcdConnection connection, bool requireLeader) : 
                 continue;
             if (!MayGoOn(failure))
             {
+                _refusedTokens = 0;
                 EndAll(failure);
                 continue;
             }
@@ -172,7 +173,7 @@ internal sealed class WatchHub(EtcdConnection connection, bool requireLeader) : 
     private bool MayGoOn(EtcdException failure)
     {
         if (failure.Advice == RetryAdvice.WithNewToken)
-            return ++_refusedTokens <= RefusedTokensMax;
+            return connection.Tokens.Outlasts(failure) || ++_refusedTokens <= RefusedTokensMax;
         return failure.IsTransient || failure.Advice == RetryAdvice.Elsewhere || failure.Code is StatusCode.Internal or StatusCode.Cancelled;
     }
 
