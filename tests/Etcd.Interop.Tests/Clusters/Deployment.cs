@@ -87,6 +87,22 @@ internal sealed class Deployment : IAsyncDisposable
     /// <summary>Waits for a condition. Fails with the log of one of the running members.</summary>
     public Task WaitUntilAsync(string what, Func<ValueTask<bool>> holds) => _running.Values.First().WaitUntilAsync(what, holds, Cancel);
 
+    /// <summary>Makes a member the leader.</summary>
+    public async Task LeadAsync(int member, string rootPassword)
+    {
+        await using var root = new EtcdClient($"Endpoints={string.Join(',', All.Select(ClientUrl))};Username=root;Password={rootPassword}");
+        await this[member].WaitUntilAsync("its leadership", async () =>
+        {
+            EtcdMemberStatus status = await root.Maintenance.GetStatusAsync(ClientUrl(member), null, Cancel);
+            if (status.Leader == status.Header.MemberId)
+                return true;
+
+            // It fails if a busy machine causes an election meanwhile.
+            await Record.ExceptionAsync(async () => await root.Maintenance.MoveLeaderAsync(status.Header.MemberId, null, Cancel));
+            return false;
+        }, Cancel);
+    }
+
     /// <summary>Stops members cleanly, all at once.</summary>
     public async Task StopAsync(params int[] members)
     {

@@ -120,7 +120,7 @@ public sealed partial class ReleaseRollbackTests(PreviousRelease release) : ICla
     // Each member stops as the leader, and leads again with its new program. One is killed, so that the other release replays its log.
     private async Task ChangeProgramAsync(int member, ServerProgram program, KeyWriters writers)
     {
-        await LeadAsync(member);
+        await _cluster.LeadAsync(member, Password);
         await WritePastCheckpointAsync(writers);
         await (member == 1 ? _cluster.KillAsync(member) : _cluster.StopAsync(member));
         await WritePastCheckpointAsync(writers);
@@ -128,7 +128,7 @@ public sealed partial class ReleaseRollbackTests(PreviousRelease release) : ICla
         _cluster.Programs[member] = program;
         await _cluster.StartAsync(member);
         Assert.Equal(program == ServerProgram.Ours, await NamesItsReleaseAsync(member));
-        await LeadAsync(member);
+        await _cluster.LeadAsync(member, Password);
         await WritePastCheckpointAsync(writers);
         await VerifyAsync(writers);
     }
@@ -140,21 +140,6 @@ public sealed partial class ReleaseRollbackTests(PreviousRelease release) : ICla
     {
         int wanted = writers.Acknowledged + (2 * EntriesPerCheckpoint);
         return _cluster.WaitUntilAsync("puts to succeed", () => new(writers.Acknowledged >= wanted));
-    }
-
-    private async Task LeadAsync(int member)
-    {
-        await using EtcdClient root = Connect("root");
-        await _cluster[member].WaitUntilAsync("its leadership", async () =>
-        {
-            EtcdMemberStatus status = await StatusAsync(member);
-            if (status.Leader == status.Header.MemberId)
-                return true;
-
-            // It fails if a busy machine causes an election meanwhile.
-            await Record.ExceptionAsync(async () => await root.Maintenance.MoveLeaderAsync(status.Header.MemberId, null, Cancel));
-            return false;
-        }, Cancel);
     }
 
     private async Task<EtcdMemberStatus> StatusAsync(int member)
