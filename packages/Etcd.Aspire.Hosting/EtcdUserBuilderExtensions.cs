@@ -77,6 +77,27 @@ public static partial class EtcdUserBuilderExtensions
         where T : IResourceWithEnvironment =>
         service.WithEtcdUser(cluster, read, readWrite, userName, connectionName, limits: null);
 
+    /// <summary>Lets a user of a published cluster sign in with its previous password too, while its services move to the current one.</summary>
+    /// <remarks>
+    /// Each deployment must set the parameter <c>{cluster}-{user}-previous-password</c>, which only the members receive. Deploy without this
+    /// call to end the overlap. A local run has no overlap, and logs a warning.
+    /// </remarks>
+    /// <param name="cluster">The cluster.</param>
+    /// <param name="userName">A user that <c>WithEtcdUser</c> or <c>WithEtcdService</c> has already declared.</param>
+    /// <returns>The cluster, for further calls.</returns>
+    /// <exception cref="ArgumentException">There is no such user.</exception>
+    public static IResourceBuilder<EtcdClusterResource> WithPreviousPassword(this IResourceBuilder<EtcdClusterResource> cluster, string userName)
+    {
+        ArgumentNullException.ThrowIfNull(cluster);
+        ArgumentNullException.ThrowIfNull(userName);
+        string name = ServiceUser.NameFrom(userName, nameof(userName));
+        ServiceUser user = cluster.Resource.Users.Find(u => u.UserName == name) ?? throw new ArgumentException(
+            $"'{cluster.Resource.Name}' has no user '{name}'. Call WithEtcdUser or WithEtcdService first.", nameof(userName));
+        user.PreviousPassword ??= RequiredSecret.Create(
+            cluster.ApplicationBuilder, $"{cluster.Resource.Name}-{name}-previous-password", "It is the password that running services still use.");
+        return cluster;
+    }
+
     private static ServiceUser AddUser(IResourceBuilder<EtcdClusterResource> cluster, string name)
     {
         if (cluster.Resource.Users.Count == 0)
@@ -107,12 +128,17 @@ public static partial class EtcdUserBuilderExtensions
             LogNotEnforced(e.Services.GetRequiredService<ResourceLoggerService>().GetLogger(cluster));
         if (cluster is { Executable: not null, IsPublished: false } && cluster.Users.Any(static user => user.Limits is not null))
             LogNoLimits(e.Services.GetRequiredService<ResourceLoggerService>().GetLogger(cluster));
+        if (!cluster.IsPublished && cluster.Users.Any(static user => user.PreviousPassword is not null))
+            LogNoOverlap(e.Services.GetRequiredService<ResourceLoggerService>().GetLogger(cluster));
 
         return Task.CompletedTask;
     }
 
     [LoggerMessage(LogLevel.Warning, ServiceUser.NotEnforced)]
     private static partial void LogNotEnforced(ILogger logger);
+
+    [LoggerMessage(LogLevel.Warning, ServiceUser.NoOverlap)]
+    private static partial void LogNoOverlap(ILogger logger);
 
     [LoggerMessage(LogLevel.Warning, "The users' limits have no effect with WithExecutable: only this project's server has them.")]
     private static partial void LogNoLimits(ILogger logger);

@@ -72,6 +72,9 @@ internal static partial class PublishWarnings
         if (cluster is { PasswordParameter: null, Users.Count: > 0 })
             yield return ServiceUser.NotEnforced;
 
+        if (cluster is { PasswordParameter: null } or { PublishedServer: null } && cluster.Users.Any(static user => user.PreviousPassword is not null))
+            yield return ServiceUser.NoOverlap;
+
         if (cluster.Executable is not null)
             yield return "WithExecutable has no effect on published members.";
 

@@ -55,7 +55,11 @@ internal sealed record PublishedServer(string? Image, ParameterResource JoinSecr
                 context.EnvironmentVariables.TryAdd("ETCD_MANAGED_USERS", ",");
 
             foreach (ServiceUser user in member.Resource.Parent.Users)
+            {
                 context.EnvironmentVariables[user.PasswordVariable] = user.Password;
+                if (user.PreviousPassword is { } previous)
+                    context.EnvironmentVariables[user.PreviousPasswordVariable] = previous;
+            }
         });
         AddVolumes(member.Resource, container);
         AddProbes(member);

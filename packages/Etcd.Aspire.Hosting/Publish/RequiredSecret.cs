@@ -6,11 +6,11 @@ namespace Aspire.Hosting.Publish;
 /// </summary>
 internal static class RequiredSecret
 {
-    public static ParameterResource Create(IDistributedApplicationBuilder builder, string name)
+    public static ParameterResource Create(IDistributedApplicationBuilder builder, string name, string? advice = null)
     {
         // Aspire accepts both spellings, because shells allow no hyphens in a variable's name. The variable wins over what this machine has saved.
         string plain = name.Replace('-', '_');
-        string advice = "Every deployment needs the same value. For a new one, generate it with 'openssl rand -hex 32' and store it with "
+        advice ??= "Every deployment needs the same value. For a new one, generate it with 'openssl rand -hex 32' and store it with "
             + "your pipeline's secrets. For an existing one, copy it from a member's environment.";
         return new ParameterResource(name, _ => Read(), secret: true) { Description = advice };
 

@@ -9,17 +9,22 @@ internal sealed class ServiceUser(EtcdClusterResource cluster, string userName, 
     : Resource($"{cluster.Name}-{userName}-user"), IResourceWithConnectionString
 {
     public const string NotEnforced = "WithEtcdUser or WithEtcdService has no effect without WithPassword: every service can read and write all keys.";
+    public const string NoOverlap = "WithPreviousPassword has no effect: it needs a published cluster with PublishAsEtcdServer and WithPassword.";
 
     public string UserName => userName;
 
     public ParameterResource Password => password;
+
+    public ParameterResource? PreviousPassword { get; set; }
 
     public SortedDictionary<string, EtcdPermissionType> Prefixes { get; } = new(StringComparer.Ordinal);
 
     public EtcdUserLimits? Limits { get; set; }
 
     /// <summary>The variable from which the server reads the password.</summary>
-    public string PasswordVariable => $"ETCD_MANAGED_PASSWORD_{userName.ToUpperInvariant().Replace('-', '_')}";
+    public string PasswordVariable => $"ETCD_MANAGED_PASSWORD_{VariableSuffix}";
+
+    public string PreviousPasswordVariable => $"ETCD_MANAGED_PREVIOUS_PASSWORD_{VariableSuffix}";
 
     /// <summary>The user's entries in the server's --managed-users. Encoding also hides the braces and dollar signs that publishers expand.</summary>
     public IEnumerable<string> Grants =>
@@ -28,6 +33,8 @@ internal sealed class ServiceUser(EtcdClusterResource cluster, string userName, 
         select $"{userName}:{access}:{string.Join('/', prefix.Key.Split('/').Select(Uri.EscapeDataString))}";
 
     public ReferenceExpression ConnectionStringExpression => cluster.ConnectionStringOf(userName, PasswordInUse);
+
+    private string VariableSuffix => userName.ToUpperInvariant().Replace('-', '_');
 
     private ParameterResource? PasswordInUse => cluster.PasswordParameter is null ? null : password;
 

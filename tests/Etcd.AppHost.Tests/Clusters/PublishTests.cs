@@ -288,6 +288,27 @@ public sealed partial class PublishTests : IDisposable
             "--managed-users my-shop:readwrite:a%2C%7Bb%7D/,my-shop:read:config/$", string.Join(' ', resources["etcd-0"]!["args"]!.AsArray()));
     }
 
+    [Theory]
+    [InlineData(true, true)]
+    [InlineData(true, false)]
+    [InlineData(false, true)]
+    public async Task A_previous_password_reaches_only_the_members_or_is_reported_as_unused(bool isOwnServer, bool hasPassword)
+    {
+        JsonNode resources = JsonNode.Parse(await PublishAsync(builder =>
+        {
+            IResourceBuilder<EtcdClusterResource> etcd = builder.AddEtcd("etcd", password: hasPassword ? builder.AddParameter("root", secret: true) : null);
+            builder.AddContainer("My-Shop", "shop").WithEtcdService(etcd);
+            Assert.Throws<ArgumentException>(() => etcd.WithPreviousPassword("my-shpo"));
+            return (isOwnServer ? etcd.PublishAsEtcdServer("image") : etcd).WithPreviousPassword("My-Shop");
+        }))!["resources"]!;
+
+        bool works = isOwnServer && hasPassword;
+        Assert.Equal(works ? "{etcd-my-shop-previous-password.value}" : "", $"{resources["etcd-0"]!["env"]?["ETCD_MANAGED_PREVIOUS_PASSWORD_MY_SHOP"]}");
+        Assert.Equal(works ? "true" : "", $"{resources["etcd-my-shop-previous-password"]?["inputs"]!["value"]!["secret"]}");
+        Assert.Equal(!works, Warnings.Any(static w => w.StartsWith("WithPreviousPassword", StringComparison.Ordinal)));
+        Assert.DoesNotContain("previous", $"{resources["My-Shop"]}{resources["etcd-my-shop-user"]}", StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task Limits_and_the_reserve_are_variables_that_an_older_image_ignores_and_the_AppHost_can_override()
     {
