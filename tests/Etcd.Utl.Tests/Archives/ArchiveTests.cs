@@ -113,6 +113,18 @@ public sealed class ArchiveTests : IDisposable
         Assert.StartsWith("3015562444, 63", await HashAsync("--to", "63"), StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("8fabe3d1", "106225418, 23", "16", "737868522")]
+    [InlineData("4a210bdd", "1726322636, 1000000115", "111", "2580150907")]
+    public async Task A_released_archive_with_sign_ins_verifies_and_restores(string release, string end, string revision, string hash)
+    {
+        using var archive = new LeftFolder($"{release}-archive");
+        Directory.Move(archive.DataDir, Archive);
+        await Utl.SucceedAsync("archive", "verify", Archive);
+        Assert.StartsWith(end, await HashAsync(), StringComparison.Ordinal);
+        Assert.StartsWith($"{hash}, {revision}", await HashAsync("--to", revision), StringComparison.Ordinal);
+    }
+
     private async Task<string> HashAsync(params string[] point)
     {
         string folder = _temp.File(Path.GetRandomFileName());

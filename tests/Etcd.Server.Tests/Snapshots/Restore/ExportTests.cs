@@ -22,6 +22,8 @@ public sealed class ExportTests
     [Theory]
     [InlineData("89f29ba", 12433, 4145871619)]
     [InlineData("f1cf85a0", 106, 1874783692)]
+    [InlineData("8fabe3d1", 23, 106225418)]
+    [InlineData("4a210bdd", 1000000115, 1726322636)]
     [InlineData("etcd-cut-3.7.1", 265, 2713075548)]
     public void A_sound_folder_is_exported_whole_and_not_touched(string name, long revision, uint hash)
     {
