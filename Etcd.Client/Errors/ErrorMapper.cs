@@ -14,6 +14,9 @@ internal static class ErrorMapper
     private const string GoStatusPrefix = "rpc error: code = ";
     private const string GoStatusText = " desc = ";
 
+    // Not in etcd's table. Its code is Unavailable so that etcd's clients resume, but the member is healthy.
+    private const string SignedOut = "etcdserver: credentials have changed; sign in again";
+
     // Messages with the code ResourceExhausted. The first two are about requests that no server has processed, the others about answers.
     private const string RequestTooLongForServer = "grpc: received message larger than max";
     private const string RequestTooLongForClient = "Sending message exceeds the maximum configured message size.";
@@ -38,7 +41,8 @@ internal static class ErrorMapper
             return Lost(exception, cause, endpoint, changes);
         if (EtcdErrors.TryFromText(status.Detail, out EtcdError? error))
             return AtLimit(FromTable(error, exception, endpoint, changes), exception.Trailers);
-        return Other(exception, endpoint, changes);
+        EtcdException other = Other(exception, endpoint, changes);
+        return status.Detail == SignedOut ? Make(Failure.Of(other) with { Advice = RetryAdvice.WithNewToken }) : other;
     }
 
     /// <summary>Maps the reason of a cancelled watch, which may be a gRPC status as Go prints it.</summary>

@@ -230,6 +230,7 @@ internal sealed class Caller
 
     private static bool IsOfTheMember(EtcdException failure) => failure.ErrorId switch
     {
+        _ when failure.Advice == RetryAdvice.WithNewToken => false,
         null => (failure.IsTransient || failure.Advice == RetryAdvice.Elsewhere) && failure.Trailer is null,
         Protocol.Errors.EtcdErrorId.NoLeader or Protocol.Errors.EtcdErrorId.Stopped
             or Protocol.Errors.EtcdErrorId.MemberStalled or Protocol.Errors.EtcdErrorId.NotSupportedForLearner => true,

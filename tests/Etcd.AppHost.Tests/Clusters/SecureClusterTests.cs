@@ -6,6 +6,8 @@ using Etcd.AppHost.Tests.AppHost;
 using Etcd.Client;
 using Etcd.Protocol.Errors;
 using Etcd.TestKit.Processes;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Playwright;
 
 namespace Etcd.AppHost.Tests.Clusters;
@@ -125,6 +127,23 @@ public sealed class SecureClusterTests(RunningClusters clusters)
         Assert.Equal(
             [new(EtcdPermissionType.ReadWrite, EtcdRange.Prefix("own/")), new EtcdPermission(EtcdPermissionType.Read, EtcdRange.Prefix("shared/"))],
             await client.Auth.GetPermissionsAsync("managed:limited", null, Cancel));
+    }
+
+    [Fact]
+    public async Task A_members_restart_does_not_provision_users_again()
+    {
+        await using EtcdClient client = await clusters.ConnectAsync(clusters.SecureCluster);
+        EtcdAuthStatus before = await client.Auth.GetStatusAsync(null, Cancel);
+        HealthCheckService health = clusters.Application.Services.GetRequiredService<HealthCheckService>();
+
+        Assert.True((await clusters.Application.ResourceCommands.ExecuteCommandAsync("vault-1", KnownResourceCommands.RestartCommand, Cancel)).Success);
+        // The cluster's health check is what provisions them.
+        string check = clusters.SecureCluster.Annotations.OfType<HealthCheckAnnotation>().Single().Key;
+        using var limit = new CancellationTokenSource(CapturedProcess.Patience);
+        while ((await health.CheckHealthAsync(c => c.Name == check, limit.Token)).Status != HealthStatus.Healthy)
+            await Task.Delay(50, limit.Token);
+
+        Assert.Equal(before, await client.Auth.GetStatusAsync(null, Cancel));
     }
 
     private async Task<Dictionary<string, string>> EnvironmentOfAsync(string program)

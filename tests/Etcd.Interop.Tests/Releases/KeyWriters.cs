@@ -8,8 +8,6 @@ internal sealed class KeyWriters : IAsyncDisposable
 {
     public const string Prefix = "load/";
 
-    private const int Writers = 4;
-
     // Leaves the CPU to a member that restarts.
     private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(20);
 
@@ -18,7 +16,8 @@ internal sealed class KeyWriters : IAsyncDisposable
     private readonly Task _writing;
     private volatile bool _isStopped;
 
-    public KeyWriters(IEtcdClient client) => _writing = Task.WhenAll(Enumerable.Range(0, Writers).Select(_ => WriteAsync(client)));
+    public KeyWriters(IEtcdClient client, int writers = 4) =>
+        _writing = Task.WhenAll(Enumerable.Range(0, writers).Select(_ => WriteAsync(client)));
 
     public int Acknowledged => _acknowledged.Count;
 
