@@ -9,6 +9,8 @@ namespace Etcd.Server.Archive;
 /// <param name="S3Endpoint">The URL of another S3 store than Amazon's; empty for Amazon's.</param>
 internal sealed record ArchivePlace(string Name, string S3Endpoint)
 {
+    public string S3Endpoint { get; init; } = Redaction.WithoutUserInfo(S3Endpoint);
+
     /// <summary>The credentials for S3; null to look for them as Amazon's tools do.</summary>
     public AWSCredentials? Credentials { get; init; }
 

@@ -52,7 +52,8 @@ public static class EtcdServerBuilderExtensions
         ArgumentException.ThrowIfNullOrWhiteSpace(location);
         ArgumentOutOfRangeException.ThrowIfNegative(retentionDays);
 
-        // The server refuses them too, but its arguments would show in the dashboard and in published files.
+        // The server does the same, but its arguments would show in the dashboard and in published files.
+        s3Endpoint = s3Endpoint is null ? null : Redaction.WithoutUserInfo(s3Endpoint);
         if (Redaction.HasUrlCredentials(location) || Redaction.HasUrlCredentials(s3Endpoint ?? ""))
             throw new ArgumentException($"The archive is invalid: {Redaction.UrlRefusal}.", nameof(location));
 

@@ -100,6 +100,8 @@ internal static class ConfigFile
         // For example, feature-gates.
         YamlMappingNode pairs => [(name, string.Join(',', pairs.Children.Select(p => $"{Text(p.Key)}={Text(p.Value)}")))],
         YamlSequenceNode list => [(name, string.Join(',', list.Children.Select(Text)))],
+        // Unquoted, a password that starts with '#', '!' or '&' is empty. Skipping it would leave authentication off.
+        YamlScalarNode { Value: null or "" } when name == "initial-root-password" => [(name, "")],
         YamlScalarNode { Value: null or "" } or YamlScalarNode { Style: ScalarStyle.Plain, Value: "~" or "null" } => [],
         YamlScalarNode { Style: ScalarStyle.Plain, Value: { } number } when IsWhole(number, out string digits) => [(Flag(name), digits)],
         _ => [(Flag(name), Text(value))],

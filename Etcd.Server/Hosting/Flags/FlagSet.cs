@@ -82,7 +82,7 @@ internal sealed class FlagSet<TOptions>(IReadOnlyList<Flag<TOptions>> flags)
             }
 
             (Flag<TOptions> flag, string value) = Take(arguments, ref i);
-            options = Set(flag, options, value, $"flag -{flag.Name}", UnparsedExitCode);
+            options = Set(flag, options, value, $"flag -{flag.Name}", UnparsedExitCode, warnings);
             set.Add(flag.Name);
             if (flag.IsSecret && words is null && i + 1 < arguments.Count && !arguments[i + 1].StartsWith('-'))
                 throw new FlagException($"the argument after --{flag.Name} is not a valid flag; quote a value that contains spaces");
@@ -97,7 +97,8 @@ internal sealed class FlagSet<TOptions>(IReadOnlyList<Flag<TOptions>> flags)
         string[] shown = [.. arguments];
         for (int i = 0; i < shown.Length && shown[i] != "--"; i++)
         {
-            if (Take(arguments, ref i) is ({ IsSecret: true }, string value))
+            (Flag<TOptions> flag, string value) = Take(arguments, ref i);
+            if (flag.IsSecret || Redaction.HasUrlCredentials(value))
                 shown[i] = shown[i][..^value.Length] + Redaction.Mask;
         }
 
@@ -155,7 +156,7 @@ internal sealed class FlagSet<TOptions>(IReadOnlyList<Flag<TOptions>> flags)
 
             try
             {
-                options = Set(flag, options, value, flag.EnvironmentVariable, exitCode: 1);
+                options = Set(flag, options, value, flag.EnvironmentVariable, exitCode: 1, warnings);
                 set.Add(flag.Name);
             }
             catch (FlagException e) when (flag.IsLegacy)
@@ -179,8 +180,14 @@ internal sealed class FlagSet<TOptions>(IReadOnlyList<Flag<TOptions>> flags)
 
     private static string NameOf(string argument) => argument.TrimStart('-').Split('=', 2)[0];
 
-    private TOptions Set(Flag<TOptions> flag, TOptions options, string value, string source, int exitCode)
+    private TOptions Set(Flag<TOptions> flag, TOptions options, string value, string source, int exitCode, List<string> warnings)
     {
+        if (!flag.IsSecret && Redaction.WithoutUserInfo(value) is var plain && plain != value)
+        {
+            warnings.Add($"the credentials in the URL of {source} are ignored; remove them");
+            value = plain;
+        }
+
         if (!flag.IsSecret && Redaction.HasUrlCredentials(value))
             throw new FlagException($"invalid value for {source}: {Redaction.UrlRefusal}", exitCode);
 

@@ -111,7 +111,7 @@ internal static class ServerFlags
             .Select(f => f.Name)];
         return ignored.Length == 0 ? read : read with
         {
-            Warnings = [$"settings are read from {path}; these flags and their environment variables are ignored: {string.Join(", ", ignored)}"],
+            Warnings = [.. read.Warnings, $"settings are read from {path}; these flags and their environment variables are ignored: {string.Join(", ", ignored)}"],
         };
     }
 

@@ -2,7 +2,6 @@ using Etcd.Protocol.Errors;
 using Etcd.Server.Api.Authentication;
 using Etcd.TestKit;
 using Microsoft.Extensions.Logging.Testing;
-using Microsoft.Extensions.Time.Testing;
 using static Etcd.Server.Tests.Auth.AuthHost;
 
 namespace Etcd.Server.Tests.Auth;

@@ -75,7 +75,7 @@ internal sealed class MemberApi
 
     /// <summary>Why the caller may not create a watch; null if it may.</summary>
     public ValueTask<EtcdError?> RefuseWatchAsync(WatchCreateRequest create, ServerCallContext call) =>
-        _api.Auth.IsEnabled ? WatchPermission.RefuseAsync(_api.Auth, new WatchRequest { CreateRequest = create }, call, CancellationToken.None) : default;
+        _api.Auth.IsEnabled ? new WatchPermission(_api, call).RefuseAsync(new WatchRequest { CreateRequest = create }, CancellationToken.None) : default;
 
     public WatchStream OpenStream(IWatchOutput output) => _api.Local.Watches.OpenStream(output);
 

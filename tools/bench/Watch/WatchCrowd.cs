@@ -35,7 +35,7 @@ internal sealed class WatchCrowd : IAsyncDisposable
 
     public WatchCrowd(int port, int watchers, int watchersPerStream, string host = "127.0.0.1", string? token = null)
     {
-        Metadata? headers = token is null ? null : [new("token", token)];
+        Grpc.Core.Metadata? headers = token is null ? null : [new("token", token)];
         int streams = (watchers + watchersPerStream - 1) / watchersPerStream;
         int perConnection = Math.Min(WatchersPerConnection / watchersPerStream, StreamsPerConnectionMax);
         for (int i = 0; i < streams; i++)

@@ -79,6 +79,29 @@ public sealed class BootstrapFlagsTests
     }
 
     [Theory]
+    [InlineData("user:hush@collector:4317", "collector:4317")]
+    [InlineData("https://hush@a,http://user:hush@b:1", "https://a,http://b:1")]
+    public void Credentials_in_a_url_are_dropped_with_a_warning(string given, string used)
+    {
+        FlagSet<ServerOptions>.Result parsed = ServerFlags.Parse([$"--distributed-tracing-address={given}"], new Dictionary<string, string>());
+        Assert.Equal(used, parsed.Options.DistributedTracing.Address);
+        Assert.Contains("are ignored", Assert.Single(parsed.Warnings), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("")]
+    [InlineData("#hush")]
+    [InlineData("!hush")]
+    [InlineData("&hush")]
+    public void A_root_password_that_yaml_reads_as_empty_is_refused(string password)
+    {
+        using var folder = new TempFolder();
+        string[] arguments = ["--config-file", folder.Write("etcd.yml", $"initial-root-password: {password}\n")];
+        FlagException refusal = Assert.Throws<FlagException>(() => ServerFlags.Parse(arguments, new Dictionary<string, string>()));
+        Assert.Contains("password", refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Theory]
     [InlineData("--data-dir=/var/lib/etcd@1")]
     [InlineData(@"--data-dir=C:\etcd@1")]
     [InlineData("--archive=s3://bucket/ann@example.test")]
