@@ -38,6 +38,7 @@ public sealed class EtcdClientSettings
     public string? Password { get; set; }
 
     /// <summary>A file with the user's password, instead of <see cref="Password"/>; see <see cref="EtcdClientOptions.PasswordFile"/>.</summary>
+    /// <remarks>A password in the connection string takes precedence.</remarks>
     public string? PasswordFile { get; set; }
 
     /// <summary>Whether to add no health check. False by default.</summary>
@@ -85,7 +86,7 @@ public sealed class EtcdClientSettings
         }
 
         // The connection string may name the user and leave the file to each deployment.
-        if (options.Token is null && options.TokenProvider is null && (options.Password is null || options.Password == Password))
+        if (options.Token is null && options.TokenProvider is null && (options.Password is null or "" || options.Password == Password))
             options.PasswordFile ??= PasswordFile;
 
         if (options.Endpoints.Count == 0)

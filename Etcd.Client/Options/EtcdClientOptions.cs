@@ -191,7 +191,8 @@ public sealed class EtcdClientOptions
     {
         if (Username is null != (Password ?? PasswordFile) is null)
             problems.Add("Set both Username and Password (or PasswordFile), or neither.");
-        if (Password is not null && PasswordFile is not null)
+        // A URI such as http://app@host has an empty password.
+        if (Password is { Length: > 0 } && PasswordFile is not null)
             problems.Add("Password and PasswordFile are mutually exclusive: set only one of them.");
         if (PasswordFile is { Length: 0 })
             problems.Add("PasswordFile is empty.");

@@ -102,7 +102,7 @@ public sealed class PasswordFileTests : IDisposable
     public async Task A_call_fails_with_the_cause_and_without_the_content()
     {
         File.WriteAllText(PasswordPath, new string('s', 5000));
-        await using var client = new EtcdClient($"Endpoints=http://127.0.0.1:1;Username=app;PasswordFile={PasswordPath}");
+        await using var client = new EtcdClient($"Endpoints=http://app@127.0.0.1:1;PasswordFile={PasswordPath}");
 
         EtcdAuthException error = await Assert.ThrowsAsync<EtcdAuthException>(
             async () => await client.Kv.GetAsync("k", null, TestContext.Current.CancellationToken));

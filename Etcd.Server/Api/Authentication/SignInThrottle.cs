@@ -1,20 +1,13 @@
-using Etcd.Protocol.Errors;
-using Etcd.Server.Admission;
-
 namespace Etcd.Server.Api.Authentication;
 
 /// <summary>
-/// Slows repeated failures, but blocks nobody: an honest client may share its address and user with the one that fails. The delay comes before the
+/// Slows repeated failures, and never refuses: an honest client may share its address and user with the one that fails. The delay comes before the
 /// check, because a guesser would not wait for a late refusal. Thread-safe.
 /// </summary>
-internal sealed class SignInThrottle(TimeProvider clock, Refusals? refusals = null)
+internal sealed class SignInThrottle(TimeProvider clock)
 {
     private const int FreeFailures = 5;
     private const int SourcesMax = 4096;
-
-    // Per connection and user. A delayed call holds a slot that other callers need.
-    private const int DelayedMax = 32;
-
     private static readonly TimeSpan HalfLife = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan DelayPerFailure = TimeSpan.FromMilliseconds(100);
 
@@ -33,17 +26,13 @@ internal sealed class SignInThrottle(TimeProvider clock, Refusals? refusals = nu
     {
         Source[] sources = [SourceOf(address, null, null), SourceOf(address, user, null), SourceOf(address, user, port)];
         double excess = Math.Min(sources[1].Failures - FreeFailures, DelayMax / DelayPerFailure);
-        if (excess > 0 && sources[2].Open >= DelayedMax)
-            throw (refusals?.Refuse(Refusal.Passwords, "Authenticate") ?? EtcdErrors.TooManyRequests).ToException();
+        if (excess > 0)
+            await Task.Delay(excess * DelayPerFailure, clock, cancellation);
 
         Array.ForEach(sources, static source => source.Add(open: 1, failures: 0));
-        int failures = 0;
+        int failures = 1;
         try
         {
-            if (excess > 0)
-                await Task.Delay(excess * DelayPerFailure, clock, cancellation);
-
-            failures = 1;
             T result = await check(() => (sources[0].Load, sources[1].Load, sources[2].Load));
             failures = 0;
             return result;
@@ -71,13 +60,12 @@ internal sealed class SignInThrottle(TimeProvider clock, Refusals? refusals = nu
     {
         private readonly Lock _gate = new();
         private long _updated = clock.GetTimestamp();
-
-        public int Open { get; private set; }
+        private int _open;
 
         /// <summary>Decays only in <see cref="Add"/>, so that the waiters of one source compare as equal.</summary>
         public double Failures { get; private set; }
 
-        public int Load => Open + (int)Math.Round(Failures);
+        public int Load => _open + (int)Math.Round(Failures);
 
         public void Add(int open, int failures)
         {
@@ -86,7 +74,7 @@ internal sealed class SignInThrottle(TimeProvider clock, Refusals? refusals = nu
                 long now = clock.GetTimestamp();
                 Failures = failures + (Failures * Math.Pow(0.5, clock.GetElapsedTime(_updated, now) / HalfLife));
                 _updated = now;
-                Open += open;
+                _open += open;
             }
         }
     }

@@ -20,7 +20,7 @@ internal sealed class SignIns(ApiContext api, PasswordHasher passwords, ILogger<
     // Begins the simple tokens of a rotation's new password, so that every member can tell them from those of the previous one.
     private const string NewPasswordMark = "new-";
 
-    private readonly SignInThrottle _throttle = new(TimeProvider.System, api.Admission.Refusals);
+    private readonly SignInThrottle _throttle = new(TimeProvider.System);
     private readonly ConcurrentDictionary<string, (ulong Revision, DateTimeOffset Time, string Address)> _withPrevious = new(StringComparer.Ordinal);
 
     /// <summary>Returns the auth revision at which the password was valid, and the secret part of a simple token.</summary>

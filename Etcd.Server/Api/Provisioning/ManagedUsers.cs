@@ -44,7 +44,7 @@ internal sealed class ManagedUsers(string member, IReadOnlyList<ManagedUser> use
         {
             // If the work is interrupted, a return to the old declaration must count as a change too. Each entry makes clients sign in again,
             // so members that only follow another leave this out.
-            if (own is not null && IsSuperseded)
+            if (IsSuperseded)
                 await ApplyAsync("", state => RecordSteps(state, new(ManagedRecord.Member, member, state.Revision, ManagedRecord.None)));
 
             foreach (string name in Undeclared(auth.Current))

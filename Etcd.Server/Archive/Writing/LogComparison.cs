@@ -52,7 +52,9 @@ internal readonly record struct LogComparison(LogRelation Relation, Entry LastRe
             return new LogComparison(relation, request, damage);
         }
 
-        return new LogComparison(LogRelation.Unknown, Damage: damage);
+        // Without a request, an equal term proves nothing, but another one does.
+        bool differs = end is { } only && Find(parts, only, applied) == LogRelation.Different;
+        return new LogComparison(differs ? LogRelation.Different : LogRelation.Unknown, Damage: damage);
     }
 
     /// <summary>Whether an error means that the member's log no longer has an entry.</summary>

@@ -36,7 +36,7 @@ internal static class BootstrapFlags
 
     private static Secret? Either(string flag, Secret? value, string? file)
     {
-        Require(value is null || file is null, $"--{flag} and --{flag}-file are mutually exclusive");
+        Require(value is null or { Value: "" } || file is null, $"--{flag} and --{flag}-file are mutually exclusive");
         Require(file is not "", $"--{flag}-file is empty");
         return file is null ? value : Read(flag + "-file", file);
     }

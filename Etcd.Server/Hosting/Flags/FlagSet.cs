@@ -33,9 +33,12 @@ internal sealed record Flag<TOptions>(
     /// <summary>Whether the value must never be shown.</summary>
     public bool IsSecret { get; private init; }
 
+    /// <summary>Whether the value may look like a URL with credentials, and must still be taken as it is.</summary>
+    public bool IsVerbatim { get; init; }
+
     /// <summary>Declares a flag whose value is, or may contain, a secret.</summary>
     public static Flag<TOptions> Secret(string name, string help, Func<TOptions, Secret, TOptions> apply) =>
-        new(name, "", help, (options, value) => apply(options, new Secret(value))) { IsSecret = true };
+        new(name, "", help, (options, value) => apply(options, new Secret(value))) { IsSecret = true, IsVerbatim = true };
 }
 
 /// <summary>
@@ -182,13 +185,13 @@ internal sealed class FlagSet<TOptions>(IReadOnlyList<Flag<TOptions>> flags)
 
     private TOptions Set(Flag<TOptions> flag, TOptions options, string value, string source, int exitCode, List<string> warnings)
     {
-        if (!flag.IsSecret && Redaction.WithoutUserInfo(value) is var plain && plain != value)
+        if (!flag.IsVerbatim && Redaction.WithoutUserInfo(value) is var plain && plain != value)
         {
             warnings.Add($"the credentials in the URL of {source} are ignored; remove them");
             value = plain;
         }
 
-        if (!flag.IsSecret && Redaction.HasUrlCredentials(value))
+        if (!flag.IsVerbatim && Redaction.HasUrlCredentials(value))
             throw new FlagException($"invalid value for {source}: {Redaction.UrlRefusal}", exitCode);
 
         if (!flag.IsSecret && SwallowedSecret(value) is { } secret)

@@ -18,7 +18,7 @@ internal static class ProgramLine
         {
             string name = call.NameOf(flag);
             string value = flag == global.Token ? "\"$TOKEN\""
-                : flag == global.User ? ShellWord.Of(call.Has(global.Password) ? user : user.Split(':')[0])
+                : flag == global.User ? ShellWord.Of(call.Get(global.Password).Value.Length > 0 ? user : user.Split(':')[0])
                 : ShellWord.Of(flag.IsList ? string.Join(',', call.TextsOf(flag)) : call.TextOf(flag));
             // A variable may have been set for this call only. It cannot become a flag, because both together are refused.
             if (name.StartsWith('-'))

@@ -136,6 +136,7 @@ public sealed class RollbackCommandTests : IAsyncLifetime
 
     [Theory]
     [InlineData("--user=root:secret")]
+    [InlineData("--user=root:secret", "--password=")]
     [InlineData("--user=root", "--password=secret")]
     public async Task Printed_commands_name_the_cluster_and_the_user_but_no_password(params string[] login)
     {

@@ -27,8 +27,11 @@ internal static class Declarations
 
     /// <summary>The libraries' public text properties that an application can set.</summary>
     public static IEnumerable<PropertyInfo> LibraryOptions =>
-        from library in (string[])["Client", "Client.Hosting", "Configuration", "Configuration.Hosting", "DistributedLock", "Testing"]
-        from type in Assembly.Load("Etcd." + library).ExportedTypes
+        from project in Directory.GetDirectories(Repository.Root).Concat(Directory.GetDirectories(Path.Combine(Repository.Root, "packages")))
+        let library = Path.GetFileName(project)
+        // That one has messages, not options.
+        where File.Exists(Path.Combine(project, "PublicAPI.Unshipped.txt")) && library != "Etcd.Protocol"
+        from type in Assembly.Load(library).ExportedTypes
         from property in type.GetProperties()
         where property.PropertyType == typeof(string) && property.SetMethod is { IsPublic: true }
         select property;

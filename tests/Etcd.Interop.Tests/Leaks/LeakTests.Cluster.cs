@@ -12,6 +12,7 @@ using Etcd.Server.Primitives;
 using Etcd.Server.Tls;
 using Etcd.TestKit;
 using Etcd.TestKit.Processes;
+using Grpc.Net.Client;
 using static Etcd.Interop.Tests.Leaks.Declarations;
 
 namespace Etcd.Interop.Tests.Leaks;
@@ -39,6 +40,7 @@ public sealed partial class LeakTests
         CapturedProcess[] members = [first, second, third];
         await Task.WhenAll(members.Select(static member => member.WaitForLineAsync("ready to serve client requests", Cancel)));
 
+        await UseTokenAsync();
         await UseEtcdctlAsync();
         await UseBrowserAsync();
         await ReadRoutesAsync();
@@ -129,6 +131,16 @@ public sealed partial class LeakTests
     {
         CommandResult result = await EtcdctlAsync(["--user", $"root:{RootPassword}", .. arguments]);
         Assert.True(result.ExitCode == 0, result.ToString());
+    }
+
+    private async Task UseTokenAsync()
+    {
+        using var channel = GrpcChannel.ForAddress(ClientUrl(0));
+        var auth = new Protocol.Etcdserverpb.Auth.AuthClient(channel);
+        string token = (await auth.AuthenticateAsync(new() { Name = "root", Password = RootPassword }, cancellationToken: Cancel)).Token;
+        _markers.Add("root's token", token.Split('.')[0]);
+        Assert.Equal(0, (await EtcdctlAsync(["--auth-jwt-token", token, "user", "list"])).ExitCode);
+        Assert.NotEqual(0, (await EtcdctlAsync(["--auth-jwt-token", token + "x", "user", "list"])).ExitCode);
     }
 
     private async Task UseEtcdctlAsync()

@@ -76,7 +76,8 @@ public sealed partial class LeakTests : IDisposable
         foreach (string variable in ManagedUserFlag.VariablesOf("app"))
             ParseServer(["--managed-users=app:read:a"], new(ManagedPasswords()) { [variable] = _markers[variable] + new string('x', 72) });
 
-        foreach (string argument in ServerFlags.All.SelectMany(flag => _markers.Urls.Select(url => $"--{flag.Name}={url}")))
+        IEnumerable<Flag<ServerOptions>> mayHaveUrls = ServerFlags.All.Where(static flag => flag.IsSecret || !flag.IsVerbatim);
+        foreach (string argument in mayHaveUrls.SelectMany(flag => _markers.Urls.Select(url => $"--{flag.Name}={url}")))
             ParseServer([argument]);
 
         _markers.AssertNoLeak();

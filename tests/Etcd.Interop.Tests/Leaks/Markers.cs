@@ -33,6 +33,9 @@ internal sealed class Markers
         ];
     }
 
+    /// <summary>Adds a secret that the product has made.</summary>
+    public void Add(string secret, string value) => _markers[secret] = value;
+
     public void Search(string place, string text)
     {
         foreach ((string secret, string marker) in _markers)
@@ -58,6 +61,6 @@ internal sealed class Markers
     {
         byte[] bytes = Encoding.UTF8.GetBytes(marker);
         // Base64 depends on the offset within a group of three bytes.
-        return [marker, Convert.ToHexString(bytes), .. Enumerable.Range(0, 3).Select(skip => Convert.ToBase64String(bytes, skip, 21))];
+        return [marker, Convert.ToHexString(bytes), .. Enumerable.Range(0, 3).Select(skip => Convert.ToBase64String(bytes, skip, (bytes.Length - 2) / 3 * 3))];
     }
 }

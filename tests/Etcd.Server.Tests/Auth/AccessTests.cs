@@ -98,7 +98,8 @@ public sealed class AccessTests
                 }
 
                 // Any user may grant a lease, which these calls do first.
-                if (expected is not null && row.Request is not (Protocol.V3Lockpb.LockRequest { Lease: 0 } or Protocol.V3Electionpb.CampaignRequest))
+                bool grants = caller.Unidentified is null && row.Request is Protocol.V3Lockpb.LockRequest { Lease: 0 } or Protocol.V3Electionpb.CampaignRequest;
+                if (expected is not null && !grants)
                     Check("the log", $"{before}", $"{host.Host.Member.Committed}");
 
                 void Check(string where, string? wanted, string? seen) =>

@@ -40,8 +40,6 @@ public sealed class FailedSignInTests
             await FailsAsync(EtcdErrors.AuthFailed, failure);
         }
 
-        Task<bool>[] flood = [.. Enumerable.Range(0, 100).Select(_ => throttle.RunAsync("a", 1, "alice", static _ => Task.FromResult(true), Cancel))];
-        Assert.Equal(32, flood.Count(static attempt => !attempt.IsCompleted));
         Task<bool> slowed = SignInAsync("a", "alice");
         Assert.Equal((false, true, true), (slowed.IsCompleted, SignInAsync("b", "alice").IsCompleted, SignInAsync("a", "bob").IsCompleted));
         clock.Advance(TimeSpan.FromSeconds(1));

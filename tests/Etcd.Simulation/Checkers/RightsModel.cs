@@ -106,13 +106,14 @@ internal sealed record RightsModel
             : EtcdErrors.PermissionDenied;
     }
 
-    /// <summary>The same for a put, a delete, a range, or both branches of a transaction.</summary>
+    /// <summary>The same for a put, a delete, a lease's revocation, a range, or both branches of a transaction.</summary>
     public EtcdError? Refuse(ModelCaller caller, IMessage request, Func<long, EtcdError?> refuseLease)
     {
         return request switch
         {
             PutRequest put => Keys(true, put.Key) ?? refuseLease(put.Lease) ?? (put.PrevKv ? Keys(false, put.Key) : null),
             DeleteRangeRequest delete => Keys(true, delete.Key, delete.RangeEnd) ?? (delete.PrevKv ? Keys(false, delete.Key, delete.RangeEnd) : null),
+            LeaseRevokeRequest revoke => refuseLease(revoke.ID),
             RangeRequest range => Keys(false, range.Key, range.RangeEnd),
             TxnRequest txn => txn.Compare.Select(compare => Keys(false, compare.Key, compare.RangeEnd))
                 .Concat(txn.Success.Concat(txn.Failure).Select(op => Refuse(caller, op.RequestPut ?? op.RequestDeleteRange ?? (IMessage)op.RequestRange, refuseLease)))

@@ -128,7 +128,7 @@ internal sealed class CommandRequest(Requester client, Life life, RaftCommandKin
         {
             Cluster.Api.OnAdminRequest(Where(), Kind.ToString(), error);
         }
-        else if (Kind is RaftCommandKind.Put or RaftCommandKind.DeleteRange or RaftCommandKind.Txn)
+        else if (Kind is RaftCommandKind.Put or RaftCommandKind.DeleteRange or RaftCommandKind.Txn or RaftCommandKind.LeaseRevoke)
         {
             Cluster.Api.OnWriteRefused(Where(), What, error);
         }

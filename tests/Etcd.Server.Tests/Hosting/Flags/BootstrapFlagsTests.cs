@@ -79,6 +79,12 @@ public sealed class BootstrapFlagsTests
     }
 
     [Theory]
+    [InlineData("app:read:https://bob@example.test/")]
+    [InlineData("app:read:cache/https://host/search?")]
+    public void A_prefix_that_looks_like_a_url_is_kept(string grant) =>
+        Assert.Equal(grant, ServerFlags.Flags.Parse(new(), [$"--managed-users={grant}"], new Dictionary<string, string>()).Options.ManagedUserGrants);
+
+    [Theory]
     [InlineData("user:hush@collector:4317", "collector:4317")]
     [InlineData("https://hush@a,http://user:hush@b:1", "https://a,http://b:1")]
     public void Credentials_in_a_url_are_dropped_with_a_warning(string given, string used)
