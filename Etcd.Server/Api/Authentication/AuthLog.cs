@@ -30,6 +30,6 @@ internal static partial class AuthLog
     [LoggerMessage(1509, LogLevel.Warning, "a managed user differs from this member's declaration, and stays as it is; run etcdctl diagnose")]
     public static partial void ManagedUserDiffers(ILogger log, string user, string difference);
 
-    [LoggerMessage(1503, LogLevel.Warning, "granting a declared permission that an earlier release's managed user lacked; revoke it again if that was intended")]
-    public static partial void UnrecordedGrant(ILogger log, string user, string prefix);
+    [LoggerMessage(1503, LogLevel.Warning, "the declaration gives a managed user access that may have been revoked")]
+    public static partial void AccessRestored(ILogger log, string user, string access);
 }

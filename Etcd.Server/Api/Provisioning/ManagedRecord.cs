@@ -54,8 +54,9 @@ internal sealed record ManagedRecord(string Kind, string Name, ulong Revision, p
     public static IEnumerable<string> NewHashesOf(AuthSnapshot state, AuthUser user) =>
         All(state, Overlap, user.Name).Where(record => Ascii.Equals(user.PasswordHash, record[0])).Select(static record => record[1]);
 
-    /// <summary>Whether a request has a record, whose hashes must stay out of logs.</summary>
-    public static bool IsIn(IMessage request) => request is AuthRoleGrantPermissionRequest { Name: Role } or AuthRoleRevokePermissionRequest { Role: Role };
+    /// <summary>Whether a request concerns the records, whose hashes must stay out of logs.</summary>
+    public static bool IsIn(IMessage request) =>
+        request is AuthRoleAddRequest { Name: Role } or AuthRoleGrantPermissionRequest { Name: Role } or AuthRoleRevokePermissionRequest { Role: Role };
 
     // Only what Remove can name counts: a permission that somebody has added by hand must not block a start.
     private static ManagedRecord? Parse(KeyPermission permission) =>

@@ -52,9 +52,6 @@ internal sealed class ManagedUsers(string member, IReadOnlyList<ManagedUser> use
 
             foreach (ManagedUser user in users)
             {
-                foreach (KeyPermission grant in new UserPlan(user, auth.Current, _hashes).UnrecordedGrants)
-                    AuthLog.UnrecordedGrant(logger, user.Name, Encoding.UTF8.GetString(grant.Key));
-
                 await ApplyAsync(user.Name, state => new UserPlan(user, state, _hashes).FirstSteps());
                 await ApplyAsync(user.Name, state => new UserPlan(user, state, _hashes).Steps());
             }
@@ -70,9 +67,13 @@ internal sealed class ManagedUsers(string member, IReadOnlyList<ManagedUser> use
             Queue<AuthChange> steps = Plan(auth.Current);
             while (steps.TryDequeue(out AuthChange step))
             {
+                // Before the proposal, which may commit although it times out.
+                if (step.Restores is { } access)
+                    AuthLog.AccessRestored(logger, user, access);
+
                 if (!await proposals.TryAsync(step, new AuthInfo(AuthUser.Root, auth.Current.Revision), stopping))
                     steps = Plan(auth.Current);
-                else if (user.Length > 0 && !ManagedRecord.IsIn(step.Request))
+                else if (!ManagedRecord.IsIn(step.Request))
                     AuthLog.ManagedUserChanged(logger, user, step.Kind);
             }
 

@@ -41,4 +41,8 @@ internal sealed class StartupProposals(IProposals proposals, AuditLog? audit, Ti
 }
 
 /// <summary>One log entry that changes users or roles.</summary>
-internal readonly record struct AuthChange(RaftCommandKind Kind, IMessage Request);
+internal readonly record struct AuthChange(RaftCommandKind Kind, IMessage Request)
+{
+    /// <summary>Access that follows from it, although an administrator may have revoked it; null if there is none.</summary>
+    public string? Restores { get; init; }
+}

@@ -21,9 +21,6 @@ internal sealed class UserPlan(ManagedUser user, AuthSnapshot state, DeclaredHas
     private readonly AuthRole? _role = state.Roles.GetValueOrDefault(user.Role);
     private readonly ManagedRecord[] _records = [.. ManagedRecord.All(state, ManagedRecord.User, user.Name)];
 
-    /// <summary>The grants that the plan adds without knowing whether they are new or were revoked.</summary>
-    public IEnumerable<KeyPermission> UnrecordedGrants => _records is [] && _role is not null ? Missing : [];
-
     private ManagedRecord Last => _records[0];
 
     private bool IsNew => Last[0] == ManagedRecord.None;
@@ -48,12 +45,14 @@ internal sealed class UserPlan(ManagedUser user, AuthSnapshot state, DeclaredHas
         if (_records is [])
         {
             string password = hashes.Of(Works(user.PreviousPassword) ? user.PreviousPassword : user.Password);
-            return [Record([password, hashes.Of(user.PreviousPassword), .. DigestsOf(user.Permissions.Except(Missing))]).Add];
+            ManagedRecord found = Record([password, hashes.Of(user.PreviousPassword), .. DigestsOf(user.Permissions.Except(Missing))]);
+            string prefixes = string.Join(", ", Missing.Select(static grant => Encoding.UTF8.GetString(grant.Key)));
+            return [found.Add with { Restores = prefixes.Length > 0 ? $"its permissions for {prefixes}" : null }];
         }
 
         // A new password brings a deleted user back, but not its previous password.
         return _stored is null && !IsNew && !hashes.Matches(Last[0], user.Password)
-            ? [Record([ManagedRecord.None, hashes.Of(user.PreviousPassword), .. Last.Values.Skip(2)]).Add]
+            ? [Record([ManagedRecord.None, hashes.Of(user.PreviousPassword), .. Last.Values.Skip(2)]).Add with { Restores = "the deleted user" }]
             : [];
     }
 
@@ -124,7 +123,7 @@ internal sealed class UserPlan(ManagedUser user, AuthSnapshot state, DeclaredHas
                 return NewHashes.Any() ? [] : [Beside(StoredHash)];
 
             string fresh = hashes.Make(previous);
-            return [Beside(fresh), Store(fresh)];
+            return [Beside(fresh), Store(fresh) with { Restores = IsNew || Works(previous) ? null : "its previous password" }];
         }
 
         // It may also be mistyped, which must not lock out the running instances.

@@ -17,14 +17,23 @@ internal static class ManagedUserFlag
     /// <summary>The variables that hold a user's secrets.</summary>
     public static string[] VariablesOf(string user) => [Variable(PasswordPrefix, user), Variable(PreviousPasswordPrefix, user)];
 
-    /// <exception cref="FlagException">A grant is malformed, or a password is missing.</exception>
-    public static ManagedUser[] Parse(string grants, IReadOnlyDictionary<string, string> environment) =>
-    [
-        .. grants.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)
-            .Select(ParseGrant)
-            .GroupBy(static grant => grant.User, static grant => grant.Permission)
-            .Select(user => Declare(user.Key, [.. Widest(user)], environment)),
-    ];
+    /// <exception cref="FlagException">A grant is malformed, a password is missing, or a previous one has no user.</exception>
+    public static ManagedUser[] Parse(string grants, IReadOnlyDictionary<string, string> environment)
+    {
+        ManagedUser[] users =
+        [
+            .. grants.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)
+                .Select(ParseGrant)
+                .GroupBy(static grant => grant.User, static grant => grant.Permission)
+                .Select(user => Declare(user.Key, [.. Widest(user)], environment)),
+        ];
+
+        // Without its overlap, the new password would lock out every running instance.
+        string? misspelled = environment.Keys.Except(users.SelectMany(static user => VariablesOf(user.Name)))
+            .FirstOrDefault(name => name.StartsWith("ETCD_MANAGED_PREV", StringComparison.Ordinal) && environment[name].Length > 0);
+        Require(misspelled is null, $"{misspelled} is not {PreviousPasswordPrefix}<USER> for a user in --managed-users; correct or remove it");
+        return users;
+    }
 
     private static (string User, KeyPermission Permission) ParseGrant(string grant)
     {

@@ -49,7 +49,7 @@ public sealed partial class HealthAndMetricsComparisonTests
         "etcd_server_fast_elections_total",
         // It neither steps aside nor drops log lines.
         "etcd_server_unavailable", "etcd_server_leader_handovers_total", "etcd_server_logger_dropped_lines_total",
-        "etcd_server_audit_dropped_records_total",
+        "etcd_server_audit_dropped_records_total", "etcd_server_auth_failures_total",
         // It leaves these to other exporters, or to queries.
         "etcd_cluster_failure_tolerance", "etcd_cluster_member_connected", "etcd_cluster_voters", "etcd_server_state", "etcd_disk_free_bytes",
     ];

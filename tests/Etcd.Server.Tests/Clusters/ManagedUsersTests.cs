@@ -3,6 +3,7 @@ using Etcd.Server.Api.Provisioning;
 using Etcd.Server.Auth;
 using Etcd.Server.Hosting.Flags;
 using Google.Protobuf;
+using Microsoft.Extensions.Logging.Testing;
 
 namespace Etcd.Server.Tests.Clusters;
 
@@ -127,6 +128,25 @@ public sealed class ManagedUsersTests : IAsyncDisposable
         await Auth.AuthHost.FailsAsync(Protocol.Errors.EtcdErrors.InvalidAuthToken, First.Auth.UserGet(new() { Name = "a" }, TestCall.With(withdrawn)));
     }
 
+    [Fact]
+    public async Task Only_a_deployment_that_brings_access_back_warns()
+    {
+        await DeployAsync(OnlyA, "1");
+        var log = new FakeLogCollector();
+        _cluster!.Log = new FakeLogger(log);
+        foreach (string passwords in (string[])["2+1", "2", "2+1"])
+            await DeployAsync(OnlyA, passwords);
+
+        await First.Auth.UserDelete(new() { Name = "a" }, await RootAsync());
+        await DeployAsync(OnlyA, "3");
+        await First.Auth.RoleDelete(new() { Role = ManagedRecord.Role }, await RootAsync());
+        await DeployAsync(OnlyA + ",a:read:x/", "3");
+
+        Assert.Equal(
+            ["its previous password", "the deleted user", "its permissions for x/"],
+            log.GetSnapshot().Select(static record => record.GetStructuredStateValue("access")).OfType<string>());
+    }
+
     private async Task<TestCall> RootAsync() => TestCall.With(await First.SignInAsync("root", "pw"));
 
     /// <summary>The passwords with which the user a can sign in, the same on all members.</summary>
@@ -137,7 +157,7 @@ public sealed class ManagedUsersTests : IAsyncDisposable
     private async Task DeployAsync(string? users, string passwords, int members = 1, string name = "m1")
     {
         Dictionary<string, string> variables = new() { ["ETCD_INITIAL_ROOT_PASSWORD"] = "pw" };
-        foreach (char user in "ABCD")
+        foreach (char user in (users ?? "").Split(',', StringSplitOptions.RemoveEmptyEntries).Select(static grant => char.ToUpperInvariant(grant[0])))
         {
             variables[$"ETCD_MANAGED_PASSWORD_{user}"] = passwords[..1];
             variables[$"ETCD_MANAGED_PREVIOUS_PASSWORD_{user}"] = passwords[1..].TrimStart('+');

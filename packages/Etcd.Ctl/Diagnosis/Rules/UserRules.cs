@@ -20,8 +20,9 @@ internal static class UserRules
         {
             yield return Finding.Warning(
                 "declarations-differ",
-                $"Another member has applied a newer declaration of managed users than that of {string.Join(", ", superseded[true].Select(facts.NameOf))}.",
-                "Finish the deployment, so that all members have the same users and passwords.");
+                $"The managed users that {(newest is null ? "another member" : facts.NameOf(newest))} declares were applied last. "
+                + $"The declaration differs on {string.Join(", ", superseded[true].Select(facts.NameOf))}.",
+                "Check which declaration is right, and deploy it to all members.");
         }
 
         foreach (IGrouping<string, UserDifference> user in newest?.ManagedUsers!.Differences.GroupBy(static d => d.User) ?? [])
@@ -33,8 +34,8 @@ internal static class UserRules
                 $"The user {Word(user.Key)} differs from its declaration: {string.Join("; ", differences.Select(static d => d.Text))}.",
                 commands.Length == 0 ? ["Correct or remove the declared previous password: docs/auth.md#rotate-a-password"] :
                 [
-                    "If that is intended, change the declaration to match: docs/services.md#managed-users",
-                    new Step("To return to the declaration, with the declared password at any prompt:", commands),
+                    "If that is intended, as after a leak, change the declaration to match: docs/services.md#managed-users",
+                    new Step("Otherwise, return to the declaration, with the declared password at any prompt:", commands),
                 ]);
         }
     }

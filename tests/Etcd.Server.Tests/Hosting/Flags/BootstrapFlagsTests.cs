@@ -72,10 +72,20 @@ public sealed class BootstrapFlagsTests
             {
                 ["ETCD_MANAGED_PASSWORD_A_B"] = "new",
                 ["ETCD_MANAGED_PREVIOUS_PASSWORD_A_B"] = given,
-                ["ETCD_MANAGED_PREVIOUS_PASSWORD_AB"] = given,
+                ["ETCD_MANAGED_PASSWORD_AB"] = given,
             });
         Assert.Equal(expected, Assert.Single(parsed.Options.ManagedUsers!).PreviousPassword?.Value);
-        Assert.Equal(["unrecognized environment variable ETCD_MANAGED_PREVIOUS_PASSWORD_AB"], parsed.Warnings);
+        Assert.Equal(["unrecognized environment variable ETCD_MANAGED_PASSWORD_AB"], parsed.Warnings);
+    }
+
+    [Theory]
+    [InlineData("ETCD_MANAGED_PREVIOUS_PASSWORD_AP")]
+    [InlineData("ETCD_MANAGED_PREV_PASSWORD_APP")]
+    public void A_misspelled_previous_password_is_refused(string variable)
+    {
+        Dictionary<string, string> environment = new() { ["ETCD_MANAGED_PASSWORD_APP"] = "new", [variable] = "old" };
+        FlagException refusal = Assert.Throws<FlagException>(() => ServerFlags.Parse(["--initial-root-password=pw", "--managed-users=app:read:x"], environment));
+        Assert.StartsWith(variable, refusal.Message, StringComparison.Ordinal);
     }
 
     [Theory]
