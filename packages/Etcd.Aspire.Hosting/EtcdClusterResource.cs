@@ -102,6 +102,9 @@ public class EtcdClusterResource(string name) : Resource(name), IResourceWithCon
     /// <summary>Whether authentication is known to be on.</summary>
     internal bool IsSecured { get; set; }
 
+    /// <summary>Held while its users are provisioned.</summary>
+    internal SemaphoreSlim Securing { get; } = new(1);
+
     /// <summary>Tells new members which cluster they belong to, so that they never join another one that had the same ports.</summary>
     internal string Token => Path.GetFileName(DataDirectory) is { Length: > 0 } folder ? folder : Name;
 

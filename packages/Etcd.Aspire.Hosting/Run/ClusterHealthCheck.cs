@@ -20,14 +20,9 @@ internal sealed class ClusterHealthCheck(EtcdClusterResource cluster, ClusterCli
         if (failure is not null)
             return HealthCheckResult.Unhealthy(failure);
 
-        if (cluster is { PasswordParameter: { } password, IsSecured: false })
-        {
-            // Before anyone uses the cluster: resources that wait for it start when this check has succeeded.
-            EtcdClient client = await clients.GetAsync(cluster, cancellationToken);
-            await LocalUsers.EnableAuthAsync(client.Auth, await password.GetValueAsync(cancellationToken) ?? "", cancellationToken);
-            await LocalUsers.ProvisionAsync(client.Auth, cluster.Users, cancellationToken);
-            cluster.IsSecured = true;
-        }
+        // Before anyone uses the cluster: resources that wait for it start when this check has succeeded.
+        if (cluster.PasswordParameter is { } password)
+            await SecureAsync(password, cancellationToken);
 
         cluster.HasServed = true;
         if (cluster.Seed is { } seed
@@ -41,5 +36,25 @@ internal sealed class ClusterHealthCheck(EtcdClusterResource cluster, ClusterCli
             return HealthCheckResult.Unhealthy($"Growing to {cluster.DeclaredMembers} members.");
 
         return HealthCheckResult.Healthy($"{report.Serving} of {report.Votes} members serve, {report.Leader?.Member.Name ?? "none"} leads.");
+    }
+
+    /// <summary>Checks can overlap. A second run would change the passwords again, and so end the streams of services that have started.</summary>
+    private async Task SecureAsync(ParameterResource password, CancellationToken cancellationToken)
+    {
+        await cluster.Securing.WaitAsync(cancellationToken);
+        try
+        {
+            if (cluster.IsSecured)
+                return;
+
+            EtcdClient client = await clients.GetAsync(cluster, cancellationToken);
+            await LocalUsers.EnableAuthAsync(client.Auth, await password.GetValueAsync(cancellationToken) ?? "", cancellationToken);
+            await LocalUsers.ProvisionAsync(client.Auth, cluster.Users, cancellationToken);
+            cluster.IsSecured = true;
+        }
+        finally
+        {
+            cluster.Securing.Release();
+        }
     }
 }
