@@ -130,7 +130,9 @@ internal sealed class UserPlan(ManagedUser user, AuthSnapshot state, DeclaredHas
         if (user.PreviousPassword is not null && isPreviousNew && _stored is not null)
             return Works(user.Password) ? [] : [Beside(StoredHash)];
 
-        return hashes.Matches(StoredHash, user.Password) && !NewHashes.Any() ? [] : [Store(hashes.Make(user.Password))];
+        // A rolled-back deployment looks like a new password, but may declare one that root has replaced.
+        string? restored = _stored is null || Works(user.Password) ? null : "the declared password, in place of the current one";
+        return hashes.Matches(StoredHash, user.Password) && !NewHashes.Any() ? [] : [Store(hashes.Make(user.Password)) with { Restores = restored }];
     }
 
     private AuthChange Beside(string stored) => new ManagedRecord(ManagedRecord.Overlap, user.Name, state.Revision, stored, hashes.Of(user.Password)).Add;

@@ -129,7 +129,7 @@ public sealed class ManagedUsersTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Only_a_deployment_that_brings_access_back_warns()
+    public async Task Only_a_deployment_that_may_bring_access_back_warns()
     {
         await DeployAsync(OnlyA, "1");
         var log = new FakeLogCollector();
@@ -141,9 +141,10 @@ public sealed class ManagedUsersTests : IAsyncDisposable
         await DeployAsync(OnlyA, "3");
         await First.Auth.RoleDelete(new() { Role = ManagedRecord.Role }, await RootAsync());
         await DeployAsync(OnlyA + ",a:read:x/", "3");
+        await DeployAsync(OnlyA, "1");
 
         Assert.Equal(
-            ["its previous password", "the deleted user", "its permissions for x/"],
+            ["its previous password", "the deleted user", "its permissions for x/", "the declared password, in place of the current one"],
             log.GetSnapshot().Select(static record => record.GetStructuredStateValue("access")).OfType<string>());
     }
 
@@ -163,7 +164,9 @@ public sealed class ManagedUsersTests : IAsyncDisposable
             variables[$"ETCD_MANAGED_PREVIOUS_PASSWORD_{user}"] = passwords[1..].TrimStart('+');
         }
 
-        _flags = ServerFlags.Parse(users is null ? [] : [$"--managed-users={users}"], variables).Options;
+        FlagSet<ServerOptions>.Result parsed = ServerFlags.Parse(users is null ? [] : [$"--managed-users={users}"], variables);
+        Assert.Empty(parsed.Warnings);
+        _flags = parsed.Options;
         if (_cluster is null)
         {
             _cluster = await InProcessCluster.StartAsync(
