@@ -58,7 +58,18 @@ internal sealed class ChannelFactory(EtcdClientOptions options, ILogger log)
         KeepAlivePingTimeout = options.KeepAliveTimeout,
         // With a callback, the channel leaves connecting to this handler. Otherwise it would connect itself, and a call to a removed endpoint could
         // not tell whether it was sent.
-        ConnectCallback = (context, cancellation) => ConnectAsync(address, context, cancellation),
+        ConnectCallback = async (context, cancellation) =>
+        {
+            try
+            {
+                return await ConnectAsync(address, context, cancellation).ConfigureAwait(false);
+            }
+            catch
+            {
+                traffic.IsDown = true;
+                throw;
+            }
+        },
         PlaintextStreamFilter = (context, _) => new(new HandshakeStream(context.PlaintextStream, options.ConnectTimeout, traffic)),
     };
 

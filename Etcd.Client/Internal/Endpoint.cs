@@ -49,10 +49,13 @@ internal sealed class Endpoint
     /// <summary>Whether the last calls have failed.</summary>
     public bool HasFailed => Volatile.Read(ref _failures) != 0;
 
-    public long ReceivedBytes => _channel.ReceivedBytes;
+    /// <summary>Whether it could not be reached, and has not responded since.</summary>
+    public bool IsDown => HasFailed && _channel.Traffic.IsDown;
+
+    public long ReceivedBytes => _channel.Traffic.Bytes;
 
     /// <inheritdoc cref="InboundTraffic.TryWithdrawRequests"/>
-    public bool TryWithdrawRequests() => _channel.TryWithdrawRequests();
+    public bool TryWithdrawRequests() => _channel.Traffic.TryWithdrawRequests();
 
     /// <summary>Whether calls or streams are open. Valid while the endpoint is in the pool.</summary>
     public bool HasCalls => Volatile.Read(ref _users) > 1;
@@ -103,13 +106,18 @@ internal sealed class Endpoint
     public void MarkResponsive()
     {
         _hung = new CancellationTokenSource();
-        Succeeded();
+        // The bytes of a member that is still starting are only its handshake.
+        if (IsDown)
+            Volatile.Write(ref _avoidUntil, 0);
+        else
+            Succeeded();
     }
 
     public void Succeeded()
     {
-        if (Volatile.Read(ref _failures) != 0)
+        if (HasFailed || _channel.Traffic.IsDown)
         {
+            _channel.Traffic.IsDown = false;
             Volatile.Write(ref _failures, 0);
             Volatile.Write(ref _avoidUntil, 0);
         }
@@ -134,6 +142,20 @@ internal sealed class Endpoint
     {
         long until = AvoidUntil;
         return until <= now && (!HasFailed || Interlocked.CompareExchange(ref _avoidUntil, After(LongestPenalty), until) == until);
+    }
+
+    /// <summary>Takes the place of the call that <see cref="TryAdmit"/> has admitted. After a response, it admits the next one.</summary>
+    public async Task ProbeAsync()
+    {
+        if (await EndpointProbe.RespondsAsync(this).ConfigureAwait(false))
+        {
+            _channel.Traffic.IsDown = false;
+            Volatile.Write(ref _avoidUntil, 0);
+        }
+        else if (IsDown)
+        {
+            Failed(isStalled: false);
+        }
     }
 
     private long After(TimeSpan span) => _time.GetTimestamp() + (long)(span.TotalSeconds * _time.TimestampFrequency);

@@ -15,9 +15,7 @@ internal sealed class EndpointChannel(GrpcChannel calls, GrpcChannel streams, In
     /// <summary>For calls that stream requests.</summary>
     public CallInvoker Streams { get; } = streams.CreateCallInvoker();
 
-    public long ReceivedBytes => traffic.Bytes;
-
-    public bool TryWithdrawRequests() => traffic.TryWithdrawRequests();
+    public InboundTraffic Traffic => traffic;
 
     public void Dispose()
     {

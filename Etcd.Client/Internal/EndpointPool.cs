@@ -11,6 +11,7 @@ internal sealed class EndpointPool : IDisposable
     private readonly ChannelFactory _channels;
     private readonly TimeProvider _time;
     private readonly HangDetector _hangs;
+    private readonly bool _sendsProbes;
     private readonly Lock _gate = new();
     private Endpoint[] _endpoints;
     private uint _turn;
@@ -21,6 +22,7 @@ internal sealed class EndpointPool : IDisposable
         _channels = new ChannelFactory(options, log);
         _time = options.TimeProvider;
         _hangs = new HangDetector(this, options, log);
+        _sendsProbes = options.HangTimeout != Timeout.InfiniteTimeSpan;
         _endpoints = [.. options.Endpoints.Distinct(StringComparer.Ordinal).Select(Create)];
         _turn = (uint)Random.Shared.Next(_endpoints.Length);
     }
@@ -114,6 +116,16 @@ internal sealed class EndpointPool : IDisposable
         return new Endpoint(address, _channels.Create(address), _time);
     }
 
+    /// <summary>A restarted member accepts connections before it serves. No call should wait there while another endpoint is healthy.</summary>
+    private bool TryProbeInstead(Endpoint endpoint, Endpoint[] endpoints, List<Endpoint>? tried)
+    {
+        if (!endpoint.IsDown || !_sendsProbes || endpoints.Except(tried ?? []).All(static other => other.HasFailed || other.IsHung))
+            return false;
+        // Unsafe: the probe must not inherit the caller's trace or logging scope.
+        ThreadPool.UnsafeQueueUserWorkItem(static down => _ = down.ProbeAsync(), endpoint, preferLocal: false);
+        return true;
+    }
+
     private Endpoint Pick(Endpoint[] endpoints, List<Endpoint>? tried)
     {
         if (endpoints.Length == 1)
@@ -128,7 +140,7 @@ internal sealed class EndpointPool : IDisposable
             Endpoint endpoint = endpoints[(first + i) % (uint)endpoints.Length];
             if (endpoint.IsHung || (tried is not null && tried.Contains(endpoint)))
                 continue;
-            if (endpoint.TryAdmit(now))
+            if (endpoint.TryAdmit(now) && !TryProbeInstead(endpoint, endpoints, tried))
                 return endpoint;
             if (best is null || endpoint.AvoidUntil < best.AvoidUntil)
                 best = endpoint;

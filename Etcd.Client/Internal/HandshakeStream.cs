@@ -126,8 +126,12 @@ internal sealed class HandshakeStream(Stream inner, TimeSpan patience, InboundTr
     }
 
     // The reader may have seen the end first, after which the handler closed the connection.
-    private NoHandshakeException Failed(Exception? cause) =>
-        new((cause is null or ObjectDisposedException ? NoHandshakeException.Closed : cause.Message) + (inner is SslStream ? NoHandshakeException.CertificateHint : ""), cause);
+    private NoHandshakeException Failed(Exception? cause)
+    {
+        // Behind a TCP proxy, this is how a member refuses connections.
+        traffic.IsDown = true;
+        return new((cause is null or ObjectDisposedException ? NoHandshakeException.Closed : cause.Message) + (inner is SslStream ? NoHandshakeException.CertificateHint : ""), cause);
+    }
 
     private async Task WaitForAnswerAsync(CancellationToken cancellation)
     {

@@ -1,6 +1,3 @@
-using System.Diagnostics;
-using Google.Protobuf.WellKnownTypes;
-using Grpc.Core;
 using Microsoft.Extensions.Logging;
 
 namespace Etcd.Client;
@@ -16,8 +13,6 @@ internal sealed class HangDetector(EndpointPool pool, EtcdClientOptions options,
     private const int HangTicks = 6;
     private const int ProbeTicks = HangTicks / 2;
 
-    private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(10);
-
     private bool _isRunning;
 
     /// <summary>Call this after entering an endpoint or changing the pool.</summary>
@@ -28,28 +23,6 @@ internal sealed class HangDetector(EndpointPool pool, EtcdClientOptions options,
         // Unsafe: the loop must not inherit the caller's trace or logging scope.
         if (!Interlocked.Exchange(ref _isRunning, true))
             ThreadPool.UnsafeQueueUserWorkItem(static detector => _ = detector.RunAsync(), this, preferLocal: false);
-    }
-
-    // A call instead of an HTTP/2 ping: etcd closes connections that ping more often than every 5 seconds.
-    private static async Task ProbeAsync(Endpoint endpoint)
-    {
-        if (!endpoint.TryEnter())
-            return;
-        try
-        {
-            using var root = new Activity(UntracedProbes.Root);
-            root.Start();
-            var call = new CallOptions(deadline: DateTime.UtcNow + ProbeTimeout);
-            await endpoint.Invoker.AsyncUnaryCall(Methods.HealthCheck, null, call, new Empty()).ResponseAsync.ConfigureAwait(false);
-        }
-        catch (Exception)
-        {
-            // Only the received bytes matter, and an error response has some too.
-        }
-        finally
-        {
-            endpoint.Leave();
-        }
     }
 
     private async Task RunAsync()
@@ -128,7 +101,7 @@ internal sealed class HangDetector(EndpointPool pool, EtcdClientOptions options,
         public void Probe()
         {
             if (_probe.IsCompleted && _ticksSinceProbe >= ProbeTicks)
-                (_probe, _ticksSinceProbe) = (ProbeAsync(Endpoint), 0);
+                (_probe, _ticksSinceProbe) = (EndpointProbe.RespondsAsync(Endpoint), 0);
         }
     }
 }

@@ -13,6 +13,13 @@ internal sealed class InboundTraffic
     /// <summary>A new connection reads this, and passes it to <see cref="TryCompleteHandshake"/>.</summary>
     public int Generation => Volatile.Read(ref _generation);
 
+    /// <summary>Set when a connection cannot be opened. The endpoint clears it after a response.</summary>
+    public bool IsDown
+    {
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
+    }
+
     public void Add(int bytes) => Interlocked.Add(ref _bytes, bytes);
 
     /// <summary>Counts a connection's first bytes. False if the connection must not send the requests that it holds.</summary>

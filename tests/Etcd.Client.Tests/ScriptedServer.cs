@@ -32,8 +32,8 @@ internal sealed class ScriptedServer : IAsyncDisposable
             server => server.MapGrpcService<TService>(),
             cancellation);
 
-    public static Task<ScriptedServer> StartAsync(HttpProtocols protocols, RequestDelegate answer, CancellationToken cancellation) =>
-        StartAsync(protocols, _ => { }, server => server.Run(answer), cancellation);
+    public static Task<ScriptedServer> StartAsync(HttpProtocols protocols, RequestDelegate answer, CancellationToken cancellation, int port = 0) =>
+        StartAsync(protocols, _ => { }, server => server.Run(answer), cancellation, port);
 
     /// <summary>Completes a unary call with a short message.</summary>
     public static async Task RespondAsync(HttpContext http, IMessage response)
@@ -46,10 +46,10 @@ internal sealed class ScriptedServer : IAsyncDisposable
     public ValueTask DisposeAsync() => _server.DisposeAsync();
 
     private static async Task<ScriptedServer> StartAsync(
-        HttpProtocols protocols, Action<IServiceCollection> addServices, Action<WebApplication> map, CancellationToken cancellation)
+        HttpProtocols protocols, Action<IServiceCollection> addServices, Action<WebApplication> map, CancellationToken cancellation, int port = 0)
     {
         WebApplicationBuilder builder = WebApplication.CreateSlimBuilder();
-        builder.WebHost.ConfigureKestrel(kestrel => kestrel.Listen(IPAddress.Loopback, 0, listen => listen.Protocols = protocols));
+        builder.WebHost.ConfigureKestrel(kestrel => kestrel.Listen(IPAddress.Loopback, port, listen => listen.Protocols = protocols));
         builder.Logging.ClearProviders();
         addServices(builder.Services);
         WebApplication server = builder.Build();
