@@ -20,6 +20,7 @@ using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, OnStop
 var root = new RootCommand("Benchmarks for the server and the SDK.")
 {
     CompareCommand.Create(),
+    AppHostCommand.Create(),
     LightCommand.Create(),
     LimitsCommand.Create(),
     FailoverCommand.Create(),

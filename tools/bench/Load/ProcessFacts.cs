@@ -34,6 +34,9 @@ internal static class ProcessFacts
     /// <summary>The part of the resident set that no file backs, so the kernel cannot reclaim it.</summary>
     public static long PrivateBytes(int processId) => StatusBytes(processId, "RssAnon:");
 
+    /// <summary>The resident set, with each shared page divided among its processes, so that a sum counts it once.</summary>
+    public static long ProportionalBytes(int processId) => StatusBytes(processId, "Pss:", "smaps_rollup");
+
     /// <summary>The most that it has had at once so far.</summary>
     public static long MostResidentBytes(int processId) => StatusBytes(processId, "VmHWM:");
 
@@ -52,9 +55,9 @@ internal static class ProcessFacts
         return stat[(stat.LastIndexOf(')') + 2)..].Split(' ');
     }
 
-    private static long StatusBytes(int processId, string field)
+    private static long StatusBytes(int processId, string field, string file = "status")
     {
-        string line = File.ReadLines($"/proc/{processId}/status").First(text => text.StartsWith(field, StringComparison.Ordinal));
+        string line = File.ReadLines($"/proc/{processId}/{file}").First(text => text.StartsWith(field, StringComparison.Ordinal));
         return Number(line[field.Length..^"kB".Length].Trim()) * 1024;
     }
 
