@@ -8,8 +8,12 @@ var arguments = AppHostArguments.Parse(args);
 if (arguments.Answer is { } answer)
     return answer.Print();
 
-IDistributedApplicationBuilder builder = DistributedApplication.CreateBuilder(
-    new DistributedApplicationOptions { Args = arguments.HostArguments, DashboardApplicationName = arguments.Cluster });
+IDistributedApplicationBuilder builder = DistributedApplication.CreateBuilder(new DistributedApplicationOptions
+{
+    // To reload appsettings.json, the host would watch this directory recursively, and wake up for every write of every member.
+    Args = ["hostBuilder:reloadConfigOnChange=false", .. arguments.HostArguments],
+    DashboardApplicationName = arguments.Cluster,
+});
 builder.AddDefaults();
 
 IResourceBuilder<EtcdClusterResource> etcd = builder.AddEtcd("etcd", arguments.PortBase)

@@ -1,4 +1,5 @@
 using Aspire.Hosting.Dashboard;
+using Aspire.Hosting.Run;
 
 namespace AppHost.Samples;
 
@@ -59,6 +60,8 @@ internal static class SampleExtensions
     {
         IResourceBuilder<ProjectResource> sample = builder
             .AddProject<T>(name, launchProfileName: null)
+            .WithDirectLaunch()
+            .WithEnvironment(LocalRuntime.Configure)
             .WithEnvironment("DOTNET_ENVIRONMENT", "Development")
             .WithEnvironment("InstanceName", name)
             // In development Aspire sets always_on, which would trace the shop's unsampled polling.

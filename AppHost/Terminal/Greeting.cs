@@ -1,9 +1,10 @@
 using AppHost.Samples;
+using Aspire.Hosting.Run;
 using Microsoft.Extensions.Hosting;
 
 namespace AppHost.Terminal;
 
-/// <summary>Prints the dashboard's address, the members' state once they are up, and a first command to try.</summary>
+/// <summary>Prints what the start is waiting for, each address once it works, and a first command to try.</summary>
 internal sealed class Greeting(DistributedApplicationModel model, ResourceNotificationService states, StatusLines status) : BackgroundService
 {
     private const string Dashboard = "aspire-dashboard";
@@ -12,38 +13,59 @@ internal sealed class Greeting(DistributedApplicationModel model, ResourceNotifi
     private const string Color = """{"key":"Y29uZmlnL2NvbW1vbi9TaG9wL0NvbG9y","value":"ZGFya29yYW5nZQ=="}""";
 
     private static readonly TimeSpan s_lateMemberMax = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan s_linePause = TimeSpan.FromSeconds(2);
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
         // Tests may run without the dashboard.
         if (model.Resources.FirstOrDefault(r => r.Name == Dashboard) is { } dashboard)
         {
-            await states.WaitForResourceHealthyAsync(Dashboard, WaitBehavior.WaitOnResourceUnavailable, stoppingToken);
+            await WaitForAsync(dashboard, stoppingToken);
             // "dotnet watch" and editors look for this text.
             Console.WriteLine($"Login to the dashboard at {status.UrlOf(dashboard)}");
         }
 
         EtcdClusterResource cluster = model.Resources.OfType<EtcdClusterResource>().Single();
-        await states.WaitForResourceHealthyAsync(cluster.Name, WaitBehavior.WaitOnResourceUnavailable, stoppingToken);
-        // If one member fails to start, still report the others.
-        await Task.WhenAny(
-            Task.WhenAll(cluster.Members.Select(m => states.WaitForResourceHealthyAsync(m.Name, WaitBehavior.WaitOnResourceUnavailable, stoppingToken))),
-            Task.Delay(s_lateMemberMax, stoppingToken));
+        await ShowWaitAsync(WaitForMembersAsync(cluster, stoppingToken), cluster.Members);
         await status.PrintMembersAsync(stoppingToken);
 
         if (model.Resources.OfType<EtcdBrowserResource>().FirstOrDefault() is { } browser)
         {
-            await states.WaitForResourceHealthyAsync(browser.Name, WaitBehavior.WaitOnResourceUnavailable, stoppingToken);
+            await WaitForAsync(browser, stoppingToken);
             Console.WriteLine($"Key browser: {status.UrlOf(browser)}");
         }
 
         if (model.Resources.FirstOrDefault(r => r.Name == SampleExtensions.ShopName) is { } shop)
         {
-            await states.WaitForResourceHealthyAsync(shop.Name, WaitBehavior.WaitOnResourceUnavailable, stoppingToken);
+            await WaitForAsync(shop, stoppingToken);
             Console.WriteLine($"Sample shop: {status.UrlOf(shop)}");
         }
 
         Console.WriteLine($"To put a key: curl {cluster.Members[0].Client.Url}/v3/kv/put -d '{Color}'");
         Console.WriteLine("'help' lists the commands; Ctrl+C stops the cluster.");
+    }
+
+    private async Task WaitForMembersAsync(EtcdClusterResource cluster, CancellationToken cancellationToken)
+    {
+        await HealthyAsync(cluster, cancellationToken);
+        // If one member fails to start, still report the others.
+        await Task.WhenAny(Task.WhenAll(cluster.Members.Select(m => HealthyAsync(m, cancellationToken))), Task.Delay(s_lateMemberMax, cancellationToken));
+    }
+
+    private Task<ResourceEvent> HealthyAsync(IResource resource, CancellationToken cancellationToken) =>
+        states.WaitForResourceHealthyAsync(resource.Name, WaitBehavior.WaitOnResourceUnavailable, cancellationToken);
+
+    private Task WaitForAsync(IResource resource, CancellationToken cancellationToken) => ShowWaitAsync(HealthyAsync(resource, cancellationToken), [resource]);
+
+    private async Task ShowWaitAsync(Task wait, IEnumerable<IResource> resources)
+    {
+        string? shown = null;
+        while (await Task.WhenAny(wait, Task.Delay(shown is null ? PendingResources.Interval : s_linePause)) != wait)
+        {
+            if (PendingResources.Describe(states, resources) is { } pending && pending != shown)
+                Console.WriteLine($"Waiting for {shown = pending}");
+        }
+
+        await wait;
     }
 }

@@ -39,10 +39,11 @@ public static class EtcdBrowserBuilderExtensions
             // Not as an argument, which others on this machine could read: it has the password. A callback sees later With calls too.
             .WithEnvironment(context => context.EnvironmentVariables["ConnectionStrings__etcd"] = cluster.Resource.OwnConnectionString)
             .WithEnvironment("DOTNET_ROOT", PackagedProgram.DotnetRoot)
+            .WithEnvironment(LocalRuntime.Configure)
             .WithHttpHealthCheck("/ready")
             .WithUrlForEndpoint(EtcdBrowserResource.EndpointName, static url => url.DisplayText = "keys")
             .ExcludeFromManifest();
-        ShutdownAwareHealthCheck.Wrap(builder.Services, resource.Annotations.OfType<HealthCheckAnnotation>().Single().Key);
+        QuietHealthCheck.Wrap(builder.Services, resource.Annotations.OfType<HealthCheckAnnotation>().Single().Key);
         configure?.Invoke(browser);
         return cluster;
     }

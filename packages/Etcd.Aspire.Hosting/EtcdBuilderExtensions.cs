@@ -45,12 +45,13 @@ public static class EtcdBuilderExtensions
         builder.Services.TryAddSingleton<ClusterFolders>();
         builder.Services.TryAddSingleton<MemberChanges>();
         builder.Services.AddHealthChecks().Add(
-            ShutdownAwareHealthCheck.CreateRegistration(check, services => ClusterHealthCheck.Create(cluster, services)));
+            QuietHealthCheck.CreateRegistration(check, services => ClusterHealthCheck.Create(cluster, services)));
         if (!cluster.IsPublished)
         {
             builder.Services.AddBeforeOthers<MemberKeeper>();
             builder.Services.AddBeforeOthers<ClusterWatcher>();
             builder.Services.AddBeforeOthers<ClusterGrowth>();
+            builder.Services.AddBeforeOthers<StartProgress>();
         }
 
         if (!builder.Resources.OfType<EtcdClusterResource>().Any())

@@ -38,7 +38,7 @@ internal static class MemberBuilder
     {
         EtcdMemberResource it = member.Resource;
         string check = $"{it.Name}_check";
-        addCheck(ShutdownAwareHealthCheck.CreateRegistration(
+        addCheck(QuietHealthCheck.CreateRegistration(
             check, services => new MemberHealthCheck(it, services.GetRequiredService<ClusterClients>())));
         return member
             .WithArgs(context =>
@@ -54,6 +54,7 @@ internal static class MemberBuilder
                 "--initial-advertise-peer-urls", it.Peer)
             .WithArgs(context => AddClusterArguments(it, context.Args))
             .WithEnvironment("DOTNET_ROOT", PackagedProgram.DotnetRoot)
+            .WithEnvironment(LocalRuntime.Configure)
             .WithEnvironment(context =>
             {
                 if (it.Parent.Executable is null)

@@ -19,12 +19,14 @@ internal sealed class OrderBook(IEtcdLocks locks, IEtcdClient etcd, IOptionsMoni
         // One order of a customer at a time, in all instances.
         await using EtcdLock held = await locks.AcquireAsync($"customers/{customer}", cancellationToken);
 
-        EtcdKeyValue? placed = await etcd.Kv.GetAsync($"orders/{customer}/{id}", cancellationToken: cancellationToken);
-        if (placed is not null)
+        // A transaction reads both keys in one round trip.
+        var readOrder = EtcdOp.Get($"orders/{customer}/{id}");
+        var readLast = EtcdOp.Get($"customers/{customer}");
+        EtcdTxnResult read = await etcd.Kv.CommitAsync(new EtcdTxn().Then(readOrder, readLast), cancellationToken: cancellationToken);
+        if (read.ResultOf(readOrder).Items is [var placed])
             return ReceiptOf(JsonSerializer.Deserialize<Order>(placed.Value.Span)!, placed.ModRevision);
 
-        EtcdKeyValue? last = await etcd.Kv.GetAsync($"customers/{customer}", cancellationToken: cancellationToken);
-        int number = last is null ? 1 : int.Parse(last.Value.ToString(), CultureInfo.InvariantCulture) + 1;
+        int number = read.ResultOf(readLast).Items is [var last] ? int.Parse(last.Value.ToString(), CultureInfo.InvariantCulture) + 1 : 1;
         var order = new Order(number, settings.CurrentValue.Price, currency, held.FencingRevision);
 
         // A process that was suspended may have lost the lock without knowing it. The condition makes etcd refuse its order.

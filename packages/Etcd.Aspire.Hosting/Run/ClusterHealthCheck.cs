@@ -14,11 +14,10 @@ internal sealed class ClusterHealthCheck(EtcdClusterResource cluster, ClusterCli
 
     public async Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default)
     {
-        ClusterReport report = new([]);
-        string? failure = await StartPatience.FindProblemAsync(cluster, async () => (report = await clients.GetReportAsync(cluster, cancellationToken)).Failure, cancellationToken);
+        ClusterReport report = await clients.GetReportAsync(cluster, cancellationToken);
         // Never "degraded": resources that wait for the cluster would then wait for every member.
-        if (failure is not null)
-            return HealthCheckResult.Unhealthy(failure);
+        if (report.Failure is { } failure)
+            return QuietHealthCheck.Fail(failure, report.Members.Any(static m => m.NeedsHelp));
 
         // Before anyone uses the cluster: resources that wait for it start when this check has succeeded.
         if (cluster.PasswordParameter is { } password)
@@ -28,7 +27,7 @@ internal sealed class ClusterHealthCheck(EtcdClusterResource cluster, ClusterCli
         if (cluster.Seed is { } seed
             && await seed.TryApplyAsync(await clients.GetAsync(cluster, cancellationToken), logger, cancellationToken) is { } problem)
         {
-            return HealthCheckResult.Unhealthy(problem);
+            return QuietHealthCheck.Fail(problem, isLasting: true);
         }
 
         // Resources that wait for the cluster should get a connection string with all members.

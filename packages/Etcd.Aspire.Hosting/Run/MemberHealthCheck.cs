@@ -7,8 +7,7 @@ internal sealed class MemberHealthCheck(EtcdMemberResource member, ClusterClient
 {
     public async Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default)
     {
-        string? problem = await StartPatience.FindProblemAsync(
-            member.Parent, async () => (await clients.GetReportAsync(member, cancellationToken)).Problem, cancellationToken);
-        return problem is not null ? HealthCheckResult.Unhealthy($"{member.Name} {problem}.") : HealthCheckResult.Healthy();
+        MemberReport report = await clients.GetReportAsync(member, cancellationToken);
+        return report.Problem is { } problem ? QuietHealthCheck.Fail($"{member.Name} {problem}.", report.NeedsHelp) : HealthCheckResult.Healthy();
     }
 }

@@ -32,7 +32,7 @@ internal sealed partial class MemberKeeper(
             await MemberProcess.ResumeAsync(member, notifications);
 
         IEnumerable<IResource> users = model.Resources.Where(r => r.Annotations.OfType<WaitAnnotation>().Any(wait => wait.Resource is EtcdClusterResource));
-        await Task.WhenAll(users.Select(r => commands.ExecuteCommandAsync(r, KnownResourceCommands.StopCommand, cancellationToken)));
+        await Task.WhenAll(users.Select(r => StopUserAsync(r, cancellationToken)));
         await StopAsync(cancellationToken);
     }
 
@@ -71,6 +71,17 @@ internal sealed partial class MemberKeeper(
 
     [LoggerMessage(LogLevel.Error, "Failed to restart {Member}: {Reason}")]
     private static partial void LogNotStarted(ILogger logger, string member, string? reason);
+
+    /// <summary>The stop command polls with a backoff, and returns up to three seconds after the process has exited.</summary>
+    private async Task StopUserAsync(IResource user, CancellationToken cancellationToken)
+    {
+        using var done = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        Task exited = notifications.WatchAsync(done.Token)
+            .Where(e => e.Resource == user && IsDead(e.Snapshot.State?.Text))
+            .DistinctBy(static e => e.ResourceId).Take(user.GetReplicaCount()).CountAsync(done.Token).AsTask();
+        await Task.WhenAny(exited, commands.ExecuteCommandAsync(user, KnownResourceCommands.StopCommand, done.Token));
+        await done.CancelAsync();
+    }
 
     private async Task ObserveAsync(EtcdMemberResource member, ResourceEvent e, CancellationToken stoppingToken)
     {

@@ -25,6 +25,9 @@ internal sealed record MemberReport(EtcdMemberResource Member, EtcdMemberStatus?
     /// <summary>Whether it can serve requests.</summary>
     public bool Serves => Status is { Leader: > 0 } && Stall is null;
 
+    /// <summary>Whether it has a problem that a member does not have just because it is starting.</summary>
+    public bool NeedsHelp => IsPortTaken || RejectsCredentials || Member.IsPaused || Member.IsRemoved || Alarms.Count > 0;
+
     public bool IsLearner => Status is { IsLearner: true };
 
     /// <summary>The alarms that this member raised, such as NOSPACE. The status of each member lists those of all.</summary>

@@ -25,6 +25,7 @@ internal sealed partial class SettingsSeed
 
     /// <summary>Writes the settings, unless that is done. Safe to repeat after a failure, and to call concurrently.</summary>
     /// <returns>Why it failed; null on success.</returns>
+    /// <exception cref="EtcdException">The failure is transient.</exception>
     public async Task<string?> TryApplyAsync(IEtcdClient client, ILogger logger, CancellationToken cancellationToken)
     {
         foreach ((string prefix, IReadOnlyDictionary<string, string?> settings, string names) in _pending)
@@ -35,7 +36,7 @@ internal sealed partial class SettingsSeed
                 foreach (string warning in (await store.SeedAsync(settings, Author, $"Seed from {names}", cancellationToken)).Warnings)
                     LogWarning(logger, prefix, names, warning);
             }
-            catch (Exception e) when (e is EtcdException or EtcdConfigurationException or EtcdSettingsConflictException)
+            catch (Exception e) when (e is EtcdException { IsTransient: false } or EtcdConfigurationException or EtcdSettingsConflictException)
             {
                 return $"Cannot seed '{prefix}' from {names}: {e.Message}";
             }

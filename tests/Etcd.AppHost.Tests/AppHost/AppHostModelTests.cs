@@ -1,7 +1,9 @@
+using AppHost.Samples;
 using Aspire.Hosting.Lifecycle;
 using Aspire.Hosting.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Etcd.AppHost.Tests.AppHost;
 
@@ -53,6 +55,19 @@ public sealed class AppHostModelTests
         Assert.All(samples, s => Assert.Equal(["etcd"], s.Annotations.OfType<WaitAnnotation>().Select(wait => wait.Resource.Name)));
     }
 
+    [Fact]
+    public async Task A_sample_starts_from_its_assembly()
+    {
+        string assembly = Assert.Single(await ShopArgumentsAsync());
+
+        Assert.Equal(("Shop.dll", true), (Path.GetFileName(assembly), File.Exists(assembly)));
+    }
+
+    [Theory]
+    [InlineData("DEBUG_SESSION_PORT")]
+    [InlineData("DOTNET_WATCH")]
+    public async Task An_IDE_or_dotnet_watch_launches_the_project_itself(string setting) => Assert.Empty(await ShopArgumentsAsync($"{setting}=1"));
+
     /// <summary>Without a step, Aspire runs all of them, including those that build and push images.</summary>
     [Fact]
     public async Task Publishing_the_manifest_selects_that_step_and_this_server_with_a_password()
@@ -61,6 +76,15 @@ public sealed class AppHostModelTests
 
         Assert.Equal("publish-manifest", builder.Configuration["Pipeline:Step"]);
         Assert.Equal(["etcd-join-secret", "etcd-password"], builder.Resources.OfType<ParameterResource>().Select(p => p.Name));
+    }
+
+    private static async Task<IEnumerable<string>> ShopArgumentsAsync(params string[] settings)
+    {
+        IDistributedApplicationBuilder builder = DistributedApplication.CreateBuilder(settings);
+        ProjectResource shop = builder.AddProject<Projects.Shop>("shop", launchProfileName: null).WithDirectLaunch().Resource;
+        IExecutionConfigurationResult launch = await ExecutionConfigurationBuilder.Create(shop).WithArgumentsConfig()
+            .BuildAsync(builder.ExecutionContext, NullLogger.Instance, Cancel);
+        return launch.Arguments.Select(static a => a.Value);
     }
 
     private async Task<IDistributedApplicationTestingBuilder> CreateAsync(string[] args)

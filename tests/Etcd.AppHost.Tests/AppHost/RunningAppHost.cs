@@ -18,6 +18,8 @@ public sealed class RunningAppHost : IAsyncLifetime
     /// <summary>Whether authentication is on, as when published. That enforces each sample's permissions.</summary>
     internal bool HasPassword { get; init; }
 
+    internal int Members { get; init; } = 3;
+
     public async ValueTask InitializeAsync()
     {
         using var limit = new CancellationTokenSource(s_patience);
@@ -25,7 +27,7 @@ public sealed class RunningAppHost : IAsyncLifetime
         IDistributedApplicationTestingBuilder builder = await DistributedApplicationTestingBuilder.CreateAsync<Projects.AppHost>(
             new DistributedApplicationTestingBuilderOptions { EnableDashboard = true },
             // As in a user's launch profile. Aspire then configures telemetry differently.
-            ["--environment", "Development", "--cluster", _cluster, "--port-base", $"{FreePorts.TakeRow(6)}"],
+            ["--environment", "Development", "--cluster", _cluster, "--members", $"{Members}", "--port-base", $"{FreePorts.TakeRow(2 * Members)}"],
             limit.Token);
         if (HasPassword)
         {
@@ -45,7 +47,7 @@ public sealed class RunningAppHost : IAsyncLifetime
 
         Application = await builder.BuildAsync(limit.Token);
         await Application.StartAsync(limit.Token);
-        foreach (string name in new[] { "etcd", "etcd-0", "etcd-1", "etcd-2", "etcd-browser", "shop", "orders-0", "orders-1", "orders-2" })
+        foreach (string name in Enumerable.Range(0, Members).Select(static i => $"etcd-{i}").Concat(["etcd", "etcd-browser", "shop", "orders-0", "orders-1", "orders-2"]))
             await Application.ResourceNotifications.WaitForResourceHealthyAsync(name, limit.Token);
     }
 

@@ -62,6 +62,26 @@ public sealed partial class RunningAppHostTests(RunningAppHost app) : IClassFixt
         Assert.Equal(new Uri(await app.Application.GetDashboardUrlAsync(Cancel), "/"), await LinkAsync(tools, "Aspire dashboard"));
     }
 
+    [Fact]
+    [Needs("chromium")]
+    public async Task The_shops_headline_keeps_clear_of_its_links_and_buttons()
+    {
+        await using Dashboard shop = await Dashboard.OpenAsync(app.Application.GetEndpoint("shop", "http").ToString());
+        await LinkAsync(shop.Page.GetByRole(AriaRole.Navigation), "Key browser");
+
+        foreach (int width in new[] { 400, 800, 1300, 1920 })
+        {
+            await shop.Page.SetViewportSizeAsync(width, 900);
+            double gap = await shop.Page.EvaluateAsync<double>("""
+                () => {
+                    const [links, headline, buttons] = ['nav', 'h1', '.actions'].map(s => document.querySelector(s).getBoundingClientRect());
+                    return Math.min(headline.top - links.bottom, buttons.top - headline.bottom);
+                }
+                """);
+            Assert.True(gap >= 12, $"{gap} px at a width of {width}");
+        }
+    }
+
     /// <summary>The page gets one real state with errors added, and then loses its connection. Its requests are refused.</summary>
     [Fact]
     [Needs("chromium")]

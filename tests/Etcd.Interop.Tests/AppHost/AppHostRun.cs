@@ -107,7 +107,8 @@ internal sealed class AppHostRun : IAsyncDisposable
     /// <param name="program">The name of its file.</param>
     /// <param name="text">What stands in its command line or environment, whose parts end with a zero.</param>
     public int ProcessId(string program, string text = "") => Processes()
-        .Single(p => Path.GetFileName(p.Command.Split('\0')[0]) == program && (p.Command + p.Environment).Contains(text, StringComparison.Ordinal)).Id;
+        .Single(p => p.Command.Split('\0').Take(2).Select(Path.GetFileName).Any(file => file == program || file == $"{program}.dll")
+            && (p.Command + p.Environment).Contains(text, StringComparison.Ordinal)).Id;
 
     /// <summary>Waits until no process of this run is left.</summary>
     public async Task NobodyIsLeftAsync()
