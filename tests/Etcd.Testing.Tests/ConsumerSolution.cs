@@ -45,6 +45,9 @@ internal sealed partial class ConsumerSolution
 
     private static string VersionOf(string package)
     {
+        if (package.StartsWith("Aspire.", StringComparison.Ordinal) && Environment.GetEnvironmentVariable("ETCD_ASPIRE_VERSION") is { } aspire)
+            return aspire;
+
         string version = Versions.Descendants("PackageVersion").Single(e => e.Attribute("Include")?.Value == package).Attribute("Version")!.Value;
         return version.StartsWith('$') ? Versions.Descendants(version[2..^1]).Single().Value : version;
     }

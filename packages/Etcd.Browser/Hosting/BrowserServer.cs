@@ -46,6 +46,7 @@ internal static class BrowserServer
         app.UseAuthentication();
         app.UseAntiforgery();
         app.MapStaticAssets();
+        app.MapBlazorScript();
         app.MapGet("/health", static () => Results.Text("healthy"));
         app.MapGet("/ready", Readiness.CheckAsync);
         app.MapRazorComponents<App>().AddInteractiveServerRenderMode(static mode => mode.ContentSecurityFrameAncestorsPolicy = null);

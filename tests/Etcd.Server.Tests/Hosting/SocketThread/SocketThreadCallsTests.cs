@@ -31,6 +31,7 @@ namespace Etcd.Server.Tests.Hosting.SocketThread;
 /// </summary>
 public sealed class SocketThreadCallsTests : IDisposable
 {
+    private const string OnlyPool = "On Windows and on an untested .NET, the pool serves all calls";
     private const string FrameSent = "Http2FrameSending";
     private const string RequestRead = "ReceivedMessage";
     private const string ResponseWritten = "SendingMessage";
@@ -41,7 +42,7 @@ public sealed class SocketThreadCallsTests : IDisposable
 
     private readonly Witness _witness = new();
 
-    public static bool HasSocketThread => !OperatingSystem.IsWindows();
+    public static bool HasSocketThread => !OperatingSystem.IsWindows() && Environment.Version.Major == KestrelInternals.TestedMajorVersion;
 
     public static TheoryData<string> LongRequests => [.. Requests.Keys];
 
@@ -65,7 +66,7 @@ public sealed class SocketThreadCallsTests : IDisposable
         ["another method"] = ("Lease/LeaseLeases", new LeaseLeasesRequest(), RequestRead),
     };
 
-    [Theory(Skip = "Windows completes socket operations on the pool", SkipUnless = nameof(HasSocketThread))]
+    [Theory(Skip = OnlyPool, SkipUnless = nameof(HasSocketThread))]
     [InlineData("http")]
     [InlineData("https")]
     public async Task A_short_call_is_read_served_and_answered_without_the_pool(string scheme)
@@ -87,7 +88,7 @@ public sealed class SocketThreadCallsTests : IDisposable
         await RenewWithoutPoolAsync(channel);
     }
 
-    [Theory(Skip = "Windows completes socket operations on the pool", SkipUnless = nameof(HasSocketThread))]
+    [Theory(Skip = OnlyPool, SkipUnless = nameof(HasSocketThread))]
     [MemberData(nameof(LongRequests))]
     public async Task What_may_take_long_goes_to_the_pool_whenever_its_request_comes(string name)
     {
@@ -125,7 +126,7 @@ public sealed class SocketThreadCallsTests : IDisposable
         }
     }
 
-    [Fact(Skip = "Windows completes socket operations on the pool", SkipUnless = nameof(HasSocketThread))]
+    [Fact(Skip = OnlyPool, SkipUnless = nameof(HasSocketThread))]
     public async Task A_watch_is_read_and_ended_on_the_pool()
     {
         await using ApiHost host = await StartAsync();
@@ -145,7 +146,7 @@ public sealed class SocketThreadCallsTests : IDisposable
         Assert.All(_witness.Seen.Where(seen => seen.Event is RequestRead or "RpcConnectionError"), seen => Assert.True(seen.IsOnPool));
     }
 
-    [Fact(Skip = "Windows completes socket operations on the pool", SkipUnless = nameof(HasSocketThread))]
+    [Fact(Skip = OnlyPool, SkipUnless = nameof(HasSocketThread))]
     public async Task In_a_cluster_short_calls_need_no_pool_either_and_a_range_is_read_there()
     {
         // A busy machine must not end a call with an election.
@@ -169,7 +170,7 @@ public sealed class SocketThreadCallsTests : IDisposable
         }
     }
 
-    [Theory(Skip = "Windows completes socket operations on the pool", SkipUnless = nameof(HasSocketThread))]
+    [Theory(Skip = OnlyPool, SkipUnless = nameof(HasSocketThread))]
     [InlineData(false)]
     [InlineData(true)]
     public async Task A_long_value_is_read_on_the_pool(bool withAuth)
@@ -190,7 +191,7 @@ public sealed class SocketThreadCallsTests : IDisposable
         Assert.True(Assert.Single(_witness.Seen, seen => seen.Event == ResponseWritten).IsOnPool);
     }
 
-    [Fact(Skip = "Windows completes socket operations on the pool", SkipUnless = nameof(HasSocketThread))]
+    [Fact(Skip = OnlyPool, SkipUnless = nameof(HasSocketThread))]
     public async Task The_rights_of_a_renewal_are_checked_on_the_pool()
     {
         await using ApiHost host = await StartAsync(static o => o with { BcryptCost = 4 });
@@ -209,7 +210,7 @@ public sealed class SocketThreadCallsTests : IDisposable
         Assert.True(Assert.Single(_witness.Seen, seen => seen.Event == ResponseWritten).IsOnPool);
     }
 
-    [Fact(Skip = "Windows completes socket operations on the pool", SkipUnless = nameof(HasSocketThread))]
+    [Fact(Skip = OnlyPool, SkipUnless = nameof(HasSocketThread))]
     public async Task A_web_socket_on_the_connection_of_short_calls_is_served_on_the_pool()
     {
         await using ApiHost host = await StartAsync();
@@ -247,7 +248,7 @@ public sealed class SocketThreadCallsTests : IDisposable
         Assert.DoesNotContain(_witness.Seen, seen => seen.Level >= LogLevel.Warning);
     }
 
-    [Theory(Skip = "Windows completes socket operations on the pool", SkipUnless = nameof(HasSocketThread))]
+    [Theory(Skip = OnlyPool, SkipUnless = nameof(HasSocketThread))]
     [InlineData(false, KestrelInternals.TestedMajorVersion)]
     [InlineData(true, KestrelInternals.TestedMajorVersion + 1)]
     public async Task With_an_unknown_server_or_runtime_the_pool_serves_all_calls_and_the_log_says_so(bool isKestrel, int runtime)
@@ -287,7 +288,7 @@ public sealed class SocketThreadCallsTests : IDisposable
         await Task.WhenAll(Enumerable.Range(0, 8).Select(seed => Task.Run(() => CallAsync(seed), Cancel))).WaitAsync(Patience, Cancel);
 
         Assert.Equal(HasSocketThread ? 2 : 1, _witness.Seen.Where(seen => seen.Event == RequestRead).DistinctBy(seen => seen.IsOnPool).Count());
-        Assert.DoesNotContain(_witness.Seen, seen => seen.Level >= LogLevel.Warning);
+        Assert.DoesNotContain(_witness.Seen, seen => seen.Level >= LogLevel.Warning && (HasSocketThread || seen.Event != nameof(ListenerLog.CallsStayOnPool)));
         Assert.DoesNotContain(_witness.Seen, seen => seen.Event is RequestRead or ResponseWritten && seen.HasContext);
 
         async Task CallAsync(int seed)
