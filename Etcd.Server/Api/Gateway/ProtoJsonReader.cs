@@ -1,6 +1,7 @@
 using System.Collections;
 using System.Globalization;
 using System.Text.Json;
+using Etcd.Server.Primitives;
 using Google.Protobuf;
 using Google.Protobuf.Reflection;
 
@@ -150,7 +151,6 @@ internal static class ProtoJsonReader
         if (json.TryGetBytesFromBase64(out byte[]? standard))
             return UnsafeByteOperations.UnsafeWrap(standard);
 
-        // .NET's Base64Url decoder rejects non-zero trailing bits, which Go ignores.
         string text = json.GetString()!.Replace('-', '+').Replace('_', '/');
         int beyond = text.Length % 4;
         if (beyond != 0 && text.Contains('=', StringComparison.Ordinal))
@@ -158,7 +158,7 @@ internal static class ProtoJsonReader
 
         try
         {
-            return UnsafeByteOperations.UnsafeWrap(Convert.FromBase64String(beyond == 0 ? text : text.PadRight(text.Length + 4 - beyond, '=')));
+            return UnsafeByteOperations.UnsafeWrap(GoBase64.Decode(beyond == 0 ? text : text.PadRight(text.Length + 4 - beyond, '=')));
         }
         catch (FormatException)
         {

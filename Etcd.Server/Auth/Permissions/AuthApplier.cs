@@ -129,7 +129,7 @@ internal sealed class AuthApplier(AuthStore auth, Func<long> currentRevision)
 
         try
         {
-            return Convert.FromBase64String(hashed);
+            return GoBase64.Decode(hashed);
         }
         catch (FormatException)
         {

@@ -1,0 +1,21 @@
+namespace Etcd.Server.Primitives;
+
+/// <summary>
+/// Decodes base64 whose unused last bits may be set. Go and .NET 10 ignore them, and .NET 11 rejects them. Members must agree on every runtime.
+/// </summary>
+internal static class GoBase64
+{
+    private const string Alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+
+    /// <exception cref="FormatException">The text is not padded base64 in the standard alphabet.</exception>
+    public static byte[] Decode(string text)
+    {
+        int last = text.AsSpan().LastIndexOfAnyExcept("= \t\r\n");
+        // Each padding character leaves two bits unused.
+        int unused = 2 * text.AsSpan(last + 1).Count('=');
+        if (last >= 0 && unused is 2 or 4 && Alphabet.IndexOf(text[last], StringComparison.Ordinal) is >= 0 and int digit)
+            text = string.Concat(text.AsSpan(0, last), Alphabet.AsSpan(digit >> unused << unused, 1), text.AsSpan(last + 1));
+
+        return Convert.FromBase64String(text);
+    }
+}
