@@ -115,4 +115,7 @@ internal static partial class ConfigurationLog
 
     [LoggerMessage(63, LogLevel.Information, "This instance cannot take part in gradual rollouts: {Reason}.")]
     public static partial void NoRollouts(ILogger log, string reason);
+
+    [LoggerMessage(70, LogLevel.Warning, "{Options} has an asynchronous validator. With ValidateEtcdConfiguration, only its Validate runs, never ValidateAsync.")]
+    public static partial void AsyncValidator(ILogger log, string options);
 }

@@ -5,7 +5,8 @@ using Microsoft.Extensions.Options;
 namespace Etcd.Configuration.Validation;
 
 /// <summary>
-/// With validation, replaces .NET's two singleton options caches. A validator may read other options, and those must not keep the values of a rejected revision.
+/// With validation, replaces .NET's two singleton options caches, and their factory. A validator may read other options, and those must not keep the
+/// values of a rejected revision.
 /// </summary>
 internal static class OptionsCaches
 {
@@ -16,6 +17,7 @@ internal static class OptionsCaches
         registrations.AddOptions();
         ReplaceDefault(registrations, ServiceDescriptor.Singleton(typeof(IOptions<>), typeof(Unnamed<>)));
         ReplaceDefault(registrations, ServiceDescriptor.Singleton(typeof(IOptionsMonitorCache<>), typeof(Monitored<>)));
+        ReplaceDefault(registrations, ServiceDescriptor.Transient(typeof(IOptionsFactory<>), typeof(Synchronous<>)));
     }
 
     private static void ReplaceDefault(IServiceCollection registrations, ServiceDescriptor replacement)
@@ -46,6 +48,15 @@ internal static class OptionsCaches
 
         private sealed record Entry(T Instance, int Fallbacks);
     }
+
+    /// <summary>
+    /// With its own factory, .NET 11's ValidateOnStart checks attributes asynchronously, and then refuses any IOptions but its own. With a derived
+    /// one, it validates synchronously, as every reload does.
+    /// </summary>
+    private sealed class Synchronous<[DynamicallyAccessedMembers(Constructor)] T>(
+        IEnumerable<IConfigureOptions<T>> setups, IEnumerable<IPostConfigureOptions<T>> postSetups, IEnumerable<IValidateOptions<T>> validators)
+        : OptionsFactory<T>(setups, postSetups, validators)
+        where T : class;
 
     private sealed class Monitored<[DynamicallyAccessedMembers(Constructor)] T> : OptionsCache<T>
         where T : class

@@ -13,8 +13,14 @@ internal abstract class OptionsProbe
     [UnconditionalSuppressMessage("Trimming", "IL2071", Justification = "The application's use of its options keeps their constructors.")]
     public static OptionsProbe For(Type options) => (OptionsProbe)Activator.CreateInstance(typeof(Typed<>).MakeGenericType(options))!;
 
+    /// <summary>How many of .NET 11's asynchronous validators the last run found.</summary>
+    public int AsyncValidators { get; private set; }
+
     /// <summary>Tries every named instance against a provider's candidate settings.</summary>
     public abstract IEnumerable<OptionsFailure> Run(IServiceProvider services, IConfigurationProvider provider, SettingsSnapshot candidate);
+
+    [UnconditionalSuppressMessage("Trimming", "IL2075", Justification = ".NET's options factory keeps the interface.")]
+    private static bool IsAsync(object validator) => validator.GetType().GetInterfaces().Any(static i => i.Name == "IAsyncValidateOptions`1");
 
     private sealed class Typed<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicParameterlessConstructor)] T> : OptionsProbe
         where T : class
@@ -37,6 +43,7 @@ internal abstract class OptionsProbe
                 return [];
             }
 
+            AsyncValidators = validators.Count(IsAsync);
             return names.SelectMany(name => Trial.Run(provider, candidate, typeof(T), validators, () => factory.Create(name)));
         }
 

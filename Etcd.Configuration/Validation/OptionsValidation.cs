@@ -1,3 +1,4 @@
+using Etcd.Configuration.Diagnostics;
 using Etcd.Configuration.Flags;
 using Etcd.Configuration.Mapping;
 using Etcd.Configuration.Rollouts.Instance;
@@ -5,6 +6,7 @@ using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 
 namespace Etcd.Configuration.Validation;
@@ -29,6 +31,9 @@ internal sealed class OptionsValidation
     private readonly FlagFilters? _filters;
     private readonly ConfigurationHook[] _hooks;
 
+    // The options type of each ValidateDataAnnotations on .NET 11. Its validator is always asynchronous, even if no attribute is.
+    private readonly Type[] _annotated;
+
     // Set during a check, which creates options itself, and permanently once the host is built.
     private bool _suspended;
     private volatile EtcdConfigurationProvider[] _providers = [];
@@ -39,6 +44,12 @@ internal sealed class OptionsValidation
         _rejects = registrations.Contains(Rejection);
         _filters = FlagFilters.Find(registrations);
         _hooks = [.. registrations.Where(static r => r.ServiceType == typeof(ConfigurationHook)).Select(static r => (ConfigurationHook)r.ImplementationInstance!)];
+        _annotated =
+        [
+            .. registrations
+                .Where(static r => r.ImplementationInstance?.GetType().Assembly.GetName().Name == "Microsoft.Extensions.Options.DataAnnotations")
+                .SelectMany(static r => r.ServiceType.GenericTypeArguments),
+        ];
         _probes = registrations.Select(registration => registration.ServiceType)
             .Where(type => type.IsConstructedGenericType && type.GetGenericTypeDefinition() is var kind
                 && (kind == typeof(IOptionsChangeTokenSource<>) || kind == typeof(IValidateOptions<>)))
@@ -109,6 +120,11 @@ internal sealed class OptionsValidation
             Fallbacks += provider.FallBackIfInvalid(check) ? 1 : 0;
         foreach (EtcdConfigurationProvider provider in isBuilt ? providers : [])
             Fallbacks += provider.StartValidating(check, health) ? 1 : 0;
+        foreach ((Type options, OptionsProbe probe) in _probes)
+        {
+            if (isBuilt && probe.AsyncValidators > _annotated.Count(type => type == options) && _services.GetService<ILoggerFactory>() is { } logging)
+                ConfigurationLog.AsyncValidator(logging.CreateLogger(EtcdConfigurationTelemetry.LogCategory), options.Name);
+        }
     }
 
     private static OptionsCheck WithFlags(OptionsCheck check) => (provider, candidate) =>

@@ -306,6 +306,35 @@ public sealed class ValidationTests(OurEtcd etcd) : ConfigurationSuite, IClassFi
         }
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task ValidateOnStart_works_and_only_an_asynchronous_validator_causes_a_warning(bool isAsync)
+    {
+        await PutAsync("Shop/Limit", "5");
+        WebApplication app = Start(configure: builder =>
+        {
+            builder.Configuration["urls"] = "http://127.0.0.1:0";
+            builder.Services.AddSingleton<ILoggerFactory>(_log.Factory).AddOptions<ShopOptions>().ValidateOnStart();
+            if (isAsync)
+                builder.Services.AddSingleton<IValidateOptions<ShopOptions>>(new AsyncValidator());
+        });
+
+        await app.StartAsync(Token);
+        await app.StopAsync(Token);
+
+        Assert.Equal(isAsync ? 1 : 0, _log.Messages.Count(static m => m.StartsWith("ShopOptions has an asynchronous validator", StringComparison.Ordinal)));
+    }
+
+    /// <summary>Stands in for .NET 11's interface of this name.</summary>
+    private interface IAsyncValidateOptions<T> : IValidateOptions<T>
+        where T : class;
+
+    private sealed class AsyncValidator : IAsyncValidateOptions<ShopOptions>
+    {
+        public ValidateOptionsResult Validate(string? name, ShopOptions options) => ValidateOptionsResult.Skip;
+    }
+
     private static ShopOptions OptionsOf(WebApplication app) => app.Services.GetRequiredService<IOptionsMonitor<ShopOptions>>().CurrentValue;
 
     private async Task ChangeAsync(IHost app, params (string Key, string Value)[] pairs)
