@@ -17,6 +17,18 @@ internal sealed class Greeting(DistributedApplicationModel model, ResourceNotifi
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
+        try
+        {
+            await GreetAsync(stoppingToken);
+        }
+        catch (OperationCanceledException) when (stoppingToken.IsCancellationRequested)
+        {
+            // If the application ends while it starts, the host would report this as a failure.
+        }
+    }
+
+    private async Task GreetAsync(CancellationToken stoppingToken)
+    {
         // Tests may run without the dashboard.
         if (model.Resources.FirstOrDefault(r => r.Name == Dashboard) is { } dashboard)
         {
@@ -26,7 +38,7 @@ internal sealed class Greeting(DistributedApplicationModel model, ResourceNotifi
         }
 
         EtcdClusterResource cluster = model.Resources.OfType<EtcdClusterResource>().Single();
-        await ShowWaitAsync(WaitForMembersAsync(cluster, stoppingToken), cluster.Members);
+        await ShowWaitAsync(WaitForMembersAsync(cluster, stoppingToken), () => cluster.Members);
         await status.PrintMembersAsync(stoppingToken);
 
         if (model.Resources.OfType<EtcdBrowserResource>().FirstOrDefault() is { } browser)
@@ -55,14 +67,14 @@ internal sealed class Greeting(DistributedApplicationModel model, ResourceNotifi
     private Task<ResourceEvent> HealthyAsync(IResource resource, CancellationToken cancellationToken) =>
         states.WaitForResourceHealthyAsync(resource.Name, WaitBehavior.WaitOnResourceUnavailable, cancellationToken);
 
-    private Task WaitForAsync(IResource resource, CancellationToken cancellationToken) => ShowWaitAsync(HealthyAsync(resource, cancellationToken), [resource]);
+    private Task WaitForAsync(IResource resource, CancellationToken cancellationToken) => ShowWaitAsync(HealthyAsync(resource, cancellationToken), () => [resource]);
 
-    private async Task ShowWaitAsync(Task wait, IEnumerable<IResource> resources)
+    private async Task ShowWaitAsync(Task wait, Func<IEnumerable<IResource>> resources)
     {
         string? shown = null;
         while (await Task.WhenAny(wait, Task.Delay(shown is null ? PendingResources.Interval : s_linePause)) != wait)
         {
-            if (PendingResources.Describe(states, resources) is { } pending && pending != shown)
+            if (PendingResources.Describe(states, resources()) is { } pending && pending != shown)
                 Console.WriteLine($"Waiting for {shown = pending}");
         }
 

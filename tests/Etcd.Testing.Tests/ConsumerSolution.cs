@@ -10,6 +10,7 @@ namespace Etcd.Testing.Tests;
 internal sealed partial class ConsumerSolution
 {
     private static readonly XDocument Versions = XDocument.Load(Path.Combine(Repository.Root, "Directory.Packages.props"));
+    private static readonly string? Aspire17 = Environment.GetEnvironmentVariable("ETCD_ASPIRE_VERSION");
 
     private readonly int _port = FreePorts.TakeRow(2);
 
@@ -17,7 +18,14 @@ internal sealed partial class ConsumerSolution
     /// <param name="reference">Returns the MSBuild item that references one of our projects, given its folder in the repository.</param>
     public ConsumerSolution(string folder, Func<string, string> reference)
     {
-        string templates = Path.Combine(AppContext.BaseDirectory, "Consumer", "Solution");
+        Write("Solution", folder, reference);
+        if (Aspire17 is not null)
+            Write("Aspire17", folder, reference);
+    }
+
+    private void Write(string name, string folder, Func<string, string> reference)
+    {
+        string templates = Path.Combine(AppContext.BaseDirectory, "Consumer", name);
         foreach (string template in Directory.EnumerateFiles(templates, "*.txt", SearchOption.AllDirectories))
         {
             string file = Path.Combine(folder, Path.ChangeExtension(Path.GetRelativePath(templates, template), null));
@@ -45,8 +53,8 @@ internal sealed partial class ConsumerSolution
 
     private static string VersionOf(string package)
     {
-        if (package.StartsWith("Aspire.", StringComparison.Ordinal) && Environment.GetEnvironmentVariable("ETCD_ASPIRE_VERSION") is { } aspire)
-            return aspire;
+        if (Aspire17 is not null && package.StartsWith("Aspire.", StringComparison.Ordinal))
+            return Aspire17;
 
         string version = Versions.Descendants("PackageVersion").Single(e => e.Attribute("Include")?.Value == package).Attribute("Version")!.Value;
         return version.StartsWith('$') ? Versions.Descendants(version[2..^1]).Single().Value : version;

@@ -1,3 +1,4 @@
+using System.Xml.Linq;
 using Etcd.TestKit;
 using Etcd.TestKit.Processes;
 
@@ -47,7 +48,11 @@ public sealed class SolutionTests : IDisposable
 
         // What was packed goes into a cache of its own. The rest may come from the user's.
         string shared = (await Consumer.RunAsync(Folder, "nuget", "locals", "global-packages", "--list")).Split(": ", 2)[1].Trim();
-        await RunTwiceAsync(solution, $"-p:RestorePackagesPath={Path.Combine(Folder, "cache")}", $"-p:RestoreFallbackFolders={shared}");
+        // In a file, because Aspire 17 restores and builds services itself.
+        new XElement("Project", new XElement(
+            "PropertyGroup", new XElement("RestorePackagesPath", Path.Combine(Folder, "cache")), new XElement("RestoreFallbackFolders", shared)))
+            .Save(Path.Combine(Folder, "Directory.Build.targets"));
+        await RunTwiceAsync(solution);
     }
 
     [Fact]
@@ -64,9 +69,9 @@ public sealed class SolutionTests : IDisposable
         await RunTwiceAsync(solution);
     }
 
-    private async Task RunTwiceAsync(ConsumerSolution solution, params string[] buildOptions)
+    private async Task RunTwiceAsync(ConsumerSolution solution)
     {
-        await Consumer.RunAsync(Folder, ["build", "-v", "q", .. buildOptions]);
+        await Consumer.RunAsync(Folder, "build", "-v", "q");
 
         await RunAppHostAsync(solution, visit: 1, meanwhile: TestAsync);
         await TestAsync();

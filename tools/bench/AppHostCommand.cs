@@ -40,7 +40,8 @@ internal static class AppHostCommand
             foreach (string version in typed.GetValue(Versions)!)
                 checkouts.Add(await Checkout.OpenAsync(version, Path.Combine(folder, $"{checkouts.Count}"), stop));
 
-            foreach (string part in typed.GetValue(Only)!)
+            // The tour comes first, while the clones are fresh.
+            foreach (string part in typed.GetValue(Only)!.OrderBy(static part => part != "tour"))
             {
                 int members = typed.GetValue(Members);
                 IAppHostRun[] runs = [.. checkouts.Select(IAppHostRun (c) => part == "tour" ? new TourRun(c, members) : new PackageRun(c, members))];

@@ -31,6 +31,10 @@ internal static class FatalError
     // 2026-01-02T03:04:05.678Z {"level":"fatal","ts":"...","msg":"failed to start etcd server","error":"listen tcp ..."}
     private static string? Parse(string line)
     {
+        // Flags are checked before the log exists.
+        if (line.IndexOf("error verifying flags, ", StringComparison.Ordinal) is >= 0 and int flags)
+            return line[flags..];
+
         int start = line.IndexOf("{\"level\":\"fatal\"", StringComparison.Ordinal);
         if (start < 0)
             return null;

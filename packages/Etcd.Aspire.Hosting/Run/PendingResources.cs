@@ -20,12 +20,15 @@ internal static class PendingResources
                 continue;
 
             names.Add(name);
-            if (KnownResourceStates.TerminalStates.Contains(now?.State?.Text))
-                problems.Add($"{name} is not running; see its console log.");
-            else if (now is not null && resource is EtcdMemberResource)
+            // A member is restarted, and its exit logged with the cause.
+            if (now is not null && resource is EtcdMemberResource)
                 problems.AddRange(now.HealthReports.Where(static r => r.Status == HealthStatus.Unhealthy).Select(static r => r.Description ?? ""));
+            else if (KnownResourceStates.TerminalStates.Contains(now?.State?.Text))
+                problems.Add($"{name} is not running; see its console log.");
         }
 
-        return names is [] ? null : string.Join(' ', [$"{string.Join(", ", names)}...", .. problems.Distinct()]);
+        // A cluster's problem may begin with that of a member.
+        IEnumerable<string> shown = problems.Distinct().Where(p => !problems.Exists(other => other != p && other.StartsWith(p, StringComparison.Ordinal)));
+        return names is [] ? null : string.Join(' ', [$"{string.Join(", ", names)}...", .. shown]);
     }
 }

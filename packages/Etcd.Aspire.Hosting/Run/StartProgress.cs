@@ -28,7 +28,7 @@ internal sealed partial class StartProgress(
         using var timer = new PeriodicTimer(PendingResources.Interval);
         while (PendingResources.Describe(states, [.. cluster.Members, .. cluster.PendingMembers]) is { } pending)
         {
-            if (PendingResources.Describe(states, [cluster]) is null)
+            if (2 * cluster.Members.Count(m => PendingResources.Describe(states, [m]) is null) > cluster.Members.Count)
                 pending += $" A quorum of {cluster.Name} already serves.";
 
             // Repeat it after Aspire's "started", so that the terminal's last line is true.

@@ -31,8 +31,9 @@ public sealed class TourTests
         await new RunningAppHostTests(app).A_setting_that_fails_orders_reaches_one_instance_and_takes_itself_back_and_a_good_one_reaches_all();
 
         string endpoint = app.Application.GetEndpoint("etcd-0", "client").GetLeftPart(UriPartial.Authority);
+        string[] etcdctl = ["run", "--no-build", "-c", new DirectoryInfo(AppContext.BaseDirectory).Parent!.Name, "--project", "packages/Etcd.Ctl", "--"];
         CommandResult put = await CapturedProcess.RunAsync(
-            "dotnet", ["run", "--project", "packages/Etcd.Ctl", "--", "--endpoints", endpoint, "put", "greeting", "hello"], folder: Repository.Root, cancellation: Cancel);
+            "dotnet", [.. etcdctl, "--endpoints", endpoint, "put", "greeting", "hello"], folder: Repository.Root, cancellation: Cancel);
         Assert.True(put is { ExitCode: 0, Stdout: "OK\n" }, put.ToString());
     }
 

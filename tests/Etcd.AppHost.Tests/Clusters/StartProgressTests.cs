@@ -1,3 +1,4 @@
+using Aspire.Hosting.Run;
 using Aspire.Hosting.Testing;
 using Etcd.Client;
 using Etcd.TestKit;
@@ -14,6 +15,25 @@ namespace Etcd.AppHost.Tests.Clusters;
 [Collection(nameof(StartProgressTests))]
 public sealed class StartProgressTests
 {
+    [Fact]
+    public async Task A_wrong_flag_is_named_in_the_restart_warning()
+    {
+        using var limit = new CancellationTokenSource(TimeSpan.FromMinutes(4));
+        var log = new FakeLogCollector();
+        IDistributedApplicationTestingBuilder builder = RunningClusters.CreateBuilder();
+        builder.Services.AddSingleton(log.Factory.CreateLogger<MemberKeeper>());
+        builder.AddEtcd("etcd", FreePorts.TakeRow(2)).WithMemberArgs("--no-such-flag");
+        await using DistributedApplication application = await builder.BuildAsync(limit.Token);
+        await application.StartAsync(limit.Token);
+
+        // The keeper does not wait long for a member's output, so a busy machine's first warning may lack the cause.
+        while (!log.Messages.Any(static m => m.Contains("Cause:", StringComparison.Ordinal)))
+            await Task.Delay(50, limit.Token);
+        await application.StopAsync(limit.Token);
+
+        Assert.Contains(log.Messages, static m => m.Contains("no-such-flag", StringComparison.Ordinal));
+    }
+
     [Fact]
     public async Task A_late_member_is_named_without_an_error_and_ready_means_that_every_member_serves()
     {

@@ -91,7 +91,7 @@ internal sealed class TourRun(Checkout checkout, int members) : IAppHostRun
         });
         record("orders/s in the 20 s after the kill", perSecond!.Value);
         record("the killed member is back, s", back!.Value);
-        record("slowest order from the kill to 5 s after that, ms", slowest);
+        record("slowest order after the kill, ms", slowest);
         record("orders lost, duplicated or failed", last.Orders.Lost + last.Orders.Doubled + last.Orders.Errors);
     }
 
