@@ -100,7 +100,8 @@ internal sealed partial class ProcessFamily : IDisposable
 
     // The compiler lingers after a build, and is no part of the application.
     private IEnumerable<(string Program, double Value)> Read(Func<int, double> figure) =>
-        Ids().Select(id => IfRunning(() => (Program: ProgramOf(id), figure(id)))).Where(static p => p.Program is not (null or "VBCSCompiler"));
+        Ids().Select(id => IfRunning(() => (Program: ProgramOf(id), figure(id))))
+            .Where(static p => p.Program?.StartsWith("VBCSCompiler", StringComparison.Ordinal) == false);
 
     private static string ProgramOf(int id)
     {
