@@ -13,8 +13,8 @@ internal abstract class OptionsProbe
     [UnconditionalSuppressMessage("Trimming", "IL2071", Justification = "The application's use of its options keeps their constructors.")]
     public static OptionsProbe For(Type options) => (OptionsProbe)Activator.CreateInstance(typeof(Typed<>).MakeGenericType(options))!;
 
-    /// <summary>How many of .NET 11's asynchronous validators the last run found.</summary>
-    public int AsyncValidators { get; private set; }
+    /// <summary>How many of .NET 11's asynchronous validators the options have.</summary>
+    public abstract int CountAsyncValidators(IServiceProvider services);
 
     /// <summary>Tries every named instance against a provider's candidate settings.</summary>
     public abstract IEnumerable<OptionsFailure> Run(IServiceProvider services, IConfigurationProvider provider, SettingsSnapshot candidate);
@@ -25,6 +25,19 @@ internal abstract class OptionsProbe
     private sealed class Typed<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicParameterlessConstructor)] T> : OptionsProbe
         where T : class
     {
+        public override int CountAsyncValidators(IServiceProvider services)
+        {
+            try
+            {
+                return services.GetServices<IValidateOptions<T>>().Count(IsAsync);
+            }
+            catch (Exception e) when (e is not ObjectDisposedException)
+            {
+                // The application cannot create these options at all.
+                return 0;
+            }
+        }
+
         public override IEnumerable<OptionsFailure> Run(IServiceProvider services, IConfigurationProvider provider, SettingsSnapshot candidate)
         {
             IOptionsFactory<T> factory;
@@ -43,7 +56,6 @@ internal abstract class OptionsProbe
                 return [];
             }
 
-            AsyncValidators = validators.Count(IsAsync);
             return names.SelectMany(name => Trial.Run(provider, candidate, typeof(T), validators, () => factory.Create(name)));
         }
 

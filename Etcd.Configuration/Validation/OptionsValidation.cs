@@ -47,7 +47,7 @@ internal sealed class OptionsValidation
         _annotated =
         [
             .. registrations
-                .Where(static r => r.ImplementationInstance?.GetType().Assembly.GetName().Name == "Microsoft.Extensions.Options.DataAnnotations")
+                .Where(static r => r.ImplementationInstance is not null && r.ServiceType.Assembly.GetName().Name == "Microsoft.Extensions.Options.DataAnnotations")
                 .SelectMany(static r => r.ServiceType.GenericTypeArguments),
         ];
         _probes = registrations.Select(registration => registration.ServiceType)
@@ -120,10 +120,27 @@ internal sealed class OptionsValidation
             Fallbacks += provider.FallBackIfInvalid(check) ? 1 : 0;
         foreach (EtcdConfigurationProvider provider in isBuilt ? providers : [])
             Fallbacks += provider.StartValidating(check, health) ? 1 : 0;
-        foreach ((Type options, OptionsProbe probe) in _probes)
+        if (isBuilt)
+            WarnOfAsyncValidators();
+    }
+
+    private void WarnOfAsyncValidators()
+    {
+        AsyncServiceScope scope = _services.CreateAsyncScope();
+        try
         {
-            if (isBuilt && probe.AsyncValidators > _annotated.Count(type => type == options) && _services.GetService<ILoggerFactory>() is { } logging)
-                ConfigurationLog.AsyncValidator(logging.CreateLogger(EtcdConfigurationTelemetry.LogCategory), options.Name);
+            foreach ((Type options, OptionsProbe probe) in _probes)
+            {
+                if (probe.CountAsyncValidators(scope.ServiceProvider) > _annotated.Count(type => type == options)
+                    && _services.GetService<ILoggerFactory>() is { } logging)
+                {
+                    ConfigurationLog.AsyncValidator(logging.CreateLogger(EtcdConfigurationTelemetry.LogCategory), options.Name);
+                }
+            }
+        }
+        finally
+        {
+            End(scope);
         }
     }
 

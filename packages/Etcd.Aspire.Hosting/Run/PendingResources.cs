@@ -20,11 +20,11 @@ internal static class PendingResources
                 continue;
 
             names.Add(name);
-            // A member is restarted, and its exit logged with the cause.
-            if (now is not null && resource is EtcdMemberResource)
-                problems.AddRange(now.HealthReports.Where(static r => r.Status == HealthStatus.Unhealthy).Select(static r => r.Description ?? ""));
-            else if (KnownResourceStates.TerminalStates.Contains(now?.State?.Text))
+            // A member that crashed is restarted, and its exit logged with the cause.
+            if (KnownResourceStates.TerminalStates.Contains(now?.State?.Text) && (resource is not EtcdMemberResource || now?.ExitCode is null or 0))
                 problems.Add($"{name} is not running; see its console log.");
+            else if (now is not null && resource is EtcdMemberResource)
+                problems.AddRange(now.HealthReports.Where(static r => r.Status == HealthStatus.Unhealthy).Select(static r => r.Description ?? ""));
         }
 
         // A cluster's problem may begin with that of a member.
