@@ -1,0 +1,37 @@
+using System.Runtime.CompilerServices;
+using Xunit;
+
+namespace Etcd.TestKit;
+
+/// <summary>How every test waits. The test projects import these members.</summary>
+public static class Waiting
+{
+    /// <summary>After this long, something counts as hung. No passing test depends on it, so it suits a very busy machine.</summary>
+    public static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
+
+    /// <summary>The clock to wait by. Only the tests in virtual time change it.</summary>
+    internal static TimeProvider WaitingClock { get; set; } = TimeProvider.System;
+
+    /// <summary>Polls until the condition holds. Poll for a state that lasts, never to retry an assertion.</summary>
+    /// <param name="holds">The condition. An exception ends the wait.</param>
+    /// <param name="what">What is awaited; by default, the condition's source text.</param>
+    /// <param name="details">Adds to the message of a timeout, such as a process's output.</param>
+    /// <exception cref="TimeoutException">It did not hold within <see cref="Patience"/>.</exception>
+    public static async Task UntilAsync(Func<Task<bool>> holds, [CallerArgumentExpression(nameof(holds))] string what = "", Func<string>? details = null)
+    {
+        TimeProvider clock = WaitingClock;
+        long began = clock.GetTimestamp();
+        while (!await holds())
+        {
+            TimeSpan waited = clock.GetElapsedTime(began);
+            if (waited > Patience)
+                throw new TimeoutException($"Timed out waiting for {what}\n{details?.Invoke()}".TrimEnd());
+            // A long wait polls less often, to leave the CPU to what it waits for.
+            await Task.Delay(TimeSpan.FromMilliseconds(Math.Clamp(waited.TotalMilliseconds / 50, 2, 100)), clock, TestContext.Current.CancellationToken);
+        }
+    }
+
+    /// <inheritdoc cref="UntilAsync(Func{Task{bool}}, string, Func{string})"/>
+    public static Task UntilAsync(Func<bool> holds, [CallerArgumentExpression(nameof(holds))] string what = "", Func<string>? details = null) =>
+        UntilAsync(() => Task.FromResult(holds()), what, details);
+}
