@@ -7,6 +7,7 @@ using Etcd.Configuration.Reloading;
 using Etcd.Configuration.Rollouts;
 using Etcd.Configuration.Rollouts.Instance;
 using Etcd.Configuration.Validation;
+using Etcd.Protocol.Testing;
 
 namespace Etcd.Configuration;
 
@@ -95,8 +96,8 @@ public sealed partial class EtcdConfigurationProvider : ICandidateTarget
 
     private async Task<StoreView?> TryReadAsync(CancellationToken cancellation)
     {
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        limit.CancelAfter(CommitReadTimeout);
+        using var timeout = new CancellationTokenSource(CommitReadTimeout, _source.TimeProvider.ForDeadlines);
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation, timeout.Token);
         try
         {
             return await _reader.ReadAsync(limit.Token).ConfigureAwait(false);

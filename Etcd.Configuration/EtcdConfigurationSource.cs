@@ -4,6 +4,7 @@ using System.Globalization;
 using Etcd.Client;
 using Etcd.Configuration.Mapping;
 using Etcd.Configuration.Reading;
+using Etcd.Protocol.Testing;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -229,7 +230,10 @@ public sealed class EtcdConfigurationSource : IConfigurationSource
     {
         if (ClientFactory is not null)
             return ClientFactory(logging);
-        return new EtcdClient(ClientOptions ?? EtcdClientOptions.Parse(ConnectionString!), logging);
+        EtcdClientOptions options = ClientOptions ?? EtcdClientOptions.Parse(ConnectionString!);
+        if (ClientOptions is null && TimeProvider is IControlledClock)
+            options.TimeProvider = TimeProvider;
+        return new EtcdClient(options, logging);
     }
 
     private static TimeSpan DefaultLoadTimeout() => Environment.GetEnvironmentVariable(LoadTimeoutVariable) switch

@@ -15,9 +15,13 @@ namespace Etcd.Configuration;
 public sealed class EtcdRolloutSignals
 {
     private const int NamesMax = 32;
-    private const long WindowMilliseconds = 30_000;
+    private const long WindowSeconds = 30;
 
     private readonly ConcurrentDictionary<string, Counter> _counters = new(StringComparer.Ordinal);
+
+    internal TimeProvider Time { private get; set; } = TimeProvider.System;
+
+    private long Window => Time.GetTimestamp() / Time.TimestampFrequency / WindowSeconds;
 
     /// <summary>Records the outcome of one operation.</summary>
     /// <param name="name">The kind of operation, one of a few fixed names. Beyond 32 names, further ones are counted together as <c>other</c>.</param>
@@ -32,11 +36,11 @@ public sealed class EtcdRolloutSignals
     {
         if (!_counters.TryGetValue(name, out Counter? counter))
             counter = _counters.GetOrAdd(_counters.Count < NamesMax ? name : "other", static _ => new Counter());
-        counter.Add(calls);
+        counter.Add(calls, Window);
     }
 
     /// <summary>For each signal, all calls so far, and those of the last 30 to 60 seconds.</summary>
-    internal Dictionary<string, (Calls All, Calls Recent)> Read() => _counters.ToDictionary(static c => c.Key, static c => c.Value.Add(default));
+    internal Dictionary<string, (Calls All, Calls Recent)> Read() => _counters.ToDictionary(static c => c.Key, c => c.Value.Add(default, Window));
 
     internal void ForgetRecent()
     {
@@ -58,12 +62,11 @@ public sealed class EtcdRolloutSignals
                 (_previous, _open) = (default, default);
         }
 
-        public (Calls All, Calls Recent) Add(Calls calls)
+        public (Calls All, Calls Recent) Add(Calls calls, long window)
         {
             lock (_gate)
             {
-                long window = Environment.TickCount64 / WindowMilliseconds;
-                if (window != _window)
+                if (window > _window)
                     (_previous, _open, _window) = (window == _window + 1 ? _open : default, default, window);
                 (_all, _open) = (_all + calls, _open + calls);
                 return (_all, _previous + _open);

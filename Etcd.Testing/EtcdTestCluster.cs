@@ -165,6 +165,7 @@ public sealed class EtcdTestCluster : IAsyncDisposable
         var dials = new PeerDials();
         _members = [.. ports.Select((_, i) => new EtcdTestServer(
             _options with { DataDirectory = FolderOf(i) }, _certificates, new ClusterPlace(i, peerPorts, token, dials)))];
+        Array.ForEach(_members, member => member.Cluster = _members);
         // If one cannot start, the others would wait for it.
         using var failed = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         Task[] starts = [.. _members.Select((member, i) => member.StartOnAsync(_options.Port != 0 ? _options.Port + i : ports[i], failed.Token))];

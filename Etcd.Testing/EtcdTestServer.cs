@@ -45,6 +45,8 @@ public sealed class EtcdTestServer : IAsyncDisposable
         _directory = options.DataDirectory ?? Directory.CreateTempSubdirectory("etcd-test-").FullName;
         _certificates = certificates ?? CreateCertificates(options, _directory);
         _logging = CreateLogging(options);
+        Cluster = [this];
+        (options.TimeProvider as EtcdTestClock)?.Servers.Add(this);
     }
 
     /// <summary>The port for clients. It stays the same for the server's lifetime.</summary>
@@ -64,6 +66,11 @@ public sealed class EtcdTestServer : IAsyncDisposable
 
     /// <summary>The member, while the server runs and is neither paused nor partitioned.</summary>
     internal Server.EtcdMember? ReachableMember => _running is { Faults.ReachesPeers: true } running ? running.Member : null;
+
+    /// <summary>All members, including this one.</summary>
+    internal EtcdTestServer[] Cluster { get; set; }
+
+    internal bool HasQuorum => ReachableMember is not null && Cluster.Count(static member => member.ReachableMember is not null) > Cluster.Length / 2;
 
     private MemberFaults Faults => _running?.Faults ?? throw new InvalidOperationException("The server is not running.");
 
@@ -199,6 +206,7 @@ public sealed class EtcdTestServer : IAsyncDisposable
     private async Task EndAsync()
     {
         _disposed = true;
+        (_options.TimeProvider as EtcdTestClock)?.Servers.Remove(this);
         try
         {
             await StopCoreAsync().ConfigureAwait(false);

@@ -19,12 +19,12 @@ public sealed record EtcdTestServerOptions
     public ILoggerProvider? LoggerProvider { get; init; }
 
     /// <summary>
-    /// The clock by which leases expire and writes are timed, such as a <c>FakeTimeProvider</c>; null (the default) for the system's. The clients of
+    /// The clock by which leases expire and writes are timed, usually an <see cref="EtcdTestClock"/>; null (the default) for the system's. The clients of
     /// this server use it as well. Everything else in the server goes on in real time, so requests are answered while the clock stands still.
     /// </summary>
     /// <example>
     /// <code>
-    /// var clock = new FakeTimeProvider();
+    /// var clock = new EtcdTestClock();
     /// await using EtcdTestServer etcd = await EtcdTestServer.StartAsync(new() { TimeProvider = clock });
     /// </code>
     /// </example>

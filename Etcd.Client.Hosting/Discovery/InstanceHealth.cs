@@ -1,3 +1,4 @@
+using Etcd.Protocol.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using OpenTelemetry;
@@ -7,6 +8,7 @@ namespace Etcd.Client.Hosting;
 /// <summary>Runs the health checks that a registration follows. Not safe for concurrent use.</summary>
 internal sealed class InstanceHealth(EtcdServiceRegistrationOptions options, IServiceProvider services)
 {
+    private readonly TimeProvider _time = services.DeadlineClock;
     private readonly HealthCheckService _checks = services.GetService<HealthCheckService>()
         ?? throw new InvalidOperationException($"A service registration with {nameof(options.HealthChecks)} needs AddHealthChecks().");
 
@@ -22,7 +24,7 @@ internal sealed class InstanceHealth(EtcdServiceRegistrationOptions options, ISe
         {
             if (isFirst)
                 onUnhealthy(reason);
-            await Task.Delay(options.HealthCheckInterval, cancellation).ConfigureAwait(false);
+            await Task.Delay(options.HealthCheckInterval, _time, cancellation).ConfigureAwait(false);
         }
     }
 
@@ -31,7 +33,7 @@ internal sealed class InstanceHealth(EtcdServiceRegistrationOptions options, ISe
     {
         while (true)
         {
-            await Task.Delay(options.HealthCheckInterval, cancellation).ConfigureAwait(false);
+            await Task.Delay(options.HealthCheckInterval, _time, cancellation).ConfigureAwait(false);
             if (await CheckAsync(cancellation).ConfigureAwait(false) is { } reason)
                 return reason;
         }
@@ -43,7 +45,7 @@ internal sealed class InstanceHealth(EtcdServiceRegistrationOptions options, ISe
             _running = Task.Run(RunAsync, CancellationToken.None);
         try
         {
-            HealthReport report = await _running.WaitAsync(options.TimeToLive, cancellation).ConfigureAwait(false);
+            HealthReport report = await _running.WaitAsync(options.TimeToLive, _time, cancellation).ConfigureAwait(false);
             return report.Status != HealthStatus.Unhealthy ? null
                 : "Unhealthy: " + string.Join(", ", report.Entries.Where(static e => e.Value.Status == HealthStatus.Unhealthy).Select(static e => e.Key));
         }
@@ -57,7 +59,7 @@ internal sealed class InstanceHealth(EtcdServiceRegistrationOptions options, ISe
     {
         // Spans every few seconds would bury the application's own.
         using IDisposable quiet = SuppressInstrumentationScope.Begin();
-        using var limit = new CancellationTokenSource(options.TimeToLive);
+        using var limit = new CancellationTokenSource(options.TimeToLive, _time);
         return await _checks.CheckHealthAsync(options.HealthChecks, limit.Token).ConfigureAwait(false);
     }
 }

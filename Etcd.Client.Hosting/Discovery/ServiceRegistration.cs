@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using Etcd.Protocol.Testing;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -19,6 +20,7 @@ internal sealed class ServiceRegistration(string name, IServiceProvider services
     private static readonly TimeSpan RevokeTimeout = TimeSpan.FromSeconds(2);
 
     private readonly IEtcdClient _client = services.GetRequiredService<IEtcdClient>();
+    private readonly TimeProvider _time = services.DeadlineClock;
     private readonly ILogger _logger = services.GetRequiredService<ILoggerFactory>().CreateLogger("Etcd.Client.Hosting");
     private readonly TaskCompletionSource<EtcdServiceEndpoint[]> _addresses = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly EtcdServiceRegistrationOptions _options =
@@ -94,14 +96,14 @@ internal sealed class ServiceRegistration(string name, IServiceProvider services
                 }
                 finally
                 {
-                    await session.DisposeAsync().AsTask().WaitAsync(RevokeTimeout, CancellationToken.None)
+                    await session.DisposeAsync().AsTask().WaitAsync(RevokeTimeout, _time, CancellationToken.None)
                         .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 }
             }
             catch (EtcdException e)
             {
                 Report(service, e.Message);
-                await Task.Delay(RetryDelay, stopping).ConfigureAwait(false);
+                await Task.Delay(RetryDelay, _time, stopping).ConfigureAwait(false);
             }
         }
     }
@@ -132,7 +134,7 @@ internal sealed class ServiceRegistration(string name, IServiceProvider services
             _level = LogLevel.Warning;
             Report(service, await UntilChangedAsync(service, revision, ended).ConfigureAwait(false));
             // The delay prevents a busy loop with a client that keeps deleting the keys.
-            await Task.Delay(RetryDelay, ended).ConfigureAwait(false);
+            await Task.Delay(RetryDelay, _time, ended).ConfigureAwait(false);
         }
     }
 

@@ -47,7 +47,7 @@ internal sealed partial class Schedule
         _started++;
         _runs[claimed.Key] = run;
         Work work = Add(claimed, $"the run of '{Name}' for {run.Occurrence:u}");
-        work.Start(() => RunAsync(work, run));
+        work.Start(() => RunAsync(work, run), endsByItself: true);
     }
 
     // Not under the gate.

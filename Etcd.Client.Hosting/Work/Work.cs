@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using Etcd.Protocol.Testing;
 
 namespace Etcd.Client.Hosting;
 
@@ -48,18 +49,8 @@ internal sealed class Work(EtcdKeyValue key, string title, EtcdSession session, 
     public bool Holds(EtcdKeyValue? found) => found is not null && found.CreateRevision == key.CreateRevision && found.Lease == key.Lease;
 
     /// <param name="body">Must not throw.</param>
-    public void Start(Func<Task> body) => _ = Task.Run(async () =>
-    {
-        try
-        {
-            await body().ConfigureAwait(false);
-        }
-        finally
-        {
-            _stopped.SetResult();
-            owner.Wake();
-        }
-    });
+    /// <param name="endsByItself">Whether a test's clock should wait for it.</param>
+    public void Start(Func<Task> body, bool endsByItself = false) => _ = RunAsync(body, endsByItself);
 
     public void SetFailure(string failure)
     {
@@ -90,6 +81,20 @@ internal sealed class Work(EtcdKeyValue key, string title, EtcdSession session, 
         _ = CancelAsync(_lost);
         Stop();
         return true;
+    }
+
+    private async Task RunAsync(Func<Task> body, bool endsByItself)
+    {
+        using IDisposable? clockHold = endsByItself ? owner.Time.Control?.HoldForCaller() : null;
+        try
+        {
+            await Task.Run(body).ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        }
+        finally
+        {
+            _stopped.SetResult();
+            owner.Wake();
+        }
     }
 
     private async Task CancelAsync(CancellationTokenSource source)

@@ -24,11 +24,11 @@ internal abstract partial class WorkService
             {
                 if (!IsLeaving)
                     Report(e);
-                await PauseAsync(leaving.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await IdleAsync(PauseAsync(leaving.Token)).ConfigureAwait(false);
             }
         }
 
-        await StopAll().ConfigureAwait(false);
+        await IdleAsync(StopAll()).ConfigureAwait(false);
     }
 
     // A cluster that comes back from an outage resets all TTLs, so the keys of a lost session would block their work for that long.
@@ -67,7 +67,7 @@ internal abstract partial class WorkService
             lock (Gate)
                 IsConnected = false;
             if (!renewing.IsCompleted)
-                await StopAll(exceptLost: true).WaitAsync(Options.TimeToLive, Time, session.LostToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await IdleAsync(StopAll(exceptLost: true).WaitAsync(Options.TimeToLive, Time, session.LostToken)).ConfigureAwait(false);
             Lose(static _ => true);
             await ending.CancelAsync().ConfigureAwait(false);
             await Task.WhenAll(following, renewing, guarding).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

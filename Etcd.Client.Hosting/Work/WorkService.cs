@@ -100,6 +100,7 @@ internal abstract partial class WorkService : BackgroundService, IHealthCheck
     {
         base.Dispose();
         Meter.Dispose();
+        _clockHold?.Dispose();
     }
 
     /// <summary>Starts and stops work as the view requires.</summary>
@@ -153,7 +154,7 @@ internal abstract partial class WorkService : BackgroundService, IHealthCheck
 
             // A failed condition means that the view is behind, so a change is on its way.
             if (step is null || !await CommitAsync(step, plannedAt, session.LostToken).ConfigureAwait(false))
-                await changed.Task.WaitAsync(wait, Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await IdleAsync(changed.Task.WaitAsync(wait, Time), changed.Task).ConfigureAwait(false);
         }
     }
 
@@ -211,7 +212,7 @@ internal abstract partial class WorkService : BackgroundService, IHealthCheck
             // A full store refuses new claims, but the work that has its keys continues.
             Report(e);
             using var either = CancellationTokenSource.CreateLinkedTokenSource(lost, _hostStopping);
-            await PauseAsync(either.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await IdleAsync(PauseAsync(either.Token)).ConfigureAwait(false);
             return false;
         }
     }

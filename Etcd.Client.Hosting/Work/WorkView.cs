@@ -24,6 +24,9 @@ internal sealed class WorkView(Lock gate, Action changed)
     /// <summary>Whether the copy is loaded, and includes this instance's last write.</summary>
     public bool IsCurrent => _revision != 0 && _revision >= _written;
 
+    /// <summary>Whether a read or an event is on its way.</summary>
+    public bool ExpectsChange => (Failure ?? WatchFailure) is null && (!IsCurrent || _refutedAt == _revision);
+
     /// <summary>Why the keys cannot be read at present; null if they can.</summary>
     public EtcdException? Failure { get; private set; }
 

@@ -1,4 +1,5 @@
 using Etcd.Client;
+using Etcd.Protocol.Testing;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
@@ -89,6 +90,9 @@ public static class EtcdClientServiceCollectionExtensions
         services.AddOptions<EtcdClientOptions>(key ?? Options.Options.DefaultName)
             .Configure<IServiceProvider>((options, provider) =>
             {
+                // Only a clock that the server follows too. By any other fake clock, the client would stop renewing real leases.
+                if (options.TimeProvider == TimeProvider.System && SharedClock(services, provider) is { Control: not null } clock)
+                    options.TimeProvider = clock;
                 if (isFirst)
                     configure(provider, options);
                 else
@@ -96,6 +100,12 @@ public static class EtcdClientServiceCollectionExtensions
             })
             .ValidateOnStart();
     }
+
+    // A scoped clock cannot be resolved here.
+    private static TimeProvider? SharedClock(IServiceCollection services, IServiceProvider provider) =>
+        services.LastOrDefault(static service => service.ServiceType == typeof(TimeProvider) && !service.IsKeyedService) is { Lifetime: ServiceLifetime.Singleton }
+            ? provider.GetService<TimeProvider>()
+            : null;
 
     private static EtcdClient Create(IServiceProvider provider, string name) => new(
         provider.GetRequiredService<IOptionsMonitor<EtcdClientOptions>>().Get(name), provider.GetService<ILoggerFactory>());

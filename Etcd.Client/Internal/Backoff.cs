@@ -1,3 +1,5 @@
+using Etcd.Protocol.Testing;
+
 namespace Etcd.Client;
 
 /// <summary>Backoff for a stream that is reopened in a loop. Not safe for concurrent use.</summary>
@@ -18,16 +20,16 @@ internal sealed class Backoff(EtcdRetryOptions options, TimeProvider time)
     /// <summary>Waits; each failure in a row doubles the delay, up to this maximum.</summary>
     public Task WaitAsync(TimeSpan longest, CancellationToken cancellation)
     {
-        TimeSpan pause = Jittered(options, _failures++);
-        return Task.Delay(pause < longest ? pause : longest, time, cancellation);
+        TimeSpan pause = Jittered(options, time, _failures++);
+        return Task.Delay(pause < longest ? pause : longest, time.ForRetries, cancellation);
     }
 
     /// <summary>A random delay between half and all of a time that doubles with each failure, up to the maximum.</summary>
-    public static TimeSpan Jittered(EtcdRetryOptions options, int failures)
+    public static TimeSpan Jittered(EtcdRetryOptions options, TimeProvider time, int failures)
     {
         TimeSpan longest = options.BaseDelay * Math.Pow(2, Math.Min(failures, 20));
         if (longest > options.MaxDelay)
             longest = options.MaxDelay;
-        return longest * (0.5 + (Random.Shared.NextDouble() / 2));
+        return longest * (0.5 + (time.Random.NextDouble() / 2));
     }
 }

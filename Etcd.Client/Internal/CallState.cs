@@ -63,9 +63,9 @@ internal abstract class CallState(string operation, bool repeatable, DateTime de
     }
 
     /// <summary>Whether this call may be retried after the failure.</summary>
-    public bool MayRetry(Exception? exception, TokenSource tokens, EndpointPool pool)
+    public bool MayRetry(Exception? exception, TokenSource tokens, EndpointPool pool, DateTime now)
     {
-        if (exception is not EtcdException failure || DateTime.UtcNow >= Deadline)
+        if (exception is not EtcdException failure || now >= Deadline)
             return false;
         return failure.Advice switch
         {
@@ -79,11 +79,11 @@ internal abstract class CallState(string operation, bool repeatable, DateTime de
     }
 
     /// <summary>The deadline of this attempt.</summary>
-    public DateTime AttemptDeadline(TimeSpan attemptTimeout, int endpoints)
+    public DateTime AttemptDeadline(TimeSpan attemptTimeout, int endpoints, DateTime now)
     {
         if (!Repeatable || endpoints < 2 || attemptTimeout == Timeout.InfiniteTimeSpan)
             return Deadline;
-        DateTime end = DateTime.UtcNow + attemptTimeout * Math.Pow(2, Math.Min(Attempts, 10));
+        DateTime end = now + attemptTimeout * Math.Pow(2, Math.Min(Attempts, 10));
         return end < Deadline ? end : Deadline;
     }
 

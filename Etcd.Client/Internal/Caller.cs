@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Runtime.CompilerServices;
+using Etcd.Protocol.Testing;
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
 using Polly;
@@ -31,6 +32,8 @@ internal sealed class Caller
         _position = new RecentPosition(options.TimeProvider);
         _retries = options.Retry.MaxRetries == 0 ? ResiliencePipeline.Empty : BuildRetries(options);
     }
+
+    private DateTime Now => _options.TimeProvider.DeadlineNow;
 
     private bool CanFailOver => _pool.Count > 1 && _options.Retry.MaxRetries != 0;
 
@@ -73,7 +76,7 @@ internal sealed class Caller
             headers = _tokens.Current ?? await _tokens.GetAsync(cancellation).ConfigureAwait(false);
             endpoint = _pool.Enter();
             bool several = rpc.Repeatable && _pool.Count > 1 && _options.Retry.AttemptTimeout != Timeout.InfiniteTimeSpan;
-            DateTime end = several ? Earlier(deadline, DateTime.UtcNow + _options.Retry.AttemptTimeout) : deadline;
+            DateTime end = several ? Earlier(deadline, Now + _options.Retry.AttemptTimeout) : deadline;
             using CancellationTokenSource? attempt = rpc.Repeatable && CanFailOver ? endpoint.CancelOnHang(cancellation) : null;
             var callOptions = new CallOptions(headers.For(requireLeader), end, attempt?.Token ?? cancellation);
             TResponse response = await endpoint.Invoker.AsyncUnaryCall(rpc.Method, null, callOptions, request).ResponseAsync.ConfigureAwait(false);
@@ -174,7 +177,7 @@ internal sealed class Caller
         TimeSpan timeout = options?.Timeout ?? _options.Timeout;
         if (!EtcdClientOptions.IsTimeout(timeout))
             throw new ArgumentOutOfRangeException(nameof(options), timeout, "The timeout of a call must be positive, or infinite.");
-        DateTime now = DateTime.UtcNow;
+        DateTime now = Now;
         return timeout == Timeout.InfiniteTimeSpan || timeout >= DateTime.MaxValue - now ? DateTime.MaxValue : now + timeout;
     }
 
@@ -273,7 +276,7 @@ internal sealed class Caller
     private async ValueTask<TResponse> RetryAsync<TResponse>(
         CallState<TResponse> state, bool requireLeader, long started, Activity? activity, CancellationToken cancellation)
     {
-        if (state.LastFailure is { } first && (_options.Retry.MaxRetries == 0 || !state.MayRetry(first, _tokens, _pool)))
+        if (state.LastFailure is { } first && (_options.Retry.MaxRetries == 0 || !state.MayRetry(first, _tokens, _pool, Now)))
         {
             Telemetry.Failed(state.Operation, state.LastEndpoint, started, activity, first);
             throw first;
@@ -308,7 +311,7 @@ internal sealed class Caller
     {
         if (state.LastFailure is { Advice: RetryAdvice.AfterPause } refusal)
             await BackOffAsync(state, refusal, cancellation).ConfigureAwait(false);
-        if (state.LastFailure is { } last && DateTime.UtcNow >= state.Deadline)
+        if (state.LastFailure is { } last && Now >= state.Deadline)
             throw last;
         Endpoint? endpoint = null;
         CallHeaders? headers = null;
@@ -318,7 +321,7 @@ internal sealed class Caller
             endpoint = _pool.Enter(state.Tried);
             state.LastEndpoint = endpoint;
             state.Tried.Add(endpoint);
-            DateTime end = state.AttemptDeadline(_options.Retry.AttemptTimeout, _pool.Count);
+            DateTime end = state.AttemptDeadline(_options.Retry.AttemptTimeout, _pool.Count, Now);
             state.Attempts++;
             using CancellationTokenSource? attempt = state.LeavesHungEndpoint && CanFailOver ? endpoint.CancelOnHang(cancellation) : null;
             TResponse response = await state.SendAsync(
@@ -343,12 +346,12 @@ internal sealed class Caller
     }
 
     private ResiliencePipeline BuildRetries(EtcdClientOptions options) =>
-        new ResiliencePipelineBuilder { TimeProvider = options.TimeProvider }
+        new ResiliencePipelineBuilder { TimeProvider = options.TimeProvider.ForRetries }
             .AddRetry(new RetryStrategyOptions
             {
                 MaxRetryAttempts = options.Retry.MaxRetries,
                 ShouldHandle = arguments => ValueTask.FromResult(
-                    StateOf(arguments.Context).MayRetry(arguments.Outcome.Exception, _tokens, _pool)),
+                    StateOf(arguments.Context).MayRetry(arguments.Outcome.Exception, _tokens, _pool, Now)),
                 DelayGenerator = arguments => ValueTask.FromResult<TimeSpan?>(PauseBefore(StateOf(arguments.Context))),
                 OnRetry = arguments =>
                 {
@@ -361,9 +364,9 @@ internal sealed class Caller
     // Not Polly's delay, which the first retry lacks. It applies with untried endpoints too: they share the overloaded leader.
     private Task BackOffAsync(CallState state, EtcdException refusal, CancellationToken cancellation)
     {
-        TimeSpan pause = (refusal.RetryAfter ?? TimeSpan.Zero) + Backoff.Jittered(_options.Retry, state.Pauses++);
-        state.IsOutOfTime = pause >= state.Deadline - DateTime.UtcNow;
-        return state.IsOutOfTime ? throw refusal : Task.Delay(pause, _options.TimeProvider, cancellation);
+        TimeSpan pause = (refusal.RetryAfter ?? TimeSpan.Zero) + Backoff.Jittered(_options.Retry, _options.TimeProvider, state.Pauses++);
+        state.IsOutOfTime = pause >= state.Deadline - Now;
+        return state.IsOutOfTime ? throw refusal : Task.Delay(pause, _options.TimeProvider.ForRetries, cancellation);
     }
 
     // No pause while an untried endpoint is left, and never past the call's deadline.
@@ -371,8 +374,8 @@ internal sealed class Caller
     {
         if (_pool.HasUntried(state.Tried) || state.LastFailure is { Advice: RetryAdvice.AfterPause })
             return TimeSpan.Zero;
-        TimeSpan pause = Backoff.Jittered(_options.Retry, state.Pauses++);
-        TimeSpan left = state.Deadline - DateTime.UtcNow;
+        TimeSpan pause = Backoff.Jittered(_options.Retry, _options.TimeProvider, state.Pauses++);
+        TimeSpan left = state.Deadline - Now;
         return left <= TimeSpan.Zero ? TimeSpan.Zero : pause < left ? pause : left;
     }
 

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
+using Etcd.Protocol.Testing;
 using Etcd.Server.Primitives;
 using Grpc.Net.Client;
 using Microsoft.Extensions.Logging;
@@ -24,11 +25,16 @@ internal sealed class ChannelFactory(EtcdClientOptions options, ILogger log)
     {
         var traffic = new InboundTraffic();
         SocketsHttpHandler handler = CreateHandler(address, traffic);
+        GrpcChannel calls = Create(address, handler, ownsHandler: true, options.MaxSendMessageSize);
         // Streams have no limit: their requests are small, and the call of a request that is too long would go on without it and never get an answer.
-        return new EndpointChannel(
-            Create(address, handler, ownsHandler: true, options.MaxSendMessageSize),
-            Create(address, new SentOnceHandler(handler), ownsHandler: false, maxSendSize: null),
-            traffic);
+        GrpcChannel streams = Create(address, new SentOnceHandler(handler), ownsHandler: false, maxSendSize: null);
+        var sockets = new EndpointChannel(calls.CreateCallInvoker(), streams.CreateCallInvoker(), traffic, (Action)streams.Dispose + calls.Dispose);
+        if (options.TimeProvider.Control is not { } control)
+            return sockets;
+
+        var closed = new CancellationTokenSource();
+        var link = new EndpointLink(address.Uri, traffic.Add, () => traffic.IsDown = true, closed.Token);
+        return new(control.Connect(link, sockets.Calls), control.Connect(link, sockets.Streams), traffic, sockets.Close + closed.Cancel);
     }
 
     // No logger: gRPC would log every failed attempt as an error, even if the retry succeeds.

@@ -1,3 +1,4 @@
+using Etcd.Protocol.Testing;
 using Grpc.Core;
 
 namespace Etcd.Client;
@@ -88,12 +89,12 @@ internal sealed class ClientCallInvoker(EtcdConnection connection, string? endpo
             : await connection.Caller.CallAtAsync(endpoint, rpc, request, callOptions, cancellation).ConfigureAwait(false);
     }
 
-    private static TimeSpan TimeLeft(DateTime deadline)
+    private TimeSpan TimeLeft(DateTime deadline)
     {
         if (deadline == DateTime.MaxValue)
             return Timeout.InfiniteTimeSpan;
 
-        TimeSpan left = deadline.ToUniversalTime() - DateTime.UtcNow;
+        TimeSpan left = deadline.ToUniversalTime() - connection.Time.DeadlineNow;
         return left > TimeSpan.Zero ? left : TimeSpan.FromTicks(1);
     }
 

@@ -13,7 +13,6 @@ internal sealed class Endpoint
     private static readonly TimeSpan FirstPenalty = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan LongestPenalty = TimeSpan.FromSeconds(5);
 
-    private readonly TimeProvider _time;
     private readonly EndpointChannel _channel;
     private long _avoidUntil;
     private int _failures;
@@ -24,12 +23,14 @@ internal sealed class Endpoint
     {
         Address = address;
         _channel = channel;
-        _time = time;
+        Time = time;
         ServerPort = address.SocketPath is null ? address.Uri.Port : null;
         RetryableWrites = new WriteSupport(this, time);
     }
 
     public EndpointAddress Address { get; }
+
+    public TimeProvider Time { get; }
 
     /// <summary>For calls with a single request.</summary>
     public CallInvoker Invoker => _channel.Calls;
@@ -87,11 +88,11 @@ internal sealed class Endpoint
     public void Leave()
     {
         if (Interlocked.Decrement(ref _users) == 0)
-            _channel.Dispose();
+            _channel.Close();
     }
 
     /// <summary>Ends all running calls, for when the client is disposed of.</summary>
-    public void Abort() => _channel.Dispose();
+    public void Abort() => _channel.Close();
 
     /// <summary>For a call that can move to another endpoint: a source that is also cancelled when this one hangs.</summary>
     public CancellationTokenSource CancelOnHang(CancellationToken cancellation) =>
@@ -158,5 +159,5 @@ internal sealed class Endpoint
         }
     }
 
-    private long After(TimeSpan span) => _time.GetTimestamp() + (long)(span.TotalSeconds * _time.TimestampFrequency);
+    private long After(TimeSpan span) => Time.GetTimestamp() + (long)(span.TotalSeconds * Time.TimestampFrequency);
 }

@@ -1,3 +1,4 @@
+using Etcd.Protocol.Testing;
 using Microsoft.Extensions.Logging;
 
 namespace Etcd.Client;
@@ -20,11 +21,11 @@ internal sealed class EndpointPool : IDisposable
     public EndpointPool(EtcdClientOptions options, ILogger log)
     {
         _channels = new ChannelFactory(options, log);
-        _time = options.TimeProvider;
+        _time = options.TimeProvider.ForRetries;
         _hangs = new HangDetector(this, options, log);
         _sendsProbes = options.HangTimeout != Timeout.InfiniteTimeSpan;
         _endpoints = [.. options.Endpoints.Distinct(StringComparer.Ordinal).Select(Create)];
-        _turn = (uint)Random.Shared.Next(_endpoints.Length);
+        _turn = (uint)_time.Random.Next(_endpoints.Length);
     }
 
     public bool IsDisposed => Volatile.Read(ref _disposed);

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Etcd.Protocol.Testing;
 using Google.Protobuf.WellKnownTypes;
 using Grpc.Core;
 
@@ -18,7 +19,7 @@ internal static class EndpointProbe
         {
             using var root = new Activity(UntracedProbes.Root);
             root.Start();
-            var call = new CallOptions(deadline: DateTime.UtcNow + Timeout);
+            var call = new CallOptions(deadline: endpoint.Time.DeadlineNow + Timeout);
             await endpoint.Invoker.AsyncUnaryCall(Methods.HealthCheck, null, call, new Empty()).ResponseAsync.ConfigureAwait(false);
             return true;
         }

@@ -1,5 +1,6 @@
 using Etcd.Protocol.Errors;
 using Etcd.Protocol.Etcdserverpb;
+using Etcd.Protocol.Testing;
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -58,6 +59,23 @@ internal sealed class EtcdConnection : IAsyncDisposable
 
     public bool IsDisposed => Volatile.Read(ref _disposed) != 0;
 
+    /// <summary>For code that is given any implementation of the client.</summary>
+    public static TimeProvider DeadlineClockOf(IEtcdClient client) => (client.Leases as LeaseClient)?.Connection.Time.ForDeadlines ?? TimeProvider.System;
+
+    /// <inheritdoc cref="IControlledClock.TryRenew"/>
+    public TimeSpan? TryRenewWithoutCall(EtcdLeaseId lease)
+    {
+        if (Time.Control is not { } control || IsDisposed)
+            return null;
+        foreach (Endpoint endpoint in Pool.All)
+        {
+            if (control.TryRenew(endpoint.Address.Uri, lease.Value) is { } timeToLive)
+                return timeToLive;
+        }
+
+        return null;
+    }
+
     public void ThrowIfDisposed() => ObjectDisposedException.ThrowIf(IsDisposed, typeof(EtcdClient));
 
     /// <summary>Replaces the endpoints with the client URLs of all started voting members.</summary>
@@ -100,8 +118,8 @@ internal sealed class EtcdConnection : IAsyncDisposable
     // All calls wait for the provider, so it must not take longer than a call. Its own cancellations must not pass for the caller's.
     private async ValueTask<string?> AskAsync(Func<CancellationToken, ValueTask<string>> provider, CancellationToken cancellation)
     {
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        limit.CancelAfter(Options.Timeout < LongestTokenWait ? Options.Timeout : LongestTokenWait);
+        using var timeout = new CancellationTokenSource(Options.Timeout < LongestTokenWait ? Options.Timeout : LongestTokenWait, Time.ForDeadlines);
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation, timeout.Token);
         CancellationToken ending = limit.Token;
         try
         {

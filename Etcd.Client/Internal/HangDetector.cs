@@ -1,3 +1,4 @@
+using Etcd.Protocol.Testing;
 using Microsoft.Extensions.Logging;
 
 namespace Etcd.Client;
@@ -32,7 +33,7 @@ internal sealed class HangDetector(EndpointPool pool, EtcdClientOptions options,
         {
             Observed[] known = all;
             all = [.. pool.All.Select(endpoint => Array.Find(known, one => one.Endpoint == endpoint) ?? new Observed(endpoint))];
-            await Task.Delay(options.HangTimeout / HangTicks, options.TimeProvider).ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+            await Task.Delay(options.HangTimeout / HangTicks, options.TimeProvider.ForRetries).ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
             if (pool.IsDisposed)
                 return;
             Tick(all);

@@ -1,4 +1,5 @@
 using Etcd.Protocol.Etcdserverpb;
+using Etcd.Protocol.Testing;
 using Grpc.Core;
 
 namespace Etcd.Client;
@@ -28,7 +29,7 @@ internal sealed class RangeStreamCall : IAsyncDisposable
     private readonly EtcdConnection _connection;
     private readonly RangeRequest _request;
     private readonly EtcdListOptions _options;
-    private readonly CancellationTokenSource _waited = new();
+    private readonly CancellationTokenSource _waited;
     private CancellationTokenSource? _attempt;
     private Endpoint? _endpoint;
     private AsyncServerStreamingCall<RangeAnswer>? _call;
@@ -38,6 +39,7 @@ internal sealed class RangeStreamCall : IAsyncDisposable
     {
         _connection = connection;
         _request = request;
+        _waited = new CancellationTokenSource(Timeout.InfiniteTimeSpan, connection.Time.ForDeadlines);
         _options = options;
     }
 

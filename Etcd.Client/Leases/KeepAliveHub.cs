@@ -1,6 +1,7 @@
 using System.Threading.Channels;
 using Etcd.Protocol.Errors;
 using Etcd.Protocol.Etcdserverpb;
+using Etcd.Protocol.Testing;
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
 
@@ -32,6 +33,7 @@ internal sealed class KeepAliveHub : IAsyncDisposable
     private readonly List<long> _unawaited = [];
     private readonly ITimer _timer;
     private readonly HedgedRenewals _hedges;
+    private readonly IDisposable? _clockHold;
     private Channel<LeaseKeepAliveRequest>? _requests;
     private CancellationTokenSource? _session;
     private Task _loop = Task.CompletedTask;
@@ -46,6 +48,7 @@ internal sealed class KeepAliveHub : IAsyncDisposable
         _timer = _time == TimeProvider.System
             ? new LeaseTimer(Work)
             : _time.CreateTimer(static hub => ((KeepAliveHub)hub!).Work(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        _clockHold = _time.Control?.HoldWhile(IsRenewing);
     }
 
     public ILogger Log => _connection.Log;
@@ -121,6 +124,7 @@ internal sealed class KeepAliveHub : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
+        _clockHold?.Dispose();
         await _timer.DisposeAsync().ConfigureAwait(false);
         Task loop;
         lock (_gate)
@@ -132,6 +136,12 @@ internal sealed class KeepAliveHub : IAsyncDisposable
             foreach (KeptLease lease in _leases.Values.ToArray())
                 Lose(lease, "the client was disposed of");
         }
+    }
+
+    private bool IsRenewing()
+    {
+        lock (_gate)
+            return _leases.Values.Any(lease => lease.SentAt is not null || (lease.Renewers != 0 && _requests is null));
     }
 
     private void StopRenewingUnderLock(EtcdLeaseKeeper keeper)
@@ -228,6 +238,8 @@ internal sealed class KeepAliveHub : IAsyncDisposable
             _requests = null;
         }
 
+        if (lease.Renewers != 0 && _connection.TryRenewWithoutCall(lease.Id) is { } timeToLive)
+            lease.Renewed(now, timeToLive, _time);
         if (lease.HedgeAt <= now.Timestamp)
             Hedge(now);
         if (lease.SentAt is null && lease.RenewAt <= now.Timestamp)

@@ -64,7 +64,7 @@ internal sealed class LeaseClient(EtcdConnection connection, EtcdKey prefix, IEt
     public async ValueTask<EtcdLeaseKeeper> KeepAliveAsync(EtcdLeaseId lease, CancellationToken cancellationToken)
     {
         Moment sentAt = connection.Leases.Now;
-        TimeSpan timeToLive = await KeepAliveOnceAsync(lease, null, cancellationToken).ConfigureAwait(false);
+        TimeSpan timeToLive = connection.TryRenewWithoutCall(lease) ?? await KeepAliveOnceAsync(lease, null, cancellationToken).ConfigureAwait(false);
         return connection.Leases.Add(lease, sentAt, timeToLive);
     }
 

@@ -11,6 +11,8 @@ internal sealed class RollbackTrace(IEtcdClient client, RollbackComparison compa
 
     private static readonly TimeSpan AskPause = TimeSpan.FromMilliseconds(50);
 
+    private readonly TimeProvider _time = EtcdConnection.DeadlineClockOf(client);
+
     /// <summary>Finds what the transaction has written. One that is still on its way to the members counts as not carried out.</summary>
     /// <param name="writes">What it was to write, in the order of the keys.</param>
     /// <param name="before">A revision that was the newest before it was sent.</param>
@@ -24,8 +26,8 @@ internal sealed class RollbackTrace(IEtcdClient client, RollbackComparison compa
             return null;
 
         Dictionary<EtcdKey, long> revisions = await ReadRevisionsAsync(writes, before, cancellation).ConfigureAwait(false);
-        using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        ending.CancelAfter(Patience);
+        using var limit = new CancellationTokenSource(Patience, _time);
+        using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellation, limit.Token);
         Task asking = AskForProgressAsync(ending.Token);
         try
         {
@@ -77,7 +79,7 @@ internal sealed class RollbackTrace(IEtcdClient client, RollbackComparison compa
     {
         while (true)
         {
-            await Task.Delay(AskPause, cancellation).ConfigureAwait(false);
+            await Task.Delay(AskPause, _time, cancellation).ConfigureAwait(false);
             await client.Watch.RequestProgressAsync(cancellation).ConfigureAwait(false);
         }
     }

@@ -9,7 +9,7 @@ namespace Etcd.Client;
 /// all, since readers run application code that may block. Adding work items immediately was tried and rejected: the pool's threads woke, found
 /// nothing and slept again, which tripled the processor time per event at a thousand watches.
 /// </summary>
-internal sealed class ReaderWakes : IThreadPoolWorkItem
+internal sealed class ReaderWakes(TimeProvider time) : IThreadPoolWorkItem
 {
     // After this many readers, return the thread to the pool for other work.
     private const int AtOnceMax = 64;
@@ -72,7 +72,7 @@ internal sealed class ReaderWakes : IThreadPoolWorkItem
 
     private async Task WatchAsync()
     {
-        await Task.Delay(Patience).ConfigureAwait(false);
+        await Task.Delay(Patience, time).ConfigureAwait(false);
         Interlocked.Exchange(ref _isWatched, 0);
         long woken = Interlocked.Read(ref _woken);
         bool standsStill = woken == Interlocked.Exchange(ref _wokenBefore, woken);

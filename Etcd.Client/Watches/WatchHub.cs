@@ -1,5 +1,6 @@
 using Etcd.Protocol.Errors;
 using Etcd.Protocol.Etcdserverpb;
+using Etcd.Protocol.Testing;
 using Grpc.Core;
 
 namespace Etcd.Client;
@@ -34,7 +35,7 @@ internal sealed class WatchHub(EtcdConnection connection, bool requireLeader) : 
     private int _eventsTaken;
 
     /// <summary>Resumes the readers of all watches.</summary>
-    public ReaderWakes ReaderWakes { get; } = new();
+    public ReaderWakes ReaderWakes { get; } = new(connection.Time.ForDeadlines);
 
     public void Add(Substream substream)
     {

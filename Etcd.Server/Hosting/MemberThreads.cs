@@ -71,7 +71,8 @@ internal sealed class MemberThreads : IMemberHost
         AnnounceTakeOver(files, settings.Folders.Snapshots, log);
         settings = settings with
         {
-            Leases = settings.Leases with { Clock = leaseClock },
+            // A test's clock stands still, so revokes beyond one tick's limit would never follow.
+            Leases = leaseClock is null ? settings.Leases : settings.Leases with { Clock = leaseClock, RevokesPerTickMax = 100_000 },
             Watches = settings.Watches with
             {
                 ThreadPreemptions = ThreadSwitches.Preemptions,

@@ -7,6 +7,9 @@ internal sealed partial class LeaseManager
 {
     private static readonly LeaseTimeToLive UnknownLease = new(LeaseStatus.NotFound, -1, 0, []);
 
+    /// <summary>The earliest expiry as a timestamp, which is past until that lease is revoked. It visits every lease, so it is for tests.</summary>
+    public long FindNextExpiry() => _leases.Aggregate(LeaseEntry.Never, static (next, lease) => Math.Min(next, lease.Value.Expiry));
+
     /// <summary>The remaining time of a lease, and its keys.</summary>
     /// <returns>NotPrimary if this member does not keep the time (etcd then answers "leader changed").</returns>
     public LeaseTimeToLive TimeToLive(LeaseId id, bool withKeys)

@@ -7,7 +7,8 @@ namespace Etcd.Server.Primitives;
 /// </summary>
 internal static class LongWork
 {
-    private const TaskCreationOptions Options = TaskCreationOptions.LongRunning | TaskCreationOptions.DenyChildAttach;
+    /// <summary>The SDK's tests in virtual time clear this: everything there must run on the pool.</summary>
+    public static TaskCreationOptions Options { private get; set; } = TaskCreationOptions.LongRunning | TaskCreationOptions.DenyChildAttach;
 
     private static TaskScheduler Scheduler =>
         SynchronizationContext.Current is null ? TaskScheduler.Default : TaskScheduler.FromCurrentSynchronizationContext();

@@ -2,6 +2,7 @@ using System.Buffers;
 using Etcd.Protocol.Etcdserverpb;
 using Etcd.Protocol.Mvccpb;
 using Etcd.Protocol.Wire;
+using Etcd.TestKit;
 using Google.Protobuf;
 
 namespace Etcd.Client.Tests;
@@ -15,9 +16,10 @@ public sealed class AnswerReadingTests
     private const int Seeds = 200;
 
     [Fact]
+    [Trait("Category", "Random")]
     public void A_watch_response_is_read_as_the_generated_reader_reads_it()
     {
-        for (int seed = 0; seed < Seeds; seed++)
+        Seeded.Each(Seeds, seed =>
         {
             var random = new Random(seed);
             WatchResponse message = Draw(random);
@@ -25,13 +27,14 @@ public sealed class AnswerReadingTests
 
             AssertSame(message, new WatchResponseReader().Read(new ReadOnlySequence<byte>(bytes)));
             AssertSame(message, new WatchResponseReader().Read(InTwo(bytes, random.Next(bytes.Length + 1))));
-        }
+        });
     }
 
     [Fact]
+    [Trait("Category", "Random")]
     public void Responses_of_one_stream_are_read_as_the_generated_reader_reads_them_whether_or_not_their_events_are_equal()
     {
-        for (int seed = 0; seed < Seeds; seed++)
+        Seeded.Each(Seeds, seed =>
         {
             var random = new Random(seed);
             var reader = new WatchResponseReader();
@@ -47,7 +50,7 @@ public sealed class AnswerReadingTests
                 // The reader's caller uses the memory again.
                 Array.Clear(bytes);
             }
-        }
+        });
     }
 
     /// <param name="valueBytes">The size of a value. Members send watches that lag behind up to 1.5 MiB at a time.</param>
@@ -78,9 +81,10 @@ public sealed class AnswerReadingTests
     }
 
     [Fact]
+    [Trait("Category", "Random")]
     public void A_range_response_is_read_as_the_generated_reader_reads_it()
     {
-        for (int seed = 0; seed < Seeds; seed++)
+        Seeded.Each(Seeds, seed =>
         {
             var random = new Random(seed);
             RangeResponse message = DrawRange(random);
@@ -90,7 +94,7 @@ public sealed class AnswerReadingTests
             AssertSame(message, RangeAnswer.Read(new ReadOnlySequence<byte>(bytes)));
             AssertSame(message, RangeAnswer.Read(InTwo(bytes, random.Next(bytes.Length + 1))));
             AssertSame(message, RangeAnswer.ReadStreamed(new ReadOnlySequence<byte>(streamed)));
-        }
+        });
     }
 
     [Fact]

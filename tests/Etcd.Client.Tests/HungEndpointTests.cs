@@ -12,7 +12,7 @@ using Microsoft.Extensions.Logging.Testing;
 namespace Etcd.Client.Tests;
 
 /// <summary>
-/// Goal: the client leaves an endpoint that hangs, and no other. Method: proxies lead to one member and hold its responses back. Pings and
+/// Goal: the client sees from its sockets which endpoint hangs. Etcd.VirtualTime.Tests covers what follows from that. Method: pings and
 /// attempt timeouts are off, and the test moves the client's clock.
 /// </summary>
 public sealed class HungEndpointTests(OurMember member) : ClientSuite, IClassFixture<OurMember>
@@ -41,83 +41,6 @@ public sealed class HungEndpointTests(OurMember member) : ClientSuite, IClassFix
         EtcdKeyValue key = (await NewClient().Kv.GetAsync(Prefix + "k", null, Token))!;
         Assert.Equal(2, key.Version);
         Assert.Equal([key.CreateRevision, key.ModRevision], (await puts).Select(put => put.Header.Revision).Order());
-    }
-
-    [Fact]
-    public async Task It_gets_no_calls_until_it_responds_again()
-    {
-        (EtcdClient client, FaultProxy hung) = await ConnectToBothAsync();
-        hung.Hold(ProxyDirection.Both);
-        await TickUntilAsync(Twice(() => client.Kv.GetAsync(Prefix, null, Token)));
-        int retries = Logged("Retrying");
-
-        _time.Advance(TimeSpan.FromMinutes(1));
-        await Twice(() => client.Kv.GetAsync(Prefix, null, Token));
-        Assert.Equal((retries, 0), (Logged("Retrying"), Logged("EndpointBack")));
-
-        hung.Release();
-        await TickUntilAsync(() => Logged("EndpointBack") > 0);
-        await hung.RefuseAsync();
-        hung.Reset();
-        await TickUntilAsync(Twice(() => client.Kv.GetAsync(Prefix, null, Token)));
-        Assert.NotEqual(retries, Logged("Retrying"));
-    }
-
-    [Fact]
-    public async Task A_write_that_cannot_be_retried_keeps_waiting()
-    {
-        (EtcdClient client, FaultProxy hung) = await ConnectToBothAsync(";ExactlyOnceWrites=false");
-        hung.Hold(ProxyDirection.ToClient);
-
-        Task puts = Twice(() => client.Kv.PutAsync(Prefix + "k", "v", null, Token));
-        await TickUntilAsync(() => Logged("EndpointHung") == 1);
-        hung.Release();
-
-        await puts;
-        Assert.Equal(0, Logged("Retrying"));
-    }
-
-    [Fact]
-    public async Task A_client_with_only_a_watch_moves_it()
-    {
-        FaultProxy[] proxies = [NewProxy(), NewProxy()];
-        EtcdWatcher watcher = Keep(await Connect($"{proxies[0].Url},{proxies[1].Url}").Watch.StartAsync(EtcdRange.Single(Prefix), null, Token));
-        proxies.Single(proxy => proxy.Accepted == 1).Hold(ProxyDirection.Both);
-        EtcdPutResult put = await NewClient().Kv.PutAsync(Prefix, "v", null, Token);
-
-        Task<EtcdWatchBatch> batch = NextAsync(Keep(watcher.GetAsyncEnumerator(Token)));
-        await TickUntilAsync(batch);
-
-        Assert.Equal(put.Header.Revision, (await batch).Revision);
-    }
-
-    [Fact]
-    public async Task The_renewal_stream_moves_before_a_renewal_is_due()
-    {
-        FaultProxy[] proxies = [NewProxy(), NewProxy()];
-        EtcdClient client = Connect($"{proxies[0].Url},{proxies[1].Url}");
-        await client.Kv.GetAsync(Prefix, null, Token);
-        FaultProxy first = proxies.Single(proxy => proxy.Accepted == 1);
-        first.Hold(ProxyDirection.Both);
-
-        // The grant goes to the second endpoint, and the stream to the first.
-        await client.Leases.CreateSessionAsync(TimeSpan.FromDays(1), Token);
-
-        await TickUntilAsync(() => _log.Messages.Any(line => line.Contains($"stream to {first.Url} broke", StringComparison.Ordinal)));
-    }
-
-    [Fact]
-    public async Task Calls_stay_if_all_endpoints_are_silent()
-    {
-        FaultProxy[] proxies = [NewProxy(), NewProxy()];
-        Array.ForEach(proxies, proxy => proxy.Hold(ProxyDirection.Both));
-
-        Task read = Connect($"{proxies[0].Url},{proxies[1].Url}").Kv.GetAsync(Prefix, null, Token).AsTask();
-        await TickUntilAsync(() => _time.Elapsed > TimeSpan.FromSeconds(10) && proxies.All(proxy => proxy.Accepted > 0));
-
-        Assert.Equal(0, Logged("EndpointHung"));
-        Array.ForEach(proxies, proxy => proxy.Release());
-        await read;
     }
 
     [Fact]
@@ -166,7 +89,7 @@ public sealed class HungEndpointTests(OurMember member) : ClientSuite, IClassFix
         using var stop = new CancellationTokenSource();
 
         Task read = Connect($"{url},http://127.0.0.1:{FreePorts.Take()}").Kv.GetAsync(Prefix, null, stop.Token).AsTask();
-        await TickUntilAsync(() => probes.Count >= 3);
+        await _time.AdvanceUntilAsync(Tick, () => probes.Count >= 3);
 
         Assert.DoesNotContain(probes, span => span.Recorded);
         await stop.CancelAsync();
@@ -185,23 +108,17 @@ public sealed class HungEndpointTests(OurMember member) : ClientSuite, IClassFix
         return Keep(new EtcdClient(options, _log.Factory));
     }
 
-    private async Task<(EtcdClient Client, FaultProxy First)> ConnectToBothAsync(string settings = "")
+    private async Task<(EtcdClient Client, FaultProxy First)> ConnectToBothAsync()
     {
         FaultProxy first = NewProxy();
-        EtcdClient client = Connect($"{first.Url},{Url}{settings}");
+        EtcdClient client = Connect($"{first.Url},{Url}");
         await Twice(() => client.Kv.PutAsync(Prefix, "v", null, Token));
         return (client, first);
     }
 
-    private Task TickUntilAsync(Func<bool> condition) => UntilAsync(() =>
-    {
-        _time.Advance(Tick);
-        return condition();
-    });
-
     private async Task TickUntilAsync(Task task)
     {
-        await TickUntilAsync(() => task.IsCompleted);
+        await _time.AdvanceUntilAsync(Tick, () => task.IsCompleted);
         await task;
     }
 }

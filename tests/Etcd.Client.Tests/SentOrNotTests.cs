@@ -88,7 +88,7 @@ public sealed class SentOrNotTests(OurMember member) : ClientSuite, IClassFixtur
         for (int i = 0; i < 100 && !firstRequest.Task.IsCompleted; i++)
             await Assert.ThrowsAnyAsync<EtcdException>(async () => await client.Kv.GetAsync("k", cancellationToken: Token));
 
-        Assert.Contains("KV/Range", await firstRequest.Task.WaitAsync(CapturedProcess.Patience, Token), StringComparison.Ordinal);
+        Assert.Contains("KV/Range", await firstRequest.Task.WaitAsync(Patience, Token), StringComparison.Ordinal);
     }
 
     /// <summary>Made by hand: a test must not ask a resolver.</summary>

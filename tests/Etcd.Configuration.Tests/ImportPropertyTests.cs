@@ -1,7 +1,7 @@
-using System.Globalization;
 using System.Text;
 using System.Text.Encodings.Web;
 using Etcd.Configuration.Tests.Suites;
+using Etcd.TestKit;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.FeatureManagement;
@@ -11,7 +11,7 @@ namespace Etcd.Configuration.Tests;
 /// <summary>
 /// Goal: an imported file gives the same configuration as .NET's JSON provider, and an export in each format imports without a change.
 /// Without pruning, that still holds for the file's lists and flags.
-/// Method: random files with awkward names and values, each imported over the previous one. ETCD_TEST_SEED tries another seed.
+/// Method: random files with awkward names and values, each imported over the previous one.
 /// </summary>
 public sealed class ImportPropertyTests(OurEtcd etcd) : ConfigurationSuite, IClassFixture<OurEtcd>
 {
@@ -30,9 +30,10 @@ public sealed class ImportPropertyTests(OurEtcd etcd) : ConfigurationSuite, ICla
     protected override string Url => etcd.Url;
 
     [Fact]
+    [Trait("Category", "Random")]
     public async Task An_import_equals_the_file_and_an_export_round_trips()
     {
-        Random random = NewRandom();
+        Random random = Seeded.NewRandom();
         var store = new EtcdSettingsStore(Client, Prefix);
         IConfigurationRoot actual = Build(source => source.AddPrefix(Prefix).Optional = true);
         for (int round = 0; round < 60; round++)
@@ -64,9 +65,10 @@ public sealed class ImportPropertyTests(OurEtcd etcd) : ConfigurationSuite, ICla
     }
 
     [Fact]
+    [Trait("Category", "Random")]
     public async Task Over_any_other_file_each_list_and_flag_equals_the_file()
     {
-        Random random = NewRandom();
+        Random random = Seeded.NewRandom();
         var imported = new EtcdSettingsStore(Client, Prefix + "imported");
         var seeded = new EtcdSettingsStore(Client, Prefix + "seeded");
         IConfigurationRoot[] actuals = [.. new[] { imported, seeded }.Select(store => Build(source => source.AddPrefix(store.Prefix).Optional = true))];
@@ -106,14 +108,6 @@ public sealed class ImportPropertyTests(OurEtcd etcd) : ConfigurationSuite, ICla
     {
         await using ServiceProvider services = new ServiceCollection().AddSingleton(configuration).AddFeatureManagement().Services.BuildServiceProvider();
         return await services.GetRequiredService<IFeatureManager>().IsEnabledAsync(flag);
-    }
-
-    private static Random NewRandom()
-    {
-        if (!int.TryParse(Environment.GetEnvironmentVariable("ETCD_TEST_SEED"), CultureInfo.InvariantCulture, out int seed))
-            seed = 1;
-        TestContext.Current.TestOutputHelper!.WriteLine($"ETCD_TEST_SEED={seed}");
-        return new Random(seed);
     }
 
     // A null setting has no key. It reads as null all the same, but is not enumerated.

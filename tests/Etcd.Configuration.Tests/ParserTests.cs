@@ -36,19 +36,14 @@ public sealed class ParserTests(OurEtcd etcd) : ConfigurationSuite, IClassFixtur
             source.TimeProvider = clock;
             source.StaleAfter = Timeout.InfiniteTimeSpan;
         });
-        Task AdvanceUntilAsync(Func<bool> condition) => UntilAsync(() =>
-        {
-            clock.Advance(TimeSpan.FromSeconds(1));
-            return condition();
-        });
 
         _isDown = true;
         await PutAsync("Secret", "new");
-        await AdvanceUntilAsync(() => ProviderOf(root).Status.Problem?.Message.Contains(reported, StringComparison.Ordinal) == true);
+        await clock.AdvanceUntilAsync(TimeSpan.FromSeconds(1), () => ProviderOf(root).Status.Problem?.Message.Contains(reported, StringComparison.Ordinal) == true);
         Assert.Equal("OLD", root["Secret"]);
 
         _isDown = false;
-        await AdvanceUntilAsync(() => root["Secret"] == "NEW");
+        await clock.AdvanceUntilAsync(TimeSpan.FromSeconds(1), () => root["Secret"] == "NEW");
         Assert.Null(ProviderOf(root).Status.Problem);
     }
 }

@@ -94,11 +94,7 @@ public sealed class VaultTests(OurEtcd etcd) : ConfigurationSuite, IClassFixture
         }
     }
 
-    private Task AdvanceUntilAsync(Func<bool> condition) => UntilAsync(() =>
-    {
-        _clock.Advance(TimeSpan.FromSeconds(20));
-        return condition();
-    });
+    private Task AdvanceUntilAsync(Func<bool> condition) => _clock.AdvanceUntilAsync(TimeSpan.FromSeconds(20), condition);
 
     private IConfigurationRoot Start(Action<EtcdConfigurationSource>? configure = null) => Build(
         source =>

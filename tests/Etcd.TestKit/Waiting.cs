@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
 namespace Etcd.TestKit;
@@ -27,11 +28,27 @@ public static class Waiting
             if (waited > Patience)
                 throw new TimeoutException($"Timed out waiting for {what}\n{details?.Invoke()}".TrimEnd());
             // A long wait polls less often, to leave the CPU to what it waits for.
-            await Task.Delay(TimeSpan.FromMilliseconds(Math.Clamp(waited.TotalMilliseconds / 50, 2, 100)), clock, TestContext.Current.CancellationToken);
+            await Task.Delay(TimeSpan.FromMilliseconds(Math.Clamp(waited.TotalMilliseconds / 200, 5, 100)), clock, TestContext.Current.CancellationToken);
         }
     }
 
     /// <inheritdoc cref="UntilAsync(Func{Task{bool}}, string, Func{string})"/>
     public static Task UntilAsync(Func<bool> holds, [CallerArgumentExpression(nameof(holds))] string what = "", Func<string>? details = null) =>
         UntilAsync(() => Task.FromResult(holds()), what, details);
+
+    /// <summary>The same, while a fake clock advances by a step for each poll: another thread may not have set its timer yet.</summary>
+    public static Task AdvanceUntilAsync(
+        this FakeTimeProvider clock, TimeSpan step, Func<Task<bool>> holds, [CallerArgumentExpression(nameof(holds))] string what = "") => UntilAsync(
+        async () =>
+        {
+            if (await holds())
+                return true;
+            clock.Advance(step);
+            return false;
+        },
+        what);
+
+    /// <inheritdoc cref="AdvanceUntilAsync(FakeTimeProvider, TimeSpan, Func{Task{bool}}, string)"/>
+    public static Task AdvanceUntilAsync(this FakeTimeProvider clock, TimeSpan step, Func<bool> holds, [CallerArgumentExpression(nameof(holds))] string what = "") =>
+        clock.AdvanceUntilAsync(step, () => Task.FromResult(holds()), what);
 }

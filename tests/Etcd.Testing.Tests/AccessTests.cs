@@ -81,12 +81,4 @@ public sealed class AccessTests
             await Assert.ThrowsAsync<InvalidOperationException>(() => etcd.AddUserAsync("app", "p", EtcdRange.All, cancellationToken: Cancel));
         Assert.Contains(nameof(EtcdTestServerOptions.RootPassword), refused.Message, StringComparison.Ordinal);
     }
-
-    private static async Task UntilAsync(Func<Task<bool>> condition)
-    {
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(Cancel);
-        patience.CancelAfter(TimeSpan.FromMinutes(1));
-        while (!await condition())
-            await Task.Delay(5, patience.Token);
-    }
 }

@@ -6,8 +6,6 @@ namespace Etcd.Testing.Tests;
 /// <summary>A folder outside of the repository, with a program in it that uses what we ship: Consumer/Program.cs.txt.</summary>
 internal sealed class Consumer : IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(15);
-
     public string Folder { get; } = Directory.CreateTempSubdirectory("etcd-consumer-").FullName;
 
     /// <summary>Writes the program with its project, and gives its folder.</summary>
@@ -44,7 +42,7 @@ internal sealed class Consumer : IDisposable
         using Process process = ExternalPrograms.Start(
             new ProcessStartInfo("dotnet", arguments) { RedirectStandardOutput = true, WorkingDirectory = folder });
         using var patience = CancellationTokenSource.CreateLinkedTokenSource(TestContext.Current.CancellationToken);
-        patience.CancelAfter(Patience);
+        patience.CancelAfter(CapturedProcess.BuildPatience);
         try
         {
             string output = await process.StandardOutput.ReadToEndAsync(patience.Token);

@@ -38,7 +38,7 @@ public sealed class EtcdTestClusterTests
             await client.Kv.PutAsync("a", "1", null, Cancel);
 
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(Cancel);
-        limit.CancelAfter(TimeSpan.FromMinutes(1));
+        limit.CancelAfter(Patience);
         await using (EtcdTestCluster again = await EtcdTestCluster.StartAsync(options, cancellationToken: limit.Token))
         await using (EtcdClient client = again.CreateClient())
             Assert.Equal("1", (await client.Kv.GetAsync("a", null, Cancel))?.Value.ToString());

@@ -145,7 +145,7 @@ public sealed class EtcdTestServerTests
         })
         { IsBackground = true }.Start();
 
-        await done.Task.WaitAsync(TimeSpan.FromMinutes(1), Cancel);
+        await done.Task.WaitAsync(Patience, Cancel);
     }
 
     private sealed class BlockedContext : SynchronizationContext

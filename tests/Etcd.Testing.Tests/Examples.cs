@@ -1,4 +1,7 @@
 using Etcd.Client;
+using Etcd.Client.Hosting;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 
 namespace Etcd.Testing.Tests;
 
@@ -13,19 +16,26 @@ internal static class Examples
         return (await client.Kv.GetAsync("greeting"))?.Value.ToString();
     }
 
-    public static async Task<bool> ExpireAsync()
+    public static async Task PassADayAsync()
     {
-        var clock = new FakeTimeProvider();
+        var clock = new EtcdTestClock();
         await using EtcdTestServer etcd = await EtcdTestServer.StartAsync(new() { TimeProvider = clock });
+
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+        builder.Services.AddSingleton<TimeProvider>(clock);
+        builder.Services.AddEtcdClient(etcd.ConnectionString);
+        builder.Services.AddEtcdSchedule<NightlyReport>("report", "0 3 * * *");
+        using IHost host = builder.Build();
+        await host.StartAsync();
+
         await using EtcdClient client = etcd.CreateClient();
-        EtcdLeaseGrant lease = await client.Leases.GrantAsync(TimeSpan.FromMinutes(10));
-        await client.Kv.PutAsync("workers/1", "here", new EtcdPutOptions { Lease = lease.Id });
+        EtcdLeaseGrant lease = await client.Leases.GrantAsync(TimeSpan.FromHours(12));
 
-        clock.Advance(TimeSpan.FromMinutes(10));
-        while (await client.Kv.GetAsync("workers/1") is not null)
-            await Task.Delay(10);
+        await clock.AdvanceAsync(TimeSpan.FromDays(1));
 
-        return await client.Leases.TimeToLiveAsync(lease.Id) is null;
+        Assert.Null(await client.Leases.TimeToLiveAsync(lease.Id));
+        Assert.Equal(EtcdRunResult.Succeeded, (await client.GetScheduleAsync("report"))?.LastRun?.Result);
+        await host.StopAsync();
     }
 
     public static async Task<string?> LoseTheLeaderAsync()
@@ -69,5 +79,10 @@ internal static class Examples
         public async ValueTask InitializeAsync() => Server = await EtcdTestServer.StartAsync();
 
         public ValueTask DisposeAsync() => Server.DisposeAsync();
+    }
+
+    private sealed class NightlyReport : IScheduledJob
+    {
+        public Task RunAsync(EtcdOccurrence occurrence, CancellationToken stoppingToken) => Task.CompletedTask;
     }
 }

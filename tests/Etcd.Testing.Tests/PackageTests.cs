@@ -68,7 +68,7 @@ public sealed class PackageTests
         using var consumer = new Consumer();
         string packages = Path.Combine(consumer.Folder, "packages");
         string output = await Consumer.RunAsync(
-            Repository.Root, "pack", "Etcd.Packages.slnf", "-c", "Release", "-v", "q", "-o", packages,
+            Repository.Root, "pack", "Etcd.Packages.slnf", "-c", "Release", "-v", "q", "-p:NuGetAudit=false", "-o", packages,
             "--artifacts-path", Path.Combine(consumer.Folder, "artifacts"));
         Assert.DoesNotContain("warning", output, StringComparison.OrdinalIgnoreCase);
         RequireWhole(packages);

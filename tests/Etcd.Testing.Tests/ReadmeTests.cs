@@ -16,7 +16,7 @@ public sealed class ReadmeTests
     public async Task The_first_example_writes_to_a_real_member() => Assert.Equal("hello", await Examples.GreetAsync());
 
     [Fact]
-    public async Task A_lease_expires_with_the_clock() => Assert.True(await Examples.ExpireAsync());
+    public Task In_a_day_a_lease_expires_and_the_nightly_job_runs() => Examples.PassADayAsync();
 
     [Fact]
     public async Task A_cluster_survives_the_loss_of_its_leader() => Assert.Equal("hello", await Examples.LoseTheLeaderAsync());

@@ -2,6 +2,7 @@ using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 using Etcd.Protocol.Errors;
 using Etcd.Protocol.Oncepb;
+using Etcd.Protocol.Testing;
 using Google.Protobuf;
 using Grpc.Core;
 
@@ -127,8 +128,8 @@ internal sealed class WriteState<TRequest, TResponse>(
     {
         _step = Step.Position;
         Task<(LogPosition?, EtcdException?)> query = endpoint.RetryableWrites.QueryAsync(recent, options.Headers);
-        var left = TimeSpan.FromTicks(Math.Clamp((Deadline - DateTime.UtcNow).Ticks, 0, TimeSpan.TicksPerDay));
-        await ((Task)query).WaitAsync(left, options.CancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        var left = TimeSpan.FromTicks(Math.Clamp((Deadline - endpoint.Time.DeadlineNow).Ticks, 0, TimeSpan.TicksPerDay));
+        await ((Task)query).WaitAsync(left, endpoint.Time.ForDeadlines, options.CancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (options.CancellationToken.IsCancellationRequested)
             throw new RpcException(Status.DefaultCancelled);
         if (!query.IsCompleted)

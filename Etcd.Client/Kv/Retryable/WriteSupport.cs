@@ -1,4 +1,5 @@
 using Etcd.Protocol.Oncepb;
+using Etcd.Protocol.Testing;
 using Grpc.Core;
 
 namespace Etcd.Client;
@@ -67,7 +68,7 @@ internal sealed class WriteSupport(Endpoint endpoint, TimeProvider time)
 
     private async Task<(LogPosition? Position, EtcdException? Failure)> SendQueryAsync(RecentPosition recent, Metadata? headers)
     {
-        var options = new CallOptions(headers, DateTime.UtcNow + (recent.WasEverSet ? QueryTimeout : FirstQueryTimeout));
+        var options = new CallOptions(headers, time.DeadlineNow + (recent.WasEverSet ? QueryTimeout : FirstQueryTimeout));
         bool isRecheck = _wasInferred;
         try
         {

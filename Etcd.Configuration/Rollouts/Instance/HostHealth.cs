@@ -1,4 +1,5 @@
 using System.Diagnostics.Metrics;
+using Etcd.Protocol.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Options;
@@ -24,6 +25,7 @@ internal sealed class HostHealth : IDisposable
     private readonly IServiceProvider _services;
     private readonly EtcdRolloutSignals _signals;
     private readonly SlowRequests _slow;
+    private readonly TimeProvider _time;
 
     // Measurements do not name their request, but they are made in its flow.
     private readonly AsyncLocal<SlowRequests.Request> _request = new();
@@ -34,7 +36,8 @@ internal sealed class HostHealth : IDisposable
     {
         _services = services;
         _signals = signals;
-        _slow = new SlowRequests(calls => signals.Add(SlowHttp, calls), TimeProvider.System);
+        _time = signals.Time = services.DeadlineClock;
+        _slow = new SlowRequests(calls => signals.Add(SlowHttp, calls), _time);
         // Several hosts may share a process.
         object? scope = services.GetService<IMeterFactory>();
         _listener.InstrumentPublished = (instrument, listener) =>
@@ -61,7 +64,7 @@ internal sealed class HostHealth : IDisposable
         (string Name, HealthStatus Status)[] results = await Task.WhenAll(names.Select(async name =>
         {
             Task<HealthStatus> check = Start(name, timeout);
-            await ((Task)check).WaitAsync(timeout, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await ((Task)check).WaitAsync(timeout, _time, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             return (name, check.IsCompleted ? await check.ConfigureAwait(false) : HealthStatus.Unhealthy);
         })).ConfigureAwait(false);
         return results.Where(static r => r.Status != HealthStatus.Healthy).ToDictionary(static r => r.Name, static r => r.Status);
@@ -93,7 +96,7 @@ internal sealed class HostHealth : IDisposable
 
     private async Task<HealthStatus> RunAsync(string name, TimeSpan timeout)
     {
-        using var limit = new CancellationTokenSource(timeout);
+        using var limit = new CancellationTokenSource(timeout, _time);
         try
         {
             return _services.GetService<HealthCheckService>() is not { } checks ? HealthStatus.Healthy

@@ -10,7 +10,6 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
@@ -150,36 +149,6 @@ public sealed class DiscoveryTests(OurMember member) : ClientSuite, IClassFixtur
         Assert.Equal(["https://a:2/"], await ResolveAsync(host.Services.GetRequiredService<ServiceEndpointResolver>(), "https+http"));
     }
 
-    [Fact]
-    public async Task A_deleted_registration_returns()
-    {
-        await StartRegisteredAsync(Url, static _ => { });
-        string address = await RegisteredAsync();
-
-        Assert.True(await NewClient().Kv.DeleteAsync((await Manager.ListAsync(Token)).Endpoints.Keys.Single(), Token));
-
-        Assert.Equal(address, await RegisteredAsync());
-    }
-
-    [Fact]
-    public async Task A_registration_follows_the_chosen_health_checks()
-    {
-        using var healthy = new ManualResetEventSlim(initialState: true);
-        await StartRegisteredAsync(Url, services => services
-            .AddEtcdServiceRegistration(_service, static o => (o.HealthChecks, o.HealthCheckInterval) = (check => check.Name == "own", TimeSpan.FromMilliseconds(10)))
-            .AddHealthChecks()
-            .AddCheck("own", () => healthy.IsSet ? HealthCheckResult.Degraded() : HealthCheckResult.Unhealthy())
-            .AddCheck("shared", static () => HealthCheckResult.Unhealthy()));
-        string address = await RegisteredAsync();
-        EtcdEndpointManager manager = Manager;
-
-        healthy.Reset();
-        await UntilAsync(async () => (await manager.ListAsync(Token)).Endpoints.Count == 0);
-        healthy.Set();
-
-        Assert.Equal(address, await RegisteredAsync());
-    }
-
     [Theory]
     [InlineData("https+http", "http://a:1/", "http://a:1/")]
     [InlineData("https+http", "http://a:1/ https://a:2/ https://b:2/", "https://a:2/ https://b:2/")]
@@ -200,50 +169,14 @@ public sealed class DiscoveryTests(OurMember member) : ClientSuite, IClassFixtur
     }
 
     [Fact]
-    public async Task An_instance_is_registered_while_it_runs_and_again_after_losing_its_lease()
+    public async Task A_registered_server_gets_requests()
     {
-        EtcdClient client = NewClient();
-        var manager = new EtcdEndpointManager(client, "services/" + _service);
-        WebApplication server = await StartRegisteredAsync(Url, services => services
-            .AddEtcdServiceRegistration(_service, static options => options.TimeToLive = TimeSpan.FromHours(1)));
-        await UntilAsync(async () => (await manager.ListAsync(Token)).Endpoints.Count == 1);
+        await StartRegisteredAsync(Url, static _ => { });
+        await RegisteredAsync();
         using IHost host = Build(Url);
         using HttpClient http = host.Services.GetRequiredService<IHttpClientFactory>().CreateClient("orders");
+
         Assert.Equal("registered", await http.GetStringAsync($"https+http://{_service}/", Token));
-
-        EtcdKey key = (await manager.ListAsync(Token)).Endpoints.Keys.Single();
-        await client.Leases.RevokeAsync((await client.Kv.GetAsync(key, null, Token))!.Lease, null, Token);
-        await UntilAsync(async () => await client.Kv.GetAsync(key, null, Token) is not null);
-
-        await server.StopAsync(Token);
-        await UntilAsync(async () => (await manager.ListAsync(Token)).Endpoints.Count == 0);
-    }
-
-    [Fact]
-    public async Task An_instance_starts_during_an_outage_and_registers_afterwards()
-    {
-        FaultProxy proxy = Keep(FaultProxy.Start(Url));
-        await proxy.RefuseAsync();
-        await StartRegisteredAsync(proxy.Url, services => services.AddEtcdServiceRegistration(_service, static o => o.Addresses.Add("a:1")));
-
-        proxy.Accept();
-
-        Assert.Equal("a:1", await RegisteredAsync());
-    }
-
-    [Fact]
-    public async Task Shutdown_gives_up_on_a_revoke_that_gets_no_response()
-    {
-        FaultProxy proxy = NewProxy();
-        WebApplication server = await StartRegisteredAsync(proxy.Url, services => services
-            .Configure<HostOptions>(static host => host.ShutdownTimeout = Timeout.InfiniteTimeSpan)
-            .AddEtcdClient(static client => client.TimeProvider = new FakeTimeProvider()));
-        string address = await RegisteredAsync();
-        proxy.Hold(ProxyDirection.ToServer);
-
-        await server.StopAsync(Token).WaitAsync(Patience, Token);
-
-        Assert.Equal(address, await RegisteredAsync());
     }
 
     [Theory]

@@ -7,14 +7,15 @@ namespace Etcd.Client.Tests.Suites;
 /// What the suites share. Each is run against a member of this project and against the real etcd; tests share the server of their class,
 /// so each works below a prefix of its own.
 /// </summary>
-public abstract class ClientSuite : IAsyncDisposable
+public abstract partial class ClientSuite : IAsyncDisposable
 {
     private readonly ConcurrentStack<IAsyncDisposable> _open = new();
 
-    protected static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
-
     /// <summary>The server; skips the test where there is none.</summary>
     protected abstract string Url { get; }
+
+    /// <summary>The clock of its clients. Etcd.VirtualTime.Tests replaces it.</summary>
+    protected TimeProvider Time { get; private set; } = TimeProvider.System;
 
     protected static CancellationToken Token => TestContext.Current.CancellationToken;
 
@@ -24,7 +25,7 @@ public abstract class ClientSuite : IAsyncDisposable
     protected EtcdClient NewClient(string? url = null, Action<EtcdClientOptions>? configure = null)
     {
         var options = EtcdClientOptions.Parse(url ?? Url);
-        options.Timeout = Patience;
+        (options.Timeout, options.TimeProvider) = (Patience, Time);
         // One that is there is connected to at the first try, however busy the machine is: tests count connections and attempts.
         options.ConnectTimeout = Patience;
         configure?.Invoke(options);
@@ -44,17 +45,6 @@ public abstract class ClientSuite : IAsyncDisposable
         _open.Push(disposable);
         return disposable;
     }
-
-    /// <summary>Waits for something that happens by itself.</summary>
-    protected static async Task UntilAsync(Func<ValueTask<bool>> condition)
-    {
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(Token);
-        patience.CancelAfter(Patience);
-        while (!await condition())
-            await Task.Delay(5, patience.Token);
-    }
-
-    protected static Task UntilAsync(Func<bool> condition) => UntilAsync(() => ValueTask.FromResult(condition()));
 
     /// <summary>Waits for a token to fire.</summary>
     protected static async Task FiresAsync(CancellationToken token)

@@ -3,6 +3,9 @@ namespace Etcd.Client.Tests.Suites;
 /// <summary>What the suites of locks, elections and queues share.</summary>
 public abstract class CoordinationSuite : ClientSuite
 {
+    /// <summary>How far a fake clock usually advances for each poll.</summary>
+    protected static readonly TimeSpan Step = TimeSpan.FromMilliseconds(20);
+
     private EtcdClient? _client;
 
     /// <summary>A client of the test.</summary>
@@ -17,18 +20,8 @@ public abstract class CoordinationSuite : ClientSuite
         UntilAsync(async () => await Client.Kv.CountAsync(EtcdRange.Prefix(prefix), cancellationToken: Token) == count);
 
     /// <summary>The same where a client needs its time to go on for that.</summary>
-    protected Task UntilKeysAsync(string prefix, int count, FakeTimeProvider time) => PassAsync(
-        time, async () => await Client.Kv.CountAsync(EtcdRange.Prefix(prefix), cancellationToken: Token) == count);
-
-    /// <summary>Waits for what a client does when time has passed; a little of it for each look.</summary>
-    protected static Task PassAsync(FakeTimeProvider time, Func<ValueTask<bool>> condition) => UntilAsync(async () =>
-    {
-        if (await condition())
-            return true;
-
-        time.Advance(TimeSpan.FromMilliseconds(20));
-        return false;
-    });
+    protected Task UntilKeysAsync(string prefix, int count, FakeTimeProvider time) => time.AdvanceUntilAsync(
+        Step, async () => await Client.Kv.CountAsync(EtcdRange.Prefix(prefix), cancellationToken: Token) == count);
 
     /// <summary>The task's result, or a failure after a while.</summary>
     protected static Task<T> InTimeAsync<T>(ValueTask<T> task) => InTimeAsync(task.AsTask());

@@ -1,3 +1,4 @@
+using Etcd.TestKit;
 using Etcd.TestKit.Network;
 
 namespace Etcd.Client.Tests.Suites;
@@ -50,6 +51,7 @@ public abstract class HandoffSuite : CoordinationSuite
     [Theory]
     [InlineData(1)]
     [InlineData(3)]
+    [Trait("Category", "Random")]
     public async Task Places_go_in_order_while_connections_break_and_waiters_give_up(int places)
     {
         FaultProxy proxy = NewProxy();
@@ -57,7 +59,7 @@ public abstract class HandoffSuite : CoordinationSuite
         EtcdSession[] sessions = await Task.WhenAll(Enumerable.Range(0, 8).Select(i => NewSessionAsync(clients[i % 2])));
         int turns = 0;
 
-        await Task.WhenAll(sessions.Select((session, seed) => RunAsync(session, new Random(seed)))).WaitAsync(Patience * 2, Token);
+        await Task.WhenAll(sessions.Select((session, seed) => RunAsync(session, Seeded.NewRandom(seed)))).WaitAsync(Patience, Token);
 
         Assert.InRange(turns, 8 * 6, 8 * 8);
         await UntilKeysAsync(Name, 0);

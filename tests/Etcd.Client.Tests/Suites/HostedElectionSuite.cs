@@ -279,15 +279,7 @@ public abstract class HostedElectionSuite : ClientSuite
         return UntilAsync(async () => await client.Kv.CountAsync(EtcdRange.Prefix(Election + "/"), cancellationToken: Token) == count);
     }
 
-    // A step for each look: what another thread has set for a moment ago happens with the next step.
-    private Task AdvanceUntilAsync(Func<bool> condition, TimeSpan? step = null) => UntilAsync(() =>
-    {
-        if (condition())
-            return true;
-
-        _time.Advance(step ?? TimeSpan.FromMilliseconds(100));
-        return condition();
-    });
+    private Task AdvanceUntilAsync(Func<bool> condition, TimeSpan? step = null) => _time.AdvanceUntilAsync(step ?? TimeSpan.FromMilliseconds(100), condition);
 
     /// <summary>What happened to services, in order.</summary>
     private sealed class Journal

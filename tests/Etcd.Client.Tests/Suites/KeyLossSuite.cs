@@ -124,7 +124,7 @@ public abstract class KeyLossSuite : CoordinationSuite
     private void Advance() => _time.Advance(TimeSpan.FromMilliseconds(500));
 
     private async Task<EtcdSession> OpenAsync(TimeProvider? time = null) => Keep(
-        await NewClient(configure: options => options.TimeProvider = time ?? _time).WithNamespace(Prefix).Leases.CreateSessionAsync(Patience, Token));
+        await NewClient(configure: options => options.TimeProvider = time ?? _time).WithNamespace(Prefix).Leases.CreateSessionAsync(TimeSpan.FromMinutes(1), Token));
 
     private async Task<EtcdKeyValue> NewestAsync() => (await Client.Kv.GetRangeAsync(EtcdRange.Prefix(Prefix), cancellationToken: Token))
         .Items.Where(key => !key.Lease.IsNone).MaxBy(key => key.CreateRevision)!;

@@ -114,7 +114,7 @@ public abstract partial class KvSuite : ClientSuite
         proxy.ResetAfterBytes = number => 20_000 + (number * 1000);
         IEtcdKv kv = NewClient(proxy.Url).Kv;
         var keys = new List<string>();
-        using var patience = new CancellationTokenSource(2 * Patience);
+        using var patience = new CancellationTokenSource(Patience);
         await foreach (EtcdKeyValue item in kv.ListAsync(EtcdRange.Prefix(Prefix), new EtcdListOptions { PageSize = 5 }, patience.Token))
         {
             keys.Add(item.Key.ToString());

@@ -191,7 +191,7 @@ public abstract class LockSuite : CoordinationSuite
         Task<EtcdLock?> trying = new EtcdMutex(session, Name).TryLockAsync(TimeSpan.FromMilliseconds(300), Token).AsTask();
         await UntilKeysAsync(Name + "/", 1);
 
-        await PassAsync(time, () => ValueTask.FromResult(trying.IsCompleted));
+        await time.AdvanceUntilAsync(Step, () => trying.IsCompleted);
         Assert.Null(await trying);
         proxy.Release();
 
@@ -210,7 +210,7 @@ public abstract class LockSuite : CoordinationSuite
         proxy.Hold(ProxyDirection.ToClient);
         Task<EtcdLock?> trying = new EtcdMutex(session, Name).TryLockAsync(TimeSpan.FromMilliseconds(300), Token).AsTask();
         await UntilKeysAsync(Name + "/", 1);
-        await PassAsync(time, () => ValueTask.FromResult(trying.IsCompleted));
+        await time.AdvanceUntilAsync(Step, () => trying.IsCompleted);
         Assert.Null(await trying);
         proxy.Release();
         await UntilKeysAsync(Name + "/", 0, time);

@@ -137,18 +137,18 @@ public abstract class NamedLockSuite : CoordinationSuite
         await proxy.RefuseAsync();
         proxy.Reset();
 
-        await PassAsync(time, TimeSpan.FromSeconds(1), () => one.IsLost);
+        await time.AdvanceUntilAsync(TimeSpan.FromSeconds(1), () => one.IsLost);
         await FiresAsync(one.LostToken);
         await FiresAsync(other.LostToken);
         await one.DisposeAsync();
         Task<EtcdLock> next = locks.AcquireAsync(Name, Token).AsTask();
         EtcdLock? none = null;
         Task<EtcdLock?> trying = locks.TryAcquireAsync("third", TimeSpan.FromSeconds(20), Token).AsTask();
-        await PassAsync(time, TimeSpan.FromSeconds(1), () => trying.IsCompleted);
+        await time.AdvanceUntilAsync(TimeSpan.FromSeconds(1), () => trying.IsCompleted);
         none = await trying;
         Assert.False(next.IsCompleted);
         proxy.Accept();
-        await PassAsync(time, TimeSpan.FromMilliseconds(20), () => next.IsCompleted);
+        await time.AdvanceUntilAsync(TimeSpan.FromMilliseconds(20), () => next.IsCompleted);
 
         Assert.Null(none);
         await using EtcdLock again = await next;
@@ -254,15 +254,6 @@ public abstract class NamedLockSuite : CoordinationSuite
         await Assert.ThrowsAsync<ArgumentOutOfRangeException>(async () => await locks.TryAcquireAsync(Name, TimeSpan.FromSeconds(-2), Token));
         await Assert.ThrowsAsync<ArgumentOutOfRangeException>(async () => await locks.AcquirePlaceAsync(Name, 0, Token));
     }
-
-    private static Task PassAsync(FakeTimeProvider time, TimeSpan step, Func<bool> condition) => UntilAsync(() =>
-    {
-        if (condition())
-            return true;
-
-        time.Advance(step);
-        return false;
-    });
 
     private async Task<bool> IsThereAsync(EtcdLock held) =>
         (await Client.WithNamespace(Prefix).Kv.CommitAsync(new EtcdTxn().If(held.StillHeld), cancellationToken: Token)).Succeeded;

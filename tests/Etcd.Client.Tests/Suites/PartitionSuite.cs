@@ -155,7 +155,7 @@ public abstract class PartitionSuite : WorkSuite
 
         clock.Advance(TimeToLive / 6);
         Assert.True(partition.IsLost);
-        await PassAsync(clock, () => ValueTask.FromResult(partition.LostToken.IsCancellationRequested));
+        await clock.AdvanceUntilAsync(Step, () => partition.LostToken.IsCancellationRequested);
         released.SetResult();
     }
 

@@ -20,17 +20,6 @@ public abstract class ScheduleSuite : WorkSuite
     private DateTimeOffset _now = Noon.AddMinutes(-30);
     private Func<CancellationToken, Task> _job = static _ => Task.CompletedTask;
 
-    /// <summary>Central European time, on any system.</summary>
-    public static TimeZoneInfo Berlin { get; } = TimeZoneInfo.CreateCustomTimeZone("CET", TimeSpan.FromHours(1), "CET", "CET", "CEST",
-    [
-        TimeZoneInfo.AdjustmentRule.CreateAdjustmentRule(
-            DateTime.MinValue.Date,
-            DateTime.MaxValue.Date,
-            TimeSpan.FromHours(1),
-            TimeZoneInfo.TransitionTime.CreateFloatingDateRule(new DateTime(1, 1, 1, 2, 0, 0), 3, 5, DayOfWeek.Sunday),
-            TimeZoneInfo.TransitionTime.CreateFloatingDateRule(new DateTime(1, 1, 1, 3, 0, 0), 10, 5, DayOfWeek.Sunday)),
-    ]);
-
     private string Keys => $"schedules/{Name}/";
 
     private IEnumerable<double> Hours => _runs.Select(static run => (run.Occurrence.Time - Noon).TotalHours);

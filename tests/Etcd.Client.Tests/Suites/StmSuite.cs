@@ -1,4 +1,5 @@
 using System.Globalization;
+using Etcd.TestKit;
 using Grpc.Core;
 
 namespace Etcd.Client.Tests.Suites;
@@ -15,6 +16,7 @@ public abstract class StmSuite : CoordinationSuite
 
     /// <summary>Money moves among accounts from many sides at once; none is made or lost.</summary>
     [Fact]
+    [Trait("Category", "Random")]
     public async Task Concurrent_transfers_keep_the_sum()
     {
         const int Accounts = 5;
@@ -25,7 +27,7 @@ public abstract class StmSuite : CoordinationSuite
 
         await Task.WhenAll(Enumerable.Range(0, Workers).Select(async worker =>
         {
-            var random = new Random(worker);
+            var random = Seeded.NewRandom(worker);
             EtcdClient client = NewClient();
             for (int i = 0; i < Transfers; i++)
             {

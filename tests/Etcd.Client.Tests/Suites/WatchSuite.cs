@@ -1,5 +1,6 @@
 using System.Text;
 using Etcd.Protocol.Errors;
+using Etcd.TestKit;
 using Etcd.TestKit.Network;
 
 namespace Etcd.Client.Tests.Suites;
@@ -67,10 +68,11 @@ public abstract class WatchSuite : ClientSuite
 
     /// <summary>Each connection is reset after a number of bytes, most in the middle of a message.</summary>
     [Fact]
+    [Trait("Category", "Random")]
     public async Task No_event_is_lost_doubled_or_moved_while_the_connection_is_cut_again_and_again()
     {
         const int Events = 20_000;
-        var random = new Random(4711);
+        var random = Seeded.NewRandom();
         FaultProxy proxy = NewProxy();
         EtcdClient writer = NewClient();
         EtcdClient reader = NewClient(proxy.Url, options => options.Retry.MaxDelay = TimeSpan.FromMilliseconds(50));
@@ -196,6 +198,7 @@ public abstract class WatchSuite : ClientSuite
 
     /// <summary>A model is fed by the watch while another client writes; in the end it equals the store.</summary>
     [Fact]
+    [Trait("Category", "Random")]
     public async Task A_snapshot_and_its_changes_make_the_store()
     {
         const int Changes = 2000;
@@ -222,7 +225,7 @@ public abstract class WatchSuite : ClientSuite
 
         async Task ChangeAsync(EtcdClient client, int changes)
         {
-            var random = new Random(99);
+            var random = Seeded.NewRandom();
             for (int i = 0; i < changes; i++)
             {
                 string key = $"{Prefix}{random.Next(100):d2}";

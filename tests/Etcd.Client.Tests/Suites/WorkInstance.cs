@@ -12,12 +12,13 @@ public sealed class WorkInstance : IAsyncDisposable
 {
     private readonly ServiceProvider _services;
     private readonly IHostedService[] _hosted;
+    private readonly TimeProvider _clock;
 
-    public WorkInstance(string name, EtcdClient client, FakeTimeProvider clock, Action<IServiceCollection> add)
+    public WorkInstance(string name, EtcdClient client, TimeProvider clock, Action<IServiceCollection> add)
     {
-        (Name, Client, Clock) = (name, client, clock);
+        (Name, Client, _clock) = (name, client, clock);
         IServiceCollection services = new ServiceCollection()
-            .AddSingleton(this).AddSingleton<IEtcdClient>(client).AddSingleton<TimeProvider>(clock)
+            .AddSingleton(this).AddSingleton<IEtcdClient>(client).AddSingleton(clock)
             .AddLogging(logging => logging.AddProvider(new FakeLoggerProvider(Logged)));
         add(services);
         _services = services.BuildServiceProvider(validateScopes: true);
@@ -28,7 +29,7 @@ public sealed class WorkInstance : IAsyncDisposable
 
     public EtcdClient Client { get; }
 
-    public FakeTimeProvider Clock { get; }
+    public FakeTimeProvider Clock => (FakeTimeProvider)_clock;
 
     public FakeLogCollector Logged { get; } = new();
 

@@ -13,6 +13,17 @@ public abstract class WorkSuite : CoordinationSuite
     protected const int Lost = 133;
     protected const int StopsSlowly = 134;
 
+    /// <summary>Central European time, on any system.</summary>
+    public static TimeZoneInfo Berlin { get; } = TimeZoneInfo.CreateCustomTimeZone("CET", TimeSpan.FromHours(1), "CET", "CET", "CEST",
+    [
+        TimeZoneInfo.AdjustmentRule.CreateAdjustmentRule(
+            DateTime.MinValue.Date,
+            DateTime.MaxValue.Date,
+            TimeSpan.FromHours(1),
+            TimeZoneInfo.TransitionTime.CreateFloatingDateRule(new DateTime(1, 1, 1, 2, 0, 0), 3, 5, DayOfWeek.Sunday),
+            TimeZoneInfo.TransitionTime.CreateFloatingDateRule(new DateTime(1, 1, 1, 3, 0, 0), 10, 5, DayOfWeek.Sunday)),
+    ]);
+
     protected string Name { get; } = Guid.NewGuid().ToString("n");
 
     protected List<WorkInstance> Instances { get; } = [];

@@ -11,15 +11,16 @@ namespace Etcd.Configuration.Tests.Rollouts;
 /// </summary>
 public sealed class StageJudgeTests
 {
-    private const int Runs = 1000;
-
-    [Fact]
-    public void Fewer_than_one_in_a_hundred_healthy_changes_are_rolled_back()
+    // A bound on a rate fails for some seeds by chance, so these are fixed.
+    [Theory]
+    [InlineData(200)]
+    [InlineData(1000, Traits = ["Category", "CI"])]
+    public void Fewer_than_one_in_a_hundred_healthy_changes_are_rolled_back(int runs)
     {
-        string[] aborts = [.. Enumerable.Range(0, Runs).Select(static seed => Run(seed, harm: 0)).OfType<string>()];
+        string[] aborts = [.. Enumerable.Range(0, runs).Select(static seed => Run(seed, harm: 0)).OfType<string>()];
 
-        TestContext.Current.TestOutputHelper!.WriteLine($"{aborts.Length} of {Runs} were rolled back.");
-        Assert.True(aborts.Length < Runs / 100, $"{aborts.Length}\n{string.Join('\n', aborts.Take(20))}");
+        TestContext.Current.TestOutputHelper!.WriteLine($"{aborts.Length} of {runs} were rolled back.");
+        Assert.True(aborts.Length < runs / 100, $"{aborts.Length}\n{string.Join('\n', aborts.Take(20))}");
     }
 
     [Theory]

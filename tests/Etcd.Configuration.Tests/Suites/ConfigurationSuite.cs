@@ -27,7 +27,7 @@ public abstract class ConfigurationSuite : ClientSuite
             .AddEtcd(source =>
             {
                 source.ConnectionString = url ?? Url;
-                source.LoadTimeout = Patience;
+                (source.LoadTimeout, source.TimeProvider) = (Patience, Time);
                 configure(source);
             })
             .Build();

@@ -9,7 +9,7 @@ public abstract class RolloutSuite : ConfigurationSuite
 {
     protected static readonly TimeSpan Forever = TimeSpan.FromDays(1);
 
-    protected EtcdSettingsStore Store => new(Client, Prefix);
+    protected EtcdSettingsStore Store => new(Client, Prefix, Time);
 
     [Fact]
     public async Task A_good_change_reaches_each_service_stage_by_stage_without_a_flicker()
@@ -66,10 +66,8 @@ public abstract class RolloutSuite : ConfigurationSuite
         await Assert.ThrowsAsync<EtcdConfigurationException>(() => Store.PlanRevertAsync(history[1].Revision, force: true, Token));
     }
 
-    protected virtual EtcdRolloutOptions Paced(EtcdRolloutOptions options) => options;
-
     protected async Task<EtcdRolloutProgress> RollOutAsync(string color, string stages, TimeSpan bake, EtcdSettingsStore? store = null) =>
-        await (store ??= Store).RollOutAsync(await PlanAsync(color), "ann", null, Paced(new() { Stages = EtcdRolloutStage.ParseList(stages), Bake = bake }), Token);
+        await (store ??= Store).RollOutAsync(await PlanAsync(color), "ann", null, new() { Stages = EtcdRolloutStage.ParseList(stages), Bake = bake }, Token);
 
     protected Task<EtcdSettingsPlan> PlanAsync(string color) => Store.PlanImportAsync(new Dictionary<string, string?> { ["Color"] = color }, cancellationToken: Token);
 

@@ -6,13 +6,13 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Testing;
 
-namespace Etcd.Client.Tests.Hosting;
+namespace Etcd.VirtualTime.Tests.Hosting;
 
 /// <summary>
 /// Goal: wherever the SDK runs user code, an exception, a foreign cancellation or a hang is logged or reaches the caller. Method: such code at
 /// each of those places.
 /// </summary>
-public sealed class UserCodeTests(OurMember member) : ClientSuite, IClassFixture<OurMember>
+public sealed class UserCodeTests : ClientSuite
 {
     private const int ServiceFailed = 104;
     private const int StopFailed = 106;
@@ -21,7 +21,7 @@ public sealed class UserCodeTests(OurMember member) : ClientSuite, IClassFixture
 
     private readonly FakeLogCollector _logged = new();
 
-    protected override string Url => member.Url;
+    protected override string Url => Member.Url;
 
     public static TheoryData<string, bool> Failures => new(
         from place in (string[])["create", "start", "execute", "run"] from isCancellation in (bool[])[false, true] select (place, isCancellation));
@@ -88,10 +88,7 @@ public sealed class UserCodeTests(OurMember member) : ClientSuite, IClassFixture
         var release = new TaskCompletionSource();
         var script = new Script(place, _ => release.Task);
         IHost host = await LeadAsync(script, TimeSpan.FromSeconds(place == "start" ? 3 : 60));
-        // If a stall costs the lease first, the service is reported as slow to stop instead.
-        await (place == "start"
-            ? UntilAsync(() => _logged.GetSnapshot().Any(static record => record.Id.Id is StartsSlowly or StopsSlowly))
-            : script.AllRun.Task.WaitAsync(Patience, Token));
+        await (place == "start" ? LoggedAsync(StartsSlowly) : script.AllRun.Task.WaitAsync(Patience, Token));
 
         var stopping = Task.Run(() => host.StopAsync(Token), Token);
         await LoggedAsync(StopsSlowly);
@@ -134,29 +131,24 @@ public sealed class UserCodeTests(OurMember member) : ClientSuite, IClassFixture
     {
         const int Unavailable = 62;
         var timeout = TimeSpan.FromMilliseconds(200);
-        FaultProxy proxy = NewProxy();
-        EtcdLocks locks = NewLocks(proxy.Url, new EtcdLocksOptions { ThrowIfUnavailable = throws });
+        VirtualPort port = NewPort();
+        EtcdLocks locks = NewLocks(port.Url, new EtcdLocksOptions { ThrowIfUnavailable = throws });
         await locks.AcquireAsync(Prefix, Token);
-        // The probe after a timeout has one second, so a stalled machine looks like an outage.
-        await UntilAsync(async () =>
-        {
-            _logged.Clear();
-            return await Record.ExceptionAsync(async () => Assert.Null(await locks.TryAcquireAsync(Prefix, timeout, Token))) is null
-                && _logged.GetSnapshot().All(static record => record.Id.Id != Unavailable);
-        });
+        Assert.Null(await locks.TryAcquireAsync(Prefix, timeout, Token));
+        Assert.DoesNotContain(_logged.GetSnapshot(), static record => record.Id.Id == Unavailable);
 
-        proxy.Hold(ProxyDirection.ToServer);
+        port.Hold(ProxyDirection.ToServer);
         Exception? failure = await Record.ExceptionAsync(async () => Assert.Null(await locks.TryAcquireAsync(Prefix, timeout, Token)));
 
         Assert.Equal(throws ? typeof(EtcdUnavailableException) : null, failure?.GetType());
         Assert.Equal(!throws, _logged.GetSnapshot().Any(static record => record.Id.Id == Unavailable));
-        proxy.Release();
+        port.Release();
     }
 
     private EtcdLocks NewLocks(string url, EtcdLocksOptions? options = null)
     {
         ILoggerFactory logging = LoggerFactory.Create(builder => builder.AddProvider(new FakeLoggerProvider(_logged)));
-        return Keep(new EtcdLocks(Keep(new EtcdClient(EtcdClientOptions.Parse(url), logging)), options));
+        return Keep(new EtcdLocks(Keep(new EtcdClient(new() { Endpoints = { url }, TimeProvider = Time }, logging)), options));
     }
 
     private async Task<FakeLogRecord> LoggedAsync(int id)
@@ -170,7 +162,7 @@ public sealed class UserCodeTests(OurMember member) : ClientSuite, IClassFixture
     private async Task<IHost> LeadAsync(Script script, TimeSpan? timeToLive = null)
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
-        builder.Services.AddLogging(logging => logging.AddProvider(new FakeLoggerProvider(_logged))).AddSingleton(script).AddEtcdClient(Url);
+        World.Clock.AddTo(builder.Services).AddLogging(logging => logging.AddProvider(new FakeLoggerProvider(_logged))).AddSingleton(script).AddEtcdClient(Url);
         builder.Services
             .AddEtcdLeaderElection(Prefix, options =>
                 (options.TimeToLive, options.StopTimeout, options.RetryDelay) = (timeToLive ?? Patience, TimeSpan.FromMilliseconds(50), Patience))
@@ -225,7 +217,13 @@ public sealed class UserCodeTests(OurMember member) : ClientSuite, IClassFixture
     {
         public async Task RunAsync(EtcdLeadership leadership, CancellationToken stoppingToken)
         {
-            stoppingToken.Register(() => script.AtAsync("callback", CancellationToken.None).GetAwaiter().GetResult());
+            stoppingToken.Register(() =>
+            {
+                Task code = script.AtAsync("callback", CancellationToken.None);
+                if (!code.IsCompleted)
+                    SerialPool.Block(code);
+                code.GetAwaiter().GetResult();
+            });
             await script.Executes.Task.WaitAsync(stoppingToken);
             script.AllRun.SetResult();
             await script.AtAsync("run", stoppingToken);

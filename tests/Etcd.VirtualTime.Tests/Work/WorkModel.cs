@@ -1,48 +1,45 @@
 using Etcd.Client.Hosting;
 using Etcd.Client.Tests.Suites;
 using Etcd.TestKit;
-using Etcd.TestKit.Members;
-using Etcd.TestKit.Network;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace Etcd.Client.Tests.Work;
+namespace Etcd.VirtualTime.Tests.Work;
 
 /// <summary>
-/// Instances with the real SDK share partitions and a schedule on a real member, around a change of daylight saving time. All clocks are fake and
-/// skewed. Instances are killed, paused, cut off and redeployed, and the store is restored and compacted. A paused instance has a frozen clock and
-/// connection. <see cref="WorkLedger"/> judges what their services see.
+/// Instances with the real SDK share partitions and a schedule on a real member, around a change of daylight saving time. Their clocks are
+/// skewed. Instances are killed, paused, cut off and redeployed, and the store is restored and compacted.
+/// <see cref="WorkLedger"/> judges what their services see.
 /// </summary>
 internal sealed class WorkModel : IAsyncDisposable
 {
     private const int Faults = 10;
     private const int InstancesMax = 4;
 
-    // A TTL for dead leases to expire, half of one until adoption, and one for a missed occurrence. The rest is for a machine so busy that sessions
-    // are lost while the first ticks rush by.
-    private const int RecoveryTicks = 5 * 6;
+    // A TTL for dead leases to expire, half of one until adoption, and one for a missed occurrence.
+    private const int RecoveryTicks = 6 + 3 + 6;
 
     private static readonly TimeSpan TimeToLive = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan Tick = TimeToLive / 6;
     private static readonly string[] Expressions = ["* * * * *", "*/30 * * * * *", "0-2,57-59 1-3 * * *"];
 
     private readonly Random _random;
-    private readonly FakeTimeProvider _clock;
+    private readonly World _world;
+    private readonly VirtualProcess _clock;
     private readonly List<Node> _nodes = [];
     private readonly List<Node> _everStarted = [];
     private readonly List<string> _history = [];
     private readonly WorkLedger _ledger = new();
     private readonly int _partitions;
     private readonly Action<EtcdScheduleOptions> _policies;
-    private InProcessMember _member = null!;
-    private EtcdClient _operator = null!;
+    private readonly VirtualMember _member;
+    private readonly EtcdClient _operator;
     private (byte[] Bytes, long Revision)? _snapshot;
     private string _expression;
 
-    private WorkModel(int seed)
+    private WorkModel(World world, VirtualMember member)
     {
-        _random = new Random(seed);
-        DateTimeOffset change = _random.Next(2) == 0 ? new(2030, 3, 31, 1, 0, 0, TimeSpan.Zero) : new(2030, 10, 27, 1, 0, 0, TimeSpan.Zero);
-        _clock = new FakeTimeProvider(change.AddSeconds(-_random.Next(30, 180)));
+        (_world, _member, _random, _clock) = (world, member, world.Random, world.Clock);
+        _operator = world.Clock.NewClient(member.Url);
         _partitions = _random.Next(1, 13);
         _expression = Expressions[_random.Next(Expressions.Length)];
         (int missed, int overlap, int interruption) = (_random.Next(2), _random.Next(3), _random.Next(2));
@@ -66,10 +63,11 @@ internal sealed class WorkModel : IAsyncDisposable
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
-    /// <returns>How often each thing happened.</returns>
-    public static async Task<IReadOnlyDictionary<string, int>> RunAsync(int seed)
+    public static async Task<ModelRun> RunAsync(int seed)
     {
-        await using var model = new WorkModel(seed);
+        DateTimeOffset change = seed % 2 == 0 ? new(2030, 3, 31, 1, 0, 0, TimeSpan.Zero) : new(2030, 10, 27, 1, 0, 0, TimeSpan.Zero);
+        await using World world = await World.StartAsync(seed, change.AddSeconds(-30 - (seed % 151)));
+        await using var model = new WorkModel(world, (await world.StartClusterAsync())[0]);
         try
         {
             await model.RunAsync();
@@ -77,10 +75,10 @@ internal sealed class WorkModel : IAsyncDisposable
         catch (Exception e) when (!Token.IsCancellationRequested)
         {
             IEnumerable<string> logs = model._nodes.SelectMany(static node => node.Instance.Logged.Messages.TakeLast(8).Select(m => $"{node.Instance.Name}: {m}"));
-            Assert.Fail($"seed {seed}: {string.Join(", ", model._history)}\n{e}\n{string.Join('\n', logs)}");
+            Assert.Fail($"{string.Join(", ", model._history)}\n{e}\n{string.Join('\n', logs)}");
         }
 
-        return model._ledger.Counts;
+        return new(world.Trace, model._ledger.Counts);
     }
 
     public async ValueTask DisposeAsync()
@@ -88,13 +86,10 @@ internal sealed class WorkModel : IAsyncDisposable
         foreach (Node node in _everStarted)
             await node.DisposeAsync();
         await _operator.DisposeAsync();
-        await _member.DisposeAsync();
     }
 
     private async Task RunAsync()
     {
-        _member = await InProcessMember.StartAsync(clock: _clock);
-        _operator = new EtcdClient($"Endpoints={_member.Url};Timeout=00:02:00;ConnectTimeout=00:02:00");
         for (int i = _random.Next(1, 4); i > 0; i--)
             await StartAsync();
         await RecoverAsync("start", static () => ValueTask.FromResult(true));
@@ -109,7 +104,9 @@ internal sealed class WorkModel : IAsyncDisposable
             if (_snapshot is null && _random.Next(2) == 0)
                 await SaveAsync();
             for (; ticks > 0; ticks--)
-                await TickAsync(TimeSpan.FromMilliseconds(5));
+                await TickAsync();
+            // Without ticks, the next fault hits the reaction to this one.
+            await _world.PassAsync(TimeSpan.FromMilliseconds(_random.Next(20)));
         }
 
         _nodes.ForEach(Heal);
@@ -136,11 +133,10 @@ internal sealed class WorkModel : IAsyncDisposable
                     await StartAsync();
                 break;
             case Fault.Pause:
-                node.IsPaused = true;
-                node.Proxy.Hold(ProxyDirection.Both);
+                node.Process.Pause();
                 break;
             case Fault.CutOff:
-                node.Proxy.Hold(ProxyDirection.Both);
+                node.Port.Hold();
                 break;
             case Fault.Heal:
                 _nodes.ForEach(Heal);
@@ -153,7 +149,7 @@ internal sealed class WorkModel : IAsyncDisposable
                 break;
             case Fault.Compact:
                 await _operator.Kv.CompactAsync((await _operator.Kv.PutAsync("compacted", "", null, Token)).Revision, null, Token);
-                _nodes.ForEach(static node => node.Proxy.Reset());
+                _nodes.ForEach(static node => node.Port.Reset());
                 break;
             case Fault.Trigger:
                 await _operator.TriggerScheduleAsync("job", Token);
@@ -163,19 +159,18 @@ internal sealed class WorkModel : IAsyncDisposable
 
     private async Task StartAsync()
     {
-        var skew = TimeSpan.FromSeconds(_random.Next(-20, 21));
-        var clock = new FakeTimeProvider(_clock.GetUtcNow() + skew);
-        var proxy = FaultProxy.Start(_member.Url);
-        var client = new EtcdClient(new EtcdClientOptions { Endpoints = { proxy.Url }, TimeProvider = clock });
+        var clock = new VirtualProcess(_world) { Skew = TimeSpan.FromSeconds(_random.Next(-20, 21)) };
+        VirtualPort port = _world.NewPort(_member);
+        EtcdClient client = clock.NewClient(port.Url);
         string name = $"i{_everStarted.Count}";
         var instance = new WorkInstance(name, client, clock, services =>
         {
             services.AddEtcdPartitions("work", _partitions, Configure).AddPartitionService<WorkInstance.Service>();
-            services.AddEtcdSchedule<WorkInstance.Job>("job", _expression, ScheduleSuite.Berlin, _policies + Configure);
+            services.AddEtcdSchedule<WorkInstance.Job>("job", _expression, WorkSuite.Berlin, _policies + Configure);
         });
-        var node = new Node(instance, proxy, skew);
+        var node = new Node(instance, port, clock);
         var duration = TimeSpan.FromSeconds(_random.Next(3) * 20);
-        instance.Serve = (partition, stopping) => _ledger.ServeAsync(partition, () => node.IsPaused || node.IsDead, stopping);
+        instance.Serve = (partition, stopping) => _ledger.ServeAsync(partition, () => node.Process.IsPaused || node.IsDead, stopping);
         instance.Run = (occurrence, stopping) =>
         {
             _ledger.Ran(occurrence, _clock.GetUtcNow());
@@ -195,9 +190,9 @@ internal sealed class WorkModel : IAsyncDisposable
         foreach (Node old in _nodes.ToArray())
         {
             await StartAsync();
-            Task stopped = old.IsPaused ? Task.CompletedTask : old.Instance.StopAsync();
-            await TickAsync(TimeSpan.FromMilliseconds(5));
-            await stopped.WaitAsync(TimeSpan.FromMilliseconds(50), Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            Task stopped = old.Process.IsPaused ? Task.CompletedTask : old.Instance.StopAsync();
+            await TickAsync();
+            Assert.Null(stopped.Exception);
             _nodes.Remove(old);
             await old.DisposeAsync();
         }
@@ -222,67 +217,52 @@ internal sealed class WorkModel : IAsyncDisposable
         _snapshot = null;
     }
 
-    private void Heal(Node node)
+    private static void Heal(Node node)
     {
-        node.Instance.Clock.SetUtcNow(_clock.GetUtcNow() + node.Skew);
-        node.IsPaused = false;
-        node.Proxy.Release();
+        node.Process.Resume();
+        node.Port.Release();
     }
 
-    // The instances' clocks go first: the SDK promises nothing if the member's runs faster by more than its margin.
-    private async Task TickAsync(TimeSpan realTime)
+    private async Task TickAsync()
     {
-        foreach (Node node in _nodes.Where(static node => !node.IsPaused))
-            node.Instance.Clock.Advance(Tick);
-        _clock.Advance(Tick);
-        await Task.Delay(realTime, Token);
+        await _world.PassAsync(Tick);
         await _ledger.CheckFencesAsync(_operator, Token);
     }
 
-    /// <summary>Requires that all partitions are served within a bound of fake time. Each tick waits longer, so a busy machine catches up.</summary>
+    /// <summary>Requires that all partitions are served within a bound.</summary>
     private async Task RecoverAsync(string what, Func<ValueTask<bool>> also)
     {
         for (int tick = 0; tick <= RecoveryTicks; tick++)
         {
-            for (int look = 0; look < Math.Min(400, Math.Pow(1.4, tick)); look++)
+            IEnumerable<EtcdPartition> owned = _nodes.SelectMany(static node => node.Instance.Owned);
+            if ((await _ledger.CheckFencesAsync(_operator, Token)).Intersect(owned).Count() == _partitions && await also())
             {
-                IEnumerable<EtcdPartition> owned = _nodes.SelectMany(static node => node.Instance.Owned);
-                if ((await _ledger.CheckFencesAsync(_operator, Token)).Intersect(owned).Count() == _partitions && await also())
-                {
-                    _ledger.Count($"{what} within {(tick + 5) / 6} TTLs");
-                    return;
-                }
-
-                await Task.Delay(15, Token);
+                _ledger.Count($"{what} within {(tick + 5) / 6} TTLs");
+                return;
             }
 
-            await TickAsync(TimeSpan.Zero);
+            await _world.PassAsync(Tick);
         }
 
         Assert.Fail($"no {what} within {Tick * RecoveryTicks}");
     }
 
-    private sealed class Node(WorkInstance instance, FaultProxy proxy, TimeSpan skew) : IAsyncDisposable
+    private sealed class Node(WorkInstance instance, VirtualPort port, VirtualProcess process) : IAsyncDisposable
     {
-        private volatile bool _isPaused;
-        private volatile bool _isDead;
-
         public WorkInstance Instance => instance;
 
-        public FaultProxy Proxy => proxy;
+        public VirtualPort Port => port;
 
-        public TimeSpan Skew => skew;
+        public VirtualProcess Process => process;
 
-        public bool IsPaused { get => _isPaused; set => _isPaused = value; }
-
-        public bool IsDead => _isDead;
+        public bool IsDead { get; private set; }
 
         public async ValueTask DisposeAsync()
         {
-            if (_isDead)
+            if (IsDead)
                 return;
-            _isDead = true;
-            await proxy.DisposeAsync();
+            IsDead = true;
+            port.Close();
             await instance.DisposeAsync();
         }
     }

@@ -1,26 +1,24 @@
-using System.Collections.Concurrent;
 using Etcd.Client.Hosting;
 
-namespace Etcd.Client.Tests.Work;
+namespace Etcd.VirtualTime.Tests.Work;
 
-/// <summary>Records every claim that user code was given, and checks the invariants of <see cref="WorkModel"/>. Safe for concurrent use.</summary>
+/// <summary>Records every claim that user code was given, and checks the invariants of <see cref="WorkModel"/>.</summary>
 internal sealed class WorkLedger
 {
     private static readonly TimeSpan SkewMax = TimeSpan.FromSeconds(20);
 
-    private readonly Lock _gate = new();
     private readonly List<(EtcdPartition Partition, Func<bool> IsFrozen)> _serving = [];
     private readonly List<EtcdClaim> _claims = [];
     private readonly HashSet<EtcdClaim> _refused = [];
     private readonly List<(long From, long To)> _rewound = [];
-    private readonly ConcurrentQueue<string> _violations = [];
-    private readonly ConcurrentDictionary<string, int> _counts = [];
+    private readonly List<string> _violations = [];
+    private readonly Dictionary<string, int> _counts = [];
 
     public bool AllowsOverlap { get; set; }
 
     public IReadOnlyDictionary<string, int> Counts => _counts;
 
-    public void Count(string what) => _counts.AddOrUpdate(what, 1, static (_, count) => count + 1);
+    public void Count(string what) => _counts[what] = _counts.GetValueOrDefault(what) + 1;
 
     /// <summary>Notes that a restore has undone the revisions between these.</summary>
     public void Rewound(long from, long to)
@@ -32,44 +30,31 @@ internal sealed class WorkLedger
     /// <summary>A partition's service. Its predecessor must have stopped or know of its loss, unless that one's process is frozen or dead.</summary>
     public async Task ServeAsync(EtcdPartition partition, Func<bool> isFrozen, CancellationToken stopping)
     {
-        lock (_gate)
-        {
-            if (!isFrozen() && !partition.IsLost && _serving.Any(s => s.Partition.Index == partition.Index && !s.IsFrozen() && !s.Partition.IsLost))
-                _violations.Enqueue($"two services run for partition {partition.Name}");
-            _serving.Add((partition, isFrozen));
-            _claims.Add(partition);
-        }
-
+        if (!isFrozen() && !partition.IsLost && _serving.Any(s => s.Partition.Index == partition.Index && !s.IsFrozen() && !s.Partition.IsLost))
+            _violations.Add($"two services run for partition {partition.Name}");
+        _serving.Add((partition, isFrozen));
+        _claims.Add(partition);
         Count("partition claims");
         await Task.Delay(Timeout.Infinite, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await Task.Yield();
-        lock (_gate)
-            _serving.Remove((partition, isFrozen));
+        _serving.Remove((partition, isFrozen));
     }
 
     public void Ran(EtcdOccurrence occurrence, DateTimeOffset now)
     {
-        // An instance's clock is advanced just before the true one.
-        if (occurrence.Time > now + SkewMax + TimeSpan.FromSeconds(10))
-            _violations.Enqueue($"{occurrence.Time} ran at {now}");
-        lock (_gate)
-            _claims.Add(occurrence);
+        if (occurrence.Time > now + SkewMax)
+            _violations.Add($"{occurrence.Time} ran at {now}");
+        _claims.Add(occurrence);
         Count("occurrences");
     }
 
-    public bool HasRunSince(DateTimeOffset time)
-    {
-        lock (_gate)
-            return _claims.Any(claim => claim is EtcdOccurrence { IsTriggered: false } run && run.Time > time);
-    }
+    public bool HasRunSince(DateTimeOffset time) => _claims.Any(claim => claim is EtcdOccurrence { IsTriggered: false } run && run.Time > time);
 
     /// <summary>Tries every fence ever issued at one revision, as if no holder had ever stopped writing.</summary>
     /// <returns>The claims that pass.</returns>
     public async Task<EtcdClaim[]> CheckFencesAsync(IEtcdClient client, CancellationToken cancellation)
     {
-        EtcdClaim[] claims;
-        lock (_gate)
-            claims = [.. _claims];
+        EtcdClaim[] claims = [.. _claims];
         // Nested, to stay within the limit of operations.
         EtcdOp<EtcdTxnResult>[][] tries = [.. claims.Select(static claim => EtcdOp.Txn(new EtcdTxn().If(claim.StillHeld))).Chunk(32)];
         EtcdOp<EtcdTxnResult>[] chunks = [.. tries.Select(static chunk => EtcdOp.Txn(new EtcdTxn().Then(chunk)))];
@@ -92,9 +77,7 @@ internal sealed class WorkLedger
     /// <summary>Each occurrence has one first run, apart from those whose claims a restore has undone.</summary>
     public void CheckOccurrences()
     {
-        EtcdOccurrence[] runs;
-        lock (_gate)
-            runs = [.. _claims.OfType<EtcdOccurrence>().Where(static run => !run.IsTriggered && !run.IsRepeat).OrderBy(static run => run.FencingRevision)];
+        EtcdOccurrence[] runs = [.. _claims.OfType<EtcdOccurrence>().Where(static run => !run.IsTriggered && !run.IsRepeat).OrderBy(static run => run.FencingRevision)];
         Assert.All(runs, static run => Assert.Equal(0, run.Time.Second % 30));
         foreach (IGrouping<DateTimeOffset, EtcdOccurrence> same in runs.GroupBy(static run => run.Time))
         {

@@ -1,32 +1,21 @@
 using Etcd.Client.Tests.Suites;
 using Etcd.Protocol.Errors;
-using Etcd.Server.Primitives;
-using Etcd.TestKit.Members;
-using Etcd.TestKit.Processes;
 
-namespace Etcd.Client.Tests;
+namespace Etcd.VirtualTime.Tests.Connections;
 
 /// <summary>
 /// Goal: who asks for a member with a leader is not served by one without. Method: a member of a cluster of two whose other member is not there.
 /// </summary>
-public sealed class LeaderlessTests : ClientSuite, IAsyncLifetime
+public sealed class LeaderlessTests : ClientSuite
 {
-    private InProcessMember? _lonely;
-    private InProcessMember? _whole;
+    private VirtualMember? _lonely;
 
     protected override string Url => _lonely!.Url;
 
-    public async ValueTask InitializeAsync()
+    public override async ValueTask InitializeAsync()
     {
-        int port = FreePorts.TakeRow(2);
-        var peer = EtcdUrl.Parse($"http://127.0.0.1:{port}");
-        _lonely = Keep(await InProcessMember.StartAsync(configure: options => options with
-        {
-            ListenPeerUrls = [peer],
-            InitialAdvertisePeerUrls = [peer],
-            InitialCluster = $"{options.Name}={peer},other=http://127.0.0.1:{port + 1}",
-        }));
-        _whole = Keep(await InProcessMember.StartAsync());
+        await base.InitializeAsync();
+        _lonely = (await World.StartClusterAsync(1, static options => options with { InitialCluster = $"{options.InitialCluster},other=http://other.invalid:1" }))[0];
     }
 
     [Fact]
@@ -51,9 +40,9 @@ public sealed class LeaderlessTests : ClientSuite, IAsyncLifetime
         // Each client begins with any of the two.
         for (int i = 0; i < 4; i++)
         {
-            await using EtcdWatcher watcher = await NewClient($"{Url},{_whole!.Url}").Watch.StartAsync(EtcdRange.All, null, Token);
+            await using EtcdWatcher watcher = await NewClient($"{Url},{Member.Url}").Watch.StartAsync(EtcdRange.All, null, Token);
             await using IAsyncEnumerator<EtcdWatchBatch> batches = watcher.GetAsyncEnumerator(Token);
-            EtcdPutResult put = await NewClient(_whole.Url).Kv.PutAsync("k", $"{i}", cancellationToken: Token);
+            EtcdPutResult put = await NewClient(Member.Url).Kv.PutAsync("k", $"{i}", cancellationToken: Token);
             Assert.Equal(put.Revision, (await NextAsync(batches)).Revision);
         }
     }

@@ -1,28 +1,22 @@
 using System.Collections.Concurrent;
 using System.Net;
-using Etcd.Client;
+using Etcd.Configuration;
 using Etcd.Configuration.Tests.Suites;
-using Etcd.Testing;
-using Etcd.TestKit.Members;
-using Etcd.TestKit.Network;
 using Etcd.TestKit.Processes;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.TestHost;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
-using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 
-namespace Etcd.Configuration.Tests.Rollouts;
+namespace Etcd.VirtualTime.Tests.Rollouts;
 
-/// <summary>Goal: validation, health and every failure of a participant take a candidate back. Method: real hosts, which report faster than usual.</summary>
-[Trait("Category", "CI")]
-public sealed class RolloutTests(OurEtcd etcd) : RolloutSuite, IClassFixture<OurEtcd>
+/// <summary>Goal: validation, health and every failure of a participant take a candidate back. Method: real hosts on ASP.NET Core's test server.</summary>
+public sealed class RolloutTests : RolloutSuite
 {
-    private TimeSpan _patience = Patience;
-
-    protected override string Url => etcd.Url;
+    protected override string Url => Member.Url;
 
     [Fact]
     public async Task A_check_asks_applications_that_do_not_validate_and_changes_nothing()
@@ -32,8 +26,8 @@ public sealed class RolloutTests(OurEtcd etcd) : RolloutSuite, IClassFixture<Our
         await UntilReportsAsync(1);
         IEnumerable<string?> seen = Record(app.Configuration, () => app.Configuration["Color"]);
 
-        Assert.Equal(EtcdRolloutPhase.Checked, (await Store.CheckAsync(await PlanAsync("blue"), "ann", Paced(new()), Token)).Phase);
-        Assert.StartsWith("orders a rejected the candidate: The change to", (await Store.CheckAsync(await PlanAsync("pink"), "ann", Paced(new()), Token)).AbortReason);
+        Assert.Equal(EtcdRolloutPhase.Checked, (await Store.CheckAsync(await PlanAsync("blue"), "ann", null, Token)).Phase);
+        Assert.StartsWith("orders a rejected the candidate: The change to", (await Store.CheckAsync(await PlanAsync("pink"), "ann", null, Token)).AbortReason);
         Assert.Single(await Store.GetHistoryAsync(Token));
         Assert.Empty(seen);
     }
@@ -57,8 +51,8 @@ public sealed class RolloutTests(OurEtcd etcd) : RolloutSuite, IClassFixture<Our
         {
             await RequestAsync(apps[0]);
             Assert.Equal(HttpStatusCode.OK, await RequestAsync(apps[1]));
-            Assert.DoesNotContain(harm, await File.ReadAllTextAsync(folder.File("good.json"), Token));
-            await Task.WhenAny(rollout, Task.Delay(10, Token));
+            Assert.DoesNotContain(harm, File.ReadAllText(folder.File("good.json")));
+            await Task.WhenAny(rollout, Task.Delay(TimeSpan.FromMilliseconds(50), Time, Token));
         }
 
         Assert.StartsWith(reason, (await rollout).AbortReason);
@@ -164,15 +158,14 @@ public sealed class RolloutTests(OurEtcd etcd) : RolloutSuite, IClassFixture<Our
     [InlineData(false)]
     public async Task A_rollout_ends_at_once_in_a_full_store(bool isAborted)
     {
-        await using InProcessMember server = await InProcessMember.StartAsync(
-            configure: static options => options with { QuotaBackendBytes = 8_000_000, QuotaReservePercent = 50 });
-        await using var client = new EtcdClient(server.Url);
-        var store = new EtcdSettingsStore(client, Prefix);
+        VirtualMember server = (await World.StartClusterAsync(1, static options => options with { QuotaBackendBytes = 8_000_000, QuotaReservePercent = 50 }))[0];
+        EtcdClient client = NewClient(server.Url);
+        var store = new EtcdSettingsStore(client, Prefix, Time);
         await client.Kv.PutAsync(Prefix + "Color", "red", null, Token);
         IConfigurationRoot canary = Follow(static source => source.ReportAs = "orders", server.Url);
         await UntilAsync(async () => (await store.GetInstancesAsync(Token)).Count == 1);
         EtcdSettingsPlan plan = await store.PlanEditAsync(new Dictionary<string, string?> { ["Color"] = "blue" }, Token);
-        Task<EtcdRolloutProgress> rollout = store.RollOutAsync(plan, "ann", null, Paced(new() { Bake = Forever }), Token);
+        Task<EtcdRolloutProgress> rollout = store.RollOutAsync(plan, "ann", null, new() { Bake = Forever }, Token);
         await UntilAsync(() => canary["Color"] == "blue");
         foreach (int bytes in (int[])[400_000, 40_000, 4000, 1])
         {
@@ -196,7 +189,7 @@ public sealed class RolloutTests(OurEtcd etcd) : RolloutSuite, IClassFixture<Our
 
         Task<EtcdRolloutProgress> rollout = RollOutAsync("hang", "1", Forever);
         List<Task> requests = [];
-        while (await Task.WhenAny(rollout, Task.Delay(100, Token)) != rollout)
+        while (await Task.WhenAny(rollout, Task.Delay(TimeSpan.FromMilliseconds(100), Time, Token)) != rollout)
             requests.Add(RequestAsync(app));
         released.SetResult();
         await Task.WhenAll(requests);
@@ -217,18 +210,17 @@ public sealed class RolloutTests(OurEtcd etcd) : RolloutSuite, IClassFixture<Our
     [Fact]
     public async Task A_check_that_hangs_neither_blocks_a_change_nor_hides_another_check()
     {
-        _patience = TimeSpan.FromSeconds(20);
         await PutAsync("Color", "red");
         await StartHostAsync("a", static b => b.Services.AddHealthChecks().AddAsyncCheck("database", static () => new TaskCompletionSource<HealthCheckResult>().Task));
         await UntilReportsAsync(1);
 
-        Assert.StartsWith("The health check 'paint' became worse", (await RollOutAsync("check", "1", Forever).WaitAsync(3 * Patience, Token)).AbortReason);
+        Assert.StartsWith("The health check 'paint' became worse", (await RollOutAsync("check", "1", Forever)).AbortReason);
     }
 
     [Fact]
     public async Task A_canary_goes_back_while_its_listener_hangs()
     {
-        using var hang = new ManualResetEventSlim();
+        var hang = new TaskCompletionSource();
         await PutAsync("Color", "red");
         IConfigurationRoot canary = Follow(static source => (source.ReportAs, source.StaleAfter) = ("orders", TimeSpan.FromSeconds(4)));
         await UntilReportsAsync(1);
@@ -236,12 +228,13 @@ public sealed class RolloutTests(OurEtcd etcd) : RolloutSuite, IClassFixture<Our
         Record(canary, () =>
         {
             seen.Enqueue(canary["Color"]);
-            return hang.Wait(Patience, Token);
+            SerialPool.Block(hang.Task);
+            return true;
         });
 
         Task<EtcdRolloutProgress> rollout = RollOutAsync("blue", "1", Forever);
         await UntilAsync(() => !seen.IsEmpty && canary["Color"] == "red");
-        hang.Set();
+        hang.SetResult();
 
         Assert.Contains("did not return", (await rollout).AbortReason);
         await UntilAsync(() => seen.Last() == "red");
@@ -285,16 +278,14 @@ public sealed class RolloutTests(OurEtcd etcd) : RolloutSuite, IClassFixture<Our
     [InlineData(false)]
     public async Task Whoever_is_cut_off_the_canary_goes_back(bool isDriver)
     {
-        _patience = TimeSpan.FromSeconds(12);
-        FaultProxy proxy = NewProxy();
+        VirtualPort port = NewPort();
         await PutAsync("Color", "red");
-        IConfigurationRoot canary = Follow(static source => (source.ReportAs, source.InstanceName) = ("orders", "a"), isDriver ? null : proxy.Url);
+        IConfigurationRoot canary = Follow(static source => (source.ReportAs, source.InstanceName) = ("orders", "a"), isDriver ? null : port.Url);
         await UntilReportsAsync(1);
-        Task<EtcdRolloutProgress> rollout = RollOutAsync("blue", "1", Forever, isDriver ? new(NewClient(proxy.Url), Prefix) : null);
+        Task<EtcdRolloutProgress> rollout = RollOutAsync("blue", "1", Forever, isDriver ? new(NewClient(port.Url), Prefix, Time) : null);
         await UntilStageAsync(1);
 
-        proxy.BlackHole();
-        await proxy.RefuseAsync();
+        port.Hold();
 
         await UntilAsync(async () => canary["Color"] == "red" && (await Store.GetHistoryAsync(Token))[0].AbortReason is not null);
         Assert.StartsWith(isDriver ? "The command was killed" : "orders a has not reported", (await Store.GetHistoryAsync(Token))[0].AbortReason);
@@ -316,14 +307,13 @@ public sealed class RolloutTests(OurEtcd etcd) : RolloutSuite, IClassFixture<Our
     [Fact]
     public async Task An_instance_takes_part_in_one_rollout_at_a_time()
     {
-        _patience = TimeSpan.FromSeconds(20);
         await PutAsync("Color", "red");
         IConfigurationRoot instance = (await StartAsync("orders"))[0];
         Task<EtcdRolloutProgress> first = RollOutAsync("blue", "1", Forever);
         await UntilStageAsync(1);
 
-        var inner = new EtcdSettingsStore(Client, Prefix + "Shop/");
-        EtcdRolloutProgress second = await inner.RollOutAsync(await inner.PlanEditAsync(new Dictionary<string, string?> { ["Limit"] = "1" }, Token), "bob", null, Paced(new()), Token);
+        var inner = new EtcdSettingsStore(Client, Prefix + "Shop/", Time);
+        EtcdRolloutProgress second = await inner.RollOutAsync(await inner.PlanEditAsync(new Dictionary<string, string?> { ["Limit"] = "1" }, Token), "bob", null, null, Token);
 
         Assert.StartsWith("Another rollout is in progress on orders i0.", second.AbortReason);
         Assert.Equal(("blue", null), (instance["Color"], instance["Shop:Limit"]));
@@ -334,22 +324,28 @@ public sealed class RolloutTests(OurEtcd etcd) : RolloutSuite, IClassFixture<Our
     [Fact]
     public async Task A_service_needs_only_its_own_candidates_and_sees_no_other_values()
     {
-        await using EtcdTestServer server = await EtcdTestServer.StartAsync(new() { RootPassword = "root" }, Token);
-        await using EtcdClient root = server.CreateClient();
-        await server.AddUserAsync("orders", "pw", EtcdRange.Prefix("config-status/orders/"), cancellationToken: Token);
-        string role = (await root.Auth.GetUserRolesAsync("orders", null, Token))[0];
+        await Client.Auth.AddRoleAsync("orders", null, Token);
+        await Client.Auth.GrantPermissionAsync("orders", EtcdPermissionType.ReadWrite, EtcdRange.Prefix("config-status/orders/"), null, Token);
+        foreach (string user in (string[])["root", "orders"])
+        {
+            await Client.Auth.AddUserAsync(user, "pw", null, Token);
+            await Client.Auth.GrantRoleAsync(user, user, null, Token);
+        }
+
+        await Client.Auth.EnableAsync(null, Token);
+        EtcdClient root = NewClient($"Endpoints={Url};Username=root;Password=pw");
         await GrantAsync("config/common/", "config/orders/");
         IConfigurationRoot instance = Build(
             static source => (source.AddPrefix("config/common/").AddPrefix("config/orders/").ReloadOnChange, source.ReportAs) = (true, "orders"),
-            $"Endpoints={server.Url};Username=orders;Password=pw");
-        var store = new EtcdSettingsStore(root, "config/");
+            $"Endpoints={Url};Username=orders;Password=pw");
+        var store = new EtcdSettingsStore(root, "config/", Time);
         EtcdSettingsPlan plan = await store.PlanEditAsync(new Dictionary<string, string?> { ["common:A"] = "1", ["orders:B"] = "2", ["billing:Key"] = "hush" }, Token);
         await UntilAsync(async () => await store.GetAffectedInstancesAsync(plan, Token) is [{ Problem: "no permission to read 'config@rollout/common/', 'config@rollout/orders/'; a grant is noticed within 30 s" }]);
 
         await GrantAsync("config@rollout/common/", "config@rollout/orders/");
         await UntilAsync(async () => await store.GetAffectedInstancesAsync(plan, Token) is [{ Role: EtcdRolloutRole.Pending }]);
         IEnumerable<string> seen = Record(instance, () => instance["A"] + instance["B"]);
-        Task<EtcdRolloutProgress> rollout = store.RollOutAsync(plan, "ann", null, Paced(new() { Bake = Forever }), Token);
+        Task<EtcdRolloutProgress> rollout = store.RollOutAsync(plan, "ann", null, new() { Bake = Forever }, Token);
         await UntilAsync(() => seen.Any());
         Assert.DoesNotContain((await root.Kv.GetRangeAsync(EtcdRange.Prefix("config@rollout/"), null, Token)).Items, static item => item.Value.ToString().Contains("hush", StringComparison.Ordinal));
         await UntilAsync(async () => await store.PromoteRolloutAsync(all: true, null, Token));
@@ -361,28 +357,27 @@ public sealed class RolloutTests(OurEtcd etcd) : RolloutSuite, IClassFixture<Our
         async Task GrantAsync(params string[] prefixes)
         {
             foreach (string prefix in prefixes)
-                await root.Auth.GrantPermissionAsync(role, EtcdPermissionType.Read, EtcdRange.Prefix(prefix), null, Token);
+                await root.Auth.GrantPermissionAsync("orders", EtcdPermissionType.Read, EtcdRange.Prefix(prefix), null, Token);
         }
     }
 
-    protected override EtcdRolloutOptions Paced(EtcdRolloutOptions options) => options with { Interval = TimeSpan.FromMilliseconds(100), Patience = _patience };
-
     private static async Task<HttpStatusCode> RequestAsync(WebApplication app)
     {
-        using var http = new HttpClient();
-        using HttpResponseMessage response = await http.GetAsync(new Uri(app.Urls.First()), Token);
+        using HttpClient http = app.GetTestClient();
+        using HttpResponseMessage response = await http.GetAsync(http.BaseAddress, Token);
         return response.StatusCode;
     }
 
     /// <summary>The color says how it fails.</summary>
     private async Task<WebApplication> StartHostAsync(string name, Action<WebApplicationBuilder>? configure = null, string? file = null)
     {
-        WebApplicationBuilder builder = WebApplication.CreateSlimBuilder(["--hostBuilder:reloadConfigOnChange=false", "--urls=http://127.0.0.1:0"]);
-        builder.Logging.ClearProviders();
+        WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new());
+        builder.WebHost.UseTestServer();
+        World.Clock.AddTo(builder.Services).AddRoutingCore();
         IConfiguration settings = builder.Configuration;
         builder.Configuration.AddEtcd(source =>
         {
-            (source.ConnectionString, source.ReloadOnChange, source.LoadTimeout, source.LastKnownGoodFile) = (Url, true, Patience, file);
+            (source.ConnectionString, source.ReloadOnChange, source.TimeProvider, source.LastKnownGoodFile) = (Url, true, Time, file);
             (source.AddPrefix(Prefix).ReportAs, source.InstanceName) = ("orders", name);
         });
         Keep(builder.Configuration.GetEtcdProviders().Single());
@@ -395,7 +390,7 @@ public sealed class RolloutTests(OurEtcd etcd) : RolloutSuite, IClassFixture<Our
             if (settings["Color"] == "hang")
                 await app.Services.GetRequiredService<TaskCompletionSource>().Task;
             signals.Record("payments", settings["Color"] != "signal");
-            return settings["Color"] == "http" ? throw new InvalidOperationException() : Results.Ok();
+            return settings["Color"] == "http" ? Results.InternalServerError() : Results.Ok();
         });
         await app.StartAsync(Token);
         return app;

@@ -2,22 +2,18 @@ using System.Runtime.CompilerServices;
 using Etcd.Client.Hosting;
 using Etcd.Client.Tests.Suites;
 using Etcd.TestKit;
-using Etcd.TestKit.Members;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace Etcd.Client.Tests.Work;
+namespace Etcd.VirtualTime.Tests.Work;
 
 /// <summary>Goal: a store that refuses requests, loses responses or is restored stops no work that has its claim, and hides no trouble.</summary>
 public sealed class WorkStoreTests : WorkSuite
 {
-    private string _url = "";
-
-    protected override string Url => _url;
+    protected override string Url => Member.Url;
 
     [Fact]
     public async Task The_group_prefixes_are_all_the_permissions_needed_and_a_missing_one_is_named()
     {
-        _url = Keep(await InProcessMember.StartAsync(configure: static options => options with { BcryptCost = 4 })).Url;
         await Client.Auth.AddUserAsync("root", "root", cancellationToken: Token);
         await Client.Auth.GrantRoleAsync("root", "root", cancellationToken: Token);
         await Client.Auth.AddUserAsync("app", "app", cancellationToken: Token);
@@ -34,15 +30,15 @@ public sealed class WorkStoreTests : WorkSuite
         foreach (string prefix in (string[])[$"partitions/{Name}/", $"schedules/{Name}/"])
             await root.Auth.GrantPermissionAsync("app", EtcdPermissionType.ReadWrite, EtcdRange.Prefix(prefix), cancellationToken: Token);
 
-        await PassUntilAsync(() => partitions.Owned.Count == 2 && schedule.CountLogged(131) > 0);
+        await UntilAsync(() => partitions.Owned.Count == 2 && schedule.CountLogged(131) > 0);
         await schedule.Get<IEtcdSchedule>().TriggerAsync(Token);
-        await PassUntilAsync(() => schedule.CountLogged(151) == 1);
+        await UntilAsync(() => schedule.CountLogged(151) == 1);
     }
 
     [Fact]
     public async Task Owners_continue_in_a_full_store_and_a_new_instance_reports_it()
     {
-        _url = Keep(await InProcessMember.StartAsync(configure: static options => options with { QuotaBackendBytes = 1 << 20 })).Url;
+        Member = (await World.StartClusterAsync(1, static options => options with { QuotaBackendBytes = 1 << 20 }))[0];
         WorkInstance owner = await StartAsync(NewClient(), AddPartitions);
         await UntilAsync(() => owner.Owned.Count == 2);
         IReadOnlyList<EtcdPartition> owned = owner.Owned;
@@ -58,8 +54,7 @@ public sealed class WorkStoreTests : WorkSuite
     [Fact]
     public async Task Partitions_are_handed_over_while_only_the_reserve_is_left()
     {
-        _url = Keep(await InProcessMember.StartAsync(
-            configure: static options => options with { QuotaBackendBytes = 4_000_000, QuotaReservePercent = 10 })).Url;
+        Member = (await World.StartClusterAsync(1, static options => options with { QuotaBackendBytes = 4_000_000, QuotaReservePercent = 10 }))[0];
         WorkInstance first = await StartAsync(NewClient(), AddMany);
         await UntilAsync(() => first.Owned.Count == 64);
         foreach (int bytes in (int[])[400_000, 40_000, 2000])
@@ -70,28 +65,23 @@ public sealed class WorkStoreTests : WorkSuite
 
         WorkInstance second = await StartAsync(NewClient(), AddMany);
 
-        await PassUntilAsync(() => (first.Owned.Count, second.Owned.Count) == (32, 32));
+        await UntilAsync(() => (first.Owned.Count, second.Owned.Count) == (32, 32));
         await IsHealthyAsync(second);
 
         void AddMany(IServiceCollection services) =>
-            services.AddEtcdPartitions(Name, 64, static options => options.TimeToLive = TimeSpan.FromHours(1)).AddPartitionService<WorkInstance.Service>();
+            services.AddEtcdPartitions(Name, 64).AddPartitionService<WorkInstance.Service>();
     }
 
     [Fact]
     public async Task A_watch_that_stays_silent_is_reported_and_replaced_by_reads()
     {
         const int WatchStalled = 136;
-        _url = Keep(await InProcessMember.StartAsync()).Url;
         IEtcdWatch silent = Between.Create<IEtcdWatch>(Client.Watch, static (_, arguments, go) =>
             OnlySnapshotAsync((IAsyncEnumerable<EtcdWatchBatch>)go()!, arguments.OfType<CancellationToken>().Single()));
         IEtcdClient lagging = Between.Create<IEtcdClient>(Client, (name, _, go) => name == "get_Watch" ? silent : go());
         WorkInstance instance = await StartAsync(NewClient(), services => AddPartitions(services.AddSingleton(lagging)));
 
-        await UntilAsync(() =>
-        {
-            Advance(TimeSpan.FromMinutes(5));
-            return instance.Owned.Count == 2;
-        });
+        await UntilAsync(() => instance.Owned.Count == 2);
 
         Assert.NotEqual(0, instance.CountLogged(WatchStalled));
 
@@ -108,21 +98,12 @@ public sealed class WorkStoreTests : WorkSuite
     [Fact]
     public async Task Claims_whose_responses_are_lost_start_their_work_once()
     {
-        _url = Keep(await InProcessMember.StartAsync()).Url;
         IEtcdClient lossy = BetweenKv.Create(Client, static (name, _, go) => name == "CommitAsync" ? Between.Answer(LoseAsync((ValueTask<EtcdTxnResult>)go()!)) : go());
         WorkInstance partitions = await StartAsync(NewClient(), services => AddPartitions(services.AddSingleton(lossy)));
         WorkInstance schedule = await StartAsync(NewClient(), services => AddSchedule(services.AddSingleton(lossy)));
 
-        await UntilAsync(async () =>
-        {
-            Advance(TimeSpan.FromMilliseconds(100));
-            return await Client.TriggerScheduleAsync(Name, Token);
-        });
-        await UntilAsync(async () =>
-        {
-            Advance(TimeSpan.FromMilliseconds(100));
-            return (await Client.GetScheduleAsync(Name, Token))!.LastRun is not null && partitions.Owned.Count == 2;
-        });
+        await UntilAsync(async () => await Client.TriggerScheduleAsync(Name, Token));
+        await UntilAsync(async () => (await Client.GetScheduleAsync(Name, Token))!.LastRun is not null && partitions.Owned.Count == 2);
 
         Assert.Equal((1, 0, 0), (schedule.CountLogged(150), schedule.CountLogged(Lost), partitions.CountLogged(Lost)));
 
@@ -136,7 +117,6 @@ public sealed class WorkStoreTests : WorkSuite
     [Fact]
     public async Task A_live_restore_keeps_the_owners_and_an_exact_one_evicts_them_with_notice()
     {
-        _url = Keep(await InProcessMember.StartAsync()).Url;
         using var empty = new MemoryStream();
         await using (EtcdSnapshotStream snapshot = await Client.Maintenance.SnapshotAsync(cancellationToken: Token))
             await snapshot.CopyToAsync(empty, Token);
@@ -152,7 +132,7 @@ public sealed class WorkStoreTests : WorkSuite
 
         await RestoreAsync(prepared => prepared.SwitchAsync(cancellationToken: Token));
         await FiresAsync(old.LostToken);
-        await PassUntilAsync(() => instance.Owned is [var first, _] && first.FencingRevision > old.FencingRevision);
+        await UntilAsync(() => instance.Owned is [var first, _] && first.FencingRevision > old.FencingRevision);
 
         async Task RestoreAsync(Func<EtcdPreparedRestore, ValueTask<EtcdRestoreResult>> complete)
         {
@@ -163,15 +143,14 @@ public sealed class WorkStoreTests : WorkSuite
     }
 
     private void AddPartitions(IServiceCollection services) =>
-        services.AddEtcdPartitions(Name, 2, static options => options.TimeToLive = TimeSpan.FromHours(1)).AddPartitionService<WorkInstance.Service>();
+        services.AddEtcdPartitions(Name, 2).AddPartitionService<WorkInstance.Service>();
 
     private void AddSchedule(IServiceCollection services) =>
-        services.AddEtcdSchedule<WorkInstance.Job>(Name, "@yearly", configure: static options => options.TimeToLive = TimeSpan.FromHours(1));
+        services.AddEtcdSchedule<WorkInstance.Job>(Name, "@yearly");
 
     private async Task<WorkInstance> StartAsync(EtcdClient client, Action<IServiceCollection> add)
     {
-        WorkInstance instance = Keep(new WorkInstance("a", client, new FakeTimeProvider(), add));
-        Instances.Add(instance);
+        WorkInstance instance = Keep(new WorkInstance("a", client, Time, add));
         await instance.StartAsync();
         return instance;
     }

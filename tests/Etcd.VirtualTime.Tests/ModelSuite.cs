@@ -1,0 +1,41 @@
+using Etcd.TestKit;
+
+namespace Etcd.VirtualTime.Tests;
+
+/// <summary>What a model's run has done.</summary>
+/// <param name="Trace">See <see cref="World.Trace"/>.</param>
+/// <param name="Counts">How often each thing happened.</param>
+public sealed record ModelRun(long Trace, IReadOnlyDictionary<string, int> Counts);
+
+/// <summary>Runs a model, which throws if an invariant breaks.</summary>
+/// <param name="run">Runs one seed.</param>
+/// <param name="quickSeeds">How many the default suite tries.</param>
+/// <param name="least">What a thousand seeds must reach at least, so that the model cannot pass by doing nothing.</param>
+[Trait("Category", "Random")]
+public abstract class ModelSuite(Func<int, Task<ModelRun>> run, int quickSeeds, Dictionary<string, int> least)
+{
+    [Fact]
+    public Task A_few_seeds_keep_the_invariants() => Seeded.EachAsync(quickSeeds, run);
+
+    [Fact]
+    public Task A_seed_replays_every_message() => Seeded.EachAsync(1, async seed => Assert.Equal((await run(seed)).Trace, (await run(seed)).Trace));
+
+    [Fact]
+    [Trait("Category", "Slow")]
+    public async Task A_thousand_seeds_keep_the_invariants()
+    {
+        var totals = new SortedDictionary<string, int>(StringComparer.Ordinal);
+        long traces = 0;
+        await Seeded.EachAsync(1000, async seed =>
+        {
+            ModelRun result = await run(seed);
+            traces ^= result.Trace;
+            foreach ((string what, int count) in result.Counts)
+                totals[what] = totals.GetValueOrDefault(what) + count;
+        });
+
+        TestContext.Current.TestOutputHelper!.WriteLine($"trace {traces:x}\n{string.Join('\n', totals)}");
+        if (!Seeded.IsReplay)
+            Assert.All(least, needed => Assert.InRange(totals.GetValueOrDefault(needed.Key), needed.Value, int.MaxValue));
+    }
+}
