@@ -1,4 +1,4 @@
-# Each part of .ci/slow on a runner of its own: every night, and for the release workflow.
+# Each part of .ci/slow on a runner of its own: every night with new seeds, and for the release workflow with the fixed ones.
 name: slow
 
 on:
@@ -20,6 +20,7 @@ jobs:
     timeout-minutes: 5
     outputs:
       parts: ${{ steps.list.outputs.parts }}
+      seed: ${{ steps.seed.outputs.seed }}
     steps:
       - uses: actions/checkout@v6
         with:
@@ -28,6 +29,13 @@ jobs:
         run: |
           parts=$(.ci/slow --list | jq -Rnc '[inputs]')
           echo "parts=$parts" >>"$GITHUB_OUTPUT"
+      # Tests count up from the seed, and only seeds up to 10^9 can be replayed.
+      - id: seed
+        if: github.event_name == 'schedule'
+        run: |
+          seed=$(shuf -i 1-999000000 -n 1)
+          echo "seed=$seed" >>"$GITHUB_OUTPUT"
+          echo "ETCD_TEST_SEED=$seed" | tee -a "$GITHUB_STEP_SUMMARY"
 
   part:
     needs: list
@@ -54,13 +62,14 @@ jobs:
       - uses: actions/setup-dotnet@v5
         with:
           dotnet-version: 10.0.x
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
           micromamba-binary-path: /usr/local/bin/micromamba
       - run: .ci/slow "$PART"
         env:
           PART: ${{ matrix.part }}
+          ETCD_TEST_SEED: ${{ needs.list.outputs.seed }}
       - uses: actions/upload-artifact@v6
         if: failure()
         with:
