@@ -141,7 +141,7 @@ public sealed partial class EtcdConfigurationProvider : ConfigurationProvider, I
         // Configuration loads synchronously, so the caller must block. The work runs on the thread pool and never needs the caller: neither its
         // synchronization context, which is blocked meanwhile, nor a lock that it holds. If the caller is itself a pool thread, the runtime adds a
         // thread while this wait lasts, so that many concurrent loads do not starve each other.
-        Task loading = Task.Run(() => LoadAsync(_stopping.Token));
+        var loading = Task.Run(() => LoadAsync(_stopping.Token));
         _source.TimeProvider.Control?.BeforeBlocking(loading);
         loading.GetAwaiter().GetResult();
     }

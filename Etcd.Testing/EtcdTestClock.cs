@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Etcd.Protocol.Testing;
 using Etcd.Testing.Time;
 using Grpc.Core;
@@ -18,14 +19,14 @@ namespace Etcd.Testing;
 /// </example>
 public sealed class EtcdTestClock : TimeProvider, IControlledClock
 {
-    // For background work that the clock does not know of, such as a hosted service that is about to set its first timer.
-    private static readonly TimeSpan HeadStart = TimeSpan.FromMilliseconds(10);
-
     private readonly DateTimeOffset _start;
     private readonly TimerQueue _timers;
     private readonly ClockHolds _holds = new();
     private readonly CallCounter _calls = new();
-    private bool _isAdvancing;
+    private readonly BackgroundWork _background = new();
+    private readonly StrongBox<bool> _isAdvancing = new();
+    private long _advances;
+    private bool _isOfClient;
 
     /// <summary>Creates a clock that shows midnight UTC on January 1, 2030.</summary>
     public EtcdTestClock()
@@ -38,9 +39,9 @@ public sealed class EtcdTestClock : TimeProvider, IControlledClock
     {
         _start = start.ToUniversalTime();
         _timers = new TimerQueue(FireDueTimers);
-        _holds.Add(() => _calls.HasOpenCalls);
-        _holds.Add(() => Servers.AreElecting || Servers.NextExpiry <= _timers.Now);
-        _holds.Add(Servers.HasJustChanged);
+        _holds.Add("a call to etcd", () => _calls.HasOpenCalls && !Servers.AreDown);
+        _holds.Add("the server", () => Servers.AreElecting || Servers.NextExpiry <= _timers.Now);
+        _holds.Add("a hosted service or a writer to rest", () => _background.IsReacting(Servers.SumOfRevisions + _advances));
     }
 
     /// <inheritdoc/>
@@ -50,6 +51,16 @@ public sealed class EtcdTestClock : TimeProvider, IControlledClock
     public override TimeZoneInfo LocalTimeZone => TimeZoneInfo.Utc;
 
     TimeProvider IControlledClock.Network => System;
+
+    TimeProvider IControlledClock.ForClient
+    {
+        get
+        {
+            var view = (EtcdTestClock)MemberwiseClone();
+            view._isOfClient = true;
+            return view;
+        }
+    }
 
     internal ClockedServers Servers { get; } = new();
 
@@ -64,15 +75,14 @@ public sealed class EtcdTestClock : TimeProvider, IControlledClock
     {
         ArgumentNullException.ThrowIfNull(callback);
         TimerQueue.Entry timer = _timers.Add(TimerQueue.InContext(callback, state), dueTime, period);
-        // Code that sets a timeout keeps running.
-        if (state is not CancellationTokenSource)
+        if (!_isOfClient && IsDelay(state?.GetType()))
             _holds.NoteWait(timer);
         return timer;
     }
 
     /// <summary>
     /// Lets time pass, from one timer or lease expiry to the next. At each, it waits for the calls of this clock's clients, for schedules and
-    /// partitions, and for running jobs that are not waiting for this clock. It gives up on any of them after 10 real seconds.
+    /// partitions, and for running jobs that are not in a delay by this clock. After 10 real seconds, it warns on standard error and goes on.
     /// </summary>
     /// <param name="duration">How much time passes. Zero only waits.</param>
     /// <param name="cancellationToken">Stops the clock where it is.</param>
@@ -81,7 +91,7 @@ public sealed class EtcdTestClock : TimeProvider, IControlledClock
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(duration, TimeSpan.Zero);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(duration, DateTimeOffset.MaxValue - GetUtcNow());
-        if (Interlocked.Exchange(ref _isAdvancing, true))
+        if (Interlocked.Exchange(ref _isAdvancing.Value, true))
             throw new InvalidOperationException("The clock is already advancing. Await each call of AdvanceAsync.");
         // Without a synchronization context, code that awaits a timer continues inside of its callback, and so before the next step.
         return Task.Factory.StartNew(
@@ -94,17 +104,22 @@ public sealed class EtcdTestClock : TimeProvider, IControlledClock
     CallInvoker IControlledClock.Connect(EndpointLink link, CallInvoker sockets) => sockets.Intercept(_calls);
 
     // A schedule renews its lease every second. As calls, a day's renewals would take most of a minute.
-    TimeSpan? IControlledClock.TryRenew(Uri endpoint, long lease) => Volatile.Read(ref _isAdvancing) ? Servers.TryRenew(endpoint, lease) : null;
+    TimeSpan? IControlledClock.TryRenew(Uri endpoint, long lease) => Volatile.Read(ref _isAdvancing.Value) ? Servers.TryRenew(endpoint, lease) : null;
 
-    IDisposable IControlledClock.HoldWhile(Func<bool> isBusy) => _holds.Add(isBusy);
+    IDisposable IControlledClock.HoldWhile(Func<bool> isBusy) => _holds.Add("a client to reach etcd", () => isBusy() && !Servers.AreDown);
 
-    IDisposable IControlledClock.HoldForCaller() => _holds.AddCaller();
+    IDisposable IControlledClock.HoldForCaller() => _holds.AddCaller(() => !Servers.AreDown);
+
+    Task IControlledClock.Track(Func<Task> start) => _background.TrackAsync(start);
+
+    // By its state, a timer belongs to Task.Delay or a PeriodicTimer. The others, also that of WaitAsync, are timeouts of code that keeps running.
+    private static bool IsDelay(Type? state) => state is { IsGenericType: false } && (state.IsAssignableTo(typeof(Task)) || state.DeclaringType == typeof(PeriodicTimer));
 
     private void Advance(long end, CancellationToken cancellation)
     {
         try
         {
-            Thread.Sleep(HeadStart);
+            _advances++;
             for (bool isDone = false; !isDone;)
             {
                 WaitForWork(cancellation);
@@ -115,7 +130,7 @@ public sealed class EtcdTestClock : TimeProvider, IControlledClock
         }
         finally
         {
-            Volatile.Write(ref _isAdvancing, false);
+            Volatile.Write(ref _isAdvancing.Value, false);
             FireDueTimers();
         }
     }
@@ -123,7 +138,7 @@ public sealed class EtcdTestClock : TimeProvider, IControlledClock
     private void WaitForWork(CancellationToken cancellation)
     {
         var spin = default(SpinWait);
-        while (!cancellation.IsCancellationRequested && !Servers.AreDown && _holds.IsBusy)
+        while (!cancellation.IsCancellationRequested && _holds.IsBusy)
             spin.SpinOnce();
         cancellation.ThrowIfCancellationRequested();
     }
@@ -132,7 +147,7 @@ public sealed class EtcdTestClock : TimeProvider, IControlledClock
     private void FireDueTimers() => ThreadPool.UnsafeQueueUserWorkItem(
         static clock =>
         {
-            while (!Volatile.Read(ref clock._isAdvancing) && clock._timers.FireNext(clock._timers.Now))
+            while (!Volatile.Read(ref clock._isAdvancing.Value) && clock._timers.FireNext(clock._timers.Now))
             {
             }
         },

@@ -1,3 +1,4 @@
+using Etcd.Protocol.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -23,6 +24,8 @@ internal sealed class LeaderElectionService(
     private EtcdLeaseId _lastLease;
 
     private EtcdLeaderElectionOptions Options => state.Options;
+
+    public override Task StartAsync(CancellationToken cancellationToken) => time.Track(() => base.StartAsync(cancellationToken));
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {

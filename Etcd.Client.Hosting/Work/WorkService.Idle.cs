@@ -11,7 +11,7 @@ internal abstract partial class WorkService
     public sealed override Task StartAsync(CancellationToken cancellationToken)
     {
         _clockHold ??= Time.Control?.HoldWhile(() => ExecuteTask is not { IsCompleted: true } && _isBusy());
-        return base.StartAsync(cancellationToken);
+        return Time.Track(() => base.StartAsync(cancellationToken));
     }
 
     /// <summary>Every wait of the main loop for the clock goes through here. Never throws.</summary>

@@ -22,6 +22,7 @@ internal sealed class EtcdConnection : IAsyncDisposable
         ArgumentNullException.ThrowIfNull(options);
         options.Validate();
         Options = options.Copy();
+        Options.TimeProvider = Time.Control?.ForClient ?? Time;
         Log = (loggers ?? NullLoggerFactory.Instance).CreateLogger("Etcd.Client");
         Pool = new EndpointPool(Options, Log);
         Tokens = CreateTokens();

@@ -6,6 +6,7 @@ using Etcd.Configuration.Management;
 using Etcd.Configuration.Mapping;
 using Etcd.Configuration.Reading;
 using Etcd.Configuration.Rollouts;
+using Etcd.Protocol.Testing;
 using Microsoft.Extensions.Logging;
 
 namespace Etcd.Configuration.Reporting;
@@ -49,7 +50,7 @@ internal sealed class StatusReporter : IAsyncDisposable
         {
             Rollout = RolloutReport.Of(ProviderId) with { Obstacle = source.ReloadOnChange ? null : "reloading is off" },
         };
-        _running = RunAsync(_stopping.Token);
+        _running = source.TimeProvider.Track(() => RunAsync(_stopping.Token));
     }
 
     public string ProviderId { get; } = Guid.NewGuid().ToString("N")[..8];

@@ -11,6 +11,9 @@ internal interface IControlledClock
     /// <summary>The time that calls take: real if they cross sockets.</summary>
     TimeProvider Network { get; }
 
+    /// <summary>The same clock for a client, whose background timers must not pass for waits of its callers.</summary>
+    TimeProvider ForClient => (TimeProvider)this;
+
     /// <summary>The source of jitter, and of the choice of endpoints.</summary>
     Random Random => Random.Shared;
 
@@ -25,6 +28,9 @@ internal interface IControlledClock
 
     /// <summary>The same for the calling async method, which is busy unless it waits for this clock.</summary>
     IDisposable? HoldForCaller() => null;
+
+    /// <summary>Starts background work that is busy while it occupies a thread.</summary>
+    Task Track(Func<Task> start) => start();
 
     /// <summary>Called before a thread blocks on a task. A clock that has no other thread completes it here.</summary>
     void BeforeBlocking(Task task)
@@ -52,6 +58,9 @@ internal static class ControlledClocks
         public TimeProvider ForRetries => time.Control?.Network ?? time;
 
         public Random Random => time.Control?.Random ?? Random.Shared;
+
+        /// <inheritdoc cref="IControlledClock.Track"/>
+        public Task Track(Func<Task> start) => time.Control?.Track(start) ?? start();
 
         /// <summary>The present, to be compared with a deadline.</summary>
         public DateTime DeadlineNow => time.ForDeadlines.GetUtcNow().UtcDateTime;

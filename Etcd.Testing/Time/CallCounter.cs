@@ -13,9 +13,19 @@ internal sealed class CallCounter : Interceptor
     public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(
         TRequest request, ClientInterceptorContext<TRequest, TResponse> context, AsyncUnaryCallContinuation<TRequest, TResponse> continuation)
     {
-        AsyncUnaryCall<TResponse> call = continuation(request, context);
-        var response = new TaskCompletionSource<TResponse>();
+        AsyncUnaryCall<TResponse> call;
         Interlocked.Increment(ref _open);
+        try
+        {
+            call = continuation(request, context);
+        }
+        catch
+        {
+            Interlocked.Decrement(ref _open);
+            throw;
+        }
+
+        var response = new TaskCompletionSource<TResponse>();
         _ = call.ResponseAsync.ContinueWith(
             ended =>
             {

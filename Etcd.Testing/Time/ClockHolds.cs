@@ -25,21 +25,21 @@ internal sealed class ClockHolds
         }
     }
 
-    public IDisposable Add(Func<bool> isBusy)
+    public IDisposable Add(string what, Func<bool> isBusy)
     {
-        var hold = new Hold(this, isBusy);
+        var hold = new Hold(this, what, isBusy);
         ImmutableInterlocked.Update(ref _holds, holds => holds.Add(hold));
         return hold;
     }
 
-    /// <summary>The calling async method is busy unless it has a timer running.</summary>
-    public IDisposable AddCaller()
+    /// <summary>The calling async method is busy while the condition holds, unless it has a timer running.</summary>
+    public IDisposable AddCaller(Func<bool> mayBeBusy)
     {
         List<TimerQueue.Entry> timers = _callersTimers.Value = [];
-        return Add(() =>
+        return Add("a scheduled job", () =>
         {
             lock (timers)
-                return !timers.Exists(static timer => timer.IsSet);
+                return mayBeBusy() && !timers.Exists(static timer => timer.IsSet);
         });
     }
 
@@ -54,14 +54,20 @@ internal sealed class ClockHolds
         }
     }
 
-    private sealed class Hold(ClockHolds owner, Func<bool> isBusy) : IDisposable
+    private sealed class Hold(ClockHolds owner, string what, Func<bool> isBusy) : IDisposable
     {
         private long? _busySince;
+        private bool _hasWarned;
 
         public bool Applies()
         {
             _busySince = isBusy() ? _busySince ?? Stopwatch.GetTimestamp() : null;
-            return _busySince is { } since && Stopwatch.GetElapsedTime(since) < LongestHold;
+            if (_busySince is not { } since || Stopwatch.GetElapsedTime(since) < LongestHold)
+                return _busySince is not null;
+            if (!_hasWarned)
+                Console.Error.WriteLine($"{nameof(EtcdTestClock)} has waited {LongestHold.TotalSeconds} s for {what}, and goes on without it.");
+            _hasWarned = true;
+            return false;
         }
 
         public void Dispose() => ImmutableInterlocked.Update(ref owner._holds, holds => holds.Remove(this));

@@ -1,17 +1,13 @@
 using System.Collections.Immutable;
-using System.Diagnostics;
 using Etcd.Server.Lease;
 using Etcd.Server.Primitives;
 
 namespace Etcd.Testing.Time;
 
-/// <summary>The servers whose leases expire by one clock. Thread-safe, except for <see cref="HasJustChanged"/>.</summary>
+/// <summary>The servers whose leases expire by one clock. Thread-safe.</summary>
 internal sealed class ClockedServers
 {
-    private static readonly TimeSpan WatchLatency = TimeSpan.FromMilliseconds(2);
-
     private ImmutableArray<EtcdTestServer> _servers = [];
-    private (long Revisions, long At) _lastChange;
 
     /// <summary>Whether there are servers, and none has a quorum. Then their clients make no progress, however long the clock waits.</summary>
     public bool AreDown => !_servers.IsEmpty && !_servers.Any(static server => server.HasQuorum);
@@ -21,14 +17,7 @@ internal sealed class ClockedServers
     /// <summary>The timestamp at which the next lease expires. It is past until that lease is revoked.</summary>
     public long NextExpiry => _servers.Aggregate(long.MaxValue, static (next, server) => Math.Min(next, OwnLeases(server)?.FindNextExpiry() ?? next));
 
-    /// <summary>Whether watchers may not have seen the last write yet.</summary>
-    public bool HasJustChanged()
-    {
-        long revisions = _servers.Aggregate(0L, static (sum, server) => sum + (server.ReachableMember?.Revision ?? 0));
-        if (revisions != _lastChange.Revisions)
-            _lastChange = (revisions, Stopwatch.GetTimestamp());
-        return Stopwatch.GetElapsedTime(_lastChange.At) < WatchLatency;
-    }
+    public long SumOfRevisions => _servers.Aggregate(0L, static (sum, server) => sum + (server.ReachableMember?.Revision ?? 0));
 
     public void Add(EtcdTestServer server) => ImmutableInterlocked.Update(ref _servers, servers => servers.Add(server));
 

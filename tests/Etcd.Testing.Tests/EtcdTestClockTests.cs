@@ -2,15 +2,19 @@ using System.Collections.Concurrent;
 using Etcd.Client;
 using Etcd.Client.Hosting;
 using Etcd.TestKit.Network;
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 
 namespace Etcd.Testing.Tests;
 
-/// <summary>Goal: advancing the clock has the effects of that much real time, and they are complete when it returns. So nothing here polls.</summary>
+/// <summary>Goal: advancing the clock has the effects of that much real time, and they are complete when it returns.</summary>
 public sealed class EtcdTestClockTests
 {
     private static readonly TimeSpan Minute = TimeSpan.FromMinutes(1);
+
+    // Stands for work in real time. It is longer than the clock waits for watchers.
+    private static readonly TimeSpan UnseenWork = TimeSpan.FromMilliseconds(100);
 
     private readonly EtcdTestClock _clock = new();
 
@@ -25,15 +29,17 @@ public sealed class EtcdTestClockTests
     {
         await using EtcdTestCluster etcd = await EtcdTestCluster.StartAsync(Options, members, Cancel);
         await using EtcdClient client = etcd.CreateClient();
+        await using var locks = new EtcdLocks(client);
         var runs = new ConcurrentQueue<string>();
         IHost[] hosts = await Task.WhenAll(Enumerable.Range(0, instances).Select(_ => StartAsync(etcd.ConnectionString, async stopping =>
         {
             using var timeout = new CancellationTokenSource(5 * Minute, _clock);
-            await Task.Yield();
-            await client.Kv.PutAsync("k", "v", null, timeout.Token);
+            await using EtcdLock held = await locks.AcquireAsync("x", timeout.Token);
+            await Task.Delay(UnseenWork, stopping).WaitAsync(Minute, _clock, stopping);
             DateTimeOffset began = _clock.GetUtcNow();
-            await Task.Delay(2 * Minute, _clock, stopping);
-            await Task.Yield();
+            await Task.Delay(Minute, _clock, stopping);
+            using var timer = new PeriodicTimer(Minute, _clock);
+            await timer.WaitForNextTickAsync(stopping);
             runs.Enqueue($"{began:mm:ss}-{_clock.GetUtcNow():mm:ss}");
         })));
 
@@ -63,6 +69,36 @@ public sealed class EtcdTestClockTests
 
         Assert.Equal(2, runs);
         await host.StopAsync(Cancel);
+    }
+
+    [Fact]
+    public async Task Leadership_partitions_and_a_status_report_last()
+    {
+        await using EtcdTestServer etcd = await EtcdTestServer.StartAsync(Options, Cancel);
+        await using EtcdClient client = etcd.CreateClient();
+        var events = new ConcurrentQueue<string>();
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+        builder.Configuration.AddEtcd(source =>
+        {
+            (source.AddPrefix("config/").ConnectionString, source.TimeProvider) = (etcd.ConnectionString, _clock);
+            (source.Optional, source.ReloadOnChange, source.ReportAs) = (true, true, "orders");
+        });
+        builder.Services.AddSingleton<TimeProvider>(_clock).AddSingleton(events).AddEtcdClient(etcd.ConnectionString);
+        builder.Services.AddEtcdLeaderElection("leader").AddLeaderService<Ticker>();
+        builder.Services.AddEtcdPartitions("work", 1).AddPartitionService<Ticker>();
+        using IHost host = builder.Build();
+        await host.StartAsync(Cancel);
+        await UntilAsync(async () => await LeasesAsync() is [_, _, _]);
+        long[] leases = await LeasesAsync();
+        await UntilAsync(() => events.Count == 2);
+
+        await _clock.AdvanceAsync(25 * Minute, Cancel);
+
+        Assert.Equal(["start", "start", "10:00", "10:00", "20:00", "20:00"], events);
+        Assert.Equal(leases, await LeasesAsync());
+        await host.StopAsync(Cancel);
+
+        async Task<long[]> LeasesAsync() => [.. (await client.Leases.ListAsync(null, Cancel)).Select(static lease => lease.Value).Order()];
     }
 
     [Fact]
@@ -147,6 +183,24 @@ public sealed class EtcdTestClockTests
         IHost host = builder.Build();
         await host.StartAsync(Cancel);
         return host;
+    }
+
+    private sealed class Ticker(TimeProvider clock, ConcurrentQueue<string> events) : ILeaderService, IPartitionService
+    {
+        public Task RunAsync(EtcdLeadership leadership, CancellationToken stoppingToken) => RunAsync(stoppingToken);
+
+        public Task RunAsync(EtcdPartition partition, CancellationToken stoppingToken) => RunAsync(stoppingToken);
+
+        private async Task RunAsync(CancellationToken stopping)
+        {
+            events.Enqueue("start");
+            stopping.WaitHandle.WaitOne(UnseenWork);
+            while (true)
+            {
+                await Task.Delay(10 * Minute, clock, stopping);
+                events.Enqueue($"{clock.GetUtcNow():mm:ss}");
+            }
+        }
     }
 
     private sealed class Job(Func<CancellationToken, Task> run) : IScheduledJob

@@ -15,18 +15,20 @@ public sealed record ModelRun(long Trace, IReadOnlyDictionary<string, int> Count
 public abstract class ModelSuite(Func<int, Task<ModelRun>> run, int quickSeeds, Dictionary<string, int> least)
 {
     [Fact]
-    public Task A_few_seeds_keep_the_invariants() => Seeded.EachAsync(quickSeeds, run);
+    public Task A_few_seeds_keep_the_invariants() => RunAsync(quickSeeds, checksReach: Seeded.First == 1);
 
     [Fact]
     public Task A_seed_replays_every_message() => Seeded.EachAsync(1, async seed => Assert.Equal((await run(seed)).Trace, (await run(seed)).Trace));
 
     [Fact]
     [Trait("Category", "Slow")]
-    public async Task A_thousand_seeds_keep_the_invariants()
+    public Task A_thousand_seeds_keep_the_invariants() => RunAsync(1000, checksReach: true);
+
+    private async Task RunAsync(int seeds, bool checksReach)
     {
         var totals = new SortedDictionary<string, int>(StringComparer.Ordinal);
         long traces = 0;
-        await Seeded.EachAsync(1000, async seed =>
+        await Seeded.EachAsync(seeds, async seed =>
         {
             ModelRun result = await run(seed);
             traces ^= result.Trace;
@@ -35,7 +37,7 @@ public abstract class ModelSuite(Func<int, Task<ModelRun>> run, int quickSeeds, 
         });
 
         TestContext.Current.TestOutputHelper!.WriteLine($"trace {traces:x}\n{string.Join('\n', totals)}");
-        if (!Seeded.IsReplay)
-            Assert.All(least, needed => Assert.InRange(totals.GetValueOrDefault(needed.Key), needed.Value, int.MaxValue));
+        if (checksReach && !Seeded.IsReplay)
+            Assert.All(least, needed => Assert.InRange(totals.GetValueOrDefault(needed.Key), needed.Value * seeds / 1000, int.MaxValue));
     }
 }

@@ -14,8 +14,8 @@ public abstract partial class ClientSuite : IAsyncDisposable
     /// <summary>The server; skips the test where there is none.</summary>
     protected abstract string Url { get; }
 
-    /// <summary>The clock of its clients. Etcd.VirtualTime.Tests replaces it.</summary>
-    protected TimeProvider Time { get; private set; } = TimeProvider.System;
+    /// <summary>The clock of its clients. It is the system's, except in Etcd.VirtualTime.Tests.</summary>
+    protected static TimeProvider Time => WaitingClock;
 
     protected static CancellationToken Token => TestContext.Current.CancellationToken;
 
@@ -52,14 +52,14 @@ public abstract partial class ClientSuite : IAsyncDisposable
         var fired = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         await using (token.Register(fired.SetResult))
         {
-            await fired.Task.WaitAsync(Patience, Token);
+            await fired.Task.WaitAsync(Patience, Time, Token);
         }
     }
 
     /// <summary>The next batch of a watch.</summary>
     protected static async Task<EtcdWatchBatch> NextAsync(IAsyncEnumerator<EtcdWatchBatch> watch)
     {
-        Assert.True(await watch.MoveNextAsync().AsTask().WaitAsync(Patience, Token));
+        Assert.True(await watch.MoveNextAsync().AsTask().WaitAsync(Patience, Time, Token));
         return watch.Current;
     }
 

@@ -27,5 +27,5 @@ public abstract class CoordinationSuite : ClientSuite
     protected static Task<T> InTimeAsync<T>(ValueTask<T> task) => InTimeAsync(task.AsTask());
 
     /// <summary>The task's result, or a failure after a while.</summary>
-    protected static Task<T> InTimeAsync<T>(Task<T> task) => task.WaitAsync(Patience, Token);
+    protected static Task<T> InTimeAsync<T>(Task<T> task) => task.WaitAsync(Patience, Time, Token);
 }

@@ -27,7 +27,7 @@ public abstract class StmSuite : CoordinationSuite
 
         await Task.WhenAll(Enumerable.Range(0, Workers).Select(async worker =>
         {
-            var random = Seeded.NewRandom(worker);
+            Random random = Seeded.NewRandom(worker);
             EtcdClient client = NewClient();
             for (int i = 0; i < Transfers; i++)
             {

@@ -72,7 +72,7 @@ public abstract class WatchSuite : ClientSuite
     public async Task No_event_is_lost_doubled_or_moved_while_the_connection_is_cut_again_and_again()
     {
         const int Events = 20_000;
-        var random = Seeded.NewRandom();
+        Random random = Seeded.NewRandom();
         FaultProxy proxy = NewProxy();
         EtcdClient writer = NewClient();
         EtcdClient reader = NewClient(proxy.Url, options => options.Retry.MaxDelay = TimeSpan.FromMilliseconds(50));
@@ -225,7 +225,7 @@ public abstract class WatchSuite : ClientSuite
 
         async Task ChangeAsync(EtcdClient client, int changes)
         {
-            var random = Seeded.NewRandom();
+            Random random = Seeded.NewRandom();
             for (int i = 0; i < changes; i++)
             {
                 string key = $"{Prefix}{random.Next(100):d2}";

@@ -1,8 +1,8 @@
-using System.Buffers;
 using System.Buffers.Binary;
 using System.Globalization;
 using System.IO.Pipelines;
 using System.Threading.Channels;
+using Etcd.Protocol.Errors;
 using Etcd.Protocol.Testing;
 using Etcd.Server.Api.Gateway;
 using Etcd.TestKit.Network;
@@ -42,7 +42,7 @@ internal sealed class Exchange : IDisposable
         if (Port is null)
             World.Send(0, () => client.Run(Refuse));
         else
-            ToServer(method.Length, () => _ = admits(this) ? ServeAsync(method, options.Headers ?? []) : null);
+            ToServer(method.Length, () => World.Observe(admits(this) ? ServeAsync(method, options.Headers ?? []) : Task.CompletedTask));
         _registrations.Add(link.Closed.UnsafeRegister(_ => Dispose(), null));
         _registrations.Add(options.CancellationToken.UnsafeRegister(_ => Dispose(), null));
     }
@@ -157,10 +157,9 @@ internal sealed class Exchange : IDisposable
         {
             await Port!.Member.ServeAsync(http);
         }
-        catch (Exception e)
+        catch (Exception e) when (_aborted.IsCancellationRequested && e is OperationCanceledException or IOException or EtcdErrorException)
         {
-            if (!_aborted.IsCancellationRequested)
-                World.Fail(e);
+            // Kestrel ignores these once the client is gone.
         }
 
         await body.Writer.CompleteAsync();

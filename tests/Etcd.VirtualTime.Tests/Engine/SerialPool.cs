@@ -13,7 +13,8 @@ internal static class SerialPool
 {
     // The second thread is parked here. It takes over while the first one blocks.
     private static readonly SemaphoreSlim Spare = new(0);
-    private static bool s_isBlocked;
+
+    public static bool IsBlocked { get; private set; }
 
     [ModuleInitializer]
     internal static void Limit()
@@ -27,13 +28,13 @@ internal static class SerialPool
     /// <summary>Blocks this thread until the task has completed. Any other way of blocking stops the world.</summary>
     public static void Block(Task task)
     {
-        Assert.True(Thread.CurrentThread.IsThreadPoolThread && !s_isBlocked, "Only one pool thread may block at a time.");
+        Assert.True(Thread.CurrentThread.IsThreadPoolThread && !IsBlocked, "Only one pool thread may block at a time.");
         var resumed = new SemaphoreSlim(0);
-        s_isBlocked = true;
+        IsBlocked = true;
         _ = task.ContinueWith(
             _ =>
             {
-                s_isBlocked = false;
+                IsBlocked = false;
                 resumed.Release();
                 Spare.Wait();
             },

@@ -15,7 +15,6 @@ using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
-using Member = Etcd.Server.EtcdMember;
 
 namespace Etcd.VirtualTime.Tests.Engine;
 
@@ -38,7 +37,7 @@ internal sealed class VirtualMember : IMemberHost
 
     public string Url => Port.Url;
 
-    public Member? Running { get; private set; }
+    public EtcdMember? Running { get; private set; }
 
     public bool IsLeader => Running is { } member && member.Leader == member.MemberId;
 
@@ -71,7 +70,7 @@ internal sealed class VirtualMember : IMemberHost
             Wal = usual.Wal with { SegmentBytes = 64 * 1024, BufferBytes = 64 * 1024 },
             Raft = id => usual.Raft(id) with { Random = _world.Random.Next },
         };
-        Running = new Member(settings, this, ClusterBootstrap.New(options));
+        Running = new EtcdMember(settings, this, ClusterBootstrap.New(options));
         _services = new Services(Running.Api);
         Running.Start();
         return Running.Serving;
@@ -98,7 +97,7 @@ internal sealed class VirtualMember : IMemberHost
 
     IPeerConnections IMemberHost.Connect(PeerIdentity self, Action removed) => new VirtualPeers(_world, self.Self, _cluster);
 
-    void IMemberHost.Start(Member member) => _threads =
+    void IMemberHost.Start(EtcdMember member) => _threads =
     [
         .. Enum.GetValues<MemberStep>().Select(step => _world.After(TimeSpan.Zero, () => Run(member, step))),
         _world.Timers.Add(member.Tick, member.TickInterval * _world.Random.NextDouble(), member.TickInterval),
@@ -112,7 +111,7 @@ internal sealed class VirtualMember : IMemberHost
         return ValueTask.CompletedTask;
     }
 
-    private void Run(Member member, MemberStep step)
+    private void Run(EtcdMember member, MemberStep step)
     {
         var thread = (Testing.Time.TimerQueue.Entry)_threads[(int)step];
         TimeSpan pause = member.Run(step);

@@ -1,3 +1,4 @@
+using Etcd.Client;
 using Etcd.Protocol.Testing;
 using Etcd.Testing.Time;
 using Grpc.Core;

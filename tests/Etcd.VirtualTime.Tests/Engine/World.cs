@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Runtime.ExceptionServices;
 using Etcd.Server.Hosting.Flags;
 using Etcd.Testing.Time;
@@ -20,12 +21,15 @@ public sealed class World : IAsyncDisposable, IThreadPoolWorkItem
     private readonly List<VirtualMember> _members = [];
     private readonly Dictionary<int, VirtualPort> _ports = [];
     private readonly ITestContext _test = TestContext.Current;
+    private readonly int _seed;
     private ExceptionDispatchInfo? _failure;
     private int _turns;
 
+    static World() => new Thread(Watch) { IsBackground = true }.UnsafeStart();
+
     private World(int seed, DateTimeOffset start)
     {
-        (Random, Start) = (new Random(seed), start);
+        (Random, Start, _seed) = (new Random(seed), start, seed);
         Clock = new VirtualProcess(this);
     }
 
@@ -114,6 +118,9 @@ public sealed class World : IAsyncDisposable, IThreadPoolWorkItem
         _test.CancelCurrentTest();
     }
 
+    internal void Observe(Task task) =>
+        task.ContinueWith(failed => Fail(failed.Exception!), CancellationToken.None, TaskContinuationOptions.OnlyOnFaulted, TaskScheduler.Default);
+
     /// <summary>Opens another port of a member, with its own faults.</summary>
     internal VirtualPort NewPort(VirtualMember member) => _ports[_ports.Count + 1] = new VirtualPort(_ports.Count + 1, member);
 
@@ -126,6 +133,19 @@ public sealed class World : IAsyncDisposable, IThreadPoolWorkItem
     {
         Trace = unchecked((((Trace * 31) + Timers.Now) * 31) + bytes);
         After(TimeSpan.FromMicroseconds(Random.Next(100, Random.Next(20) == 0 ? 20_000 : 1000)), arrive);
+    }
+
+    // A blocked pool runs no timeout and no test runner, so only ending the process can report it.
+    private static void Watch()
+    {
+        for ((World? World, long Now) last = default; ; Thread.Sleep(Patience))
+        {
+            World? world = Volatile.Read(ref s_current);
+            long now = Math.Min(world?.Timers.Now ?? 0, LongestRun.Ticks);
+            if (world is not null && last == (world, now) && !Debugger.IsAttached)
+                Environment.FailFast($"{world._test.Test?.TestDisplayName} hangs with seed {world._seed}, at {TimeSpan.FromTicks(now)} of virtual time.");
+            last = (world, now);
+        }
     }
 
     private void Queue() => ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);

@@ -1,3 +1,4 @@
+using Etcd.Client;
 using Etcd.Client.Tests.Suites;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;

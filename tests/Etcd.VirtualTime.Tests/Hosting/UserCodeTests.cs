@@ -1,3 +1,4 @@
+using Etcd.Client;
 using Etcd.Client.Hosting;
 using Etcd.Client.Tests.Suites;
 using Etcd.TestKit.Network;
@@ -47,7 +48,7 @@ public sealed class UserCodeTests : ClientSuite
         var script = new Script("run", async _ => await Task.Delay(Timeout.Infinite, await application.Task));
         IHostApplicationLifetime lifetime = (await LeadAsync(script)).Services.GetRequiredService<IHostApplicationLifetime>();
         application.SetResult(lifetime.ApplicationStopping);
-        await script.AllRun.Task.WaitAsync(Patience, Token);
+        await script.AllRun.Task.WaitAsync(Patience, Time, Token);
 
         lifetime.StopApplication();
 
@@ -70,7 +71,7 @@ public sealed class UserCodeTests : ClientSuite
             throw new InvalidOperationException("bug");
         });
         IHost host = await LeadAsync(script);
-        await script.AllRun.Task.WaitAsync(Patience, Token);
+        await script.AllRun.Task.WaitAsync(Patience, Time, Token);
 
         await host.StopAsync(Token);
 
@@ -88,7 +89,7 @@ public sealed class UserCodeTests : ClientSuite
         var release = new TaskCompletionSource();
         var script = new Script(place, _ => release.Task);
         IHost host = await LeadAsync(script, TimeSpan.FromSeconds(place == "start" ? 3 : 60));
-        await (place == "start" ? LoggedAsync(StartsSlowly) : script.AllRun.Task.WaitAsync(Patience, Token));
+        await (place == "start" ? LoggedAsync(StartsSlowly) : script.AllRun.Task.WaitAsync(Patience, Time, Token));
 
         var stopping = Task.Run(() => host.StopAsync(Token), Token);
         await LoggedAsync(StopsSlowly);

@@ -1,3 +1,4 @@
+using Etcd.Client;
 using Etcd.Client.Tests.Suites;
 using Etcd.TestKit.Network;
 

@@ -1,3 +1,4 @@
+using Etcd.Client;
 using Etcd.Client.Tests.Suites;
 
 namespace Etcd.VirtualTime.Tests.Rollbacks;
@@ -35,7 +36,6 @@ public sealed class RollbackModelTests() : ModelSuite(RunAsync, quickSeeds: 6, n
             await model.RollBackAsync();
         }
 
-        Assert.True(rounds < 60 || model.Rollbacks > 20, $"only {model.Rollbacks} {Effective}");
         return new(world.Trace, new Dictionary<string, int> { [Effective] = model.Rollbacks });
     }
 }

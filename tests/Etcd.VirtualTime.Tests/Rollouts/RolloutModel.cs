@@ -1,3 +1,4 @@
+using Etcd.Client;
 using Etcd.Configuration;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Primitives;
@@ -6,12 +7,10 @@ namespace Etcd.VirtualTime.Tests.Rollouts;
 
 /// <summary>
 /// One rollout on a cluster whose leader is killed again and again. The seed chooses its size, stages and mishaps. No more instances may run the
-/// candidate than its stage allows, and all must end on the stored settings.
+/// candidate than its stage allows, and all must end on the stored settings. Every fourth seed runs two, with a prefix each.
 /// </summary>
-internal sealed class RolloutModel(World world, VirtualMember[] cluster) : IAsyncDisposable
+internal sealed class RolloutModel(World world, VirtualMember[] cluster, string prefix) : IAsyncDisposable
 {
-    private const string Prefix = "config/";
-
     private readonly Random _random = world.Random;
     private readonly EtcdClient _client = world.Clock.NewClient(UrlsOf(cluster.Select(static member => member.Port)));
     private readonly List<(IConfigurationRoot Root, EtcdConfigurationProvider Provider, VirtualPort[] Links)> _instances = [];
@@ -23,15 +22,16 @@ internal sealed class RolloutModel(World world, VirtualMember[] cluster) : IAsyn
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
-    private EtcdSettingsStore Store => new(_client, Prefix, world.Clock);
+    private EtcdSettingsStore Store => new(_client, prefix, world.Clock);
 
     public static async Task<ModelRun> RunAsync(int seed)
     {
         await using World world = await World.StartAsync(seed);
-        await using var model = new RolloutModel(world, await world.StartClusterAsync(3));
-        Task<string> run = model.RunAsync();
-        int kills = await model.KillLeadersAsync(run);
-        return new(world.Trace, new Dictionary<string, int> { [await run] = 1, ["leader kills"] = kills });
+        VirtualMember[] cluster = await world.StartClusterAsync(3);
+        await using RolloutModel model = new(world, cluster, "config/"), neighbor = new(world, cluster, "other/");
+        Task<string[]> runs = Task.WhenAll(seed % 4 == 0 ? [model.RunAsync(), neighbor.RunAsync()] : new[] { model.RunAsync() });
+        int kills = await model.KillLeadersAsync(runs);
+        return new(world.Trace, (await runs).CountBy(static end => end).Append(new("leader kills", kills)).ToDictionary());
     }
 
     public async ValueTask DisposeAsync()
@@ -81,15 +81,15 @@ internal sealed class RolloutModel(World world, VirtualMember[] cluster) : IAsyn
 
     private async Task<string> RunAsync()
     {
-        await RetryAsync(async () => await _client.Kv.PutAsync(Prefix + "Color", "red", null, Token));
+        await RetryAsync(async () => await _client.Kv.PutAsync(prefix + "Color", "red", null, Token));
         for (int i = _random.Next(1, 7); i > 0; i--)
-            Start();
+            await StartAsync();
         await EventuallyAsync("reports", async () => (await Store.GetInstancesAsync(Token)).Count == _instances.Count);
 
         IReadOnlyList<EtcdRolloutStage> stages = EtcdRolloutStage.ParseList(_random.GetItems(["1,25%,100%", "1,2", "50%", "1,50%,100%"], 1)[0]);
         VirtualPort[] links = Link();
         await using EtcdClient driver = world.Clock.NewClient(UrlsOf(links));
-        Task<EtcdRolloutProgress> rollout = RollOutAsync(new EtcdSettingsStore(driver, Prefix, world.Clock), stages);
+        Task<EtcdRolloutProgress> rollout = RollOutAsync(new EtcdSettingsStore(driver, prefix, world.Clock), stages);
         for (int i = _random.Next(3); i > 0; i--)
         {
             await Task.WhenAny(rollout, world.PassAsync(TimeSpan.FromMilliseconds(_random.Next(7000))));
@@ -153,13 +153,13 @@ internal sealed class RolloutModel(World world, VirtualMember[] cluster) : IAsyn
                 Array.ForEach(links, static link => link.Close());
                 _crashed.Add(provider);
                 await provider.DisposeAsync();
-                Start();
+                await StartAsync();
                 break;
             case 3:
-                await RetryAsync(async () => await _client.Kv.PutAsync(Prefix + "Color", "black", null, Token));
+                await RetryAsync(async () => await _client.Kv.PutAsync(prefix + "Color", "black", null, Token));
                 break;
             case 4:
-                await RetryAsync(async () => await _client.Kv.PutAsync(Prefix + "Other", "1", null, Token));
+                await RetryAsync(async () => await _client.Kv.PutAsync(prefix + "Other", "1", null, Token));
                 break;
             case 5:
                 await RetryAsync(() => Store.AbortRolloutAsync("bob", null, null, Token));
@@ -172,13 +172,15 @@ internal sealed class RolloutModel(World world, VirtualMember[] cluster) : IAsyn
 
     private VirtualPort[] Link() => Array.ConvertAll(cluster, world.NewPort);
 
-    private void Start()
+    private async Task StartAsync()
     {
+        // A load blocks, and the neighbor's may be in progress.
+        await UntilAsync(static () => !SerialPool.IsBlocked);
         VirtualPort[] links = Link();
         IConfigurationRoot root = new ConfigurationBuilder().AddEtcd(source =>
         {
             (source.ConnectionString, source.ReloadOnChange, source.TimeProvider) = (UrlsOf(links), true, world.Clock);
-            (source.AddPrefix(Prefix).ReportAs, source.InstanceName) = ("orders", $"i{_instances.Count}");
+            (source.AddPrefix(prefix).ReportAs, source.InstanceName) = ("orders", $"{prefix[0]}{_instances.Count}");
         }).Build();
         EtcdConfigurationProvider provider = root.GetEtcdProviders().Single();
         Assert.Null(provider.Status.RolloutId);

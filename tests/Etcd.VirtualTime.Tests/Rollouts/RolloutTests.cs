@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Net;
+using Etcd.Client;
 using Etcd.Configuration;
 using Etcd.Configuration.Tests.Suites;
 using Etcd.TestKit.Processes;

@@ -10,7 +10,6 @@ public abstract partial class ClientSuite : IAsyncLifetime
     public virtual async ValueTask InitializeAsync()
     {
         World = Keep(await World.StartAsync());
-        Time = World.Clock;
         Member = (await World.StartClusterAsync())[0];
     }
 

@@ -1,3 +1,4 @@
+using Etcd.Client;
 using Etcd.Client.Hosting;
 
 namespace Etcd.VirtualTime.Tests.Work;

@@ -1,3 +1,4 @@
+using Etcd.Client;
 using Etcd.Client.Hosting;
 using Etcd.Client.Tests.Suites;
 using Etcd.TestKit;
@@ -15,8 +16,11 @@ internal sealed class WorkModel : IAsyncDisposable
     private const int Faults = 10;
     private const int InstancesMax = 4;
 
-    // A TTL for dead leases to expire, half of one until adoption, and one for a missed occurrence.
-    private const int RecoveryTicks = 6 + 3 + 6;
+    // A TTL for dead leases to expire, half of one until adoption, and the rest for retries.
+    private const int OwnershipTicks = 6 + 3 + 6;
+
+    // A TTL each for dead leases, a missed occurrence, a repeated run, the next occurrence, and skew with retries.
+    private const int ScheduleTicks = 5 * 6;
 
     private static readonly TimeSpan TimeToLive = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan Tick = TimeToLive / 6;
@@ -92,7 +96,7 @@ internal sealed class WorkModel : IAsyncDisposable
     {
         for (int i = _random.Next(1, 4); i > 0; i--)
             await StartAsync();
-        await RecoverAsync("start", static () => ValueTask.FromResult(true));
+        await RecoverAsync("start", OwnershipTicks, static () => ValueTask.FromResult(true));
 
         for (int i = 0; i < Faults; i++)
         {
@@ -111,10 +115,10 @@ internal sealed class WorkModel : IAsyncDisposable
 
         _nodes.ForEach(Heal);
         await _ledger.CheckFencesAsync(_operator, Token);
-        await RecoverAsync("ownership", static () => ValueTask.FromResult(true));
+        await RecoverAsync("ownership", OwnershipTicks, static () => ValueTask.FromResult(true));
         DateTimeOffset since = _clock.GetUtcNow() - TimeToLive;
         // The last expression has no occurrence for most of the day.
-        await RecoverAsync("schedule", async () => (await _operator.GetScheduleAsync("job", Token))?.NextRun > since
+        await RecoverAsync("schedule", ScheduleTicks, async () => (await _operator.GetScheduleAsync("job", Token))?.NextRun > since
             && (_expression == Expressions[^1] || _ledger.HasRunSince(since + TimeToLive)));
         _ledger.CheckOccurrences();
     }
@@ -230,9 +234,9 @@ internal sealed class WorkModel : IAsyncDisposable
     }
 
     /// <summary>Requires that all partitions are served within a bound.</summary>
-    private async Task RecoverAsync(string what, Func<ValueTask<bool>> also)
+    private async Task RecoverAsync(string what, int ticksMax, Func<ValueTask<bool>> also)
     {
-        for (int tick = 0; tick <= RecoveryTicks; tick++)
+        for (int tick = 0; tick <= ticksMax; tick++)
         {
             IEnumerable<EtcdPartition> owned = _nodes.SelectMany(static node => node.Instance.Owned);
             if ((await _ledger.CheckFencesAsync(_operator, Token)).Intersect(owned).Count() == _partitions && await also())
@@ -244,7 +248,7 @@ internal sealed class WorkModel : IAsyncDisposable
             await _world.PassAsync(Tick);
         }
 
-        Assert.Fail($"no {what} within {Tick * RecoveryTicks}");
+        Assert.Fail($"no {what} within {Tick * ticksMax}");
     }
 
     private sealed class Node(WorkInstance instance, VirtualPort port, VirtualProcess process) : IAsyncDisposable

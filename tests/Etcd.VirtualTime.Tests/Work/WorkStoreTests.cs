@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using Etcd.Client;
 using Etcd.Client.Hosting;
 using Etcd.Client.Tests.Suites;
 using Etcd.TestKit;

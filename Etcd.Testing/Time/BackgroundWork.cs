@@ -1,0 +1,49 @@
+using System.Diagnostics;
+
+namespace Etcd.Testing.Time;
+
+/// <summary>
+/// Estimates whether hosted services, and the application's code in them, are still reacting to something. It sees code on the thread pool, but no
+/// I/O. Any thread may track work; one at a time asks.
+/// </summary>
+internal sealed class BackgroundWork
+{
+    // After a write, watchers get this long, or less if the pool falls idle. Other tests may keep it busy.
+    private static readonly (TimeSpan Least, TimeSpan Most) Reaction = (TimeSpan.FromMilliseconds(2), TimeSpan.FromMilliseconds(50));
+
+    private readonly AsyncLocal<bool> _isTracked;
+    private int _threads;
+    private (long Changes, long? At) _last;
+
+    public BackgroundWork() => _isTracked = new(change =>
+    {
+        if (Thread.CurrentThread.IsThreadPoolThread && change.CurrentValue != change.PreviousValue)
+            Interlocked.Add(ref _threads, change.CurrentValue ? 1 : -1);
+    });
+
+    private bool IsRunning => Volatile.Read(ref _threads) > 0;
+
+    /// <summary>Async, so that the mark stays with the work and not with the caller.</summary>
+    public async Task TrackAsync(Func<Task> start)
+    {
+        _isTracked.Value = true;
+        await start().ConfigureAwait(false);
+    }
+
+    /// <param name="changes">Differs from the last value if there is something new to react to.</param>
+    public bool IsReacting(long changes)
+    {
+        if (changes != _last.Changes || (IsRunning && _last.At is not null))
+            _last = (changes, Stopwatch.GetTimestamp());
+        if (_last.At is { } at && Stopwatch.GetElapsedTime(at) > (IsPoolIdle() ? Reaction.Least : Reaction.Most))
+            _last.At = null;
+        return _last.At is not null || IsRunning;
+    }
+
+    private static bool IsPoolIdle()
+    {
+        ThreadPool.GetMaxThreads(out int all, out _);
+        ThreadPool.GetAvailableThreads(out int idle, out _);
+        return idle == all && ThreadPool.PendingWorkItemCount == 0;
+    }
+}
