@@ -3,6 +3,7 @@ using Etcd.Client;
 using Etcd.Configuration.Diagnostics;
 using Etcd.Configuration.Mapping;
 using Etcd.Configuration.Reading;
+using Etcd.Protocol.Testing;
 
 namespace Etcd.Configuration;
 
@@ -201,7 +202,7 @@ public sealed partial class EtcdConfigurationProvider
         if (!IsReplacement(failure) && _outage.Begin(ReasonOf(failure)))
             ConfigurationLog.WatchFailed(_log, await DescribeAsync(failure, cancellation).ConfigureAwait(false));
         ConfigurationLog.WatchAttemptFailed(_log, failure, pause);
-        await Task.Delay(pause, _source.TimeProvider, cancellation).ConfigureAwait(false);
+        await Task.Delay(pause, _source.TimeProvider.ForRetries, cancellation).ConfigureAwait(false);
     }
 
     private async Task<TimeSpan> AskForPauseAsync(Exception failure, int failures, CancellationToken cancellation)

@@ -6,6 +6,7 @@ using Etcd.Configuration.Reading;
 using Etcd.Configuration.Reloading;
 using Etcd.Configuration.Rollouts.Instance;
 using Etcd.Configuration.Validation;
+using Etcd.Protocol.Testing;
 
 namespace Etcd.Configuration;
 
@@ -237,7 +238,7 @@ public sealed partial class EtcdConfigurationProvider
     {
         for (int attempt = 1; ; attempt++)
         {
-            await Task.Delay(Backoff.After(attempt), _source.TimeProvider, cancellation).ConfigureAwait(false);
+            await Task.Delay(Backoff.After(attempt), _source.TimeProvider.ForRetries, cancellation).ConfigureAwait(false);
             await _gate.WaitAsync(cancellation).ConfigureAwait(false);
             try
             {

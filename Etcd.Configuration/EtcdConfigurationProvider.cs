@@ -78,7 +78,7 @@ public sealed partial class EtcdConfigurationProvider : ConfigurationProvider, I
         _selections = source.SelectKeys();
         EtcdRange[] roots = Roots.Of(_selections);
         _client = source.CreateClient(_logging);
-        _reader = new StoreReader(_client, roots, source.LoadTimeout, source.TimeProvider);
+        _reader = new StoreReader(_client, roots, source.LoadTimeout, source.TimeProvider.ForRetries);
         // A blocked call must be named before the settings count as stale.
         _callOuts = new CallOuts(StaleAfter / 2 is { } half && half < LongestCallOut ? half : LongestCallOut, source.TimeProvider, _log) { OnBlocked = OnBlocked };
         _feed = new ChangeFeed(_client, roots, source.StaleAfter, source.TimeProvider) { IsHeldUp = () => _callOuts.IsRunning };

@@ -231,7 +231,7 @@ public sealed class EtcdConfigurationSource : IConfigurationSource
         if (ClientFactory is not null)
             return ClientFactory(logging);
         EtcdClientOptions options = ClientOptions ?? EtcdClientOptions.Parse(ConnectionString!);
-        if (options.TimeProvider == TimeProvider.System && TimeProvider is IControlledClock)
+        if (TimeProvider is IControlledClock)
             options.TimeProvider = TimeProvider;
         return new EtcdClient(options, logging);
     }

@@ -21,7 +21,7 @@ public sealed class EtcdTestClock : TimeProvider, IControlledClock
 {
     private readonly DateTimeOffset _start;
     private readonly TimerQueue _timers;
-    private readonly ClockHolds _holds = new();
+    private readonly ClockHolds _holds;
     private readonly CallCounter _calls = new();
     private readonly BackgroundWork _background = new();
     private readonly StrongBox<bool> _isAdvancing = new();
@@ -39,6 +39,7 @@ public sealed class EtcdTestClock : TimeProvider, IControlledClock
     {
         _start = start.ToUniversalTime();
         _timers = new TimerQueue(FireDueTimers);
+        _holds = new ClockHolds(Servers);
         _holds.Add("a call to etcd", () => _calls.HasOpenCalls && !Servers.AreDown);
         _holds.Add("the server", () => Servers.AreElecting || Servers.NextExpiry <= _timers.Now);
         _holds.Add("a hosted service or a writer to rest", () => _background.IsReacting(Servers.SumOfRevisions + _advances));
@@ -82,7 +83,7 @@ public sealed class EtcdTestClock : TimeProvider, IControlledClock
 
     /// <summary>
     /// Lets time pass, from one timer or lease expiry to the next. At each, it waits for the calls of this clock's clients, for schedules and
-    /// partitions, and for running jobs that are not in a delay by this clock. After 10 real seconds, it warns on standard error and goes on.
+    /// partitions, and for running jobs without a pending delay by this clock. If one stays busy, it warns on standard error and goes on.
     /// </summary>
     /// <param name="duration">How much time passes. Zero only waits.</param>
     /// <param name="cancellationToken">Stops the clock where it is.</param>
@@ -108,18 +109,20 @@ public sealed class EtcdTestClock : TimeProvider, IControlledClock
 
     IDisposable IControlledClock.HoldWhile(Func<bool> isBusy) => _holds.Add("a client to reach etcd", () => isBusy() && !Servers.AreDown);
 
-    IDisposable IControlledClock.HoldForCaller() => _holds.AddCaller(() => !Servers.AreDown);
+    IDisposable IControlledClock.HoldForCaller() => _holds.AddCaller();
 
     Task IControlledClock.Track(Func<Task> start) => _background.TrackAsync(start);
 
-    // By its state, a timer belongs to Task.Delay or a PeriodicTimer. The others, also that of WaitAsync, are timeouts of code that keeps running.
-    private static bool IsDelay(Type? state) => state is { IsGenericType: false } && (state.IsAssignableTo(typeof(Task)) || state.DeclaringType == typeof(PeriodicTimer));
+    // By its state, a timer belongs to Task.Delay. With any other, also that of WaitAsync or a PeriodicTimer, its owner may be running.
+    private static bool IsDelay(Type? state) => state is { IsGenericType: false } && state.IsAssignableTo(typeof(Task));
 
     private void Advance(long end, CancellationToken cancellation)
     {
         try
         {
-            _advances++;
+            if (_advances++ == 0 && Servers.IsEmpty)
+                Console.Error.WriteLine($"No server has this {nameof(EtcdTestClock)} as its TimeProvider, so advancing it expires no lease.");
+            _holds.RestartLimits();
             for (bool isDone = false; !isDone;)
             {
                 WaitForWork(cancellation);

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Etcd.Client;
 using Etcd.Configuration.Reading;
+using Etcd.Protocol.Testing;
 
 namespace Etcd.Configuration.Mapping;
 
@@ -26,7 +27,7 @@ internal sealed class AsyncParsers(IReadOnlyList<SelectedKeys> selections, EtcdC
             return values;
         (SelectedKeys Selection, EtcdKeyValue Item)[] all =
             [.. from selection in selections where selection.AsyncParser is not null from item in view.In(selection.Range) select (selection, item)];
-        using var timer = new CancellationTokenSource(source.LoadTimeout, source.TimeProvider);
+        using var timer = new CancellationTokenSource(source.LoadTimeout, source.TimeProvider.ForRetries);
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(timer.Token, cancellation);
         CancellationToken token = limit.Token;
         await Parallel.ForEachAsync(all, new ParallelOptions { MaxDegreeOfParallelism = CallsMax, TaskScheduler = TaskScheduler.Default }, async (key, _) =>

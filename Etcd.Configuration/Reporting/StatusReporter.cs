@@ -124,7 +124,7 @@ internal sealed class StatusReporter : IAsyncDisposable
             if (session is not null)
             {
                 session.Orphan();
-                using var limit = new CancellationTokenSource(RevokeTimeout, _source.TimeProvider);
+                using var limit = new CancellationTokenSource(RevokeTimeout, _source.TimeProvider.ForRetries);
                 await _client.Leases.RevokeAsync(session.LeaseId, null, limit.Token).ConfigureAwait(false);
             }
         }

@@ -54,7 +54,7 @@ internal static class ControlledClocks
         /// <summary>The clock for deadlines. An ordinary fake clock does not apply, since gRPC enforces them in real time.</summary>
         public TimeProvider ForDeadlines => time.Control?.Network ?? TimeProvider.System;
 
-        /// <summary>The clock for retry delays and the health of endpoints.</summary>
+        /// <summary>The clock for retry delays, timeouts of I/O and the health of endpoints.</summary>
         public TimeProvider ForRetries => time.Control?.Network ?? time;
 
         public Random Random => time.Control?.Random ?? Random.Shared;

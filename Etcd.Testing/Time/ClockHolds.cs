@@ -4,10 +4,12 @@ using System.Diagnostics;
 namespace Etcd.Testing.Time;
 
 /// <summary>The work that a clock waits for before each step. Any thread may add some; one at a time asks.</summary>
-internal sealed class ClockHolds
+internal sealed class ClockHolds(ClockedServers servers)
 {
-    // Work that is busy for this long probably waits for the test, or for time in a way that the clock cannot see. It is ignored until it rests.
-    private static readonly TimeSpan LongestHold = TimeSpan.FromSeconds(10);
+    // Work that stays busy may be waiting for the test, or for time in a way that the clock cannot see. It is then ignored until it rests.
+    // That is to be expected of a job, and of a client whose member is down. Anything else is more likely slowed by a busy machine.
+    private static readonly TimeSpan ShortLimit = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan LongLimit = TimeSpan.FromMinutes(1);
 
     private readonly AsyncLocal<List<TimerQueue.Entry>> _callersTimers = new();
     private ImmutableArray<Hold> _holds = [];
@@ -25,22 +27,29 @@ internal sealed class ClockHolds
         }
     }
 
-    public IDisposable Add(string what, Func<bool> isBusy)
+    public IDisposable Add(string what, Func<bool> isBusy, bool isJob = false)
     {
-        var hold = new Hold(this, what, isBusy);
+        var hold = new Hold(this, what, isBusy, () => isJob || servers.IsAnyDown ? ShortLimit : LongLimit);
         ImmutableInterlocked.Update(ref _holds, holds => holds.Add(hold));
         return hold;
     }
 
-    /// <summary>The calling async method is busy while the condition holds, unless it has a timer running.</summary>
-    public IDisposable AddCaller(Func<bool> mayBeBusy)
+    /// <summary>The calling async method is busy unless it has a delay pending.</summary>
+    public IDisposable AddCaller()
     {
         List<TimerQueue.Entry> timers = _callersTimers.Value = [];
         return Add("a scheduled job", () =>
         {
             lock (timers)
-                return mayBeBusy() && !timers.Exists(static timer => timer.IsSet);
-        });
+                return !servers.AreDown && !timers.Exists(static timer => timer.IsSet);
+        }, isJob: true);
+    }
+
+    /// <summary>The time since the last advance does not count as waiting.</summary>
+    public void RestartLimits()
+    {
+        foreach (Hold hold in _holds)
+            hold.RestartLimit();
     }
 
     public void NoteWait(TimerQueue.Entry timer)
@@ -54,21 +63,29 @@ internal sealed class ClockHolds
         }
     }
 
-    private sealed class Hold(ClockHolds owner, string what, Func<bool> isBusy) : IDisposable
+    private sealed class Hold(ClockHolds owner, string what, Func<bool> isBusy, Func<TimeSpan> limit) : IDisposable
     {
         private long? _busySince;
-        private bool _hasWarned;
+        private bool _isIgnored;
 
         public bool Applies()
         {
-            _busySince = isBusy() ? _busySince ?? Stopwatch.GetTimestamp() : null;
-            if (_busySince is not { } since || Stopwatch.GetElapsedTime(since) < LongestHold)
-                return _busySince is not null;
-            if (!_hasWarned)
-                Console.Error.WriteLine($"{nameof(EtcdTestClock)} has waited {LongestHold.TotalSeconds} s for {what}, and goes on without it.");
-            _hasWarned = true;
-            return false;
+            if (!isBusy())
+            {
+                (_busySince, _isIgnored) = (null, false);
+                return false;
+            }
+
+            if (!_isIgnored && Stopwatch.GetElapsedTime(_busySince ??= Stopwatch.GetTimestamp()) is var waited && waited > limit())
+            {
+                _isIgnored = true;
+                Console.Error.WriteLine($"{nameof(EtcdTestClock)} has waited {waited.TotalSeconds:0} s for {what}, and goes on without it.");
+            }
+
+            return !_isIgnored;
         }
+
+        public void RestartLimit() => _busySince = null;
 
         public void Dispose() => ImmutableInterlocked.Update(ref owner._holds, holds => holds.Remove(this));
     }

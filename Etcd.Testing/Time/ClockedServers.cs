@@ -12,6 +12,10 @@ internal sealed class ClockedServers
     /// <summary>Whether there are servers, and none has a quorum. Then their clients make no progress, however long the clock waits.</summary>
     public bool AreDown => !_servers.IsEmpty && !_servers.Any(static server => server.HasQuorum);
 
+    public bool IsAnyDown => _servers.Any(static server => server.ReachableMember is null);
+
+    public bool IsEmpty => _servers.IsEmpty;
+
     public bool AreElecting => _servers.Any(static server => server.HasQuorum && LeasesOf(server) is null);
 
     /// <summary>The timestamp at which the next lease expires. It is past until that lease is revoked.</summary>

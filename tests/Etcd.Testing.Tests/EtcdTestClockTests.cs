@@ -37,9 +37,9 @@ public sealed class EtcdTestClockTests
             await using EtcdLock held = await locks.AcquireAsync("x", timeout.Token);
             await Task.Delay(UnseenWork, stopping).WaitAsync(Minute, _clock, stopping);
             DateTimeOffset began = _clock.GetUtcNow();
-            await Task.Delay(Minute, _clock, stopping);
+            await Task.Delay(2 * Minute, _clock, stopping);
             using var timer = new PeriodicTimer(Minute, _clock);
-            await timer.WaitForNextTickAsync(stopping);
+            await Task.Delay(UnseenWork, stopping);
             runs.Enqueue($"{began:mm:ss}-{_clock.GetUtcNow():mm:ss}");
         })));
 
@@ -99,6 +99,25 @@ public sealed class EtcdTestClockTests
         await host.StopAsync(Cancel);
 
         async Task<long[]> LeasesAsync() => [.. (await client.Leases.ListAsync(null, Cancel)).Select(static lease => lease.Value).Order()];
+    }
+
+    [Fact]
+    public async Task Settings_arrive_after_an_outage_while_the_clock_stands_still()
+    {
+        await using EtcdTestServer etcd = await EtcdTestServer.StartAsync(Options, Cancel);
+        await using EtcdClient client = etcd.CreateClient();
+        await client.Kv.PutAsync("config/Color", "red", null, Cancel);
+        await etcd.StopAsync();
+        using var settings = new ConfigurationManager();
+        settings.AddEtcd(source =>
+        {
+            (source.AddPrefix("config/").ClientOptions, source.TimeProvider) = (new() { Endpoints = { etcd.Url }, Retry = { MaxRetries = 0 } }, _clock);
+            (source.Optional, source.ReloadOnChange) = (true, true);
+        });
+
+        await etcd.RestartAsync(Cancel);
+
+        await UntilAsync(() => settings["Color"] == "red");
     }
 
     [Fact]

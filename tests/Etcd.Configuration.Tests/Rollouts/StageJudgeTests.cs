@@ -12,9 +12,12 @@ namespace Etcd.Configuration.Tests.Rollouts;
 public sealed class StageJudgeTests
 {
     // A bound on a rate fails for some seeds by chance, so these are fixed.
+    [Fact]
+    [Trait("Category", "CI")]
+    public void Fewer_than_ten_of_a_thousand_healthy_changes_are_rolled_back() => Fewer_than_one_in_a_hundred_healthy_changes_are_rolled_back(1000);
+
     [Theory]
     [InlineData(200)]
-    [InlineData(1000, Traits = ["Category", "CI"])]
     public void Fewer_than_one_in_a_hundred_healthy_changes_are_rolled_back(int runs)
     {
         string[] aborts = [.. Enumerable.Range(0, runs).Select(static seed => Run(seed, harm: 0)).OfType<string>()];
