@@ -22,11 +22,14 @@ public static class Seeded
     public static Random NewRandom(int offset = 0) => new(First + offset);
 
     /// <summary>Runs the test for each seed. The first failure ends it, and names the command that replays that seed.</summary>
-    public static void Each(int count, Action<int> test) => EachAsync(count, seed =>
+    public static void Each(int count, Action<int> test, int parallel = 1) => EachAsync(count, seed =>
     {
         test(seed);
         return Task.CompletedTask;
-    }).GetAwaiter().GetResult();
+    }, parallel).GetAwaiter().GetResult();
+
+    /// <inheritdoc cref="Each"/>
+    public static void EachRandom(int count, Action<Random> test) => Each(count, seed => test(new Random(seed)));
 
     /// <inheritdoc cref="Each"/>
     public static async Task EachAsync(int count, Func<int, Task> test, int parallel = 1)

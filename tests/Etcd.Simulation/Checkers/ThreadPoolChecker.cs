@@ -42,7 +42,7 @@ internal static class ThreadPoolChecker
         var listener = new Listener();
         // The pool notices a listener only when one of its threads looks for work.
         bool hears = SpinWait.SpinUntil(
-            static () => ThreadPool.UnsafeQueueUserWorkItem(static _ => { }, null) && t_queued is not null, TimeSpan.FromMinutes(1));
+            static () => ThreadPool.UnsafeQueueUserWorkItem(static _ => { }, null) && t_queued is not null, Patience);
         return hears ? listener : throw new InvalidOperationException("the thread pool does not report the work that is queued");
     }
 

@@ -1,3 +1,5 @@
+using Etcd.TestKit.Disk;
+
 namespace Etcd.Simulation.Engine;
 
 /// <summary>
@@ -43,6 +45,17 @@ internal sealed class Scheduler
 
     /// <summary>Schedules an event after a delay.</summary>
     public void After(long delay, Action action) => At(Now + delay, action);
+
+    /// <summary>Ends the run if a task that nobody awaits fails, unless its machine has lost power.</summary>
+    public void Observe(Task task) => task.ContinueWith(
+        ended =>
+        {
+            if (ended.Exception?.GetBaseException() is not (null or SimulatedCrashException))
+                At(Now, ended.GetAwaiter().GetResult);
+        },
+        CancellationToken.None,
+        TaskContinuationOptions.ExecuteSynchronously,
+        TaskScheduler.Default);
 
     /// <summary>Runs the next event if it is due before the given time; otherwise advances the clock to that time.</summary>
     /// <returns>Whether an event ran.</returns>

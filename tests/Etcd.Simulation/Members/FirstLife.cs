@@ -2,7 +2,7 @@ using Etcd.Server.Io;
 using Etcd.Server.Membership.Bootstrap;
 using Etcd.Server.Peers;
 using Etcd.Server.Recovery;
-using Etcd.TestKit.Disk;
+using Etcd.Simulation.Engine;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Etcd.Simulation.Members;
@@ -15,6 +15,7 @@ internal sealed class FirstLife : SimProcess
 {
     private readonly FirstStartParts _parts;
     private readonly ClusterBootstrap _planned;
+    private readonly Scheduler _scheduler;
     private Exception? _failure;
 
     /// <param name="cluster">The cluster.</param>
@@ -23,6 +24,7 @@ internal sealed class FirstLife : SimProcess
     public FirstLife(SimCluster cluster, Machine machine, string start)
         : base(machine)
     {
+        _scheduler = cluster.Scheduler;
         _planned = new ClusterBootstrap(new MemberBootstrap(machine.FirstId, SimCluster.ClusterId, cluster.FirstMembers), cluster.KnownPeers(machine));
         _parts = new FirstStartParts
         {
@@ -41,7 +43,7 @@ internal sealed class FirstLife : SimProcess
     public override Exception? Failure => _failure;
 
     /// <summary>Asks until the machine's member may start.</summary>
-    public void Start() => _ = RunAsync();
+    public void Start() => _scheduler.Observe(RunAsync());
 
     private async Task RunAsync()
     {
@@ -54,10 +56,6 @@ internal sealed class FirstLife : SimProcess
         catch (ClusterStartException e)
         {
             Machine.Refuse(this, e);
-        }
-        catch (SimulatedCrashException)
-        {
-            // The machine has lost power.
         }
         catch (FileSystemException e)
         {

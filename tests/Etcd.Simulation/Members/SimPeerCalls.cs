@@ -25,11 +25,11 @@ internal sealed class SimPeerCalls(SimProcess life, SimCluster cluster) : Servic
 
             // The system closes the connections of a process that ends.
             other.WhenEnded.Add(Break);
-            other.Machine.Do(other, () => _ = AnswerAsync(other, serve, end => cluster.Network.Carry(to, life.Machine.Id, Break, () =>
+            other.Machine.Do(other, () => cluster.Scheduler.Observe(AnswerAsync(other, serve, end => cluster.Network.Carry(to, life.Machine.Id, Break, () =>
             {
                 other.WhenEnded.Remove(Break);
                 End(end);
-            })));
+            }))));
         });
         return answer.Task.WaitAsync(cancellation);
     }

@@ -4,14 +4,8 @@ using Etcd.Simulation.Volumes;
 
 namespace Etcd.Simulation.Runs;
 
-/// <summary>The result of a run.</summary>
-internal sealed record RunResult(ulong Seed, SwarmOptions Options, ulong TraceHash, TimeSpan Simulated, SimulationFailure? Failure, RunCounts Counts)
-{
-    /// <summary>One line with everything needed to reproduce the failure.</summary>
-    public string FailureLine(string? mutation = null) =>
-        $"seed {Seed} failed after {Simulated.TotalSeconds:F3} s: {Failure!.Message} [{Options}] "
-        + $"repeat: dotnet run -c Release --project tests/Etcd.Simulation -- --seed {Seed}{(mutation is null ? "" : " --mutation " + mutation)} --trace";
-}
+/// <summary>The result of a run that broke no rule.</summary>
+internal sealed record RunResult(SwarmOptions Options, ulong TraceHash, TimeSpan Simulated, RunCounts Counts);
 
 /// <summary>How much a run did.</summary>
 internal readonly record struct RunCounts(

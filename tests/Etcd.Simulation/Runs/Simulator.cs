@@ -23,6 +23,7 @@ internal sealed class Simulator
     private const long ShortLease = 8 * Scheduler.Second;
 
     private readonly ulong _seed;
+    private readonly bool _isDrawn;
     private readonly SimCluster _cluster;
     private readonly FaultInjector _faults;
     private readonly SimRandom _random;
@@ -33,6 +34,7 @@ internal sealed class Simulator
     public Simulator(ulong seed, TextWriter? trace = null, Mutation? mutation = null, Func<SwarmOptions, SwarmOptions>? change = null)
     {
         _seed = seed;
+        _isDrawn = change is null && mutation is null;
         _random = new SimRandom(seed);
         var options = SwarmOptions.Draw(_random.Fork());
         if (change is not null)
@@ -44,7 +46,7 @@ internal sealed class Simulator
         _faults = new FaultInjector(_cluster, _random.Fork());
         // A separate generator, so that the other draws of older seeds stay.
         _restorer = new SimRestorer(_cluster, new SimRandom(~_seed + 2));
-        if (mutation is VolumeMutation || (change is null && mutation is null))
+        if (mutation is VolumeMutation || _isDrawn)
             _volumes = new VolumeCluster(new SimRandom(~_seed + 3), trace, mutation as VolumeMutation ?? new VolumeMutation());
     }
 
@@ -52,14 +54,16 @@ internal sealed class Simulator
 
     private Scheduler Scheduler => _cluster.Scheduler;
 
+    private TimeSpan Simulated => TimeSpan.FromTicks(Scheduler.Now + (_volumes?.Scheduler.Now ?? 0));
+
     /// <summary>Whether a seed checks liveness, unless the caller changes its options.</summary>
     public static bool HasLastingFault(ulong seed) => seed % 4 == 0;
 
-    /// <summary>Executes the run. Violations are returned in the result, not thrown.</summary>
+    /// <summary>Executes the run.</summary>
     /// <param name="onlyVolumes">Skips the phases before the <see cref="VolumePhase"/>, which does not depend on them.</param>
+    /// <exception cref="SimulationFailure">A rule was broken, or something threw.</exception>
     public RunResult Run(bool onlyVolumes = false)
     {
-        SimulationFailure? failure = null;
         try
         {
             if (!onlyVolumes && _cluster.Mutation is not VolumeMutation)
@@ -68,13 +72,13 @@ internal sealed class Simulator
             if (_volumes is not null)
                 ThreadPoolChecker.Check(new VolumePhase(_volumes).Run);
         }
-        catch (SimulationFailure found)
-        {
-            failure = found;
-        }
         catch (Exception e)
         {
-            failure = new SimulationFailure("exception", e.ToString().ReplaceLineEndings(" | "), e);
+            string what = $"seed {_seed} failed after {Simulated.TotalSeconds:F3} s: {e.Message} [{_cluster.Options}]";
+            if (_isDrawn)
+                what += $"\nTrace it with:\ndotnet run --project tests/Etcd.Simulation -- --seed {_seed}{(onlyVolumes ? " --volumes" : "")} --trace";
+
+            throw new SimulationFailure((e as SimulationFailure)?.Checker ?? "exception", what, e);
         }
         finally
         {
@@ -86,8 +90,7 @@ internal sealed class Simulator
         }
 
         ulong hash = _cluster.Trace.Hash ^ (_volumes?.Trace.Hash ?? 0);
-        var simulated = TimeSpan.FromTicks(Scheduler.Now + (_volumes?.Scheduler.Now ?? 0));
-        var result = new RunResult(_seed, _cluster.Options, hash, simulated, failure, new RunCounts(
+        return new RunResult(_cluster.Options, hash, Simulated, new RunCounts(
             Scheduler.Happened,
             _cluster.Network.Sent,
             (long)_cluster.Consensus.Committed,
@@ -109,12 +112,6 @@ internal sealed class Simulator
             Failover = _cluster.History.Failover.Counts,
             Volumes = _volumes?.Counts ?? default,
         });
-
-        // The runtime keeps a reference to each member's metrics, and so to the whole member.
-        foreach (Machine machine in _cluster.Machines)
-            machine.Life?.Api.Member.Abandon();
-
-        return result;
     }
 
     private void RunPhases()

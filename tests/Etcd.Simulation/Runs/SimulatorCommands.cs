@@ -9,12 +9,12 @@ namespace Etcd.Simulation.Runs;
 internal static class SimulatorCommands
 {
     /// <summary>Each mutation must be found within this many seeds.</summary>
-    public const int MutationSeeds = 1000;
+    private const int MutationSeeds = 1000;
 
     private const string Usage = """
         --seed N [--trace] [--mutation NAME]       one run; --trace tells all that happens
                  [--first-load]                    only the requests that the oldest regression seeds were found with
-        --from A --count N [--jobs J]              N runs; each failure is a line with the command that repeats it
+        --from A --count N [--jobs J]              N runs; each failure comes with the command that repeats it
                  [--lasting]                       only those of the N seeds that have a lasting fault
         --volumes                                  with --seed or --from: only the phase with rolled-back, copied and unreadable volumes
         --mutations [--mutation NAME]              runs the simulator against members that are wrong, until it notices
@@ -55,26 +55,29 @@ internal static class SimulatorCommands
     }
 
     /// <summary>Searches for the first seed that finds a mutation, among the seeds that are made for its kind.</summary>
-    public static (RunResult? Found, int Seeds) Find(string mutation, ulong from, int count)
+    /// <returns>What that seed found; null if there is none.</returns>
+    /// <exception cref="SimulationFailure">The failure is not due to the mutation.</exception>
+    public static SimulationFailure? Find(string mutation)
     {
-        for (int i = 0; i < count; i++)
+        for (ulong seed = 1; seed <= MutationSeeds; seed++)
         {
             Mutation bug = AllMutations.ByName[mutation]();
-            if (bug.BreaksOnlyLiveness != Simulator.HasLastingFault(from + (ulong)i))
+            if (bug.BreaksOnlyLiveness != Simulator.HasLastingFault(seed))
                 continue;
 
-            RunResult result = new Simulator(from + (ulong)i, mutation: bug).Run();
-            // That is a fault of the product or of the simulator, not the mutation's.
-            if (result.Failure is { Checker: ThreadPoolChecker.Rule })
-                throw new InvalidOperationException(result.FailureLine());
-
-            if (result.Failure is not null)
+            try
             {
-                return (result, i + 1);
+                new Simulator(seed, mutation: bug).Run();
+            }
+            catch (SimulationFailure found) when (found.Checker != ThreadPoolChecker.Rule)
+            {
+                // Without this control, a bug in the product would pass for any mutation.
+                new Simulator(seed).Run(onlyVolumes: bug is VolumeMutation);
+                return found;
             }
         }
 
-        return (null, count);
+        return null;
     }
 
     private static int RunOne(ulong seed, bool trace, string? mutation, bool firstLoad, bool onlyVolumes)
@@ -84,22 +87,26 @@ internal static class SimulatorCommands
             trace ? Console.Out : null,
             mutation is null ? null : AllMutations.ByName[mutation](),
             firstLoad ? static options => options.WithFirstLoad : null);
-        RunResult result = simulator.Run(onlyVolumes);
+        if (RunOrReport(simulator, onlyVolumes) is not { } result)
+            return 1;
+
         Console.WriteLine(string.Create(
             CultureInfo.InvariantCulture, $"seed {seed} hash {result.TraceHash:x16} simulated {result.Simulated.TotalSeconds:F1} s {result.Counts}"));
         Console.WriteLine(result.Options);
-        if (result.Failure is null)
-        {
-            return 0;
-        }
+        return 0;
+    }
 
-        Console.WriteLine(result.FailureLine(mutation));
-        if (result.Failure.InnerException is { } inner)
+    private static RunResult? RunOrReport(Simulator simulator, bool onlyVolumes)
+    {
+        try
         {
-            Console.WriteLine(inner);
+            return simulator.Run(onlyVolumes);
         }
-
-        return 1;
+        catch (SimulationFailure failure)
+        {
+            Console.WriteLine(failure);
+            return null;
+        }
     }
 
     private static int RunRange(ulong from, int count, int jobs, bool onlyLasting, bool onlyVolumes)
@@ -113,16 +120,16 @@ internal static class SimulatorCommands
         Lock gate = new();
         Parallel.For(0, count, new ParallelOptions { MaxDegreeOfParallelism = jobs }, i =>
         {
-            RunResult result = new Simulator(seeds[i]).Run(onlyVolumes);
+            if (RunOrReport(new Simulator(seeds[i]), onlyVolumes) is not { } result)
+            {
+                Interlocked.Increment(ref failures);
+                return;
+            }
+
             lock (gate)
             {
                 simulated += result.Simulated;
                 sum += result.Counts;
-                if (result.Failure is not null)
-                {
-                    failures++;
-                    Console.WriteLine(result.FailureLine());
-                }
             }
         });
         double seconds = Stopwatch.GetElapsedTime(began).TotalSeconds;
@@ -136,12 +143,10 @@ internal static class SimulatorCommands
     private static int RunMutations(string? only)
     {
         int missed = 0;
-        foreach (string name in AllMutations.ByName.Keys.Where(name => only is null || name == only))
+        foreach (string name in only is null ? AllMutations.ByName.Keys.ToArray() : [only])
         {
-            (RunResult? found, int seeds) = Find(name, 1, MutationSeeds);
-            Console.WriteLine(found is null
-                ? $"{name}: NOT FOUND in {seeds} seeds"
-                : $"{name}: found by seed {seeds}: {found.Failure!.Message}");
+            SimulationFailure? found = Find(name);
+            Console.WriteLine($"{name}: {found?.Message ?? $"NOT FOUND in {MutationSeeds} seeds"}");
             missed += found is null ? 1 : 0;
         }
 

@@ -46,7 +46,15 @@ public sealed class CheckerTests
         if (failsLater)
             simulator.Cluster.Scheduler.At(1, static () => throw new SimulationFailure("progress", "none"));
 
-        Assert.Equal("thread pool", simulator.Run().Failure?.Checker);
+        Assert.Equal("thread pool", Assert.Throws<SimulationFailure>(() => simulator.Run()).Checker);
+    }
+
+    [Fact]
+    public void A_failure_in_a_task_that_nobody_awaits_ends_the_run_and_names_its_seed()
+    {
+        var simulator = new Simulator(7);
+        simulator.Cluster.Scheduler.Observe(Task.FromException(new InvalidOperationException()));
+        Assert.EndsWith("--seed 7 --trace", Assert.Throws<SimulationFailure>(() => simulator.Run()).Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -69,10 +77,10 @@ public sealed class CheckerTests
         Assert.Equal("final state", Assert.Throws<SimulationFailure>(run.Converge).Checker);
     }
 
-    private static string? FailureWith(Func<Message, bool> passes)
+    private static string FailureWith(Func<Message, bool> passes)
     {
         var run = new Simulator(1, change: static _ => new SwarmOptions { FaultSeconds = 2 });
         run.Cluster.Network.Filter = passes;
-        return run.Run().Failure?.Checker;
+        return Assert.Throws<SimulationFailure>(() => run.Run()).Checker;
     }
 }

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Etcd.Server.Raft;
 using Etcd.Simulation.Checkers;
 using Etcd.Simulation.Faults;
@@ -5,6 +6,7 @@ using Etcd.Simulation.Liveness;
 using Etcd.Simulation.Members;
 using Etcd.Simulation.Mutations;
 using Etcd.Simulation.Runs;
+using Etcd.TestKit;
 
 namespace Etcd.Simulation.Tests;
 
@@ -25,7 +27,6 @@ public sealed class RepeatedWriteTests
     public void Clients_learn_every_outcome_while_members_keep_their_memory()
     {
         RunResult result = Run(1, Elections with { RetryingClients = 3, PartitionRate = 0.3, PauseRate = 0.3, CancelShare = 0.2 });
-        Assert.Null(result.Failure);
         Assert.Equal(0, result.Counts.Failover.Of(FailoverPath.Unknown));
         Assert.NotEqual(0, result.Counts.Failover.Of(FailoverPath.Joined));
     }
@@ -34,8 +35,8 @@ public sealed class RepeatedWriteTests
     public void A_write_that_is_forwarded_to_a_frozen_leader_succeeds()
     {
         SwarmOptions options = new LastingFault(FaultKind.Pause) { HitsLeader = true, Seconds = 4 }.AddTo(new SwarmOptions());
-        Assert.Null(Run(1, options).Failure);
-        Assert.Equal("serves", Run(1, options, new NeverRepeat()).Failure?.Checker);
+        Run(1, options);
+        Assert.Equal("serves", Assert.Throws<SimulationFailure>(() => Run(1, options, new NeverRepeat())).Checker);
     }
 
     [Fact]
@@ -46,7 +47,6 @@ public sealed class RepeatedWriteTests
         {
             Assert.True(seed <= 20, sum.ToString());
             RunResult result = Run(seed, Elections with { RetryingClients = 5, QuotaBytes = 30_000, ValueBytesMax = 600 });
-            Assert.Null(result.Failure);
             sum += result.Counts.Failover;
         }
     }
@@ -73,26 +73,25 @@ public sealed class RepeatedWriteTests
     [InlineData("overlook-inherited", 5, "exactly once")]
     public void A_duplicate_is_noticed(string mutation, int retryingClients, string rule)
     {
-        SimulationFailure? failure = null;
-        for (ulong seed = 1; seed <= 50 && failure is null; seed++)
-            failure = Run(seed, Elections with { RetryingClients = retryingClients }, AllMutations.ByName[mutation]()).Failure;
-
-        Assert.Equal(rule, failure?.Checker);
+        SimulationFailure failure = Assert.Throws<SimulationFailure>(() =>
+        {
+            for (ulong seed = 1; seed <= 50; seed++)
+                Run(seed, Elections with { RetryingClients = retryingClients }, AllMutations.ByName[mutation]());
+        });
+        Assert.Equal(rule, failure.Checker);
     }
 
     [Fact]
+    [Trait("Category", "Random")]
     [Trait("Category", "Slow")]
-    public void Drawn_runs_reach_every_path()
+    public void Drawn_runs_break_no_rule_and_reach_every_path()
     {
-        // BeyondQuota takes about a thousand seeds, so it has its own test.
-        List<FailoverPath> missing = [.. Enum.GetValues<FailoverPath>().Where(static path => path != FailoverPath.BeyondQuota)];
-        for (ulong seed = 1; seed <= 500 && missing.Count > 0; seed++)
-        {
-            PathCounts<FailoverPath> counts = new Simulator(seed).Run().Counts.Failover;
-            missing.RemoveAll(path => counts.Of(path) > 0);
-        }
+        ConcurrentBag<PathCounts<FailoverPath>> runs = [];
+        Seeded.Each(500, seed => runs.Add(new Simulator((ulong)seed).Run().Counts.Failover), Environment.ProcessorCount);
 
-        Assert.Empty(missing);
+        // Other seeds may miss a rare path. BeyondQuota takes about a thousand, so it has its own test.
+        if (Seeded.First == 1 && !Seeded.IsReplay)
+            Assert.All(Enum.GetValues<FailoverPath>().Except([FailoverPath.BeyondQuota]), path => Assert.Contains(runs, run => run.Of(path) > 0));
     }
 
     private static RunResult Run(ulong seed, SwarmOptions options, Mutation? mutation = null) =>

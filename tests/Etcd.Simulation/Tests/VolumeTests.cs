@@ -43,7 +43,7 @@ public sealed class VolumeTests : IDisposable
     [InlineData("start-copy", "copy")]
     [InlineData("unreadable-as-empty", "unreadable")]
     public void A_mutation_breaks_its_rule(string mutation, string rule) =>
-        Assert.Equal(rule, SimulatorCommands.Find(mutation, 1, 200).Found?.Failure?.Checker);
+        Assert.Equal(rule, SimulatorCommands.Find(mutation)?.Checker);
 
     [Fact]
     public void A_proof_survives_a_crash_before_the_shutdown_ends()

@@ -22,11 +22,11 @@ internal sealed class HostCalls(VolumeCluster cluster, HostProcess process) : Se
             }
 
             other.WhenEnded.Add(Break);
-            other.Do(() => _ = AnswerAsync(other, serve, end => cluster.Carry(there, process.Host.Url, Break, _ =>
+            other.Do(() => cluster.Scheduler.Observe(AnswerAsync(other, serve, end => cluster.Carry(there, process.Host.Url, Break, _ =>
             {
                 other.WhenEnded.Remove(Break);
                 process.Do(() => end(answer));
-            })));
+            }))));
         });
         return answer.Task.WaitAsync(cancellation);
     }

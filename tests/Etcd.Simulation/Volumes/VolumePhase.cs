@@ -14,7 +14,7 @@ namespace Etcd.Simulation.Volumes;
 /// </summary>
 internal sealed class VolumePhase(VolumeCluster cluster)
 {
-    private const long Patience = 60 * Scheduler.Second;
+    private const long SettlingTime = 60 * Scheduler.Second;
     private const long StreamTimeout = 5 * Scheduler.Second;
     private const int CopyAddress = 101;
 
@@ -268,8 +268,8 @@ internal sealed class VolumePhase(VolumeCluster cluster)
         long began = cluster.Scheduler.Now;
         while (!cluster.HasMixed && !holds())
         {
-            if (cluster.Scheduler.Now - began > Patience)
-                throw new SimulationFailure(rule, $"not within {Patience / Scheduler.Second} s: {string.Join("; ", cluster.Hosts.Select(Describe))}");
+            if (cluster.Scheduler.Now - began > SettlingTime)
+                throw new SimulationFailure(rule, $"not within {SettlingTime / Scheduler.Second} s: {string.Join("; ", cluster.Hosts.Select(Describe))}");
 
             cluster.RunFor(50 * Scheduler.Millisecond);
         }
