@@ -118,7 +118,7 @@ internal sealed class SimDataFile(SimDisk disk, SimInode inode, string path, boo
     private int Copy(Span<byte> buffer, long offset)
     {
         int count = (int)Math.Clamp(inode.Length - offset, 0, buffer.Length);
-        inode.Content.AsSpan((int)Math.Min(offset, inode.Length), count).CopyTo(buffer);
+        inode.Content.Slice((int)Math.Min(offset, inode.Length), count).CopyTo(buffer);
         return count;
     }
 

@@ -108,7 +108,7 @@ internal sealed class SimDisk : IFileSystem
     public void FlipBits(string path, long offset, byte mask)
     {
         SimInode inode = FindFile(path);
-        inode.Damage(offset, (byte)(inode.Content[offset] ^ mask));
+        inode.Damage(offset, (byte)(inode.Content[(int)offset] ^ mask));
     }
 
     public byte[] ReadAll(string path) => [.. FindFile(path).Content];

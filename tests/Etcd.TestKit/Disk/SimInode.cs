@@ -1,10 +1,13 @@
+using System.Runtime.InteropServices;
+
 namespace Etcd.TestKit.Disk;
 
 /// <summary>The content of a simulated file: what readers see, what is durable, and the changes between.</summary>
 internal sealed class SimInode
 {
     private readonly List<Change> _unsynced = [];
-    private byte[] _durable = [];
+    private readonly List<byte> _content = [];
+    private List<byte> _durable = [];
 
     public SimInode()
     {
@@ -12,39 +15,25 @@ internal sealed class SimInode
 
     public SimInode(byte[] content)
     {
-        Content = content;
+        _content = [.. content];
         _durable = [.. content];
     }
 
-    public byte[] Content { get; private set; } = [];
+    public Span<byte> Content => CollectionsMarshal.AsSpan(_content);
 
     /// <summary>The directory in which it was last opened, or to which it was moved since.</summary>
     public SimDirectory? Directory { get; set; }
 
     public long Length => Content.Length;
 
-    public void Write(ReadOnlySpan<byte> data, long offset)
-    {
-        int end = checked((int)(offset + data.Length));
-        byte[] next = Content.Length >= end ? Content : Resized(Content, end);
-        data.CopyTo(next.AsSpan((int)offset));
-        Content = next;
-        _unsynced.Add(new Change(offset, data.ToArray(), null));
-    }
+    public void Write(ReadOnlySpan<byte> data, long offset) => Make(new Change(offset, data.ToArray(), null));
 
-    public void SetLength(long length)
-    {
-        Content = Resized(Content, length);
-        _unsynced.Add(new Change(0, [], length));
-    }
+    public void SetLength(long length) => Make(new Change(0, [], length));
 
     public void Sync()
     {
-        if (_unsynced.Count == 0)
-            return;
-
         foreach (Change change in _unsynced)
-            _durable = change.ApplyInPlace(_durable);
+            change.ApplyTo(_durable);
 
         _unsynced.Clear();
     }
@@ -54,16 +43,16 @@ internal sealed class SimInode
     /// </summary>
     public void FailSync(Random random)
     {
-        _durable = Survivor(random, CrashKind.Torn);
+        _durable = [.. Survivor(random, CrashKind.Torn)];
         _unsynced.Clear();
     }
 
     /// <summary>Changes the durable data directly, like bit rot.</summary>
     public void Damage(long offset, byte value)
     {
-        Content[offset] = value;
-        if (offset < _durable.Length)
-            _durable[offset] = value;
+        Content[(int)offset] = value;
+        if (offset < _durable.Count)
+            _durable[(int)offset] = value;
     }
 
     /// <summary>
@@ -82,9 +71,13 @@ internal sealed class SimInode
 
     private byte[] Torn(Random random)
     {
-        List<byte[]> moments = [_durable];
+        List<byte> file = [.. _durable];
+        List<byte[]> moments = [[.. file]];
         foreach (Change change in _unsynced)
-            moments.Add(change.ApplyTo(moments[^1]));
+        {
+            change.ApplyTo(file);
+            moments.Add([.. file]);
+        }
 
         byte[] result = new byte[moments[random.Next(moments.Count)].Length];
         for (int at = 0; at < result.Length; at += SimDisk.SectorBytes)
@@ -98,30 +91,22 @@ internal sealed class SimInode
         return result;
     }
 
-    private static byte[] Resized(byte[] content, long length)
+    private void Make(Change change)
     {
-        byte[] next = new byte[length];
-        content.AsSpan(0, (int)Math.Min(content.Length, length)).CopyTo(next);
-        return next;
+        change.ApplyTo(_content);
+        _unsynced.Add(change);
     }
 
     private readonly record struct Change(long Offset, byte[] Data, long? NewLength)
     {
-        public byte[] ApplyTo(byte[] before)
+        public void ApplyTo(List<byte> file)
         {
-            byte[] after = Resized(before, NewLength ?? Math.Max(before.Length, Offset + Data.Length));
-            Data.CopyTo(after.AsSpan((int)Offset));
-            return after;
-        }
-
-        /// <summary>Like <see cref="ApplyTo"/>, but without a copy if the length is unchanged.</summary>
-        public byte[] ApplyInPlace(byte[] before)
-        {
-            if (NewLength is { } length ? length != before.Length : Offset + Data.Length > before.Length)
-                return ApplyTo(before);
-
-            Data.CopyTo(before.AsSpan((int)Offset));
-            return before;
+            int before = file.Count;
+            CollectionsMarshal.SetCount(file, checked((int)(NewLength ?? Math.Max(before, Offset + Data.Length))));
+            Span<byte> bytes = CollectionsMarshal.AsSpan(file);
+            // The list still holds the bytes that were truncated.
+            bytes[Math.Min(before, bytes.Length)..].Clear();
+            Data.CopyTo(bytes[(int)Offset..]);
         }
     }
 }
