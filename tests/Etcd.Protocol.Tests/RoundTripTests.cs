@@ -1,6 +1,7 @@
 using Etcd.Protocol.Etcdserverpb;
 using Etcd.Protocol.Health;
 using Etcd.Protocol.Mvccpb;
+using Etcd.TestKit;
 using Google.Protobuf;
 using Google.Protobuf.Reflection;
 
@@ -10,19 +11,19 @@ namespace Etcd.Protocol.Tests;
 public sealed class RoundTripTests
 {
     [Fact]
-    public void Every_message_comes_back_as_it_was()
+    [Trait("Category", "Random")]
+    public void Every_message_comes_back_as_it_was() => Seeded.Each(1, seed =>
     {
-        int seed = Seeds.Next();
         var random = new RandomMessages(seed);
         foreach (MessageDescriptor descriptor in ProtocolFiles.Messages())
         {
             for (int i = 0; i < 20; i++)
             {
                 IMessage message = random.Next(descriptor);
-                Assert.True(message.Equals(descriptor.Parser.ParseFrom(message.ToByteArray())), $"{descriptor.FullName}, seed {seed}");
+                Assert.True(message.Equals(descriptor.Parser.ParseFrom(message.ToByteArray())), descriptor.FullName);
             }
         }
-    }
+    });
 
     [Fact]
     public void The_map_of_health_states_comes_back()

@@ -1,5 +1,6 @@
 using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
+using Etcd.TestKit;
 
 namespace Etcd.Raft.Tests;
 
@@ -166,32 +167,29 @@ public sealed class HostileMessageTests
 
     /// <summary>Whatever comes, no invariant breaks, terms and the commit index never fall, and what was applied stays.</summary>
     [Fact]
-    public void Nothing_breaks_whatever_comes()
+    [Trait("Category", "Random")]
+    public void Nothing_breaks_whatever_comes() => Seeded.EachRandom(400, random =>
     {
-        for (int seed = 0; seed < 400; seed++)
+        RaftNode raft = In((RaftRole)random.Next(4));
+        var ready = new Ready();
+        var reported = new Queue<(LogIndex, Term)>();
+        for (int i = 0; i < 300; i++)
         {
-            var random = new Random(seed);
-            RaftNode raft = In((RaftRole)random.Next(4));
-            var ready = new Ready();
-            var reported = new Queue<(LogIndex, Term)>();
-            for (int i = 0; i < 300; i++)
+            Term term = raft.Term;
+            LogIndex committed = raft.Committed;
+            try
             {
-                Term term = raft.Term;
-                LogIndex committed = raft.Committed;
-                try
-                {
-                    raft.Step(Nonsense(random, raft));
-                    Drive(random, raft, ready, reported);
-                }
-                catch (Exception e)
-                {
-                    throw new InvalidOperationException($"seed {seed}, message {i}: {e.Message}", e);
-                }
-
-                Assert.True(raft.Term >= term && raft.Committed >= committed && raft.Committed <= raft.LastIndex && raft.Applied <= raft.Committed, $"seed {seed}, message {i}");
+                raft.Step(Nonsense(random, raft));
+                Drive(random, raft, ready, reported);
             }
+            catch (Exception e)
+            {
+                throw new InvalidOperationException($"message {i}: {e.Message}", e);
+            }
+
+            Assert.True(raft.Term >= term && raft.Committed >= committed && raft.Committed <= raft.LastIndex && raft.Applied <= raft.Committed, $"message {i}");
         }
-    }
+    });
 
     private static void Drive(Random random, RaftNode raft, Ready ready, Queue<(LogIndex, Term)> reported)
     {

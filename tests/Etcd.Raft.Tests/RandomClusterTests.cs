@@ -2,51 +2,39 @@ using System.Text;
 using Etcd.Raft.Tests.Interaction;
 using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
+using Etcd.TestKit;
 
 namespace Etcd.Raft.Tests;
 
 /// <summary>
 /// The core alone under random schedules: messages lost, doubled and reordered, writes that lag, crashes, changes of the
 /// membership, transfers, reads; then a quiet phase in which all must agree. What is checked does not come from the core: who
-/// led each term, what was applied at each index anywhere, what every read may see. A failure names its seed; ETCD_RAFT_SEED
-/// runs that one, ETCD_RAFT_SEEDS that many.
+/// led each term, what was applied at each index anywhere, what every read may see.
 /// </summary>
 public sealed class RandomClusterTests
 {
-    private const int SeedsByDefault = 300;
+    private const int Seeds = 300;
 
     [Fact]
+    [Trait("Category", "Random")]
     public void Random_schedules_keep_the_promises()
     {
-        if (int.TryParse(Environment.GetEnvironmentVariable("ETCD_RAFT_SEED"), out int only))
-        {
-            new Run(only).All();
-            return;
-        }
-
-        int seeds = int.TryParse(Environment.GetEnvironmentVariable("ETCD_RAFT_SEEDS"), out int many) ? many : SeedsByDefault;
         int reads = 0;
         int changes = 0;
         int snapshots = 0;
-        for (int seed = 0; seed < seeds; seed++)
+        Seeded.Each(Seeds, seed =>
         {
             var run = new Run(seed);
-            try
-            {
-                run.All();
-            }
-            catch (Exception e)
-            {
-                throw new InvalidOperationException($"seed {seed}: {e.Message}", e);
-            }
-
+            run.All();
             reads += run.ReadsServed;
             changes += run.ChangesApplied;
             snapshots += run.SnapshotsInstalled;
-        }
+        });
+        if (Seeded.IsReplay)
+            return;
 
         // Schedules in which nothing happens would keep every promise.
-        Assert.True(reads > seeds && changes > seeds && snapshots > seeds / 10, $"{reads} reads, {changes} changes, {snapshots} snapshots");
+        Assert.True(reads > Seeds && changes > Seeds && snapshots > Seeds / 10, $"{reads} reads, {changes} changes, {snapshots} snapshots");
     }
 
     private sealed class Run

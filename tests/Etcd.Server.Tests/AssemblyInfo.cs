@@ -8,4 +8,4 @@ using Etcd.TestKit;
 namespace Etcd.Server.Tests;
 
 /// <summary>See <see cref="LongestFirst"/>.</summary>
-public sealed class ClustersFirst() : LongestFirst(nameof(Clusters.ClusterTests), nameof(Storage.Disk.StoreRefusalTests));
+public sealed class ClustersFirst() : LongestFirst(nameof(Clusters.ClusterTests), nameof(Admission.CallMemoryTests));

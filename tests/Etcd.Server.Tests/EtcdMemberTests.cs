@@ -10,7 +10,6 @@ using Etcd.Server.Peers.Http;
 using Etcd.Server.Primitives;
 using Etcd.Server.Recovery;
 using Etcd.Server.Storage.Disk;
-using Etcd.Server.Tests.Clusters;
 using Etcd.Server.Tests.Recovery.TakeOver;
 using Etcd.Server.Wal;
 using Google.Protobuf;
@@ -63,7 +62,7 @@ public sealed class EtcdMemberTests : IDisposable
         await member.Started.WaitAsync(TestContext.Current.CancellationToken);
         string file = Path.Combine(Options.DataDir, "member", "store", "0000000000000001.seg");
         member.Store.ReportDamage(new StoreException(StoreError.Corrupt, "store: lost", file, 30));
-        await note.Begun.Task.WaitAsync(TimeSpan.FromSeconds(30), TestContext.Current.CancellationToken);
+        await note.Begun.Task.WaitAsync(Patience, TestContext.Current.CancellationToken);
         await member.DisposeAsync();
         Assert.False(note.IsFolderFree);
     }
@@ -103,7 +102,7 @@ public sealed class EtcdMemberTests : IDisposable
         async Task<FakeLogRecord> LineAsync(string text)
         {
             FakeLogRecord? line = null;
-            await InProcessCluster.UntilAsync(text, () => (line = log.Collector.GetSnapshot().FirstOrDefault(r => r.Message == text)) is not null);
+            await UntilAsync(() => (line = log.Collector.GetSnapshot().FirstOrDefault(r => r.Message == text)) is not null, text);
             return line!;
         }
     }

@@ -2,7 +2,6 @@ using System.Net;
 using System.Net.Sockets;
 using System.Threading.Channels;
 using Etcd.Server.Primitives;
-using Etcd.Server.Tests.Api;
 
 namespace Etcd.Server.Tests;
 
@@ -37,7 +36,7 @@ public sealed class TcpDialerTests
         Attempt loser = attempts[1 - winner];
         Assert.True(loser.Cancellation.IsCancellationRequested);
         loser.End.SetResult();
-        await ApiHost.UntilAsync("the loser to close", () => loser.Socket.SafeHandle.IsClosed);
+        await UntilAsync(() => loser.Socket.SafeHandle.IsClosed, "the loser to close");
         Assert.Same(attempts[winner].Socket, connected);
         Assert.False(connected.SafeHandle.IsClosed);
     }
@@ -64,7 +63,7 @@ public sealed class TcpDialerTests
         Assert.Equal(0, _attempts.Reader.Count);
     }
 
-    private Task<Attempt> NextAsync() => _attempts.Reader.ReadAsync(Token).AsTask().WaitAsync(TimeSpan.FromMinutes(1), Token);
+    private Task<Attempt> NextAsync() => _attempts.Reader.ReadAsync(Token).AsTask().WaitAsync(Patience, Token);
 
     private Task<Socket> DialAsync(CancellationToken cancellation) => TcpDialer.DialAsync(
         [new(IPAddress.Loopback, 1), new(IPAddress.Loopback, 2)],

@@ -5,8 +5,6 @@ namespace Etcd.Server.Tests;
 /// <summary>Goal: steps run one after the other on one thread, none is lost, and none keeps that thread against its will.</summary>
 public sealed class TrampolineTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
-
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     [Fact]

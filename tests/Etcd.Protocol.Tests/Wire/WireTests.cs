@@ -1,4 +1,5 @@
 using Etcd.Protocol.Wire;
+using Etcd.TestKit;
 using Google.Protobuf;
 using Google.Protobuf.Reflection;
 using Google.Protobuf.WellKnownTypes;
@@ -12,9 +13,9 @@ namespace Etcd.Protocol.Tests.Wire;
 public sealed class WireTests
 {
     [Fact]
-    public void Both_codecs_write_the_same_bytes_and_read_the_same_values()
+    [Trait("Category", "Random")]
+    public void Both_codecs_write_the_same_bytes_and_read_the_same_values() => Seeded.Each(1, seed =>
     {
-        int seed = Seeds.Next();
         var random = new RandomMessages(seed);
         foreach (MessageDescriptor descriptor in ProtocolFiles.Messages())
         {
@@ -23,27 +24,28 @@ public sealed class WireTests
                 IMessage message = random.Next(descriptor);
                 byte[] bytes = message.ToByteArray();
                 Assert.Equal(Convert.ToHexString(bytes), Convert.ToHexString(DescriptorCodec.Encode(message)));
-                Assert.True(message.Equals(DescriptorCodec.Decode(descriptor, bytes)), $"{descriptor.FullName}, seed {seed}");
+                Assert.True(message.Equals(DescriptorCodec.Decode(descriptor, bytes)), descriptor.FullName);
             }
         }
-    }
+    });
 
     [Fact]
-    public void Random_bytes_are_refused_by_both_or_by_none()
+    [Trait("Category", "Random")]
+    public void Random_bytes_are_refused_by_both_or_by_none() => Seeded.EachRandom(1, random =>
     {
-        var random = new Random(Seeds.Next());
         int accepted = 0;
         for (int i = 0; i < 50_000; i++)
             accepted += CheckSameVerdict(NextNonsense(random)) ? 1 : 0;
 
         // The test would say nothing if one verdict hardly ever came up.
         Assert.InRange(accepted, 500, 49_500);
-    }
+    });
 
     [Fact]
-    public void Every_cut_and_every_changed_byte_gets_the_same_verdict()
+    [Trait("Category", "Random")]
+    public void Every_cut_and_every_changed_byte_gets_the_same_verdict() => Seeded.Each(1, seed =>
     {
-        var random = new RandomMessages(Seeds.Next());
+        var random = new RandomMessages(seed);
         MessageDescriptor descriptor = Etcdserverpb.TxnRequest.Descriptor;
         for (int i = 0; i < 30; i++)
         {
@@ -56,7 +58,7 @@ public sealed class WireTests
                 CheckSameVerdict(changed);
             }
         }
-    }
+    });
 
     public static TheoryData<string, ProtoFault> Malformed => new()
     {

@@ -227,9 +227,9 @@ public sealed class AdmissionControlTests
     }
 
     [Fact]
-    public void Whatever_happens_the_limit_holds_and_everything_is_released()
+    [Trait("Category", "Random")]
+    public void Whatever_happens_the_limit_holds_and_everything_is_released() => Seeded.EachRandom(1, random =>
     {
-        var random = new Random(1);
         List<Reservation> open = [];
         for (int step = 0; step < 20_000; step++)
         {
@@ -251,7 +251,7 @@ public sealed class AdmissionControlTests
 
         open.ForEach(static reservation => reservation.Dispose());
         Assert.Equal(0, _control.UsedBytes);
-    }
+    });
 
     private List<(Reservation Memory, Client Client)> Fill(Slots slots, Use use, long bytes)
     {

@@ -58,16 +58,16 @@ public sealed class CallMemoryTests : IAsyncLifetime
         using (var stalled = new HttpClient(new SocketsHttpHandler { InitialHttp2StreamWindowSize = ushort.MaxValue }) { BaseAddress = _host.Http.BaseAddress })
         {
             List<Task<HttpResponseMessage>> calls = [];
-            await ApiHost.UntilAsync("the memory to be full", () =>
+            await UntilAsync(() =>
             {
                 calls.Add(stalled.SendAsync(Stalling(stops), HttpCompletionOption.ResponseHeadersRead, Cancel).MayFailLate());
                 return Admission.Refusals[Refusal.Memory] + Admission.Refusals[Refusal.Stalled] > 0;
-            });
+            }, "the memory to be full");
 
             // More than any of the stalled calls holds.
             var read = new TxnRequest { Success = { new RequestOp { RequestRange = All } } };
             using var channel = GrpcChannel.ForAddress(_host.Http.BaseAddress!, new GrpcChannelOptions { MaxReceiveMessageSize = null });
-            await ApiHost.UntilAsync("a large read", async () => await Record.ExceptionAsync(async () => await new KV.KVClient(channel).TxnAsync(read, Call)) is null);
+            await UntilAsync(async () => await Record.ExceptionAsync(async () => await new KV.KVClient(channel).TxnAsync(read, Call)) is null, "a large read");
             Assert.NotEqual(0, Admission.Refusals[Refusal.Stalled]);
             await Kv.PutAsync(LargePut, Call);
             stalled.CancelPendingRequests();
@@ -76,16 +76,25 @@ public sealed class CallMemoryTests : IAsyncLifetime
         }
 
         await UntilFreeAsync();
-        await ApiHost.UntilAsync("the files to be released", () => _host.Member.Store.OpenReads == 0);
+        await UntilAsync(() => _host.Member.Store.OpenReads == 0, "the files to be released");
     }
 
     [Fact]
     public async Task A_request_that_is_evicted_before_it_is_complete_gets_etcds_error()
     {
+        var clock = new FakeTimeProvider();
+        await _host.DisposeAsync();
+        _host = await ApiHost.StartAsync(static options => options with { MemoryLimitBytes = 128 << 20 }, clock);
         Task<HttpResponseMessage> stalled = _host.BeginAsync("/etcdserverpb.KV/Put", LargePut.ToByteArray(), missing: 1, Cancel);
-        await ApiHost.UntilAsync("the request", () => Admission.UsedBytes > LargePut.Value.Length);
+        await UntilAsync(() => Admission.UsedBytes > LargePut.Value.Length, "the request");
         using (TakeAll())
-            await ApiHost.UntilAsync("the eviction", () => Admission.Refusals[Refusal.Stalled] > 0);
+        {
+            await UntilAsync(() =>
+            {
+                clock.Advance(AdmissionControl.Patience);
+                return Admission.Refusals[Refusal.Stalled] > 0;
+            }, "the eviction");
+        }
 
         using HttpResponseMessage refused = await stalled;
         Assert.Equal(TooMany, Assert.Single(refused.Headers.GetValues("grpc-message")));
@@ -276,7 +285,7 @@ public sealed class CallMemoryTests : IAsyncLifetime
         var locks = new LockClient(_host.Channel);
         ByteString held = (await locks.LockAsync(new() { Name = Text("l") }, Call)).Key;
         Task waiting = locks.LockAsync(new() { Name = Text("l") }, Call).ResponseAsync;
-        await ApiHost.UntilAsync("the waiter's watch", () => _host.Member.Watches.Metrics.Watchers == Admission.Budget.Watchers + 2);
+        await UntilAsync(() => _host.Member.Watches.Metrics.Watchers == Admission.Budget.Watchers + 2, "the waiter's watch");
         await locks.UnlockAsync(new() { Key = held }, Call);
         await waiting;
         Assert.Equal(1, Admission.Refusals[Refusal.Watchers]);
@@ -287,38 +296,27 @@ public sealed class CallMemoryTests : IAsyncLifetime
     public async Task A_put_does_not_wait_for_the_lists_on_its_connection()
     {
         await using ApiHost roomy = await ApiHost.StartAsync();
-        SlowLink? link = null;
-        using var handler = new SocketsHttpHandler
-        {
-            InitialHttp2StreamWindowSize = 16 << 20,
-            ConnectCallback = async (to, cancel) =>
-            {
-                var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { ReceiveBufferSize = 256 * 1024, NoDelay = true };
-                await socket.ConnectAsync(to.DnsEndPoint, cancel);
-                return link = new SlowLink(socket);
-            },
-        };
-        using var channel = GrpcChannel.ForAddress(
-            roomy.Http.BaseAddress!, new GrpcChannelOptions { HttpClient = new HttpClient(handler), DisposeHttpClient = true, MaxReceiveMessageSize = null });
-        var kv = new KV.KVClient(channel);
         for (int i = 0; i < Keys; i++)
-            await kv.PutAsync(new() { Key = Key(i), Value = Value }, Call);
+            await new KV.KVClient(roomy.Channel).PutAsync(new() { Key = Key(i), Value = Value }, Call);
 
-        // The link keeps draining while a busy machine delays the put. That only adds bytes, so the best attempt counts.
-        const long Most = 20_000_000;
-        long carried = long.MaxValue;
-        for (int attempt = 0; attempt < 5 && carried > Most; attempt++)
-        {
-            long start = link!.Received;
-            Task[] lists = [.. Enumerable.Range(0, 10).Select(_ => kv.RangeAsync(All, Call).ResponseAsync)];
-            await ApiHost.UntilAsync("the lists to flow", () => link.Received > start + (1 << 20));
-            long before = link.Received;
-            await kv.PutAsync(new() { Key = Text("small") }, Call);
-            carried = link.Received - before;
-            await Task.WhenAll(lists);
-        }
+        const int Lists = 10, PutStream = (2 * Lists) + 1;
+        using RawClient client = await RawClient.ConnectAsync(roomy, windowBytes: 64 << 20);
+        for (int stream = 1; stream < PutStream; stream += 2)
+            await client.CallAsync(stream, "/etcdserverpb.KV/Range", All, isLast: true);
 
-        Assert.InRange(carried, 0, Most);
+        long received = 0;
+        while (received < 1 << 20)
+            received += (await client.ReceiveAsync()).Payload.Length;
+
+        // The client reads nothing until the response is ready, so the speed of the machine adds no bytes.
+        await client.CallAsync(PutStream, "/etcdserverpb.KV/Put", new PutRequest { Key = Text("small") }, isLast: true);
+        await UntilAsync(() => MetricsTests.Page.Of(roomy.Member)["grpc_server_handled_total", "OK", "Put", "etcdserverpb.KV", "unary"] > Keys);
+        (int ahead, _) = await client.ReceiveEndAsync(PutStream);
+        Assert.InRange(ahead, 0, 20_000_000);
+
+        // No list was refused.
+        for (received += ahead; received < Lists * Keys * Value.Length;)
+            received += (await client.ReceiveAsync()).Payload.Length;
     }
 
     private static ByteString Text(string text) => ByteString.CopyFromUtf8(text);
@@ -327,14 +325,10 @@ public sealed class CallMemoryTests : IAsyncLifetime
 
     private static async Task<string> RefusalAsync<T>(AsyncUnaryCall<T> call) => (await Assert.ThrowsAsync<RpcException>(() => call.ResponseAsync)).Status.Detail;
 
-    private static async Task UntilServedAsync(Func<Task> call)
+    private static Task UntilServedAsync(Func<Task> call)
     {
-        using var limit = new CancellationTokenSource(TimeSpan.FromSeconds(20));
-        while (await Record.ExceptionAsync(call) is { } refusal)
-        {
-            Assert.False(limit.IsCancellationRequested, refusal.ToString());
-            await Task.Delay(TimeSpan.FromMilliseconds(20), Cancel);
-        }
+        Exception? refusal = null;
+        return UntilAsync(async () => (refusal = await Record.ExceptionAsync(call)) is null, "a call that is served", () => $"{refusal}");
     }
 
     private static HttpRequestMessage Stalling(string stops)
@@ -363,22 +357,5 @@ public sealed class CallMemoryTests : IAsyncLifetime
     }
 
     // A few connections stay.
-    private Task UntilFreeAsync() => ApiHost.UntilAsync("the memory to be free", () => Admission.UsedBytes < 100_000);
-
-    /// <summary>Receives at most 64 KiB per millisecond.</summary>
-    private sealed class SlowLink(Socket socket) : NetworkStream(socket, ownsSocket: true)
-    {
-        private long _received;
-
-        public long Received => Volatile.Read(ref _received);
-
-        public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
-        {
-            int read = await base.ReadAsync(buffer, cancellationToken);
-            if (Interlocked.Add(ref _received, read) % (64 * 1024) < read)
-                await Task.Delay(TimeSpan.FromMilliseconds(1), cancellationToken);
-
-            return read;
-        }
-    }
+    private Task UntilFreeAsync() => UntilAsync(() => Admission.UsedBytes < 100_000, "the memory to be free");
 }

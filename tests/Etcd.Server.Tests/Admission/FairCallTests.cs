@@ -48,7 +48,7 @@ public sealed class FairCallTests : IAsyncLifetime
         }
 
         await Leases.LeaseRevokeAsync(new() { ID = lease }, _root);
-        await ApiHost.UntilAsync("the counts to drop", async () => (await CallersAsync()).Any(static c => c is { Name: "noisy", Watches: 0, Leases: 0 }));
+        await UntilAsync(async () => (await CallersAsync()).Any(static c => c is { Name: "noisy", Watches: 0, Leases: 0 }), "the counts to drop");
         string page = await _host.Http.GetStringAsync(new Uri("/metrics", UriKind.Relative), Cancel);
         Assert.Contains("etcd_server_caller_written_bytes_total{caller=\"noisy\",kind=\"user\"} 1676\n", page, StringComparison.Ordinal);
         Assert.Contains("etcd_server_caller_calls_total{caller=\"127.0.0.1\",kind=\"address\"}", page, StringComparison.Ordinal);
@@ -145,7 +145,7 @@ public sealed class FairCallTests : IAsyncLifetime
         async Task BesideSlowCallsAsync(Func<bool> condition)
         {
             (Reservation light, int polls) = (Begin("quiet"), 0);
-            await ApiHost.UntilAsync("the fair share", () =>
+            await UntilAsync(() =>
             {
                 if (++polls % 10 == 0)
                 {
@@ -154,7 +154,7 @@ public sealed class FairCallTests : IAsyncLifetime
                 }
 
                 return condition();
-            });
+            }, "the fair share");
             light.Dispose();
         }
     }
@@ -181,7 +181,7 @@ public sealed class FairCallTests : IAsyncLifetime
         Assert.Empty(_host.Api.Alarms.Raised);
 
         await Kv.CompactAsync(new() { Revision = _host.Member.Revision, Physical = true }, _root);
-        await ApiHost.UntilAsync("room", async () => await Record.ExceptionAsync(async () => await Kv.PutAsync(Put("k", 100_000), _noisy)) is null);
+        await UntilAsync(async () => await Record.ExceptionAsync(async () => await Kv.PutAsync(Put("k", 100_000), _noisy)) is null, "room");
     }
 
     [Fact]

@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.Diagnostics;
 using System.Net;
 using System.Net.Http.Headers;
 using Etcd.Server.Api;
@@ -95,20 +94,6 @@ internal sealed class ApiHost : IAsyncDisposable
         byte[] message = new byte[BinaryPrimitives.ReadInt32BigEndian(prefix.AsSpan(1))];
         await answer.ReadExactlyAsync(message, Cancel);
         return message;
-    }
-
-    /// <summary>Waits until something holds.</summary>
-    public static Task UntilAsync(string what, Func<bool> holds) => UntilAsync(what, () => Task.FromResult(holds()));
-
-    /// <summary>The same, where something has to be done for each look.</summary>
-    public static async Task UntilAsync(string what, Func<Task<bool>> holds)
-    {
-        long began = Stopwatch.GetTimestamp();
-        while (!await holds())
-        {
-            Assert.True(Stopwatch.GetElapsedTime(began) < TimeSpan.FromSeconds(60), $"waited too long for {what}");
-            await Task.Delay(TimeSpan.FromMilliseconds(10), Cancel);
-        }
     }
 
     /// <summary>Streams end from now on.</summary>

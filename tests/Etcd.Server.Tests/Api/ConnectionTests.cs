@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
-using System.Globalization;
 using Etcd.Protocol.Etcdserverpb;
+using Etcd.TestKit;
 using Google.Protobuf;
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
@@ -73,10 +73,9 @@ public sealed class ConnectionTests
     }
 
     [Fact]
-    public async Task Garbage_does_not_stop_the_member()
+    [Trait("Category", "Random")]
+    public Task Garbage_does_not_stop_the_member() => Seeded.EachAsync(1, async seed =>
     {
-        int seed = Environment.GetEnvironmentVariable("ETCD_TEST_SEED") is { } given ? int.Parse(given, CultureInfo.InvariantCulture) : 1;
-        TestContext.Current.TestOutputHelper?.WriteLine($"ETCD_TEST_SEED={seed}");
         var random = new Random(seed);
         await using ApiHost host = await ApiHost.StartAsync();
         for (int i = 0; i < 100; i++)
@@ -99,8 +98,8 @@ public sealed class ConnectionTests
         }
 
         await PutAsync(host);
-        await ApiHost.UntilAsync("the end of what they began", () => host.Member.Watches.Metrics.Streams == 0);
-    }
+        await UntilAsync(() => host.Member.Watches.Metrics.Streams == 0, "the end of what they began");
+    });
 
     [Fact]
     public async Task Headers_above_the_limit_are_refused()
@@ -176,11 +175,11 @@ public sealed class ConnectionTests
         RawClient client = await RawClient.ConnectAsync(host);
         await client.CallAsync(1, WatchMethod, Create("a"));
         await client.CallAsync(3, WatchMethod, Create("b"));
-        await ApiHost.UntilAsync("the watches", () => host.Member.Watches.Metrics.Watchers == 2);
+        await UntilAsync(() => host.Member.Watches.Metrics.Watchers == 2, "the watches");
 
         client.Vanish();
 
-        await ApiHost.UntilAsync("the streams' end", () => host.Member.Watches.Metrics is { Streams: 0, Watchers: 0 });
+        await UntilAsync(() => host.Member.Watches.Metrics is { Streams: 0, Watchers: 0 }, "the streams' end");
         await PutAsync(host);
     }
 
@@ -207,7 +206,7 @@ public sealed class ConnectionTests
                 client.Vanish();
             }
 
-            await ApiHost.UntilAsync("the streams' end", () => host.Member.Watches.Metrics.Streams == 0);
+            await UntilAsync(() => host.Member.Watches.Metrics.Streams == 0, "the streams' end");
         }
 
         Assert.True(errors.Lines.IsEmpty, string.Join(Environment.NewLine, errors.Lines));
@@ -220,10 +219,10 @@ public sealed class ConnectionTests
         using RawClient client = await RawClient.ConnectAsync(host);
         await client.CallAsync(1, WatchMethod, Create("k"));
         await client.CallAsync(3, WatchMethod, Create("k"));
-        await ApiHost.UntilAsync("the watches", () => host.Member.Watches.Metrics.Watchers == 2);
+        await UntilAsync(() => host.Member.Watches.Metrics.Watchers == 2, "the watches");
 
         await client.SendAsync(RawClient.Reset, 0, 3, [0, 0, 0, 8]);
-        await ApiHost.UntilAsync("the stream's end", () => host.Member.Watches.Metrics.Streams == 1);
+        await UntilAsync(() => host.Member.Watches.Metrics.Streams == 1, "the stream's end");
         await client.CallAsync(5, PutMethod, Put("k"), isLast: true);
 
         Assert.Contains("grpc-status", (await client.ReceiveEndAsync(5)).Trailers, StringComparison.Ordinal);
@@ -269,7 +268,7 @@ public sealed class ConnectionTests
             call.Dispose();
         }
 
-        await ApiHost.UntilAsync("the streams' end", () => host.Member.Watches.Metrics.Streams == 0);
+        await UntilAsync(() => host.Member.Watches.Metrics.Streams == 0, "the streams' end");
     }
 
     private static async Task PutAsync(ApiHost host) => await new KV.KVClient(host.Channel).PutAsync(Put("k"), cancellationToken: Cancel);

@@ -35,13 +35,15 @@ public sealed class FailureToleranceTests
 
         foreach (RunningMember gone in followers[..2])
         {
+            int attempts = 0;
             await leader.DoAsync("a removal", async () =>
             {
+                attempts++;
                 try
                 {
                     await leader.Member.Api.Changes.RemoveAsync(gone.Member.MemberId, Cancel);
                 }
-                catch (EtcdErrorException e) when (e.Error == EtcdErrors.MemberNotFound)
+                catch (EtcdErrorException e) when (e.Error == EtcdErrors.MemberNotFound && attempts > 1)
                 {
                     // An attempt that timed out has committed.
                 }
@@ -69,7 +71,7 @@ public sealed class FailureToleranceTests
 
     private static Page PageOf(RunningMember member) => new(new MetricsPage(member.Member.Api).Write());
 
-    private static Task UntilAllReportAsync(InProcessCluster cluster, int voters, int tolerance) => InProcessCluster.UntilAsync(
-        $"{voters} voters of which {tolerance} may fail",
-        () => cluster.Running.Values.Select(PageOf).All(page => page["etcd_cluster_voters"] == voters && page[Tolerance] == tolerance));
+    private static Task UntilAllReportAsync(InProcessCluster cluster, int voters, int tolerance) => UntilAsync(
+        () => cluster.Running.Values.Select(PageOf).All(page => page["etcd_cluster_voters"] == voters && page[Tolerance] == tolerance),
+        $"{voters} voters of which {tolerance} may fail");
 }

@@ -34,12 +34,12 @@ public sealed class HealthServiceTests
         var told = new Told();
         Task watching = new HealthService(state, host.Member.Api).Watch(new HealthCheckRequest(), told, new TestCall(ended.Token));
 
-        await ApiHost.UntilAsync("the state", () => told.Count == 1);
+        await UntilAsync(() => told.Count == 1, "the state");
         state.Set(isServing: true);
         state.Set(isServing: false);
-        await ApiHost.UntilAsync("a change", () => told.Count == 2);
+        await UntilAsync(() => told.Count == 2, "a change");
         state.Set(isServing: true);
-        await ApiHost.UntilAsync("another change", () => told.Count == 3);
+        await UntilAsync(() => told.Count == 3, "another change");
         Assert.Equal([ServingStatus.Serving, ServingStatus.NotServing, ServingStatus.Serving], told.Statuses);
 
         await ended.CancelAsync();

@@ -52,7 +52,7 @@ public sealed class LongRangeTests
         using JsonDocument json = await JsonDocument.ParseAsync(await answer.Content.ReadAsStreamAsync(Cancel), cancellationToken: Cancel);
         Assert.Equal(Keys, json.RootElement.GetProperty("kvs").GetArrayLength());
         Assert.Equal(Keys.ToString(CultureInfo.InvariantCulture), json.RootElement.GetProperty("count").GetString());
-        await ApiHost.UntilAsync("the memory of the answer to be free", () => host.Api.Admission.UsedBytes < 100_000);
+        await UntilAsync(() => host.Api.Admission.UsedBytes < 100_000, "the memory of the answer to be free");
     }
 
     [Fact]
@@ -66,7 +66,7 @@ public sealed class LongRangeTests
             Assert.True(HoldsFiles(host));
         }
 
-        await ApiHost.UntilAsync("the records to be let go", () => !HoldsFiles(host));
+        await UntilAsync(() => !HoldsFiles(host), "the records to be let go");
     }
 
     [Fact]
@@ -75,7 +75,7 @@ public sealed class LongRangeTests
         await using ApiHost host = await StartAsync();
         using HttpResponseMessage answer = await host.CallAsync("/etcdserverpb.KV/Range", "200m", All().ToByteArray());
         // Nobody reads until the time is over: the windows of HTTP/2 are full.
-        await ApiHost.UntilAsync("the records to be let go", () => !HoldsFiles(host));
+        await UntilAsync(() => !HoldsFiles(host), "the records to be let go");
         Stream body = await answer.Content.ReadAsStreamAsync(Cancel);
         await Assert.ThrowsAnyAsync<Exception>(() => ApiHost.ReadAsync(body));
     }

@@ -26,22 +26,23 @@ public sealed class MemberMeterTests
     public async Task Each_documented_instrument_says_what_the_page_says()
     {
         await using ApiHost host = await StartAsync();
-        Page first = await Page.ReadAsync(host);
+        // Not over HTTP: the request would hold memory, and so change a figure.
+        var first = Page.Of(host.Member);
         using var heard = new Heard(host.Member.MemberId.ToString());
-        Page second = await Page.ReadAsync(host);
+        var second = Page.Of(host.Member);
         using AsyncDuplexStreamingCall<WatchRequest, WatchResponse> watch = await UseAsync(host);
-        Page third = await Page.ReadAsync(host);
+        var third = Page.Of(host.Member);
         heard.Collect();
         Dictionary<string, double> values = new(heard.Values);
-        Page fourth = await Page.ReadAsync(host);
+        var fourth = Page.Of(host.Member);
 
         Row[] rows = [.. Rows()];
         Assert.Equal(rows.Select(r => r.Instrument).Order(), heard.Units.Keys.Order());
         foreach (Row row in rows)
         {
             Assert.Equal((row.Instrument, row.Unit), (row.Instrument, heard.Units[row.Instrument]));
-            // Other processes change the free space in both directions. The request for a page holds memory, also after its response has arrived.
-            if (row.Family is "" or "etcd_disk_free_bytes" or "etcd_server_memory_clients_bytes")
+            // Other processes change the free space in both directions.
+            if (row.Family is "" or "etcd_disk_free_bytes")
                 continue;
 
             // The member works by itself too, so a figure lies between those before and after. A histogram is heard from its beginning on.
@@ -58,7 +59,7 @@ public sealed class MemberMeterTests
         Assert.Equal(1, values["etcd.server.watch.active"]);
         Assert.True(values["etcd.server.quota.used"] > 0);
         Assert.True(values["etcd.server.disk.free"] > 0);
-        Assert.True(values[rows.Single(row => row.Family == "etcd_server_memory_clients_bytes").Instrument] > 0);
+        Assert.True(values["etcd.server.memory.clients.used"] > 0);
         Assert.Equal(0, values["etcd.server.quota.nearly_full"]);
         Assert.InRange(values["etcd.server.quota.used_share"], 0, 0.01);
     }
@@ -184,7 +185,7 @@ public sealed class MemberMeterTests
         await watch.RequestStream.WriteAsync(new WatchRequest { CreateRequest = new WatchCreateRequest { Key = Utf8("k") } }, Cancel);
         Assert.True(await watch.ResponseStream.MoveNext(Cancel));
         // A call is counted when it has ended, which may be after its answer.
-        await ApiHost.UntilAsync("the calls' ends", () => new Page(new MetricsPage(host.Member.Api).Write()).Sum("grpc_server_handled_total") >= 7);
+        await UntilAsync(() => Page.Of(host.Member).Sum("grpc_server_handled_total") >= 7, "the calls' ends");
         return watch;
     }
 

@@ -284,7 +284,7 @@ public sealed partial class MetricsTests
         Assert.True(await watch.ResponseStream.MoveNext(Cancel));
         await new KV.KVClient(host.Channel).PutAsync(new PutRequest { Key = Utf8("k") }, cancellationToken: Cancel);
         Assert.True(await watch.ResponseStream.MoveNext(Cancel));
-        await ApiHost.UntilAsync("the send to be counted", () => host.Member.Api.Metrics.Grpc.WatchSends.Count == 1);
+        await UntilAsync(() => host.Member.Api.Metrics.Grpc.WatchSends.Count == 1, "the send to be counted");
 
         Page page = await Page.ReadAsync(host);
 
@@ -318,7 +318,7 @@ public sealed partial class MetricsTests
         var create = new WatchRequest { CreateRequest = new WatchCreateRequest { Key = Utf8("k"), StartRevision = 1 } };
         using HttpResponseMessage unread = await host.CallAsync("/etcdserverpb.Watch/Watch", create.ToByteArray());
 
-        await ApiHost.UntilAsync("a slow watcher", () => host.Member.Watches.Metrics.SlowWatchers == 1);
+        await UntilAsync(() => host.Member.Watches.Metrics.SlowWatchers == 1, "a slow watcher");
         Assert.Equal(1, (await Page.ReadAsync(host))["etcd_debugging_mvcc_slow_watcher_total"]);
     }
 
@@ -333,7 +333,7 @@ public sealed partial class MetricsTests
         await keepAlive.RequestStream.WriteAsync(new LeaseKeepAliveRequest { ID = 1 }, Cancel);
         Assert.True(await keepAlive.ResponseStream.MoveNext(Cancel));
         await leases.LeaseRevokeAsync(new LeaseRevokeRequest { ID = 1 }, cancellationToken: Cancel);
-        await ApiHost.UntilAsync("the other one's end", () => host.Member.Api.Metrics.Node.LeasesExpired == 1);
+        await UntilAsync(() => host.Member.Api.Metrics.Node.LeasesExpired == 1, "the other one's end");
 
         Page page = await Page.ReadAsync(host);
 
@@ -437,7 +437,7 @@ public sealed partial class MetricsTests
 
         // They are counted when they were sent, which is about when they arrive.
         GrpcMetrics sent = host.Member.Api.Metrics.Grpc;
-        await ApiHost.UntilAsync("all to be counted", () => sent.WatchProgressSends.Count > 0 && sent.WatchSendsPerEvent.Count == responses);
+        await UntilAsync(() => sent.WatchProgressSends.Count > 0 && sent.WatchSendsPerEvent.Count == responses, "all to be counted");
         Page during = await Page.ReadAsync(host);
         Assert.Equal(3, during["etcd_debugging_mvcc_compact_revision"]);
         Assert.Equal(1, during["etcd_debugging_server_alarms", "NOSPACE", self]);
@@ -470,11 +470,11 @@ public sealed partial class MetricsTests
         Assert.True(before["process_virtual_memory_bytes"] >= before["process_resident_memory_bytes"]);
         Assert.True(before["process_cpu_seconds_total"] > 0);
         double cpu = 0;
-        await ApiHost.UntilAsync("the process to have worked", () =>
+        await UntilAsync(() =>
         {
             cpu = new Page(new MetricsPage(host.Member.Api).Write())["process_cpu_seconds_total"];
             return cpu > before["process_cpu_seconds_total"];
-        });
+        }, "the process to have worked");
     }
 
     [Fact]
@@ -514,11 +514,11 @@ public sealed partial class MetricsTests
 
         string[] labels = ["DeadlineExceeded", "Observe", "v3electionpb.Election", "server_stream"];
         double counted = 0;
-        await ApiHost.UntilAsync("the call's end", () =>
+        await UntilAsync(() =>
         {
             counted = new Page(new MetricsPage(host.Member.Api).Write())["grpc_server_handled_total", labels];
             return counted > 0;
-        });
+        }, "the call's end");
         Assert.Equal(1, counted);
     }
 
@@ -553,6 +553,8 @@ public sealed partial class MetricsTests
         /// <summary>The sum over all labels.</summary>
         public double Sum(string name) =>
             _values.Where(v => v.Key == name || v.Key.StartsWith(name + "|", StringComparison.Ordinal)).Sum(v => v.Value);
+
+        public static Page Of(EtcdMember member) => new(new MetricsPage(member.Api).Write());
 
         public static async Task<Page> ReadAsync(ApiHost host) => new(await host.Http.GetStringAsync("/metrics", Cancel));
     }

@@ -30,7 +30,7 @@ internal sealed class RawClient : IDisposable
     private RawClient(Socket socket)
     {
         _stream = new NetworkStream(socket, ownsSocket: true);
-        _limit.CancelAfter(TimeSpan.FromMinutes(2));
+        _limit.CancelAfter(Patience);
     }
 
     private CancellationToken Cancel => _limit.Token;

@@ -3,7 +3,6 @@ using Etcd.Protocol.Errors;
 using Etcd.Protocol.Etcdserverpb;
 using Etcd.Protocol.V3Lockpb;
 using Etcd.Server.Primitives;
-using Etcd.Server.Tests.Clusters;
 using Google.Protobuf;
 using Grpc.Core;
 using MaintenanceClient = Etcd.Protocol.Etcdserverpb.Maintenance.MaintenanceClient;
@@ -51,7 +50,7 @@ public sealed class StalledMemberTests
 
         host.Member.Node.ReleaseApply();
         await proposed;
-        await InProcessCluster.UntilAsync("the end of the outage", () => host.Member.Outage is null);
+        await UntilAsync(() => host.Member.Outage is null, "the end of the outage");
         Assert.Equal(1, Assert.Single((await Get(kv, serializable: false)).Kvs).Version);
     }
 
@@ -66,9 +65,9 @@ public sealed class StalledMemberTests
         LogIndex grant = host.Member.Applied.Next;
         host.Member.Node.HoldApply(grant);
         Task<LockResponse> second = locks.LockAsync(new LockRequest { Name = Key }, cancellationToken: Token).ResponseAsync;
-        await InProcessCluster.UntilAsync("the waiter's key", () => host.Member.Committed == grant + 1);
+        await UntilAsync(() => host.Member.Committed == grant + 1, "the waiter's key");
         Task unlock = locks.UnlockAsync(new UnlockRequest { Key = first.Key }, cancellationToken: Token).ResponseAsync;
-        await InProcessCluster.UntilAsync("the unlock", () => host.Member.Committed == grant + 2);
+        await UntilAsync(() => host.Member.Committed == grant + 2, "the unlock");
         host.Member.Node.HoldApply(grant + 1);
         await host.Member.Node.WhenApplied(grant + 1);
         await StallAsync(host);
@@ -80,14 +79,14 @@ public sealed class StalledMemberTests
 
     private static async Task StallAsync(ApiHost host)
     {
-        await InProcessCluster.UntilAsync("a commit", () => host.Member.Committed > host.Member.Applied);
-        await InProcessCluster.UntilAsync("an outage", () =>
+        await UntilAsync(() => host.Member.Committed > host.Member.Applied, "a commit");
+        await UntilAsync(() =>
         {
             for (int i = 0; i < 1000; i++)
                 host.Member.Node.Tick();
 
             return host.Member.Outage is not null;
-        });
+        }, "an outage");
     }
 
     private static Task<PutResponse> Put(KV.KVClient kv) => kv.PutAsync(new PutRequest { Key = Key }, cancellationToken: Token).ResponseAsync;

@@ -48,7 +48,7 @@ public sealed class StreamEndTests
             case "observe":
                 Task<bool> first = new Election.ElectionClient(channel).Observe(new LeaderRequest { Name = ByteString.CopyFromUtf8("e") }, cancellationToken: Cancel)
                     .ResponseStream.MoveNext(Cancel);
-                await ApiHost.UntilAsync("an observer", () => host.Member.Watches.Metrics.Watchers == 1);
+                await UntilAsync(() => host.Member.Watches.Metrics.Watchers == 1, "an observer");
                 return first;
             default:
                 var election = new Election.ElectionClient(channel);

@@ -34,7 +34,7 @@ public sealed class WatchEndTests
             host.BeginStop();
         }
 
-        await ApiHost.UntilAsync("the stream's end", () => host.Member.Watches.Metrics.Streams == 0);
+        await UntilAsync(() => host.Member.Watches.Metrics.Streams == 0, "the stream's end");
     }
 
     [Fact]
@@ -43,7 +43,7 @@ public sealed class WatchEndTests
         await using ApiHost host = await ApiHost.StartAsync();
         using RawClient client = await WatchSlowlyAsync(host, null);
         host.BeginStop();
-        await ApiHost.UntilAsync("the stream's end", () => host.Member.Watches.Metrics.Streams == 0);
+        await UntilAsync(() => host.Member.Watches.Metrics.Streams == 0, "the stream's end");
 
         await client.WidenAsync(0, LargeWindowBytes - ushort.MaxValue);
         await client.WidenAsync(1, LargeWindowBytes - ushort.MaxValue);
@@ -63,11 +63,11 @@ public sealed class WatchEndTests
         Assert.Equal(1, host.Member.Watches.Metrics.Streams);
 
         await reset.CancelAsync();
-        await ApiHost.UntilAsync("the stream's end", () => host.Member.Watches.Metrics.Streams == 0);
+        await UntilAsync(() => host.Member.Watches.Metrics.Streams == 0, "the stream's end");
         Assert.False(call.IsCompleted);
 
         requests.Read.SetResult(true);
-        RpcException end = await Assert.ThrowsAnyAsync<RpcException>(() => call.WaitAsync(TimeSpan.FromMinutes(2), TestContext.Current.CancellationToken));
+        RpcException end = await Assert.ThrowsAnyAsync<RpcException>(() => call.WaitAsync(Patience, TestContext.Current.CancellationToken));
         Assert.Equal(StatusCode.Cancelled, end.StatusCode);
     }
 
@@ -79,7 +79,7 @@ public sealed class WatchEndTests
         byte[] create = ApiHost.Frame(new WatchRequest { CreateRequest = new WatchCreateRequest() }.ToByteArray());
         await client.SendAsync(RawClient.Headers, RawClient.EndHeaders, 1, RawClient.Call("/etcdserverpb.Watch/Watch"));
         await client.SendAsync(RawClient.Data, 0, 1, [.. create, .. create[..^1]]);
-        await ApiHost.UntilAsync("the answer to the whole one", async () => (await client.ReceiveAsync()).Type == RawClient.Data);
+        await UntilAsync(async () => (await client.ReceiveAsync()).Type == RawClient.Data, "the answer to the whole one");
 
         host.BeginStop();
 
@@ -111,7 +111,7 @@ public sealed class WatchEndTests
             1,
             "/etcdserverpb.Watch/Watch",
             new WatchRequest { CreateRequest = new WatchCreateRequest { Key = put.Key, StartRevision = 1 } });
-        await ApiHost.UntilAsync("a slow watcher", () => host.Member.Watches.Metrics.SlowWatchers == 1);
+        await UntilAsync(() => host.Member.Watches.Metrics.SlowWatchers == 1, "a slow watcher");
         return client;
     }
 

@@ -4,6 +4,7 @@ using Etcd.Server.Archive.Reading;
 using Etcd.Server.Commands;
 using Etcd.Server.Storage;
 using Etcd.Server.Tests.Node;
+using Etcd.TestKit;
 using Etcd.TestKit.Disk;
 using Google.Protobuf;
 
@@ -14,11 +15,22 @@ public sealed class ArchiveCrashTests
 {
     private const int Keys = 12;
 
-    [Theory]
-    [MemberData(nameof(Seeds))]
-    public void Every_revision_and_second_comes_back_whatever_fails(int seed)
+    [Fact]
+    [Trait("Category", "Random")]
+    public void Every_revision_and_second_comes_back_whatever_fails() => Seeded.EachRandom(2, Run);
+
+    [Fact]
+    [Trait("Category", "Random")]
+    [Trait("Category", "CI")]
+    public void Hundreds_of_restores() => Seeded.EachRandom(12, Run);
+
+    [Fact]
+    [Trait("Category", "Random")]
+    [Trait("Category", "Slow")]
+    public void A_thousand_restores() => Seeded.EachRandom(72, Run);
+
+    private static void Run(Random random)
     {
-        var random = new Random(seed);
         var archive = new SharedDisk();
         var cluster = new TestCluster(3, archive.Open, archive.Clock);
         cluster.Announce();
@@ -45,16 +57,6 @@ public sealed class ArchiveCrashTests
         CheckRevisions(cluster.Elect().Store, archive, random);
         CheckSeconds(cluster.Elect().Store, archive, random);
     }
-
-    [Fact]
-    [Trait("Category", "Slow")]
-    public void A_thousand_restores()
-    {
-        for (int seed = 1001; seed <= 1060; seed++)
-            Every_revision_and_second_comes_back_whatever_fails(seed);
-    }
-
-    public static TheoryData<int> Seeds => [.. Enumerable.Range(1, 12)];
 
     /// <summary>Waits until the archive has everything.</summary>
     private static void Settle(TestCluster cluster, SharedDisk archive)

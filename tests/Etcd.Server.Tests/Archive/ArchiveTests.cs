@@ -2,6 +2,7 @@ using Etcd.Server.Archive.Reading;
 using Etcd.Server.Node;
 using Etcd.Server.Storage;
 using Etcd.Server.Tests.LiveRestore;
+using Etcd.TestKit;
 
 namespace Etcd.Server.Tests.Archive;
 
@@ -11,11 +12,9 @@ public sealed class ArchiveTests
 {
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
-    [Theory]
-    [InlineData(1)]
-    [InlineData(2)]
-    [InlineData(3)]
-    public async Task Each_revision_comes_back_as_it_was_although_leaders_are_killed(int seed)
+    [Fact]
+    [Trait("Category", "Random")]
+    public Task Each_revision_comes_back_as_it_was_although_leaders_are_killed() => Seeded.EachAsync(3, async seed =>
     {
         await using ArchivedCluster cluster = await ArchivedCluster.StartAsync(3, seed);
         for (int kill = 0; kill < 3; kill++)
@@ -44,7 +43,7 @@ public sealed class ArchiveTests
         }
 
         Assert.Single(cluster.Reader.List());
-    }
+    });
 
     /// <summary>The members get a restored state while its snapshot is made, and may have to be sent it once more.</summary>
     [Fact]
@@ -80,10 +79,9 @@ public sealed class ArchiveTests
     }
 
     /// <summary>The restored state is not in the log. So the archive begins a new timeline with it, and each revision of both can be restored.</summary>
-    [Theory]
-    [InlineData(1)]
-    [InlineData(2)]
-    public async Task An_archive_has_what_was_before_and_after_a_restore_into_the_running_cluster(int seed)
+    [Fact]
+    [Trait("Category", "Random")]
+    public Task An_archive_has_what_was_before_and_after_a_restore_into_the_running_cluster() => Seeded.EachAsync(2, async seed =>
     {
         await using ArchivedCluster cluster = await ArchivedCluster.StartAsync(3, seed);
         await cluster.WriteAsync(30);
@@ -117,7 +115,7 @@ public sealed class ArchiveTests
         Assert.Equal(RestoredStore.KeysAt(lived, switched.Revision + 5), KeysOf(cluster, switched.Revision + 5));
         Assert.Equal(2, cluster.Reader.List().Count);
         Assert.Empty(cluster.Reader.Verify(null, Path.GetTempPath(), static _ => { }, Cancel));
-    }
+    });
 
     private static IReadOnlyList<string> KeysOf(ArchivedCluster cluster, long revision)
     {

@@ -64,12 +64,12 @@ internal sealed class ArchivedCluster : IAsyncDisposable
     public async Task<long> WaitForArchiveAsync()
     {
         long revision = 0;
-        await InProcessCluster.UntilAsync("the archive", async () =>
+        await UntilAsync(async () =>
         {
             RunningMember leader = await Members.WaitForLeaderAsync();
             revision = leader.Member.Store.CurrentRevision;
             return Reader.List() is [var newest, ..] && newest.End?.Revision >= revision;
-        });
+        }, "the archive");
         return revision;
     }
 

@@ -1,6 +1,5 @@
 using Amazon.Runtime;
 using Etcd.Server.Archive;
-using Etcd.Server.Tests.Clusters;
 using Etcd.TestKit;
 using Microsoft.AspNetCore.Http;
 
@@ -32,9 +31,9 @@ public sealed class S3StallTests
             _ => () => target.Delete("a/"),
         };
         var running = Task.Run(call, Cancel);
-        Task closed = await stalled.WaitAsync(InProcessCluster.Patience, Cancel);
+        Task closed = await stalled.WaitAsync(Patience, Cancel);
         Assert.Equal($"{verb} s3://bucket/backups/a/: no progress for 30 seconds", await TimeOutAsync(running));
-        await closed.WaitAsync(InProcessCluster.Patience, Cancel);
+        await closed.WaitAsync(Patience, Cancel);
         call();
     }
 
@@ -54,9 +53,9 @@ public sealed class S3StallTests
         using S3Target target = Open(store, stop.Token);
         Task<Task> stalled = StallNextRequest(store, 200);
         Task running = Task.Run(() => target.List(""), Cancel);
-        _ = await stalled.WaitAsync(InProcessCluster.Patience, Cancel);
+        _ = await stalled.WaitAsync(Patience, Cancel);
         await stop.CancelAsync();
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => running.WaitAsync(InProcessCluster.Patience, Cancel));
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => running.WaitAsync(Patience, Cancel));
     }
 
     [Theory]
@@ -131,11 +130,11 @@ public sealed class S3StallTests
 
     private async Task<string> TimeOutAsync(Task call)
     {
-        await InProcessCluster.UntilAsync("the timeout", () =>
+        await UntilAsync(() =>
         {
             _clock.Advance(TimeSpan.FromSeconds(10));
             return call.IsCompleted;
-        });
+        }, "the timeout");
         return (await Assert.ThrowsAsync<IOException>(() => call)).Message;
     }
 

@@ -58,7 +58,7 @@ public sealed class S3Tests
         RunningMember member = await cluster.WaitForLeaderAsync();
 
         // An idle cluster replaces its marks.
-        await InProcessCluster.UntilAsync("a warning", () => log.Collector.GetSnapshot().Any(IsArchiveWarning));
+        await UntilAsync(() => log.Collector.GetSnapshot().Any(IsArchiveWarning), "a warning");
         await member.PutAsync("later", "1");
         await UntilArchivedAsync(store, member);
 
@@ -108,12 +108,12 @@ public sealed class S3Tests
         for (int i = 0; i < 20; i++)
             await member.PutAsync("during", $"{i}");
 
-        await InProcessCluster.UntilAsync("the log to tell of it", () => Told("the archive cannot be written") == 1);
+        await UntilAsync(() => Told("the archive cannot be written") == 1, "the log to tell of it");
         Assert.True(member.Member.Api.Metrics.ArchiveLag() > TimeSpan.Zero);
 
         store.Fault = static _ => Task.FromResult(false);
         await UntilArchivedAsync(store, member);
-        await InProcessCluster.UntilAsync("the log to tell of the end", () => Told("the archive is written again") == 1);
+        await UntilAsync(() => Told("the archive is written again") == 1, "the log to tell of the end");
         Assert.Equal(1, Told("the archive cannot be written"));
         CheckNewest(store, member.Member.Store);
 
@@ -136,7 +136,7 @@ public sealed class S3Tests
             return false;
         };
         await member.PutAsync("first", "1");
-        await asked.Task.WaitAsync(InProcessCluster.Patience, Cancel);
+        await asked.Task.WaitAsync(Patience, Cancel);
         for (int i = 0; i < 20; i++)
             await member.PutAsync("during", $"{i}");
 
@@ -174,8 +174,8 @@ public sealed class S3Tests
     private static ArchiveReader Reader(FakeS3 store) =>
         new(store.Place.Open(OsFileSystem.Instance, "", Cancel), OsFileSystem.Instance, TimeProvider.System, static work => Task.Run(work));
 
-    private static Task UntilArchivedAsync(FakeS3 store, RunningMember member) => InProcessCluster.UntilAsync(
-        "the archive", () => Reader(store).List() is [var newest, ..] && newest.End?.Revision >= member.Member.Store.CurrentRevision);
+    private static Task UntilArchivedAsync(FakeS3 store, RunningMember member) => UntilAsync(
+        () => Reader(store).List() is [var newest, ..] && newest.End?.Revision >= member.Member.Store.CurrentRevision, "the archive");
 
     private static void CheckNewest(FakeS3 store, MvccStore lived)
     {

@@ -80,7 +80,7 @@ public sealed class AccessTests
         AssertSame([.. Methods, .. MonitoringRoutes, .. ClientRoutes, .. GatewayRoots], RoutesOf(host.Host.Services));
         Caller[] callers = await CallersAsync(host, tokens);
         // The member's own last entry.
-        await Api.ApiHost.UntilAsync("the cluster version", () => host.Host.Member.ClusterVersion is not null);
+        await UntilAsync(() => host.Host.Member.ClusterVersion is not null, "the cluster version");
         List<string> wrong = [];
         foreach (Caller caller in callers)
         {
@@ -161,7 +161,7 @@ public sealed class AccessTests
             new Dictionary<string, string>()).Options;
         var url = new Uri(cluster.Name("m1"));
         RunningMember member = await cluster.StartAsync("m1");
-        await member.Member.Serving.WaitAsync(InProcessCluster.Patience, Cancel);
+        await member.Member.Serving.WaitAsync(Patience, Cancel);
         // The port serves that one before its routing.
         AssertSame(PeerRoutes, [.. RoutesOf(member.Peers.Services), PeerPaths.Recovery]);
 
@@ -272,7 +272,7 @@ public sealed class AccessTests
         var bytes = new Marshaller<byte[]>(static b => b, static b => b);
         var method = new Method<byte[], byte[]>(MethodType.DuplexStreaming, names[0], names[1], bytes, bytes);
         using AsyncDuplexStreamingCall<byte[], byte[]> call = invoker.AsyncDuplexStreamingCall(
-            method, null, new CallOptions(headers, DateTime.UtcNow.AddSeconds(30), Cancel));
+            method, null, new CallOptions(headers, DateTime.UtcNow + Patience, Cancel));
         try
         {
             await SendAsync(call.RequestStream, request.ToByteArray());

@@ -4,6 +4,7 @@ using Etcd.Protocol.Etcdserverpb;
 using Etcd.Server.Auth;
 using Etcd.Server.Bolt;
 using Etcd.Server.Tests.Snapshots.State;
+using Etcd.TestKit;
 using Google.Protobuf;
 using static Etcd.Server.Tests.Auth.AuthBench;
 
@@ -123,14 +124,10 @@ public sealed class AuthStateTests
     }
 
     /// <summary>etcd's issues 14571 and 11651: members that turned authentication on at other revisions went apart for good.</summary>
-    [Theory]
-    [InlineData(1)]
-    [InlineData(2)]
-    [InlineData(3)]
-    [InlineData(4)]
-    public void The_same_log_gives_the_same_state_on_every_member_also_from_a_snapshot_on(int seed)
+    [Fact]
+    [Trait("Category", "Random")]
+    public void The_same_log_gives_the_same_state_on_every_member_also_from_a_snapshot_on() => Seeded.EachRandom(4, random =>
     {
-        var random = new Random(seed);
         AuthBench[] members = [new(), new(), new()];
         int installAt = random.Next(50, 250);
         int refused = 0;
@@ -156,7 +153,7 @@ public sealed class AuthStateTests
         Assert.InRange(refused, 30, 290);
         StateBench.AssertSame(members[0].State, members[2].State);
         StateBench.AssertSame(members[0].State, members[1].State);
-    }
+    });
 
     /// <summary>etcd's issues 13505, 13514, 13922: entries that change no key, or are refused, must move the index all the same.</summary>
     [Fact]

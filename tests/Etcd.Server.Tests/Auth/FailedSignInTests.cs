@@ -69,6 +69,6 @@ public sealed class FailedSignInTests
         await Task.WhenAll(flood[..^3]);
 
         Task<bool> CheckAsync(string from, string name, int fromPort) =>
-            throttle.RunAsync(from, fromPort, name, rank => queue.RunAsync(() => busy.Wait(TimeSpan.FromMinutes(1)), rank, Cancel), Cancel);
+            throttle.RunAsync(from, fromPort, name, rank => queue.RunAsync(() => busy.Wait(Patience), rank, Cancel), Cancel);
     }
 }

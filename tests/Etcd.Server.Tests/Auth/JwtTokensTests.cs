@@ -14,6 +14,9 @@ namespace Etcd.Server.Tests.Auth;
 /// </summary>
 public sealed class JwtTokensTests
 {
+    // Shared, because they take long to generate.
+    private static readonly (byte[]? Open, byte[] Secret)[] RsaPairs = [NewKeyPair("RS256"), NewKeyPair("RS256")];
+
     private readonly FakeTimeProvider _clock = new();
 
     public static TheoryData<string> Algorithms => ["HS256", "HS384", "HS512", "RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "ES512"];
@@ -29,7 +32,7 @@ public sealed class JwtTokensTests
         Assert.Equal(new AuthInfo("alice", 9), who);
         Assert.Equal(LogIndex.Zero, signer.OriginOf(token));
         Assert.Null(signer.Assign("alice", signer.NewPrefix(), new LogIndex(5)));
-        Assert.False(New(JwtKeys.Make(algorithm, null, KeyPair(algorithm).Secret)).TryFind(token, 1, out _), "another key");
+        Assert.False(New(JwtKeys.Make(algorithm, null, KeyPair(algorithm, other: true).Secret)).TryFind(token, 1, out _), "another key");
         if (open is null)
             return;
 
@@ -37,7 +40,7 @@ public sealed class JwtTokensTests
         Assert.True(verifier.TryFind(token, 1, out _));
         Assert.Equal(EtcdErrors.TokenSigningVerifyOnly, Assert.Throws<EtcdErrorException>(() => verifier.Sign("alice", 9)).Error);
         Assert.True(New(JwtKeys.Make(algorithm, open, secret)).TryFind(token, 1, out _));
-        Assert.Throws<FormatException>(() => JwtKeys.Make(algorithm, KeyPair(algorithm).Open, secret));
+        Assert.Throws<FormatException>(() => JwtKeys.Make(algorithm, KeyPair(algorithm, other: true).Open, secret));
     }
 
     [Fact]
@@ -133,7 +136,10 @@ public sealed class JwtTokensTests
         Assert.Throws<FormatException>(() => JwtKeys.Make("ES384", null, KeyPair("ES256").Secret));
     }
 
-    private static (byte[]? Open, byte[] Secret) KeyPair(string algorithm)
+    private static (byte[]? Open, byte[] Secret) KeyPair(string algorithm, bool other = false) =>
+        algorithm[0] is 'R' or 'P' ? RsaPairs[other ? 1 : 0] : NewKeyPair(algorithm);
+
+    private static (byte[]? Open, byte[] Secret) NewKeyPair(string algorithm)
     {
         if (algorithm.StartsWith("HS", StringComparison.Ordinal))
             return (null, RandomNumberGenerator.GetBytes(32));

@@ -1,5 +1,6 @@
 using System.Text;
 using Etcd.Server.Auth;
+using Etcd.TestKit;
 
 namespace Etcd.Server.Tests.Auth;
 
@@ -12,9 +13,9 @@ public sealed class KeyRangesTests
     private static readonly byte[][] Keys = [.. new[] { "a", "a\0", "a\0\0", "aa", "b", "b\0", "ba", "c", "\0", "\xff" }.Select(Encoding.Latin1.GetBytes)];
 
     [Fact]
-    public void What_is_contained_is_what_etcds_tree_contains()
+    [Trait("Category", "Random")]
+    public void What_is_contained_is_what_etcds_tree_contains() => Seeded.EachRandom(1, random =>
     {
-        var random = new Random(20261127);
         int yes = 0;
         for (int round = 0; round < 20_000; round++)
         {
@@ -30,7 +31,7 @@ public sealed class KeyRangesTests
         }
 
         Assert.InRange(yes, 2000, 18_000);
-    }
+    });
 
     [Fact]
     public void Pieces_that_touch_are_one()

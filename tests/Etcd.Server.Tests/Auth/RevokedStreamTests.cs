@@ -27,7 +27,7 @@ public sealed class RevokedStreamTests
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
-    private static DateTime Deadline => DateTime.UtcNow.AddMinutes(2);
+    private static DateTime Deadline => DateTime.UtcNow + Patience;
 
     [Theory]
     [MemberData(nameof(Cases))]

@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using System.Text;
 using Etcd.Server.Bolt;
-using Etcd.Server.Tests.Storage;
+using Etcd.TestKit;
 
 namespace Etcd.Server.Tests.Bolt;
 
@@ -109,7 +109,8 @@ public class BoltFileTests
     }
 
     [Fact]
-    public void Random_databases_come_back() => TestSeed.ForEach(150, random =>
+    [Trait("Category", "Random")]
+    public void Random_databases_come_back() => Seeded.EachRandom(150, random =>
     {
         var buckets = new List<(string Name, Entries Content)>();
         for (int b = random.Next(6); b >= 0; b--)
@@ -173,7 +174,8 @@ public class BoltFileTests
     }
 
     [Fact]
-    public void Damage_ends_in_a_named_error_or_in_other_values() => TestSeed.ForEach(60, random =>
+    [Trait("Category", "Random")]
+    public void Damage_ends_in_a_named_error_or_in_other_values() => Seeded.EachRandom(60, random =>
     {
         var entries = new Entries();
         int count = random.Next(1, 600);

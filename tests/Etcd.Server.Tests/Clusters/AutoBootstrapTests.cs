@@ -113,9 +113,9 @@ public sealed class AutoBootstrapTests : IAsyncDisposable
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => joining);
     }
 
-    private Task LoggedAsync(string text) => InProcessCluster.UntilAsync(text, () => _log.Collector.GetSnapshot()
+    private Task LoggedAsync(string text) => UntilAsync(() => _log.Collector.GetSnapshot()
         .SelectMany(static record => record.StructuredState ?? [])
-        .Any(pair => pair.Value?.Contains(text, StringComparison.Ordinal) == true));
+        .Any(pair => pair.Value?.Contains(text, StringComparison.Ordinal) == true), text);
 
     private async Task RestartFirstAsync(int listed)
     {
@@ -133,8 +133,8 @@ public sealed class AutoBootstrapTests : IAsyncDisposable
             await member.Serving;
             Assert.True(member.Api.Auth.IsEnabled);
             await member.Started;
-        })).WaitAsync(InProcessCluster.Patience, Cancel);
-        await InProcessCluster.UntilAsync("all to vote", () => _cluster.Running.Values.All(
-            r => r.Member.Members.Select(static m => m.IsLearner ? "" : m.Name).Order().SequenceEqual(_cluster.Running.Keys)));
+        })).WaitAsync(Patience, Cancel);
+        await UntilAsync(() => _cluster.Running.Values.All(
+            r => r.Member.Members.Select(static m => m.IsLearner ? "" : m.Name).Order().SequenceEqual(_cluster.Running.Keys)), "all to vote");
     }
 }

@@ -34,7 +34,7 @@ public sealed class ClockChangeTests
 
         _clock.SetDateBack();
 
-        await InProcessCluster.UntilAsync("the next warning", throttle.IsDue);
+        await UntilAsync(throttle.IsDue, "the next warning");
     }
 
     private sealed class SetClock : TimeProvider

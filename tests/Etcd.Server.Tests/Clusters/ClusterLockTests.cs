@@ -27,10 +27,10 @@ public sealed class ClusterLockTests
         LockResponse held = await Lock(others[0], first);
 
         Task<LockResponse> waiting = Lock(others[1], second);
-        await InProcessCluster.UntilAsync("two in line", () => InLine(others[0]) == 2 && InLine(others[1]) == 2);
+        await UntilAsync(() => InLine(others[0]) == 2 && InLine(others[1]) == 2, "two in line");
         await cluster.KillAsync(leader.Name);
         Assert.False(waiting.IsCompleted);
-        await InProcessCluster.UntilAsync("the lock to be free", async () =>
+        await UntilAsync(async () =>
         {
             try
             {
@@ -41,9 +41,9 @@ public sealed class ClusterLockTests
             {
                 return false;
             }
-        });
+        }, "the lock to be free");
 
-        LockResponse next = await waiting.WaitAsync(InProcessCluster.Patience, Cancel);
+        LockResponse next = await waiting.WaitAsync(Patience, Cancel);
         Assert.NotEqual(held.Key, next.Key);
         Assert.Equal(1, InLine(others[1]));
     }

@@ -29,7 +29,7 @@ public sealed class ClusterMetricsTests
         string self = watched.Member.MemberId.ToString();
         string led = leader.Member.MemberId.ToString();
         await watched.PutAsync("k", "v");
-        await InProcessCluster.UntilAsync("peers that are reached and measured", () =>
+        await UntilAsync(() =>
         {
             MetricsTests.Page page = Page(watched);
             return page["etcd_network_active_peers", self, led] == 1
@@ -37,33 +37,33 @@ public sealed class ClusterMetricsTests
                 && page["etcd_network_peer_round_trip_time_seconds_count", led] > 0
                 && page["etcd_network_peer_sent_bytes_total", led] > 0
                 && page["etcd_network_peer_received_bytes_total", led] > 0;
-        });
+        }, "peers that are reached and measured");
         MetricsTests.Page before = Page(watched);
         Assert.Equal((1, 0), (before["etcd_server_has_leader"], before["etcd_server_is_leader"]));
         Assert.Equal(1, Page(leader)["etcd_server_is_leader"]);
         Assert.Equal(1, before["etcd_network_known_peers", self, led]);
         Assert.Equal(0, before["etcd_server_peer_lag_entries", led]);
-        await InProcessCluster.UntilAsync("members that lack nothing", () => Page(leader)["etcd_server_peer_lag_entries", self] == 0);
+        await UntilAsync(() => Page(leader)["etcd_server_peer_lag_entries", self] == 0, "members that lack nothing");
         Assert.True(before["etcd_network_peer_round_trip_time_seconds_sum", led] > 0);
 
         await cluster.KillAsync(leader.Name);
-        await InProcessCluster.UntilAsync("another leader", () =>
+        await UntilAsync(() =>
         {
             MetricsTests.Page page = Page(watched);
             return page["etcd_server_has_leader"] == 1
                 && page["etcd_server_leader_changes_seen_total"] > before["etcd_server_leader_changes_seen_total"]
                 && page["etcd_network_disconnected_peers_total", self, led] > 0
                 && page["etcd_network_active_peers", self, led] == 0;
-        });
+        }, "another leader");
 
         await cluster.KillAsync(other.Name);
-        await InProcessCluster.UntilAsync("no leader", () => Page(watched)["etcd_server_has_leader"] == 0);
+        await UntilAsync(() => Page(watched)["etcd_server_has_leader"] == 0, "no leader");
         Task<Server.Commands.ApplyOutcome> put = watched.Member.Api.Proposals.ProposeAsync(
             RaftCommand.Create(RaftCommandKind.Put, new PutRequest { Key = ByteString.CopyFromUtf8("k") }.ToByteArray()));
         Task read = watched.Member.LinearizeAsync(Cancel).AsTask();
-        await InProcessCluster.UntilAsync("a request that waits", () => Page(watched)["etcd_server_proposals_pending"] == 1);
+        await UntilAsync(() => Page(watched)["etcd_server_proposals_pending"] == 1, "a request that waits");
         // A candidate sends its vote requests to dead members too.
-        await InProcessCluster.UntilAsync("a message that reaches nobody", () => Page(watched)["etcd_network_peer_sent_failures_total", led] > 0);
+        await UntilAsync(() => Page(watched)["etcd_network_peer_sent_failures_total", led] > 0, "a message that reaches nobody");
 
         await Assert.ThrowsAsync<EtcdErrorException>(() => put);
         await Assert.ThrowsAsync<EtcdErrorException>(() => read);
@@ -96,12 +96,12 @@ public sealed class ClusterMetricsTests
         await learner.StartedAsync();
         Assert.Equal(1, Page(learner)["etcd_server_is_learner"]);
         // Both sides count it when they are done with it, which the learner's start does not wait for.
-        await InProcessCluster.UntilAsync("the snapshot to be counted", () =>
+        await UntilAsync(() =>
             Page(leader)["etcd_network_snapshot_send_total_duration_seconds_count", learner.Member.MemberId.ToString()] > 0
-            && Page(learner)["etcd_network_snapshot_receive_total_duration_seconds_count", leader.Member.MemberId.ToString()] > 0);
+            && Page(learner)["etcd_network_snapshot_receive_total_duration_seconds_count", leader.Member.MemberId.ToString()] > 0, "the snapshot to be counted");
         SnapshotIsCounted(leader, learner);
         Assert.Equal(["applying snapshot", "applied snapshot"], log.Collector.Messages.Where(m => m.StartsWith("appl", StringComparison.Ordinal)).Take(2));
-        await InProcessCluster.UntilAsync("the promotion", async () =>
+        await UntilAsync(async () =>
         {
             try
             {
@@ -112,10 +112,10 @@ public sealed class ClusterMetricsTests
             {
                 return false;
             }
-        });
+        }, "the promotion");
 
         Assert.Equal(1, Page(leader)["etcd_server_learner_promote_successes"]);
-        await InProcessCluster.UntilAsync("the voter to know it", () => Page(learner)["etcd_server_is_learner"] == 0);
+        await UntilAsync(() => Page(learner)["etcd_server_is_learner"] == 0, "the voter to know it");
     }
 
     /// <summary>It was so far behind that it has got the state, and not the log.</summary>

@@ -37,7 +37,7 @@ public sealed class ClusterTests
             Assert.Equal("first", await member.GetAsync("m1"));
             Assert.Equal("first", await member.GetAsync("m3"));
             Assert.Equal(["m1", "m2", "m3"], member.Member.Members.Select(m => m.Name).Order());
-            await InProcessCluster.UntilAsync("an agreed version", () => member.Member.ClusterVersion == EtcdVersion.Cluster);
+            await UntilAsync(() => member.Member.ClusterVersion == EtcdVersion.Cluster, "an agreed version");
         }
 
         RunningMember leader = await cluster.WaitForLeaderAsync();
@@ -50,8 +50,8 @@ public sealed class ClusterTests
         await back.StartedAsync();
         Assert.Equal("second", await back.GetAsync("m1"));
         Assert.Equal(leader.Member.MemberId, back.Member.MemberId);
-        await InProcessCluster.UntilAsync("the same applied index", () =>
-            cluster.Running.Values.Select(m => m.Member.Applied).Distinct().Count() == 1);
+        await UntilAsync(() =>
+            cluster.Running.Values.Select(m => m.Member.Applied).Distinct().Count() == 1, "the same applied index");
         Assert.Single(await HashesAsync(cluster));
     }
 
@@ -61,7 +61,7 @@ public sealed class ClusterTests
         await using InProcessCluster cluster = await InProcessCluster.StartAsync(3);
         RunningMember follower = await cluster.WaitForFollowerAsync();
         // Nobody can join a cluster that has not agreed on a version yet.
-        await InProcessCluster.UntilAsync("a version", () => cluster.Running.Values.All(m => m.Member.ClusterVersion is not null));
+        await UntilAsync(() => cluster.Running.Values.All(m => m.Member.ClusterVersion is not null), "a version");
         string url = cluster.Name("m4");
         MemberAddResponse added = await follower.Cluster.MemberAdd(
             new MemberAddRequest { PeerURLs = { url }, IsLearner = true }, new TestCall(Cancel));
@@ -76,7 +76,7 @@ public sealed class ClusterTests
         Assert.Equal(added.Member.ID, learner.Member.MemberId.Value);
         await learner.StartedAsync();
         await follower.PutAsync("k", "v");
-        await InProcessCluster.UntilAsync("the learner to follow", () => learner.GetHere("k") == "v");
+        await UntilAsync(() => learner.GetHere("k") == "v", "the learner to follow");
         Assert.True(learner.Member.IsLearner);
 
         // 3.6.12: new URLs make no voter of a learner.
@@ -84,7 +84,7 @@ public sealed class ClusterTests
         Assert.True(follower.Member.Members.Single(m => m.Id.Value == added.Member.ID).IsLearner);
 
         MemberPromoteResponse? promoted = null;
-        await InProcessCluster.UntilAsync("the leader to know how far the learner is", async () =>
+        await UntilAsync(async () =>
         {
             try
             {
@@ -95,15 +95,15 @@ public sealed class ClusterTests
             {
                 return false;
             }
-        });
+        }, "the leader to know how far the learner is");
         Assert.False(promoted!.Members.Single(m => m.ID == added.Member.ID).IsLearner);
         await RefusedAsync(EtcdErrors.MemberNotLearner, () => PromoteAsync(follower, added.Member.ID));
-        await InProcessCluster.UntilAsync("the promotion to arrive", () => !learner.Member.IsLearner);
+        await UntilAsync(() => !learner.Member.IsLearner, "the promotion to arrive");
         await learner.PutAsync("k", "w");
 
         MemberRemoveResponse removed = await follower.Cluster.MemberRemove(new MemberRemoveRequest { ID = added.Member.ID }, new TestCall(Cancel));
         Assert.Equal(3, removed.Members.Count);
-        await learner.Member.Removed.WaitAsync(TimeSpan.FromSeconds(60), Cancel);
+        await learner.Member.Removed.WaitAsync(Patience, Cancel);
         await RefusedAsync(EtcdErrors.MemberNotFound, () => follower.Cluster.MemberRemove(
             new MemberRemoveRequest { ID = added.Member.ID }, new TestCall(Cancel)));
         await RefusedAsync(EtcdErrors.MemberNotFound, () => follower.Cluster.MemberUpdate(
@@ -114,7 +114,7 @@ public sealed class ClusterTests
         // With its data it is told again; without, it is no member of this cluster.
         await cluster.KillAsync("m4");
         RunningMember again = await cluster.StartAsync("m4", InitialClusterState.Existing);
-        await again.Member.Removed.WaitAsync(TimeSpan.FromSeconds(60), Cancel);
+        await again.Member.Removed.WaitAsync(Patience, Cancel);
         Assert.Equal("w", await follower.GetAsync("k"));
     }
 
@@ -129,9 +129,9 @@ public sealed class ClusterTests
         await Task.WhenAll(cluster.StartAsync("m1"), cluster.StartAsync("m2"));
         RunningMember leader = await cluster.WaitForLeaderAsync();
         // As in etcd: one that everybody can work with, until the last one has said what it is.
-        await InProcessCluster.UntilAsync("a version", () => leader.Member.ClusterVersion == "3.0.0");
+        await UntilAsync(() => leader.Member.ClusterVersion == "3.0.0", "a version");
         await cluster.StartAsync("m3");
-        await InProcessCluster.UntilAsync("the version of all", () => cluster.Running.Values.All(m => m.Member.ClusterVersion == "3.7.0"));
+        await UntilAsync(() => cluster.Running.Values.All(m => m.Member.ClusterVersion == "3.7.0"), "the version of all");
     }
 
     [Fact]
@@ -176,23 +176,6 @@ public sealed class ClusterTests
     }
 
     [Fact]
-    public async Task A_leader_that_stops_hands_over()
-    {
-        await using InProcessCluster cluster = await InProcessCluster.StartAsync(3);
-        RunningMember leader = await cluster.WaitForLeaderAsync();
-        RunningMember? next = null;
-        await InProcessCluster.UntilAsync("a hand-over in the half second that it has", async () =>
-        {
-            await leader.Member.HandOverAsync();
-            next = cluster.Running.Values.SingleOrDefault(m => m != leader && m.Member.MemberId == leader.Member.Leader);
-            return next is not null;
-        });
-        await RefusedAsync(EtcdErrors.NotLeader, () => leader.Member.Api.Changes.MoveLeaderAsync(next!.Member.MemberId, TimeSpan.FromSeconds(5), Cancel));
-        await InProcessCluster.UntilAsync("the new leader to know", () => next!.Member.Leader == next.Member.MemberId);
-        await RefusedAsync(EtcdErrors.BadLeaderTransferee, () => next!.Member.Api.Changes.MoveLeaderAsync(new MemberId(5), TimeSpan.FromSeconds(5), Cancel));
-    }
-
-    [Fact]
     public async Task A_watch_through_a_follower_sees_what_the_leader_takes()
     {
         await using InProcessCluster cluster = await InProcessCluster.StartAsync(3);
@@ -225,7 +208,7 @@ public sealed class ClusterTests
             await cluster.KillAsync(name);
 
         await RefusedAsync(EtcdErrors.NoLeader, () => stream);
-        await InProcessCluster.UntilAsync("no leader", () => left.Member.Leader.IsNone);
+        await UntilAsync(() => left.Member.Leader.IsNone, "no leader");
     }
 
     private static Task<MemberPromoteResponse> PromoteAsync(RunningMember at, ulong id) =>
@@ -238,7 +221,7 @@ public sealed class ClusterTests
     private static async Task RefusedAsync(EtcdError expected, Func<Task> call)
     {
         EtcdError error;
-        using var patience = new CancellationTokenSource(TimeSpan.FromSeconds(60));
+        using var patience = new CancellationTokenSource(Patience);
         do
         {
             error = (await Assert.ThrowsAsync<EtcdErrorException>(call)).Error;

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Etcd.Protocol.Errors;
 using Etcd.Protocol.Etcdserverpb;
 using Etcd.Server.Api.Authentication;
@@ -23,8 +22,6 @@ namespace Etcd.Server.Tests.Clusters;
 /// </summary>
 internal sealed class InProcessCluster : IAsyncDisposable
 {
-    public static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
-
     private readonly DirectoryInfo _root = Directory.CreateTempSubdirectory("etcd-cluster-");
     private readonly SortedDictionary<string, string> _peerUrls = new(StringComparer.Ordinal);
 
@@ -58,7 +55,7 @@ internal sealed class InProcessCluster : IAsyncDisposable
             await cluster[name].StartedAsync();
 
         // A member has started once it has applied its own attributes. The others apply them, and followers connect to each other, in their own time.
-        await UntilAsync("members that know and reach each other", () => cluster.Running.Values.All(static m => m.KnowsAndReachesAll));
+        await UntilAsync(() => cluster.Running.Values.All(static m => m.KnowsAndReachesAll), "members that know and reach each other");
         return cluster;
     }
 
@@ -128,11 +125,11 @@ internal sealed class InProcessCluster : IAsyncDisposable
     public async Task<RunningMember> WaitForLeaderAsync()
     {
         RunningMember? leader = null;
-        await UntilAsync("a leader that all know", () =>
+        await UntilAsync(() =>
         {
             leader = Running.Values.FirstOrDefault(m => m.Member.Leader == m.Member.MemberId);
             return leader is not null && Running.Values.All(m => m.Member.Leader == leader.Member.MemberId);
-        });
+        }, "a leader that all know");
         return leader!;
     }
 
@@ -140,18 +137,6 @@ internal sealed class InProcessCluster : IAsyncDisposable
     {
         RunningMember leader = await WaitForLeaderAsync();
         return Running.Values.First(m => m != leader && !m.Member.IsLearner);
-    }
-
-    public static Task UntilAsync(string what, Func<bool> holds) => UntilAsync(what, () => Task.FromResult(holds()));
-
-    public static async Task UntilAsync(string what, Func<Task<bool>> holds)
-    {
-        long began = Stopwatch.GetTimestamp();
-        while (!await holds())
-        {
-            Assert.True(Stopwatch.GetElapsedTime(began) < Patience, $"waited too long for {what}");
-            await Task.Delay(TimeSpan.FromMilliseconds(20), Cancel);
-        }
     }
 
     public async ValueTask DisposeAsync()
@@ -177,7 +162,7 @@ internal sealed record RunningMember(string Name, EtcdMember Member, PeerPort Pe
 
     /// <summary>Waits until the cluster knows it; if it cannot go on, says why.</summary>
     public async Task StartedAsync() =>
-        await await Task.WhenAny(Member.Failed, Member.Started).WaitAsync(InProcessCluster.Patience, Cancel);
+        await await Task.WhenAny(Member.Failed, Member.Started).WaitAsync(Patience, Cancel);
 
     /// <summary>Returns a token, or null if the password is wrong.</summary>
     public async Task<string?> SignInAsync(string user, string password)
@@ -237,7 +222,7 @@ internal sealed record RunningMember(string Name, EtcdMember Member, PeerPort Pe
     }
 
     // Members that get no processor for a while elect another leader, in any test.
-    public Task DoAsync(string what, Func<Task> call) => InProcessCluster.UntilAsync($"{what} at {Name}", async () =>
+    public Task DoAsync(string what, Func<Task> call) => UntilAsync(async () =>
     {
         try
         {
@@ -248,7 +233,7 @@ internal sealed record RunningMember(string Name, EtcdMember Member, PeerPort Pe
         {
             return false;
         }
-    });
+    }, $"{what} at {Name}");
 
     public async ValueTask DisposeAsync()
     {

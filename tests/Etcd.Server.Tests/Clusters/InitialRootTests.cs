@@ -71,7 +71,7 @@ public sealed class InitialRootTests
 
     private static async Task<AuthSnapshot> ServedAsync(EtcdMember member)
     {
-        await member.Serving.WaitAsync(InProcessCluster.Patience, Cancel);
+        await member.Serving.WaitAsync(Patience, Cancel);
         return member.Api.Auth.Current;
     }
 

@@ -22,7 +22,7 @@ public sealed class LaggingAuthTests
         string flag = Tokens(tokens, folder);
         await using InProcessCluster cluster = await InProcessCluster.StartAsync(
             3, o => o with { InitialRootPassword = new Secret("pw"), BcryptCost = 4, AuthToken = flag });
-        await Task.WhenAll(cluster.Running.Values.Select(static m => m.Member.Serving)).WaitAsync(InProcessCluster.Patience, Cancel);
+        await Task.WhenAll(cluster.Running.Values.Select(static m => m.Member.Serving)).WaitAsync(Patience, Cancel);
         (RunningMember leader, RunningMember follower) = (await cluster.WaitForLeaderAsync(), await cluster.WaitForFollowerAsync());
         await leader.Auth.UserAdd(new() { Name = "alice", Password = "pw" }, TestCall.With(await leader.SignInAsync("root", "pw")));
         (string? root, string? alice) = (await follower.SignInAsync("root", "pw"), await follower.SignInAsync("alice", "pw"));
@@ -35,7 +35,7 @@ public sealed class LaggingAuthTests
         Task held = LongWork.RunAsync(() => follower.Member.Leases.FirstOfKeys(lease, _ =>
         {
             reading.SetResult();
-            return $"{released.Wait(InProcessCluster.Patience)}";
+            return $"{released.Wait(Patience)}";
         }), Cancel);
         await reading.Task;
         await PutAsync(leader, "second", root, lease);

@@ -43,7 +43,7 @@ public sealed class LostDiskTests
         await cluster.LoseAsync("m3");
         RunningMember[] members = await Task.WhenAll(cluster.StartAsync("m1"), cluster.StartAsync("m2"), cluster.StartAsync("m3"));
         await members[2].StartedAsync();
-        await InProcessCluster.UntilAsync("the new member to vote", () => members.All(m => m.Member.Members is { Count: 3 } all && !all.Any(a => a.IsLearner)));
+        await UntilAsync(() => members.All(m => m.Member.Members is { Count: 3 } all && !all.Any(a => a.IsLearner)), "the new member to vote");
         Assert.NotEqual(old, members[2].Member.MemberId);
         Assert.DoesNotContain(old, members[0].Member.Members.Select(m => m.Id));
         Assert.Equal("v", await members[2].GetAsync("k"));
@@ -56,7 +56,7 @@ public sealed class LostDiskTests
         await cluster.LoseAsync("m3");
         RunningMember again = await cluster.StartAsync("m3");
         await again.StartedAsync();
-        await InProcessCluster.UntilAsync("it to vote again", () => !again.Member.IsLearner && again.Member.Members.Count == 3);
+        await UntilAsync(() => !again.Member.IsLearner && again.Member.Members.Count == 3, "it to vote again");
         Assert.Equal("v", await again.GetAsync("k"));
     }
 
@@ -80,13 +80,13 @@ public sealed class LostDiskTests
     {
         await using InProcessCluster cluster = await InProcessCluster.StartAsync(2, static o => o with { RejoinAfterDataLoss = true });
         await cluster.LoseAsync("m2");
-        await InProcessCluster.UntilAsync("the other one to notice", () => cluster["m1"].Member.Leader.IsNone);
+        await UntilAsync(() => cluster["m1"].Member.Leader.IsNone, "the other one to notice");
         var log = new FakeLogCollector();
         cluster.Log = log.Factory.CreateLogger("m2");
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(Cancel);
         Task<RunningMember> lost = cluster.StartAsync("m2", cancellation: stop.Token);
-        await InProcessCluster.UntilAsync("the reason", () => log.GetSnapshot().Any(static r =>
-            r.GetStructuredStateValue("errors")?.Contains("of two members, the remaining one is not a majority", StringComparison.Ordinal) == true));
+        await UntilAsync(() => log.GetSnapshot().Any(static r =>
+            r.GetStructuredStateValue("errors")?.Contains("of two members, the remaining one is not a majority", StringComparison.Ordinal) == true), "the reason");
         await stop.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => lost);
     }

@@ -178,6 +178,6 @@ public sealed class ManagedUsersTests : IAsyncDisposable
             await _cluster.StartAsync(name);
         }
 
-        await Task.WhenAll(_cluster.Running.Values.Select(static m => m.Member.Serving)).WaitAsync(InProcessCluster.Patience, TestContext.Current.CancellationToken);
+        await Task.WhenAll(_cluster.Running.Values.Select(static m => m.Member.Serving)).WaitAsync(Patience, TestContext.Current.CancellationToken);
     }
 }

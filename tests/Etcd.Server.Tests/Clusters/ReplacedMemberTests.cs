@@ -26,7 +26,7 @@ public sealed class ReplacedMemberTests
         var learner = new ReplacedMember(
             self, leader.Node, state, new SilentOnce(state), starts, TimeSpan.FromMilliseconds(1), TimeProvider.System, NullLogger.Instance);
 
-        await learner.VoteAgainAsync(cancel).WaitAsync(InProcessCluster.Patience, cancel);
+        await learner.VoteAgainAsync(cancel).WaitAsync(Patience, cancel);
 
         Assert.False(starts.IsReplaced);
     }

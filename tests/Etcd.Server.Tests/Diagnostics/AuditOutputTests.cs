@@ -26,7 +26,7 @@ public sealed class AuditOutputTests
         output.Add("torn\n"u8.ToArray());
         output.Add("whole\n"u8.ToArray());
 
-        await ApiHost.UntilAsync("the second record", () => disk.Text.EndsWith("whole\n", StringComparison.Ordinal));
+        await UntilAsync(() => disk.Text.EndsWith("whole\n", StringComparison.Ordinal), "the second record");
         Assert.Matches("""^to\n{"time":"[^"]+Z","dropped":1}\nwhole\n$""", disk.Text);
         Assert.Equal(LogLevel.Error, logger.LatestRecord.Level);
     }

@@ -50,10 +50,10 @@ public sealed class LogOutputTests : IDisposable
         CancellationToken cancel = TestContext.Current.CancellationToken;
 
         await Task.Run(() => Array.ForEach(lines, line => log.Log(LogLevel.Warning, default, line, null, (text, _) => text)), cancel)
-            .WaitAsync(TimeSpan.FromSeconds(60), cancel);
+            .WaitAsync(Patience, cancel);
 
         foreach (string line in lines)
-            Assert.Contains($"\"{line}\"", await reader.ReadLineAsync(cancel).AsTask().WaitAsync(TimeSpan.FromSeconds(60), cancel), StringComparison.Ordinal);
+            Assert.Contains($"\"{line}\"", await reader.ReadLineAsync(cancel).AsTask().WaitAsync(Patience, cancel), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -115,7 +115,7 @@ public sealed class LogOutputTests : IDisposable
     }
 
     [Fact]
-    public void Old_files_are_compressed_and_deleted_by_number_and_age()
+    public async Task Old_files_are_compressed_and_deleted_by_number_and_age()
     {
         var rotation = new LogRotation { BytesMax = 1, FilesMax = 2, DaysMax = 3, Compresses = true };
         using (var output = new RotatingFile(File, rotation, _clock))
@@ -127,11 +127,11 @@ public sealed class LogOutputTests : IDisposable
             }
         }
 
-        WaitFor(2);
+        await UntilCompressedAsync(2);
         Assert.Equal(["2\n", "3\n"], Old().Select(Unzip));
         _clock.Advance(TimeSpan.FromDays(2.5));
         new RotatingFile(File, rotation, _clock).Dispose();
-        WaitFor(1);
+        await UntilCompressedAsync(1);
         Assert.Equal("3\n", Unzip(Assert.Single(Old())));
     }
 
@@ -187,9 +187,9 @@ public sealed class LogOutputTests : IDisposable
     }
 
     /// <summary>Old files are looked after elsewhere, so that nobody who logs waits for it.</summary>
-    private void WaitFor(int compressed) => Assert.True(
-        SpinWait.SpinUntil(() => Old() is var old && old.Length == compressed && old.All(f => f.EndsWith(".log.gz", StringComparison.Ordinal)), CapturedProcess.Patience),
-        string.Join(' ', Old()));
+    private Task UntilCompressedAsync(int count) => UntilAsync(
+        () => Old() is var old && old.Length == count && old.All(f => f.EndsWith(".log.gz", StringComparison.Ordinal)),
+        details: () => string.Join(' ', Old()));
 
     private string[] Old() => [.. Directory.GetFiles(Path.GetDirectoryName(File)!, "etcd-*").Order(StringComparer.Ordinal)];
 }

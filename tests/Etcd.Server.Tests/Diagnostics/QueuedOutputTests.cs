@@ -1,7 +1,6 @@
 using System.Text;
 using Etcd.Server.Diagnostics;
 using Etcd.Server.Primitives;
-using Etcd.TestKit.Processes;
 using Microsoft.Extensions.Logging;
 
 namespace Etcd.Server.Tests.Diagnostics;
@@ -27,10 +26,10 @@ public sealed class QueuedOutputTests
             queue.Add(Line(text.PadRight(Limits.LoggerQueueBytesMax / 2)));
 
         Assert.True(Meet());
-        queue.Complete(CapturedProcess.Patience);
+        queue.Complete(Patience);
         Assert.Equal(["blocks", "3 dropped", "d", "e"], _written);
 
-        bool Meet() => turns.SignalAndWait(CapturedProcess.Patience, CancellationToken.None);
+        bool Meet() => turns.SignalAndWait(Patience, CancellationToken.None);
     }
 
     [Fact]
@@ -47,7 +46,7 @@ public sealed class QueuedOutputTests
         foreach (string text in (string[])["a", "b", "c", "d"])
             queue.Add(Line(text));
 
-        queue.Complete(CapturedProcess.Patience);
+        queue.Complete(Patience);
         Assert.Equal(["2 dropped", "c", "d"], _written);
     }
 

@@ -79,19 +79,19 @@ public sealed class SlowRequestLogTests : IDisposable
             slow.Synced(TimeSpan.FromSeconds(1.5));
         }
 
-        await ApiHost.UntilAsync("the lines", () => Lines().Count == SlowRequestLog.LinesPerSecond);
+        await UntilAsync(() => Lines().Count == SlowRequestLog.LinesPerSecond, "the lines");
         Assert.All(Lines(), l => Assert.Equal(("slow fdatasync", "1.5s", "1s"), (Text(l, "msg"), Text(l, "took"), Text(l, "expected-duration"))));
 
         // Others have lines of their own.
         slow.ReadIndexRetried(7, 500);
-        await ApiHost.UntilAsync("another line", () => Lines().Count == SlowRequestLog.LinesPerSecond + 1);
+        await UntilAsync(() => Lines().Count == SlowRequestLog.LinesPerSecond + 1, "another line");
         JsonElement other = Lines()[^1];
         Assert.Equal("waiting for ReadIndex response took too long, retrying", Text(other, "msg"));
         Assert.Equal(("500ms", 7), (Text(other, "retry-timeout"), other.GetProperty("sent-request-id").GetInt32()));
 
         _clock.Advance(TimeSpan.FromSeconds(1));
         slow.Synced(TimeSpan.FromSeconds(2));
-        await ApiHost.UntilAsync("the next line", () => Lines().Count == SlowRequestLog.LinesPerSecond + 2);
+        await UntilAsync(() => Lines().Count == SlowRequestLog.LinesPerSecond + 2, "the next line");
         Assert.Equal(("2s", 5), (Text(Lines()[^1], "took"), Lines()[^1].GetProperty("left-out").GetInt32()));
     }
 
@@ -114,7 +114,7 @@ public sealed class SlowRequestLogTests : IDisposable
     {
         var slow = new SlowRequestLog(_log, _clock, TimeSpan.FromMilliseconds(100));
         slow.Applied(new SlowRequest(SlowRequestKind.Entry, TimeSpan.FromSeconds(61), new byte[] { 0xff, 0xff }, EtcdErrors.Compacted, 0));
-        await ApiHost.UntilAsync("the line", () => Lines().Count == 1);
+        await UntilAsync(() => Lines().Count == 1, "the line");
         JsonElement line = Lines()[0];
         Assert.Equal(
             ("1m1s", "2 bytes", "", EtcdErrors.Compacted.Text), (Text(line, "took"), Text(line, "request"), Text(line, "response"), Text(line, "error")));
@@ -126,12 +126,12 @@ public sealed class SlowRequestLogTests : IDisposable
     private async Task<JsonElement> LineAsync(Func<Task> ask, string name, string begins)
     {
         JsonElement[] found = [];
-        await ApiHost.UntilAsync($"a line with {name}: {begins}", async () =>
+        await UntilAsync(async () =>
         {
             await ask();
             found = [.. Lines().Where(l => l.TryGetProperty(name, out JsonElement value) && value.GetString()!.Contains(begins, StringComparison.Ordinal))];
             return found.Length > 0;
-        });
+        }, $"a line with {name}: {begins}");
 
         return found[0];
     }

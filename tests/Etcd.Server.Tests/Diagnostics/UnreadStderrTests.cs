@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using Etcd.Server.Tests.Api;
 using Etcd.TestKit.Processes;
 
 namespace Etcd.Server.Tests.Diagnostics;
@@ -67,7 +66,7 @@ public sealed class UnreadStderrTests : IDisposable
     {
         await OverflowAsync();
 
-        while (await _server.StandardError.ReadLineAsync(Cancel).AsTask().WaitAsync(CapturedProcess.Patience, Cancel) is var line)
+        while (await _server.StandardError.ReadLineAsync(Cancel).AsTask().WaitAsync(Patience, Cancel) is var line)
         {
             Assert.NotNull(line);
             if (line.Contains("\"dropped-lines\":", StringComparison.Ordinal))
@@ -91,8 +90,8 @@ public sealed class UnreadStderrTests : IDisposable
     {
         // The file exists once the first line is logged.
         await _server.StandardError.ReadLineAsync(Cancel);
-        await ApiHost.UntilAsync("the start", () => ReadLogFile().Contains("serving client traffic", StringComparison.Ordinal));
-        await ApiHost.UntilAsync("dropped lines", async () =>
+        await UntilAsync(() => ReadLogFile().Contains("serving client traffic", StringComparison.Ordinal), "the start");
+        await UntilAsync(async () =>
         {
             // At the debug level, the URL of each request is logged.
             for (int i = 0; i < 50; i++)
@@ -100,7 +99,7 @@ public sealed class UnreadStderrTests : IDisposable
 
             string[] metrics = (await _http.GetStringAsync("/metrics", Cancel)).Split('\n');
             return metrics.Any(line => line.Split(' ') is ["etcd_server_logger_dropped_lines_total", not "0"]);
-        });
+        }, "dropped lines");
     }
 
     private string ReadLogFile()
@@ -111,7 +110,7 @@ public sealed class UnreadStderrTests : IDisposable
 
     private async Task<int> ExitCodeAsync()
     {
-        await _server.WaitForExitAsync(Cancel).WaitAsync(CapturedProcess.Patience, Cancel);
+        await _server.WaitForExitAsync(Cancel).WaitAsync(Patience, Cancel);
         return _server.ExitCode;
     }
 }

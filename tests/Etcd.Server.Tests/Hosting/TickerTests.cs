@@ -5,7 +5,6 @@ namespace Etcd.Server.Tests.Hosting;
 
 public sealed class TickerTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(5);
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;

@@ -5,8 +5,6 @@ namespace Etcd.Server.Tests.Hosting;
 /// <summary>When a step is called again.</summary>
 public sealed class WorkerThreadTests
 {
-    private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(30);
-
     public static TheoryData<TimeSpan> Waits => [Timeout.InfiniteTimeSpan, TimeSpan.FromHours(1), TimeSpan.FromDays(50), TimeSpan.MaxValue];
 
     [Theory]
@@ -22,7 +20,7 @@ public sealed class WorkerThreadTests
         worker.Start();
         for (int i = 0; i < 3; i++)
         {
-            Assert.True(called.Wait(Deadline, TestContext.Current.CancellationToken));
+            Assert.True(called.Wait(Patience, TestContext.Current.CancellationToken));
             worker.Wake();
         }
     }
@@ -39,7 +37,7 @@ public sealed class WorkerThreadTests
         });
         worker.Start();
         for (int i = 0; i < 1000; i++)
-            Assert.True(called.Wait(Deadline, TestContext.Current.CancellationToken));
+            Assert.True(called.Wait(Patience, TestContext.Current.CancellationToken));
 
         worker.Dispose();
         worker.Wake();
@@ -64,7 +62,7 @@ public sealed class WorkerThreadTests
         {
             Interlocked.Increment(ref brought);
             worker.Wake();
-            Assert.True(SpinWait.SpinUntil(() => Volatile.Read(ref done) == round, Deadline), $"round {round}");
+            Assert.True(SpinWait.SpinUntil(() => Volatile.Read(ref done) == round, Patience), $"round {round}");
         }
     }
 
@@ -78,7 +76,7 @@ public sealed class WorkerThreadTests
         {
             int before = Volatile.Read(ref steps);
             worker.Wake();
-            Assert.True(SpinWait.SpinUntil(() => Volatile.Read(ref steps) > before, Deadline), $"round {round}");
+            Assert.True(SpinWait.SpinUntil(() => Volatile.Read(ref steps) > before, Patience), $"round {round}");
         }
 
         // Each wake-up causes a step, and a few may be spurious. A thread that spins makes thousands at once.

@@ -20,28 +20,28 @@ public sealed class CorruptAlarmTests
     private readonly FakeHashes _hashes = new();
 
     [Fact]
-    public void One_that_the_comparison_of_hashes_has_raised_is_lowered_when_they_agree()
+    public async Task One_that_the_comparison_of_hashes_has_raised_is_lowered_when_they_agree()
     {
         CorruptAlarm alarm = Raised(out TestMember member);
-        Assert.True(Lowers(alarm, Same, Same));
+        Assert.True(await LowersAsync(alarm, Same, Same));
         Assert.All(_cluster.Members.Values, m => Assert.Empty(m.Alarms.Raised));
-        Assert.True(Lowers(alarm, Same, Same));
+        Assert.True(await LowersAsync(alarm, Same, Same));
         Assert.Empty(member.Alarms.Raised);
     }
 
     [Fact]
-    public void A_majority_that_agrees_is_enough() => Assert.True(Lowers(Raised(out _), Same, static _ => "down"));
+    public async Task A_majority_that_agrees_is_enough() => Assert.True(await LowersAsync(Raised(out _), Same, static _ => "down"));
 
     [Fact]
-    public void It_stays_while_anything_else_is_answered()
+    public async Task It_stays_while_anything_else_is_answered()
     {
         CorruptAlarm alarm = Raised(out TestMember member);
-        Assert.False(Lowers(alarm, Same, static _ => new PeerHash(9, 8, 3, 9)));
-        Assert.False(Lowers(alarm, static _ => "down", static _ => "down"));
+        Assert.False(await LowersAsync(alarm, Same, static _ => new PeerHash(9, 8, 3, 9)));
+        Assert.False(await LowersAsync(alarm, static _ => "down", static _ => "down"));
         // Compacted elsewhere: the hashes cannot be compared.
-        Assert.False(Lowers(alarm, static _ => new PeerHash(9, 7, 4, 9), static _ => "down"));
+        Assert.False(await LowersAsync(alarm, static _ => new PeerHash(9, 7, 4, 9), static _ => "down"));
         Assert.Single(member.Alarms.Raised);
-        Assert.True(Lowers(alarm, Same, Same));
+        Assert.True(await LowersAsync(alarm, Same, Same));
         Assert.Empty(member.Alarms.Raised);
     }
 
@@ -50,31 +50,31 @@ public sealed class CorruptAlarmTests
     /// counts from the compaction before, and would have it for ever.
     /// </summary>
     [Fact]
-    public void It_is_lowered_when_the_last_revision_was_compacted_to()
+    public async Task It_is_lowered_when_the_last_revision_was_compacted_to()
     {
         CorruptAlarm alarm = Raised(out TestMember member);
-        Assert.False(Lowers(alarm, Compacted(Own.Hash + 1), Compacted(Own.Hash)));
+        Assert.False(await LowersAsync(alarm, Compacted(Own.Hash + 1), Compacted(Own.Hash)));
         Assert.Single(member.Alarms.Raised);
-        Assert.True(Lowers(alarm, Compacted(Own.Hash), Compacted(Own.Hash)));
+        Assert.True(await LowersAsync(alarm, Compacted(Own.Hash), Compacted(Own.Hash)));
         Assert.Empty(member.Alarms.Raised);
     }
 
     [Fact]
-    public void One_that_could_not_be_lowered_is_tried_again()
+    public async Task One_that_could_not_be_lowered_is_tried_again()
     {
         CorruptAlarm alarm = Raised(out TestMember member);
         _cluster.Isolate(member);
         _cluster.Tick(30);
-        Assert.False(Lowers(alarm, Same, Same, ticks: 100));
+        Assert.False(await LowersAsync(alarm, Same, Same, ticks: 100));
         Assert.Single(member.Alarms.Raised);
         _cluster.Heal();
         _cluster.Tick(30);
-        Assert.True(Lowers(alarm, Same, Same));
+        Assert.True(await LowersAsync(alarm, Same, Same));
         Assert.Empty(_cluster.Leader!.Alarms.Raised);
     }
 
     [Fact]
-    public void One_of_its_own_is_lowered_too()
+    public async Task One_of_its_own_is_lowered_too()
     {
         _cluster.Elect();
         TestMember member = _cluster.Members.Values.First(m => m != _cluster.Leader);
@@ -82,7 +82,7 @@ public sealed class CorruptAlarmTests
         alarm.Raise();
         alarm.Raise();
         // It is on its way, and lowering waits for it.
-        Assert.True(Lowers(alarm, Same, Same));
+        Assert.True(await LowersAsync(alarm, Same, Same));
         Assert.All(_cluster.Members.Values, m => Assert.Empty(m.Alarms.Raised));
     }
 
@@ -123,24 +123,14 @@ public sealed class CorruptAlarmTests
 
     private RepairParts PartsOf(TestMember member) => TestRepairParts.Of(_cluster, member) with { Hashes = _hashes };
 
-    // The members work on this thread, until the attempt has ended elsewhere.
-    private bool Lowers(CorruptAlarm alarm, Func<long, object> second, Func<long, object> third, int ticks = 0)
+    private async Task<bool> LowersAsync(CorruptAlarm alarm, Func<long, object> second, Func<long, object> third, int ticks = 0)
     {
         _hashes.Own.Clear();
         _hashes.Own.Enqueue((Own, Own.Revision));
         _hashes.Peers[2] = second;
         _hashes.Peers[3] = third;
         Task<bool> lowering = alarm.TryLowerAsync(TestContext.Current.CancellationToken);
-        for (int i = 0; i < 6000 && !lowering.IsCompleted; i++)
-        {
-            if (i < ticks)
-                _cluster.Tick();
-            else
-                _cluster.Run();
-
-            lowering.Wait(TimeSpan.FromMilliseconds(10));
-        }
-
-        return lowering.Result;
+        await _cluster.RunUntilAsync(lowering, ticks);
+        return await lowering;
     }
 }

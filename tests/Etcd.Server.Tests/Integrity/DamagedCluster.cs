@@ -15,9 +15,9 @@ internal static class DamagedCluster
     public const int Keys = 40;
 
     // The continuation runs on another thread.
-    public static bool Ended(Task<bool> task) => task.Wait(TimeSpan.FromSeconds(60)) && task.Result;
+    public static bool Ended(Task<bool> task) => task.Wait(Patience) && task.Result;
 
-    public static bool IsGivenUp(Task<bool> task) => task.Wait(TimeSpan.FromSeconds(60)) && !task.Result;
+    public static bool IsGivenUp(Task<bool> task) => task.Wait(Patience) && !task.Result;
 
     public static bool Mends(TestCluster cluster, TestMember damaged)
     {

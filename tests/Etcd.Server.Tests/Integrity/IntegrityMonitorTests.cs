@@ -3,7 +3,6 @@ using Etcd.Server.Integrity;
 using Etcd.Server.Peers;
 using Etcd.Server.Primitives;
 using Etcd.Server.Storage;
-using Etcd.Server.Tests.Clusters;
 using Etcd.Server.Tests.Node;
 using Etcd.TestKit;
 using Microsoft.Extensions.Logging.Testing;
@@ -57,7 +56,7 @@ public sealed class IntegrityMonitorTests : IAsyncDisposable
         monitor.OnPeerReached();
         _cluster.Clock.Advance(TimeSpan.FromSeconds(30));
 
-        await InProcessCluster.UntilAsync("an alarm", () => _hashes.Corrupt.Count > 0);
+        await UntilAsync(() => _hashes.Corrupt.Count > 0, "an alarm");
         Assert.Equal([new MemberId(2)], _hashes.Corrupt);
     }
 
@@ -116,9 +115,9 @@ public sealed class IntegrityMonitorTests : IAsyncDisposable
 
     private void Begin(TestMember member, IntegrityOptions options) => _running = New(member, options).RunAsync(_stop.Token);
 
-    private Task AdvanceUntilAsync(Func<bool> holds, TimeSpan step) => InProcessCluster.UntilAsync("a check", () =>
+    private Task AdvanceUntilAsync(Func<bool> holds, TimeSpan step) => UntilAsync(() =>
     {
         _cluster.Clock.Advance(step);
         return holds();
-    });
+    }, "a check");
 }

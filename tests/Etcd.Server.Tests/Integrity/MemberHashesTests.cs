@@ -15,7 +15,7 @@ namespace Etcd.Server.Tests.Integrity;
 /// </summary>
 public sealed class MemberHashesTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(7);
+    private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(7);
 
     [Fact]
     public async Task Others_are_given_the_time_that_a_hash_takes_here()
@@ -31,7 +31,7 @@ public sealed class MemberHashesTests
             Cluster = cluster,
             Peers = new RecordingPeers([]) { Active = _ => TimeSpan.MaxValue },
             Calls = calls,
-            RequestTimeout = Patience,
+            RequestTimeout = CallTimeout,
             Clock = clock,
             Log = NullLogger.Instance,
             // For repairs only.
@@ -44,10 +44,10 @@ public sealed class MemberHashesTests
         });
         CancellationToken stop = TestContext.Current.CancellationToken;
         Assert.NotNull(Assert.Single(await hashes.AskPeersAsync(0, stop)).Hash);
-        Assert.Equal([Patience], clock.Waits);
+        Assert.Equal([CallTimeout], clock.Waits);
         await hashes.HashAsync(stop);
         await hashes.AskPeersAsync(0, stop);
-        Assert.InRange(clock.Waits[1], Patience + SlowClock.Step, TimeSpan.FromMinutes(10));
+        Assert.InRange(clock.Waits[1], CallTimeout + SlowClock.Step, TimeSpan.FromMinutes(10));
     }
 
     /// <summary>Another member, which answers every question with its hash.</summary>

@@ -53,14 +53,14 @@ public sealed class RepairAlarmTests
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(TestContext.Current.CancellationToken);
         Task running = repair.RunAsync(stop.Token);
         repair.OnDamage(new StoreDamage(file, 30, "lost", IsLost: true));
-        for (int i = 0; i < 6000 && refusals.Count < 2 * Rounds && damaged.Alarms.IsQuiet; i++)
+        await UntilAsync(() =>
         {
             // What it notes on its disk comes before it asks, and the disk is one thread's.
             if (refusals.Count > 0)
                 cluster.Tick(5);
 
-            await Task.Delay(TimeSpan.FromMilliseconds(5), stop.Token);
-        }
+            return refusals.Count >= 2 * Rounds || !damaged.Alarms.IsQuiet;
+        }, "all rounds or an alarm");
 
         cluster.Tick(5);
         Assert.Equal(what != Case.AllAreDamaged, damaged.Alarms.IsQuiet);
@@ -84,7 +84,7 @@ public sealed class RepairAlarmTests
 
         Task running = repair.RunAsync(stop.Token);
         Assert.False(running.IsCompleted);
-        await Task.WhenAll(stop.CancelAsync(), running).WaitAsync(TimeSpan.FromSeconds(30), TestContext.Current.CancellationToken);
+        await Task.WhenAll(stop.CancelAsync(), running).WaitAsync(Patience, TestContext.Current.CancellationToken);
     }
 
     /// <summary>Members that give their state to nobody.</summary>

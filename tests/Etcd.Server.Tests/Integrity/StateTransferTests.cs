@@ -139,20 +139,7 @@ public sealed class StateTransferTests : IDisposable
     // The members work on this thread, until the transfer has ended elsewhere.
     private async Task<TransferResult> EndAsync(Task<TransferResult> taking, int ticks = 0)
     {
-        for (int i = 0; i < 6000 && !taking.IsCompleted; i++)
-        {
-            if (i < ticks)
-            {
-                _cluster.Tick();
-            }
-            else
-            {
-                _cluster.Run();
-            }
-
-            await Task.WhenAny(taking, Task.Delay(TimeSpan.FromMilliseconds(10), TestContext.Current.CancellationToken));
-        }
-
+        await _cluster.RunUntilAsync(taking, ticks);
         return await taking;
     }
 

@@ -39,14 +39,14 @@ public sealed class StoreRepairClusterTests
     {
         await using InProcessCluster cluster = await StartAsync(3);
         RunningMember next = await ColdAsync(cluster, await cluster.WaitForFollowerAsync());
-        await InProcessCluster.UntilAsync("it to lead", async () =>
+        await UntilAsync(async () =>
         {
             RunningMember leader = await cluster.WaitForLeaderAsync();
             if (leader != next)
                 await Record.ExceptionAsync(() => leader.Member.Api.Changes.MoveLeaderAsync(next.Member.MemberId, TimeSpan.FromSeconds(10), Cancel));
 
             return leader == next;
-        });
+        }, "it to lead");
         await FlippedBitIsMendedAsync(cluster, next);
         Assert.NotEqual(next, await cluster.WaitForLeaderAsync());
     }
@@ -62,12 +62,12 @@ public sealed class StoreRepairClusterTests
             Flip(index, index.Length - 5);
 
         RunningMember back = await cluster.StartAsync(follower.Name);
-        await back.Member.Serving.WaitAsync(InProcessCluster.Patience, Cancel);
+        await back.Member.Serving.WaitAsync(Patience, Cancel);
         // It serves as soon as its data are there, which is before they are counted.
-        await InProcessCluster.UntilAsync("the repair to be counted", () => back.Member.Api.Metrics.Integrity.RepairsFromMembers == 1);
+        await UntilAsync(() => back.Member.Api.Metrics.Integrity.RepairsFromMembers == 1, "the repair to be counted");
         Assert.Equal("cold value 7", await back.GetAsync("cold7"));
         await EqualAsync(cluster);
-        await InProcessCluster.UntilAsync("the damaged file to go", () => !File.Exists(file));
+        await UntilAsync(() => !File.Exists(file), "the damaged file to go");
         Assert.Empty(back.Member.Api.Alarms.Raised);
     }
 
@@ -77,7 +77,7 @@ public sealed class StoreRepairClusterTests
         await using InProcessCluster cluster = await StartAsync(1);
         RunningMember alone = await ColdAsync(cluster, cluster["m1"]);
         Damage(cluster, alone);
-        await InProcessCluster.UntilAsync("the alarm", () => alone.Member.Api.Alarms.Raised.Contains(new RaisedAlarm(alone.Member.MemberId, AlarmKind.Corrupt)));
+        await UntilAsync(() => alone.Member.Api.Alarms.Raised.Contains(new RaisedAlarm(alone.Member.MemberId, AlarmKind.Corrupt)), "the alarm");
         Assert.True(alone.Member.Api.Metrics.Integrity.Damages > 0);
         Assert.Equal(0, alone.Member.Api.Metrics.Integrity.RepairsFromMembers);
         var maintenance = new MaintenanceService(alone.Member.Api);
@@ -102,15 +102,15 @@ public sealed class StoreRepairClusterTests
             // To the last revision: nothing is written behind it while the alarm is raised.
             await other.Member.Api.Proposals.ProposeAsync(RaftCommand.Create(
                 RaftCommandKind.Compaction, new CompactionRequest { Revision = other.Member.Store.CurrentRevision }.ToByteArray()));
-            await InProcessCluster.UntilAsync("the compaction", () => cluster.Running.Values.All(m => m.Member.Store.CompactionHashes.Count > 0));
+            await UntilAsync(() => cluster.Running.Values.All(m => m.Member.Store.CompactionHashes.Count > 0), "the compaction");
         }
 
         await RaiseAsync(other, follower);
         Damage(cluster, follower);
-        await InProcessCluster.UntilAsync("the repair", () => follower.Member.Api.Metrics.Integrity.RepairsFromMembers > 0);
-        await InProcessCluster.UntilAsync("the end of the alarm", () => cluster.Running.Values.All(m => m.Member.Api.Alarms.Raised.Count == 0));
+        await UntilAsync(() => follower.Member.Api.Metrics.Integrity.RepairsFromMembers > 0, "the repair");
+        await UntilAsync(() => cluster.Running.Values.All(m => m.Member.Api.Alarms.Raised.Count == 0), "the end of the alarm");
         await EqualAsync(cluster);
-        await InProcessCluster.UntilAsync("the note to go", () => !File.Exists(NoteOf(cluster, follower.Name)));
+        await UntilAsync(() => !File.Exists(NoteOf(cluster, follower.Name)), "the note to go");
     }
 
     [Fact]
@@ -124,8 +124,8 @@ public sealed class StoreRepairClusterTests
         await File.WriteAllTextAsync(NoteOf(cluster, follower.Name), "00000000000000ff.seg 4711 checksum mismatch", Cancel);
         RunningMember back = await cluster.StartAsync(follower.Name);
         await back.StartedAsync();
-        await InProcessCluster.UntilAsync("the end of the alarm", () => cluster.Running.Values.All(m => m.Member.Api.Alarms.Raised.Count == 0));
-        await InProcessCluster.UntilAsync("the note to go", () => !File.Exists(NoteOf(cluster, follower.Name)));
+        await UntilAsync(() => cluster.Running.Values.All(m => m.Member.Api.Alarms.Raised.Count == 0), "the end of the alarm");
+        await UntilAsync(() => !File.Exists(NoteOf(cluster, follower.Name)), "the note to go");
         Assert.Equal(0, back.Member.Api.Metrics.Integrity.RepairsFromMembers);
     }
 
@@ -139,7 +139,7 @@ public sealed class StoreRepairClusterTests
         RunningMember back = await cluster.StartAsync(follower.Name);
         await back.StartedAsync();
         long scrubs = back.Member.Store.Scrubs;
-        await InProcessCluster.UntilAsync("scrubs", () => back.Member.Store.Scrubs > scrubs + 3);
+        await UntilAsync(() => back.Member.Store.Scrubs > scrubs + 3, "scrubs");
         Assert.Single(back.Member.Api.Alarms.Raised);
     }
 
@@ -152,9 +152,9 @@ public sealed class StoreRepairClusterTests
         string file = Damage(cluster, follower)[0];
         await File.WriteAllTextAsync(NoteOf(cluster, follower.Name), $"{Path.GetFileName(file)} -1 checksum mismatch", Cancel);
         RunningMember back = await cluster.StartAsync(follower.Name);
-        await InProcessCluster.UntilAsync("the repair", () => back.Member.Api.Metrics.Integrity.RepairsFromMembers > 0);
+        await UntilAsync(() => back.Member.Api.Metrics.Integrity.RepairsFromMembers > 0, "the repair");
         Assert.Equal("cold value 7", await back.GetAsync("cold7"));
-        await InProcessCluster.UntilAsync("the note to go", () => !File.Exists(NoteOf(cluster, follower.Name)));
+        await UntilAsync(() => !File.Exists(NoteOf(cluster, follower.Name)), "the note to go");
     }
 
     [Fact]
@@ -167,7 +167,7 @@ public sealed class StoreRepairClusterTests
         await File.WriteAllTextAsync(NoteOf(cluster, alone.Name), $"{Path.GetFileName(file)} 30 input/output error", Cancel);
         RunningMember back = await cluster.StartAsync(alone.Name);
         await back.StartedAsync();
-        await InProcessCluster.UntilAsync("the note to go", () => !File.Exists(NoteOf(cluster, alone.Name)));
+        await UntilAsync(() => !File.Exists(NoteOf(cluster, alone.Name)), "the note to go");
         Assert.Equal((1, 0), (back.Member.Store.Scrubs, back.Member.Api.Metrics.Integrity.Damages));
     }
 
@@ -214,7 +214,7 @@ public sealed class StoreRepairClusterTests
     {
         var alarm = new RaisedAlarm(about.Member.MemberId, AlarmKind.Corrupt);
         await by.Member.Api.Proposals.ProposeAsync(RaftCommand.Create(RaftCommandKind.Alarm, AlarmCommands.Raise(alarm)));
-        await InProcessCluster.UntilAsync("the alarm", () => about.Member.Api.Alarms.Raised.Contains(alarm));
+        await UntilAsync(() => about.Member.Api.Alarms.Raised.Contains(alarm), "the alarm");
     }
 
     private static string NoteOf(InProcessCluster cluster, string name) => Path.Combine(cluster.DataDir(name), "member", "store", "DAMAGE");
@@ -231,7 +231,7 @@ public sealed class StoreRepairClusterTests
         await cluster.KillAsync(member.Name);
         RunningMember back = await cluster.StartAsync(member.Name);
         await back.StartedAsync();
-        await back.Member.Serving.WaitAsync(InProcessCluster.Patience, Cancel);
+        await back.Member.Serving.WaitAsync(Patience, Cancel);
         return back;
     }
 
@@ -241,18 +241,18 @@ public sealed class StoreRepairClusterTests
         Task<int> writing = WriteAsync(cluster.Running.Values.First(m => m != damaged), stop.Token);
         string[] files = Damage(cluster, damaged);
         IntegrityMetrics metrics = damaged.Member.Api.Metrics.Integrity;
-        await InProcessCluster.UntilAsync("the damage to be found", () => metrics.Damages > 0);
-        await InProcessCluster.UntilAsync("the repair", () => metrics.RepairsFromMembers > 0);
+        await UntilAsync(() => metrics.Damages > 0, "the damage to be found");
+        await UntilAsync(() => metrics.RepairsFromMembers > 0, "the repair");
         await stop.CancelAsync();
         Assert.True(await writing > 0);
         await damaged.PutAsync("after", "repair");
         Assert.Equal("cold value 7", await damaged.GetAsync("cold7"));
         await EqualAsync(cluster);
-        await InProcessCluster.UntilAsync("the damaged files to go", () => !files.Any(File.Exists));
+        await UntilAsync(() => !files.Any(File.Exists), "the damaged files to go");
         Assert.False(damaged.Member.Store.IsDamaged);
         Assert.Empty(damaged.Member.Api.Alarms.Raised);
         long scrubs = damaged.Member.Store.Scrubs;
-        await InProcessCluster.UntilAsync("another scrub", () => damaged.Member.Store.Scrubs > scrubs + 1);
+        await UntilAsync(() => damaged.Member.Store.Scrubs > scrubs + 1, "another scrub");
         Assert.Equal(1, metrics.RepairsFromMembers);
         string page = new MetricsPage(damaged.Member.Api).Write();
         Assert.Contains("etcd_store_repairs_total{source=\"member\"} 1", page, StringComparison.Ordinal);
@@ -272,7 +272,7 @@ public sealed class StoreRepairClusterTests
     private static async Task EqualAsync(InProcessCluster cluster)
     {
         var hashes = new HashSet<HistoryHash>();
-        await InProcessCluster.UntilAsync("equal data", () =>
+        await UntilAsync(() =>
         {
             hashes.Clear();
             foreach (RunningMember member in cluster.Running.Values)
@@ -282,7 +282,7 @@ public sealed class StoreRepairClusterTests
             }
 
             return hashes.Count == 1;
-        });
+        }, "equal data");
     }
 
     private static string[] SegmentsOf(InProcessCluster cluster, string name) =>

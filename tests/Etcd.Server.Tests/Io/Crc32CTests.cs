@@ -1,5 +1,6 @@
 using System.Text;
 using Etcd.Server.Io;
+using Etcd.TestKit;
 
 namespace Etcd.Server.Tests.Io;
 
@@ -25,9 +26,9 @@ public sealed class Crc32CTests
     }
 
     [Fact]
-    public void It_does_not_matter_where_data_are_cut()
+    [Trait("Category", "Random")]
+    public void It_does_not_matter_where_data_are_cut() => Seeded.EachRandom(1, random =>
     {
-        var random = new Random(4);
         byte[] bytes = new byte[9000];
         random.NextBytes(bytes);
         uint whole = Crc32C.Append(0, bytes);
@@ -36,7 +37,7 @@ public sealed class Crc32CTests
             int at = random.Next(bytes.Length + 1);
             Assert.Equal(whole, Crc32C.Append(Crc32C.Append(0, bytes.AsSpan(0, at)), bytes.AsSpan(at)));
         }
-    }
+    });
 
     [Theory]
     [InlineData(0)]

@@ -11,25 +11,20 @@ namespace Etcd.Server.Tests.Lease;
 public sealed class LeaseModelTests
 {
     [Fact]
-    public void Leases_expire_as_in_the_model()
-    {
-        for (int seed = 1; seed <= 200; seed++)
-        {
-            try
-            {
-                new Run(seed).Go();
-            }
-            catch (Exception e)
-            {
-                throw new InvalidOperationException($"seed {seed}", e);
-            }
-        }
-    }
+    [Trait("Category", "Random")]
+    public void Leases_expire_as_in_the_model() => Compare(seeds: 20);
 
     [Fact]
-    public void The_heap_gives_the_earliest_like_a_sorted_list()
+    [Trait("Category", "Random")]
+    [Trait("Category", "CI")]
+    public void Leases_expire_as_in_the_model_in_many_runs() => Compare(seeds: 200);
+
+    private static void Compare(int seeds) => Seeded.Each(seeds, static seed => new Run(seed).Go());
+
+    [Fact]
+    [Trait("Category", "Random")]
+    public void The_heap_gives_the_earliest_like_a_sorted_list() => Seeded.EachRandom(1, random =>
     {
-        var random = new Random(1);
         var heap = new ExpiryHeap();
         List<LeaseEntry> all = [.. Enumerable.Range(1, 300).Select(i => new LeaseEntry(LeaseBench.Id(i), 1))];
         HashSet<LeaseEntry> inside = [];
@@ -50,7 +45,7 @@ public sealed class LeaseModelTests
             Assert.Equal(inside.Count, heap.Count);
             Assert.Same(inside.OrderBy(l => l.DueAt).ThenBy(l => l.Id.Value).FirstOrDefault(), heap.Earliest);
         }
-    }
+    });
 
     private sealed class Run(int seed)
     {

@@ -1,3 +1,4 @@
+using Etcd.TestKit;
 using Etcd.TestKit.Linearizability;
 
 namespace Etcd.Server.Tests.Linearizability;
@@ -102,10 +103,11 @@ public sealed class LinearizabilityCheckerTests
     ]));
 
     [Fact]
+    [Trait("Category", "Random")]
     public void Random_histories_of_a_correct_store_pass_and_falsified_ones_do_not()
     {
         int falsified = 0;
-        for (int seed = 1; seed <= 60; seed++)
+        Seeded.Each(60, seed =>
         {
             (List<KvOperation> history, List<KvEvent> events) =
                 RandomHistory.Make(seed, operations: 300, clients: 8, unanswered: seed % 3 == 0 ? 0.1 : 0);
@@ -116,7 +118,9 @@ public sealed class LinearizabilityCheckerTests
                 falsified++;
                 Assert.True(LinearizabilityChecker.Check(false_, events) is not null, $"seed {seed}: a falsified history passed");
             }
-        }
+        });
+        if (Seeded.IsReplay)
+            return;
 
         Assert.True(falsified > 30, $"only {falsified} histories could be falsified");
     }

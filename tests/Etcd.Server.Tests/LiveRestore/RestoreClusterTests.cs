@@ -64,7 +64,7 @@ public sealed class RestoreClusterTests
         Assert.Null(await other.GetAsync("leased"));
         await other.PutAsync("kept", "newer");
         Assert.Single(await HashesAsync(cluster));
-        await InProcessCluster.UntilAsync("the files to be deleted", () => cluster.Running.Keys.All(name => Files(cluster, name).Length == 0));
+        await UntilAsync(() => cluster.Running.Keys.All(name => Files(cluster, name).Length == 0), "the files to be deleted");
 
         // It is used up.
         RestoreException again = await Assert.ThrowsAsync<RestoreException>(() => one.Member.Api.Restores.SwitchAsync(prepared.Id, Cancel));
@@ -83,7 +83,7 @@ public sealed class RestoreClusterTests
         PreparedSnapshot prepared = await leader.Member.Api.Restores.PrepareAsync(SavedSnapshot.Pieces(snapshot), 0, Cancel);
         await cluster.KillAsync(leader.Name);
         RunningMember other = cluster.Running.Values.First();
-        await InProcessCluster.UntilAsync("the switch", async () =>
+        await UntilAsync(async () =>
         {
             try
             {
@@ -95,7 +95,7 @@ public sealed class RestoreClusterTests
                 // There is no new leader yet.
                 return false;
             }
-        });
+        }, "the switch");
         Assert.Equal("old", await other.GetAsync("k"));
 
         RunningMember back = await cluster.StartAsync(leader.Name);
@@ -122,7 +122,7 @@ public sealed class RestoreClusterTests
 
         await leader.Member.Api.Restores.SwitchAsync(prepared.Id, Cancel);
         RunningMember back = await cluster.StartAsync(follower.Name);
-        await InProcessCluster.UntilAsync("the state of another member", () => back.GetHere("k") == "old" && !back.Member.Node.IsDamaged);
+        await UntilAsync(() => back.GetHere("k") == "old" && !back.Member.Node.IsDamaged, "the state of another member");
         Assert.Single(await HashesAsync(cluster));
     }
 
@@ -137,17 +137,17 @@ public sealed class RestoreClusterTests
         IAsyncEnumerable<ReadOnlyMemory<byte>> half = SavedSnapshot.Pieces(
             snapshot, 4096, at => at > snapshot.Length / 2 ? client.CancelAsync() : Task.CompletedTask);
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => leader.Member.Api.Restores.PrepareAsync(half, snapshot.Length, client.Token));
-        await InProcessCluster.UntilAsync("no files", () => cluster.Running.Keys.All(name => Files(cluster, name).Length == 0));
+        await UntilAsync(() => cluster.Running.Keys.All(name => Files(cluster, name).Length == 0), "no files");
 
         // A later one takes the place of the one before, and can be discarded.
         PreparedSnapshot first = await leader.Member.Api.Restores.PrepareAsync(SavedSnapshot.Pieces(snapshot), 0, Cancel);
         PreparedSnapshot second = await leader.Member.Api.Restores.PrepareAsync(SavedSnapshot.Pieces(snapshot), 0, Cancel);
         Assert.True(second.Id > first.Id);
-        await InProcessCluster.UntilAsync("one file", () => cluster.Running.Keys.All(name => Files(cluster, name).Length == 1));
+        await UntilAsync(() => cluster.Running.Keys.All(name => Files(cluster, name).Length == 1), "one file");
         await Assert.ThrowsAsync<RestoreException>(() => leader.Member.Api.Restores.SwitchAsync(first.Id, Cancel));
         await leader.Member.Api.Restores.DiscardAsync(second.Id, Cancel);
         await Assert.ThrowsAsync<RestoreException>(() => leader.Member.Api.Restores.SwitchAsync(second.Id, Cancel));
-        await InProcessCluster.UntilAsync("no files again", () => cluster.Running.Keys.All(name => Files(cluster, name).Length == 0));
+        await UntilAsync(() => cluster.Running.Keys.All(name => Files(cluster, name).Length == 0), "no files again");
     }
 
     [Fact]
@@ -161,7 +161,7 @@ public sealed class RestoreClusterTests
         PreparedSnapshot used = await leader.Member.Api.Restores.PrepareAsync(SavedSnapshot.Pieces(snapshot), 0, Cancel);
         await leader.Member.Api.Restores.SwitchAsync(used.Id, Cancel);
         PreparedSnapshot prepared = await leader.Member.Api.Restores.PrepareAsync(SavedSnapshot.Pieces(snapshot), 0, Cancel);
-        await InProcessCluster.UntilAsync("a version", () => leader.Member.ClusterVersion is not null);
+        await UntilAsync(() => leader.Member.ClusterVersion is not null, "a version");
         await leader.Cluster.MemberAdd(new MemberAddRequest { PeerURLs = { cluster.Name("m2") }, IsLearner = true }, new TestCall(Cancel));
         RestoreException refused = await Assert.ThrowsAsync<RestoreException>(() => leader.Member.Api.Restores.SwitchAsync(prepared.Id, Cancel));
         Assert.Equal(RestoreRefusal.NotFound, refused.Why);
@@ -190,8 +190,8 @@ public sealed class RestoreClusterTests
     /// <summary>The hashes of the members' histories once all have applied the same.</summary>
     private static async Task<HashSet<uint>> HashesAsync(InProcessCluster cluster)
     {
-        await InProcessCluster.UntilAsync("the same applied index", () =>
-            cluster.Running.Values.Select(m => m.Member.Applied).Distinct().Count() == 1);
+        await UntilAsync(() =>
+            cluster.Running.Values.Select(m => m.Member.Applied).Distinct().Count() == 1, "the same applied index");
         HashSet<uint> hashes = [];
         foreach (RunningMember member in cluster.Running.Values)
         {

@@ -5,13 +5,15 @@ using Etcd.Server.Commands;
 using Etcd.Server.Node;
 using Etcd.Server.Primitives;
 using Etcd.Server.Snapshots.State;
+using Etcd.Server.Tests.Archive;
 using Etcd.Server.Tests.Clusters;
+using Etcd.Server.Tests.Node;
 using Google.Protobuf;
 
 namespace Etcd.Server.Tests.LiveRestore;
 
 /// <summary>Goal: a restore that cannot work is refused with its cause before anything has changed, and leaves no files.</summary>
-[Collection(nameof(ClusterTests))]
+[Collection(nameof(Clusters.ClusterTests))]
 public sealed class RestoreRefusalTests
 {
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
@@ -111,14 +113,14 @@ public sealed class RestoreRefusalTests
         string away = cluster.Running.Keys.First(name => name != leader.Name);
         await cluster.KillAsync(away);
         await cluster.WaitForLeaderAsync();
-        await InProcessCluster.UntilAsync("the refusal", async () =>
+        await UntilAsync(async () =>
         {
             // The others notice the loss of the connection a moment later.
             RestoreException refused = await RefusedAsync(leader, snapshot);
             Assert.Equal(RestoreRefusal.NotNow, refused.Why);
             Assert.Contains($"member {away}", refused.Message, StringComparison.Ordinal);
             return refused.Message == $"member {away} cannot be reached, and all members must have the snapshot";
-        });
+        }, "the refusal");
         await RequireNothingAsync(cluster);
     }
 
@@ -131,7 +133,7 @@ public sealed class RestoreRefusalTests
         PreparedSnapshot prepared = await leader.Member.Api.Restores.PrepareAsync(SavedSnapshot.Pieces(snapshot), 0, Cancel);
 
         RunningMember older = cluster.Running.Values.First(m => m != leader);
-        await AnnounceAsync(leader, AttributesOfOlderVersion(older));
+        await AnnounceAsync(leader, AttributesOfOlderVersion(older.Member.MemberId, older.Name));
         RestoreException refused = await RefusedAsync(leader, snapshot);
         Assert.Equal(
             (RestoreRefusal.NotSupported, $"member {older.Name} runs etcd or an older version, which cannot restore into the running cluster"),
@@ -152,7 +154,7 @@ public sealed class RestoreRefusalTests
         byte[] snapshot = await SavedSnapshot.OfAsync(asked.Member);
         await asked.PutAsync("k", "new");
         // Fields 1000 and 1001, as versions that only know the exact restore announce them.
-        await AnnounceAsync(asked, [.. AttributesOfOlderVersion(older), 0xC0, 0x3E, 1, 0xC8, 0x3E, 1]);
+        await AnnounceAsync(asked, [.. AttributesOfOlderVersion(older.Member.MemberId, older.Name), 0xC0, 0x3E, 1, 0xC8, 0x3E, 1]);
         PreparedSnapshot prepared = await restores.PrepareAsync(SavedSnapshot.Pieces(snapshot), 0, Cancel);
 
         RestoreException refused = await Assert.ThrowsAsync<RestoreException>(() => restores.SwitchKeepingLeasesAsync(prepared.Id, Cancel));
@@ -167,20 +169,21 @@ public sealed class RestoreRefusalTests
     }
 
     [Fact]
-    public async Task A_member_whose_upgrade_becomes_known_a_moment_later_is_no_cause()
+    public void A_member_whose_upgrade_becomes_known_a_moment_later_is_no_cause()
     {
-        await using InProcessCluster cluster = await InProcessCluster.StartAsync(3);
-        RunningMember asked = cluster["m1"], upgraded = cluster["m2"];
-        // On a busy machine, the moment may be too long.
-        await InProcessCluster.UntilAsync("a restore that waits for the news", async () =>
-        {
-            await AnnounceAsync(asked, AttributesOfOlderVersion(upgraded));
-            Task<RestoreException> refusal = RefusedAsync(asked, []);
-            await AnnounceAsync(upgraded, AttributesCommand.Encode(upgraded.Member.MemberId, upgraded.Name, ["http://newer:2379"]));
+        var cluster = new TestCluster(3);
+        cluster.Announce();
+        TestMember asked = cluster.Elect(), upgraded = cluster.Running.First(member => member != asked);
+        cluster.Finish(asked.Node.ProposeAsync(RaftCommand.Create(RaftCommandKind.ClusterMemberAttrSet, AttributesOfOlderVersion(upgraded.Id, "m"))));
+        Task restore = asked.InOrder(() => asked.Member.Api.Restores.PrepareAsync(SavedSnapshot.Pieces([]), 0, Cancel));
+        cluster.Tick(2);
+        Assert.False(restore.IsCompleted);
 
-            // The snapshot is only looked at if the members are fit.
-            return (await refusal).Why == RestoreRefusal.Damaged;
-        });
+        cluster.Announce();
+        cluster.Tick(2);
+
+        // The snapshot is only looked at if the members are fit.
+        Assert.Equal(RestoreRefusal.Damaged, Assert.IsType<RestoreException>(restore.Exception?.InnerException).Why);
     }
 
     [Fact]
@@ -204,10 +207,10 @@ public sealed class RestoreRefusalTests
     private static Task<RestoreException> RefusedAsync(RunningMember member, byte[] snapshot) =>
         Assert.ThrowsAsync<RestoreException>(() => member.Member.Api.Restores.PrepareAsync(SavedSnapshot.Pieces(snapshot), snapshot.Length, Cancel));
 
-    private static byte[] AttributesOfOlderVersion(RunningMember member) => new ClusterMemberAttrSetRequest
+    private static byte[] AttributesOfOlderVersion(MemberId id, string name) => new ClusterMemberAttrSetRequest
     {
-        MemberID = member.Member.MemberId.Value,
-        MemberAttributes = new Attributes { Name = member.Name, ClientUrls = { "http://older:2379" } },
+        MemberID = id.Value,
+        MemberAttributes = new Attributes { Name = name, ClientUrls = { "http://older:2379" } },
     }.ToByteArray();
 
     private static Task AnnounceAsync(RunningMember through, byte[] attributes) =>
@@ -224,6 +227,6 @@ public sealed class RestoreRefusalTests
         return await SavedSnapshot.OfAsync(member.Member);
     }
 
-    private static Task RequireNothingAsync(InProcessCluster cluster) => InProcessCluster.UntilAsync("no files", () =>
-        cluster.Running.Keys.All(name => Directory.GetFiles(Path.Combine(cluster.DataDir(name), "member", "snap"), "*prepared*").Length == 0));
+    private static Task RequireNothingAsync(InProcessCluster cluster) => UntilAsync(() =>
+        cluster.Running.Keys.All(name => Directory.GetFiles(Path.Combine(cluster.DataDir(name), "member", "snap"), "*prepared*").Length == 0), "no files");
 }

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Etcd.Protocol.Errors;
 using Etcd.Protocol.Membershippb;
 using Etcd.Server.Commands;
@@ -200,15 +199,7 @@ public sealed class ClusterLeaseTests
             desk.RenewAsync(Lease, null, TestContext.Current.CancellationToken),
             desk.TimeToLiveAsync(Lease, withKeys: false, TestContext.Current.CancellationToken),
         ];
-        long began = Stopwatch.GetTimestamp();
-        while (!requests.All(request => request.IsCompleted))
-        {
-            // What was asked goes on on other threads.
-            await Task.Yield();
-            cluster.Tick();
-            Assert.True(Stopwatch.GetElapsedTime(began) < TimeSpan.FromSeconds(60));
-        }
-
+        await cluster.RunUntilAsync(Task.WhenAll(requests), ticks: int.MaxValue);
         Assert.All(await Task.WhenAll(requests.Select(RefusalAsync)), error => Assert.Equal(EtcdErrors.NoLeader, error));
     }
 
@@ -300,7 +291,7 @@ public sealed class ClusterLeaseTests
         member.Node, member.Leases, new UnreachablePeers(), new LeaderCalls(member.Node, member.State, member, cluster.Clock, new()));
 
     private static async Task<EtcdError> RefusalAsync(Task request) => (await Assert.ThrowsAsync<EtcdErrorException>(
-        () => request.WaitAsync(TimeSpan.FromSeconds(60), TestContext.Current.CancellationToken))).Error;
+        () => request.WaitAsync(Patience, TestContext.Current.CancellationToken))).Error;
 
     private static TestMember Granted(TestCluster cluster, long ttl)
     {

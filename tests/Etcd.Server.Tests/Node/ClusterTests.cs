@@ -467,6 +467,39 @@ public sealed class ClusterTests
             Assert.Equal(EtcdErrors.Stopped, (await Assert.ThrowsAsync<EtcdErrorException>(() => task)).Error);
     }
 
+    [Fact]
+    public void A_leader_that_stops_hands_over()
+    {
+        var cluster = new TestCluster(3);
+        TestMember leader = cluster.Elect();
+        Task handOver = leader.InOrder(leader.Member.HandOverAsync);
+        cluster.Run();
+
+        Assert.True(handOver.IsCompletedSuccessfully);
+        TestMember next = cluster.Leader!;
+        Assert.NotEqual(leader.Id, next.Id);
+        Assert.All(cluster.Running, member => Assert.Equal(next.Id, member.Node.Leader));
+        Assert.Equal(EtcdErrors.NotLeader, RefusalToMove(leader, next.Id));
+        Assert.Equal(EtcdErrors.BadLeaderTransferee, RefusalToMove(next, new MemberId(5)));
+
+        static EtcdError RefusalToMove(TestMember from, MemberId to) => Assert.IsType<EtcdErrorException>(
+            from.Member.Api.Changes.MoveLeaderAsync(to, TimeSpan.FromSeconds(5), CancellationToken.None).Exception?.InnerException).Error;
+    }
+
+    [Fact]
+    public void A_failed_proposal_is_counted_once()
+    {
+        var cluster = new TestCluster(3);
+        TestMember member = cluster.Elect();
+        cluster.Isolate(member);
+        cluster.Tick(25);
+        Task put = member.Put("k");
+        cluster.Tick(100);
+
+        Assert.IsType<EtcdErrorException>(put.Exception?.InnerException);
+        Assert.Equal(1, Api.MetricsTests.Page.Of(member.Member)["etcd_server_proposals_failed_total"]);
+    }
+
     private static TestMember ElectAmong(TestCluster cluster, TestMember without)
     {
         for (int i = 0; i < 200; i++)

@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Text;
 using Etcd.Protocol.Etcdserverpb;
 using Etcd.Server.Apply;
@@ -13,6 +12,7 @@ using Etcd.Server.Recovery;
 using Etcd.Server.Storage;
 using Etcd.Server.Storage.Disk;
 using Etcd.Server.Wal;
+using Etcd.TestKit;
 using Etcd.TestKit.Disk;
 using Etcd.TestKit.Members;
 using Google.Protobuf;
@@ -23,23 +23,24 @@ namespace Etcd.Server.Tests.Node;
 /// A whole member (raft, WAL, apply, store, leases) on a disk that crashes: whatever was acknowledged is there afterwards, and
 /// what is there was asked for. Method: seeded runs of puts and deletes in batches; the machine fails at a random
 /// operation of the disk, losing and tearing what was not synced; the member starts again on what is left, again and again.
-/// ETCD_TEST_SEED repeats one seed. Covers etcd #14370 (a single member acknowledged before its sync) and #13766 (index
+/// Covers etcd #14370 (a single member acknowledged before its sync) and #13766 (index
 /// and data apart): both would show as a lost or foreign value here.
 /// </summary>
 public sealed class MemberCrashTests
 {
-    private const int Seeds = 60;
     private const int LivesPerSeed = 5;
     private const string Folder = "/m";
 
-    public static TheoryData<int> AllSeeds =>
-        Environment.GetEnvironmentVariable("ETCD_TEST_SEED") is { } one
-            ? [int.Parse(one, CultureInfo.InvariantCulture)]
-            : [.. Enumerable.Range(1, Seeds)];
+    [Fact]
+    [Trait("Category", "Random")]
+    public void Nothing_acknowledged_is_lost_and_nothing_appears_that_was_not_asked() => CrashAndRestart(seeds: 12);
 
-    [Theory]
-    [MemberData(nameof(AllSeeds))]
-    public void Nothing_acknowledged_is_lost_and_nothing_appears_that_was_not_asked(int seed)
+    [Fact]
+    [Trait("Category", "Random")]
+    [Trait("Category", "CI")]
+    public void Nothing_is_lost_or_invented_in_many_runs() => CrashAndRestart(seeds: 60);
+
+    private static void CrashAndRestart(int seeds) => Seeded.Each(seeds, seed =>
     {
         var random = new Random(seed);
         var model = new Dictionary<string, Possible>(StringComparer.Ordinal);
@@ -55,7 +56,7 @@ public sealed class MemberCrashTests
             try
             {
                 var member = new SimMember(disk, checkpointEntries: random.Next(3, 40), life);
-                member.Compare(model, $"seed {seed}, life {life}");
+                member.Compare(model, $"life {life}");
                 for (int batch = 0; batch < 40; batch++)
                     member.Write(random, model, $"{life}.{batch}");
             }
@@ -67,7 +68,7 @@ public sealed class MemberCrashTests
 
         disk = disk.Crash(CrashKind.NothingUnsynced);
         var last = new SimMember(disk, checkpointEntries: 10, LivesPerSeed);
-        last.Compare(model, $"seed {seed}, the end");
+        last.Compare(model, "the end");
 
         // A gap in the terms would hide a divergence that began there. The writes cause a checkpoint, which saves them.
         for (int batch = 0; batch < 20; batch++)
@@ -77,7 +78,7 @@ public sealed class MemberCrashTests
         List<TermSpan> terms = TermsFile.Parse(Encoding.ASCII.GetString(file).Split('\n')[0]);
         Assert.NotEmpty(terms);
         Assert.Equal([1, .. terms.SkipLast(1).Select(static span => span.Last.Value + 1)], terms.Select(static span => span.First.Value));
-    }
+    });
 
     private static MemberFolders Folders { get; } = new(Folder + "/wal", Folder + "/snap");
 

@@ -10,7 +10,6 @@ using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
 using Etcd.Server.Recovery;
 using Etcd.Server.Storage;
-using Etcd.Server.Tests.Clusters;
 using Etcd.TestKit.Disk;
 using Etcd.TestKit.Members;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -27,7 +26,6 @@ public sealed class MemberThreadsTests
 {
     private const int Clients = 8;
     private const int RoundsPerClient = 250;
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(4);
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
@@ -45,12 +43,12 @@ public sealed class MemberThreadsTests
                 member.Start();
 
             ThreadedMember first = network[members[0].Id];
-            await InProcessCluster.UntilAsync("a leader", () =>
+            await UntilAsync(() =>
             {
                 // One member's time passes, so it is the one that is elected.
                 first.Node.Tick();
                 return first.Node.LeadsIn != default;
-            });
+            }, "a leader");
             ThreadedMember[] all = [.. network.Values];
             Task[] clients = [.. Enumerable.Range(0, Clients).Select(c => Task.Run(() => Work(c, all), Token))];
             await Task.WhenAll(clients).WaitAsync(Patience, Token);

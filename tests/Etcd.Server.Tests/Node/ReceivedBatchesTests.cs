@@ -1,6 +1,7 @@
 using Etcd.Server.Node.Owner;
 using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
+using Etcd.TestKit;
 
 namespace Etcd.Server.Tests.Node;
 
@@ -8,11 +9,11 @@ namespace Etcd.Server.Tests.Node;
 public sealed class ReceivedBatchesTests
 {
     [Theory]
+    [Trait("Category", "Random")]
     [InlineData(100, true)]
     [InlineData(2000, false)]
-    public void Each_batch_is_admitted_at_most_once(int numbers, bool isExact)
+    public void Each_batch_is_admitted_at_most_once(int numbers, bool isExact) => Seeded.EachRandom(1, random =>
     {
-        var random = new Random(numbers);
         var batches = new ReceivedBatches();
         var seen = new HashSet<(int, int, int)>();
         for (int i = 0; i < 20 * numbers; i++)
@@ -30,5 +31,5 @@ public sealed class ReceivedBatchesTests
             bool isNew = seen.Add((member, process, number));
             Assert.True(isAdmitted == isNew || (!isExact && isNew), $"arrival {i}");
         }
-    }
+    });
 }

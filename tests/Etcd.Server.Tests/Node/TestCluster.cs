@@ -155,6 +155,20 @@ internal sealed class TestCluster
         }
     }
 
+    /// <summary>Runs the members until a call has ended that continues on other threads. At most so many ticks pass.</summary>
+    public Task RunUntilAsync(Task call, int ticks) => UntilAsync(() =>
+    {
+        if (call.IsCompleted)
+            return true;
+
+        if (ticks-- > 0)
+            Tick();
+        else
+            Run();
+
+        return false;
+    }, "the end of the call");
+
     public TestMember Elect()
     {
         Run();
@@ -336,7 +350,7 @@ internal sealed class TestMember(TestCluster cluster, MemberId id, MemberBootstr
         IsUp = false;
         Task stopped = InOrder(() => Member.DisposeAsync().AsTask());
         // Cancellation callbacks run on the pool.
-        Assert.True(SpinWait.SpinUntil(() => !_host.RunAnswers() && stopped.IsCompleted, TimeSpan.FromMinutes(1)));
+        Assert.True(SpinWait.SpinUntil(() => !_host.RunAnswers() && stopped.IsCompleted, Patience));
         stopped.GetAwaiter().GetResult();
     }
 

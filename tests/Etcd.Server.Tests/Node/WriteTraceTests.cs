@@ -107,7 +107,7 @@ public sealed class WriteTraceTests : IDisposable
         using Activity test = new Activity("test").Start();
 
         await new KV.KVClient(host.Channel).PutAsync(new PutRequest { Key = ByteString.CopyFromUtf8("k") }, cancellationToken: cancel);
-        await ApiHost.UntilAsync("the end of the call's span", () => _spans.Any(s => s.TraceId == test.TraceId && s.Kind == ActivityKind.Server));
+        await UntilAsync(() => _spans.Any(s => s.TraceId == test.TraceId && s.Kind == ActivityKind.Server), "the end of the call's span");
 
         Activity call = Assert.Single(_spans, s => s.TraceId == test.TraceId && s.Kind == ActivityKind.Server);
         Activity[] stages = SpansOf(call);

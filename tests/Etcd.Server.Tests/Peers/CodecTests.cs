@@ -2,7 +2,6 @@ using System.Buffers.Binary;
 using Etcd.Server.Peers.Codec;
 using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
-using Etcd.Server.Tests.Storage;
 using Etcd.TestKit;
 using Google.Protobuf;
 
@@ -39,7 +38,8 @@ public sealed class CodecTests
             Hex(new Message { Type = MessageType.ReadIndex, From = new(1), To = new(2), Context = "ab"u8.ToArray() }));
 
     [Fact]
-    public void The_generated_classes_read_the_same() => TestSeed.ForEach(300, random =>
+    [Trait("Category", "Random")]
+    public void The_generated_classes_read_the_same() => Seeded.EachRandom(300, random =>
     {
         Message message = MessageSamples.Random(random);
         byte[] bytes = Encode(message);
@@ -79,9 +79,10 @@ public sealed class CodecTests
     }
 
     [Theory]
+    [Trait("Category", "Random")]
     [InlineData(false)]
     [InlineData(true)]
-    public void A_stream_is_read_as_it_was_written_however_it_is_cut(bool msgApp) => TestSeed.ForEach(40, random =>
+    public void A_stream_is_read_as_it_was_written_however_it_is_cut(bool msgApp) => Seeded.EachRandom(40, random =>
     {
         Message[] sent = [.. Stream(random, msgApp)];
         (IStreamEncoder encoder, IStreamDecoder decoder) = Codecs(msgApp);
@@ -133,9 +134,10 @@ public sealed class CodecTests
     }
 
     [Theory]
+    [Trait("Category", "Random")]
     [InlineData(false)]
     [InlineData(true)]
-    public void Damaged_bytes_end_the_stream_and_nothing_else(bool msgApp) => TestSeed.ForEach(400, random =>
+    public void Damaged_bytes_end_the_stream_and_nothing_else(bool msgApp) => Seeded.EachRandom(400, random =>
     {
         (IStreamEncoder encoder, IStreamDecoder decoder) = Codecs(msgApp);
         using var buffer = new SendBuffer();
@@ -154,7 +156,8 @@ public sealed class CodecTests
     });
 
     [Fact]
-    public void Any_bytes_are_a_message_or_refused() => TestSeed.ForEach(2000, random =>
+    [Trait("Category", "Random")]
+    public void Any_bytes_are_a_message_or_refused() => Seeded.EachRandom(2000, random =>
     {
         byte[] bytes = Damage(random, Encode(MessageSamples.Random(random)));
         try

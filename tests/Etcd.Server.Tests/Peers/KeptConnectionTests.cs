@@ -9,8 +9,6 @@ namespace Etcd.Server.Tests.Peers;
 /// <summary>Which connections to another member stay open after their answer.</summary>
 public sealed class KeptConnectionTests : IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
-
     private readonly TcpListener _member = new(IPAddress.Loopback, 0);
     private readonly PeerHttp _http = new(Patience, new PeerClientTls(new SslClientAuthenticationOptions(), null));
 

@@ -5,7 +5,6 @@ using Etcd.Protocol.Etcdserverpb;
 using Etcd.Server.Peers;
 using Etcd.Server.Peers.Codec;
 using Etcd.Server.Primitives;
-using Etcd.Server.Tests.Clusters;
 using Etcd.Server.Snapshots.Transfer;
 using Etcd.Server.Tests.Io;
 using Etcd.TestKit.Disk;
@@ -127,7 +126,7 @@ public sealed class PeerEndpointTests : IAsyncLifetime
 
         byte[] answer = new byte[16];
         Exception? end = await Record.ExceptionAsync(
-            () => stream.ReadExactlyAsync(answer, Cancel).AsTask().WaitAsync(TimeSpan.FromSeconds(30), Cancel));
+            () => stream.ReadExactlyAsync(answer, Cancel).AsTask().WaitAsync(Patience, Cancel));
 
         // There is nobody to answer: the connection is let go.
         Assert.True(end is IOException, end?.ToString());
@@ -195,7 +194,7 @@ public sealed class PeerEndpointTests : IAsyncLifetime
         }
 
         // The answer is read to its end a moment before the other side is done with it.
-        await InProcessCluster.UntilAsync("the next one's turn", async () =>
+        await UntilAsync(async () =>
         {
             try
             {
@@ -206,7 +205,7 @@ public sealed class PeerEndpointTests : IAsyncLifetime
             {
                 return false;
             }
-        });
+        }, "the next one's turn");
 
         IEnumerable<ReadOnlyMemory<byte>> Held()
         {

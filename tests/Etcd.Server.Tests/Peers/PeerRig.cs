@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Hosting.Listeners;
 using Etcd.Server.Io;
@@ -97,8 +96,6 @@ internal sealed class MemoryRig : IPeerRig
 
 internal sealed class LoopbackRig : IPeerRig
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
-
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("etcd-peers-");
     private readonly Dictionary<ulong, int> _ports = [];
 
@@ -159,17 +156,7 @@ internal sealed class LoopbackRig : IPeerRig
         return new PeerAddress(new MemberId(id), [$"{Scheme}://127.0.0.1:{port}"]);
     }
 
-    public async Task UntilAsync(string what, Func<bool> holds)
-    {
-        long started = Stopwatch.GetTimestamp();
-        while (!holds())
-        {
-            if (Stopwatch.GetElapsedTime(started) > Patience)
-                throw new TimeoutException(what);
-
-            await Task.Delay(5, TestContext.Current.CancellationToken);
-        }
-    }
+    public Task UntilAsync(string what, Func<bool> holds) => TestKit.Waiting.UntilAsync(holds, what);
 
     public ValueTask DisposeAsync()
     {

@@ -19,7 +19,7 @@ public sealed class SilentPeerTests
     [InlineData(Head + "Transfer-Encoding: chunked\r\n\r\n20\r\n\0")]
     public async Task A_silent_stream_is_closed_and_opened_again(string answer)
     {
-        using var deadline = new CancellationTokenSource(TimeSpan.FromSeconds(60));
+        using var deadline = new CancellationTokenSource(Patience);
         using var listener = new TcpListener(IPAddress.Loopback, 0);
         listener.Start();
         await using var rig = new LoopbackRig { StreamTimeout = TimeSpan.FromMilliseconds(200), DialTimeout = TimeSpan.FromMilliseconds(300) };

@@ -3,6 +3,7 @@ using System.Numerics;
 using Etcd.Server.Primitives;
 using Etcd.Server.Storage;
 using Etcd.Server.Tests.Storage.Disk;
+using Etcd.TestKit;
 using Etcd.TestKit.Disk;
 
 namespace Etcd.Server.Tests.Storage;
@@ -56,7 +57,8 @@ public class HistoryHashTests
     }
 
     [Fact]
-    public void Hash_equals_the_models_at_every_readable_revision() => TestSeed.ForEach(60, random =>
+    [Trait("Category", "Random")]
+    public void Hash_equals_the_models_at_every_readable_revision() => Seeded.EachRandom(60, random =>
     {
         var store = new MvccStore();
         var model = new BucketModel();
@@ -84,7 +86,8 @@ public class HistoryHashTests
     /// then hashes everything in its bucket.
     /// </summary>
     [Fact]
-    public void Hash_does_not_depend_on_how_far_a_compaction_is() => TestSeed.ForEach(100, random =>
+    [Trait("Category", "Random")]
+    public void Hash_does_not_depend_on_how_far_a_compaction_is() => Seeded.EachRandom(100, random =>
     {
         var store = new MvccStore();
         var model = new BucketModel();

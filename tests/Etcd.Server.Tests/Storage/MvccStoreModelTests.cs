@@ -1,6 +1,7 @@
 using System.Text;
 using Etcd.Server.Primitives;
 using Etcd.Server.Storage;
+using Etcd.TestKit;
 
 namespace Etcd.Server.Tests.Storage;
 
@@ -11,21 +12,32 @@ namespace Etcd.Server.Tests.Storage;
 public class MvccStoreModelTests
 {
     [Fact]
-    public void Few_keys_with_many_versions_behave_as_the_model() => TestSeed.ForEach(20, random => Run(random, keys: 12, steps: 1200));
+    [Trait("Category", "Random")]
+    public void Few_keys_with_many_versions_behave_as_the_model() => RunFewKeys(seeds: 4);
 
     [Fact]
-    public void Many_keys_behave_as_the_model() => TestSeed.ForEach(1, random => Run(random, keys: 3000, steps: 3000));
+    [Trait("Category", "Random")]
+    [Trait("Category", "CI")]
+    public void Few_keys_behave_as_the_model_in_many_runs() => RunFewKeys(seeds: 20);
+
+    private static void RunFewKeys(int seeds) => Seeded.EachRandom(seeds, random => Run(random, keys: 12, steps: 1200));
 
     [Fact]
+    [Trait("Category", "Random")]
+    public void Many_keys_behave_as_the_model() => Seeded.EachRandom(1, random => Run(random, keys: 3000, steps: 3000));
+
+    [Fact]
+    [Trait("Category", "Random")]
     public void Keys_with_long_shared_prefixes_behave_as_the_model() =>
-        TestSeed.ForEach(2, random => Run(random, keys: 400, steps: 2000, prefix: "/registry/pods/default/a-rather-long-prefix/"));
+        Seeded.EachRandom(2, random => Run(random, keys: 400, steps: 2000, prefix: "/registry/pods/default/a-rather-long-prefix/"));
 
     [Fact]
-    public void A_key_with_thousands_of_versions_is_found_at_each_and_compacts()
+    [Trait("Category", "Random")]
+    public void A_key_with_thousands_of_versions_is_found_at_each_and_compacts() => Seeded.Each(1, seed =>
     {
         var store = new MvccStore();
         var model = new NaiveStore();
-        var driver = new Driver(store, model, new Random(7), 1, "");
+        var driver = new Driver(store, model, new Random(seed), 1, "");
         for (int i = 0; i < 9000; i++)
             driver.Txn(t => t.Put("hot", i % 997 == 0 ? "x" : i.ToString(), 0), t => t.DeleteSometimes("hot", i % 1500 == 1499));
 
@@ -36,7 +48,7 @@ public class MvccStoreModelTests
             for (long rev = model.CompactRevision; rev <= model.Revision; rev += 37)
                 driver.CheckRange("hot", null, rev, 0, RangeSortOrder.None, RangeSortTarget.Key, new long[4], keysOnly: false);
         }
-    }
+    });
 
     private static void Run(Random random, int keys, int steps, string prefix = "")
     {

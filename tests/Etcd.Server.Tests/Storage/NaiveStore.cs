@@ -16,7 +16,7 @@ internal sealed class NaiveStore
     }
 
     private readonly List<Change> _history = [];
-    private readonly SortedDictionary<string, Change> _current = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, Change> _current = new(StringComparer.Ordinal);
     private long _sub;
 
     public long Revision { get; private set; } = 1;
@@ -53,7 +53,7 @@ internal sealed class NaiveStore
 
     public List<Change> DeleteRange(string key, string? end)
     {
-        List<Change> doomed = [.. _current.Values.Where(c => InRange(c.Key, key, end))];
+        List<Change> doomed = end is null ? (Find(key) is { } one ? [one] : []) : Within(_current.Values, key, end);
         foreach (Change c in doomed)
         {
             _history.Add(new Change(Revision + 1, _sub++, c.Key, null, 0, 0, 0));
@@ -83,9 +83,9 @@ internal sealed class NaiveStore
         return string.CompareOrdinal(key, start) >= 0 && (end == "\0" || string.CompareOrdinal(key, end) < 0);
     }
 
-    public List<Change> StateAt(long revision)
+    public List<Change> StateAt(long revision, string key = "", string? end = "\0")
     {
-        var state = new SortedDictionary<string, Change>(StringComparer.Ordinal);
+        var state = new Dictionary<string, Change>(StringComparer.Ordinal);
         foreach (Change c in _history.TakeWhile(c => c.Main <= revision))
         {
             if (c.IsTombstone)
@@ -94,7 +94,7 @@ internal sealed class NaiveStore
                 state[c.Key] = c;
         }
 
-        return [.. state.Values];
+        return Within(state.Values, key, end);
     }
 
     public (ReadStatus Status, List<Change> Kvs, long Count, bool More) Range(
@@ -107,7 +107,7 @@ internal sealed class NaiveStore
         if (at < CompactRevision)
             return (ReadStatus.Compacted, [], 0, false);
 
-        List<Change> all = [.. StateAt(at).Where(c => InRange(c.Key, key, end))];
+        List<Change> all = StateAt(at, key, end);
         long count = all.Count;
         bool natural = order == RangeSortOrder.None || (target == RangeSortTarget.Key && order == RangeSortOrder.Ascend);
         bool filters = bounds.Any(b => b != 0);
@@ -136,6 +136,9 @@ internal sealed class NaiveStore
         KeyValueCodec.Write(bytes, fields);
         return bytes;
     }
+
+    private static List<Change> Within(IEnumerable<Change> state, string key, string? end) =>
+        [.. state.Where(c => InRange(c.Key, key, end)).OrderBy(c => c.Key, StringComparer.Ordinal)];
 
     private static IEnumerable<Change> Sort(IEnumerable<Change> kvs, RangeSortOrder order, RangeSortTarget target)
     {

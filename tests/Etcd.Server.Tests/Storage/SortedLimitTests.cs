@@ -2,6 +2,7 @@ using System.Text;
 using Etcd.Server.Admission;
 using Etcd.Server.Primitives;
 using Etcd.Server.Storage;
+using Etcd.TestKit;
 
 namespace Etcd.Server.Tests.Storage;
 
@@ -9,10 +10,10 @@ namespace Etcd.Server.Tests.Storage;
 public sealed class SortedLimitTests
 {
     [Fact]
-    public void It_returns_the_start_of_the_whole_list()
+    [Trait("Category", "Random")]
+    public void It_returns_the_start_of_the_whole_list() => Seeded.EachRandom(1, random =>
     {
         var store = new MvccStore();
-        var random = new Random(1);
         for (int i = 0; i < 3000; i++)
         {
             WriteTxn txn = store.Begin();
@@ -37,5 +38,5 @@ public sealed class SortedLimitTests
                 Assert.Equal(whole.Kvs[..7].ToArray().Select(static kv => kv.ToArray()), limited.Kvs.ToArray().Select(static kv => kv.ToArray()));
             }
         }
-    }
+    });
 }

@@ -2,7 +2,6 @@ using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Peers;
 using Etcd.Server.Peers.Http;
 using Etcd.Server.Primitives;
-using Etcd.Server.Tests.Clusters;
 using Etcd.Server.Tls;
 using Etcd.TestKit.Processes;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -34,7 +33,7 @@ public sealed class JoinSecretTests
 
         // Without a secret, the client accepts any server, so that the refusal is the server's.
         options = options with { JoinSecret = client is null ? null : new Secret(client), PeersAreSelfSigned = client is null };
-        using var http = new PeerHttp(InProcessCluster.Patience, PeerTls.ForClient(options));
+        using var http = new PeerHttp(Patience, PeerTls.ForClient(options));
         using HttpRequestMessage request = http.NewRequest(
             HttpMethod.Post, url.Text, PeerPaths.Pipeline, new PeerIdentity(new MemberId(7), 1, [url.Text], ClaimedVersion.V37));
         Exception? failure = await Record.ExceptionAsync(async () => (await http.Requests.SendAsync(request, cancel)).Dispose());

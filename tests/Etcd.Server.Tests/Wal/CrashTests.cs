@@ -1,6 +1,7 @@
 using Etcd.Server.Io;
 using Etcd.Server.Raft;
 using Etcd.Server.Wal;
+using Etcd.TestKit;
 using Etcd.TestKit.Disk;
 
 namespace Etcd.Server.Tests.Wal;
@@ -9,97 +10,89 @@ namespace Etcd.Server.Tests.Wal;
 /// Whatever happens to the machine between two calls to the disk: the log opens again without help, and it holds a prefix of
 /// what was appended that goes at least as far as the last sync that returned. Method: a random but repeatable run of
 /// everything a member does with its log, in which the power fails (or a sync fails, or the space runs out) at each
-/// operation in turn. WAL_CRASH_SEEDS sets how many runs are tried.
+/// operation in turn.
 /// Covers etcd #14370: a single member acknowledges nothing that is not on the disk.
 /// </summary>
 public sealed class CrashTests : WalTest
 {
+    private const int Seeds = 8;
+
     private static readonly CrashKind[] Kinds = [CrashKind.NothingUnsynced, CrashKind.EverythingUnsynced, CrashKind.Torn, CrashKind.Torn, CrashKind.Torn];
 
-    private static int Seeds => int.Parse(Environment.GetEnvironmentVariable("WAL_CRASH_SEEDS") ?? "8", null);
-
     [Fact]
-    public void A_power_failure_at_any_operation_loses_nothing_that_was_synced()
+    [Trait("Category", "Random")]
+    public void A_power_failure_at_any_operation_loses_nothing_that_was_synced() => Seeded.Each(Seeds, seed =>
     {
-        for (int seed = 1; seed <= Seeds; seed++)
+        SimDisk whole = new(new SimDiskOptions { Seed = seed });
+        new Run(whole, seed).Go();
+        for (long at = 1; at <= whole.Operations; at++)
         {
-            SimDisk whole = new(new SimDiskOptions { Seed = seed });
-            new Run(whole, seed).Go();
-            for (long at = 1; at <= whole.Operations; at++)
+            foreach (CrashKind kind in Kinds)
             {
-                foreach (CrashKind kind in Kinds)
-                {
-                    SimDisk disk = new(new SimDiskOptions { Seed = seed + (int)at, CrashAtOperation = at });
-                    Run run = new(disk, seed);
-                    Assert.Throws<SimulatedCrashException>(run.Go);
-                    run.AssertRecovers(disk.Crash(kind), $"seed {seed}, operation {at}, {kind}");
-                }
-            }
-        }
-    }
-
-    [Fact]
-    public void A_failed_sync_ends_the_log_and_loses_nothing_that_was_synced()
-    {
-        for (int seed = 1; seed <= Seeds; seed++)
-        {
-            SimDisk whole = new(new SimDiskOptions { Seed = seed });
-            new Run(whole, seed).Go();
-            for (long at = 1; at <= whole.Operations; at++)
-            {
-                SimDisk disk = new(new SimDiskOptions { Seed = seed + (int)at, FailSyncAtOperation = at });
+                SimDisk disk = new(new SimDiskOptions { Seed = seed + (int)at, CrashAtOperation = at });
                 Run run = new(disk, seed);
-                if (Record.Exception(run.Go) is { } failure)
-                {
-                    Assert.Equal(FileSystemError.Device, Assert.IsType<FileSystemException>(failure).Error);
-                    run.AssertUnusable();
-                    run.AssertRecovers(disk.Crash(CrashKind.Torn), $"seed {seed}, failed sync at {at}");
-                }
+                Assert.Throws<SimulatedCrashException>(run.Go);
+                run.AssertRecovers(disk.Crash(kind), $"operation {at}, {kind}");
             }
         }
-    }
+    });
 
     [Fact]
-    public void A_full_disk_ends_the_log_and_loses_nothing_that_was_synced()
+    [Trait("Category", "Random")]
+    public void A_failed_sync_ends_the_log_and_loses_nothing_that_was_synced() => Seeded.Each(Seeds, seed =>
     {
-        for (int seed = 1; seed <= Seeds; seed++)
+        SimDisk whole = new(new SimDiskOptions { Seed = seed });
+        new Run(whole, seed).Go();
+        for (long at = 1; at <= whole.Operations; at++)
         {
-            int failures = 0;
-            for (long capacity = 0; capacity < 12 * Options.SegmentBytes; capacity += 331)
+            SimDisk disk = new(new SimDiskOptions { Seed = seed + (int)at, FailSyncAtOperation = at });
+            Run run = new(disk, seed);
+            if (Record.Exception(run.Go) is { } failure)
             {
-                SimDisk disk = new(new SimDiskOptions { Seed = seed, CapacityBytes = capacity });
-                Run run = new(disk, seed);
-                if (Record.Exception(run.Go) is { } failure)
-                {
-                    failures++;
-                    Assert.Equal(FileSystemError.NoSpace, Assert.IsType<FileSystemException>(failure).Error);
-                    run.AssertUnusable();
-                    disk.KillProcess();
-                    run.AssertRecovers(disk.Crash(CrashKind.EverythingUnsynced), $"seed {seed}, capacity {capacity}");
-                }
+                Assert.Equal(FileSystemError.Device, Assert.IsType<FileSystemException>(failure).Error);
+                run.AssertUnusable();
+                run.AssertRecovers(disk.Crash(CrashKind.Torn), $"failed sync at {at}");
             }
-
-            Assert.True(failures > 10);
         }
-    }
+    });
+
+    [Fact]
+    [Trait("Category", "Random")]
+    public void A_full_disk_ends_the_log_and_loses_nothing_that_was_synced() => Seeded.Each(Seeds, seed =>
+    {
+        int failures = 0;
+        for (long capacity = 0; capacity < 12 * Options.SegmentBytes; capacity += 331)
+        {
+            SimDisk disk = new(new SimDiskOptions { Seed = seed, CapacityBytes = capacity });
+            Run run = new(disk, seed);
+            if (Record.Exception(run.Go) is { } failure)
+            {
+                failures++;
+                Assert.Equal(FileSystemError.NoSpace, Assert.IsType<FileSystemException>(failure).Error);
+                run.AssertUnusable();
+                disk.KillProcess();
+                run.AssertRecovers(disk.Crash(CrashKind.EverythingUnsynced), $"capacity {capacity}");
+            }
+        }
+
+        Assert.True(failures > 10);
+    });
 
     /// <summary>
     /// A process that is killed leaves what it wrote in the page cache. Who opens the log after it takes that for durable,
     /// so it must be when opening returns, or the next power failure takes back what was read.
     /// </summary>
     [Fact]
-    public void What_was_read_on_opening_survives_the_next_power_failure()
+    [Trait("Category", "Random")]
+    public void What_was_read_on_opening_survives_the_next_power_failure() => Seeded.Each(Seeds, seed =>
     {
-        for (int seed = 1; seed <= Seeds; seed++)
-        {
-            SimDisk disk = new(new SimDiskOptions { Seed = seed });
-            WriteAheadLog wal = Create(disk);
-            wal.Append(State(1, 0), [NewEntry(1, data: new string('x', 5000)), NewEntry(2)]);
-            disk.KillProcess();
-            WalOpenResult opened = Open(disk);
-            AssertSame(opened.Entries, Open(disk.Crash(CrashKind.NothingUnsynced)).Entries);
-        }
-    }
+        SimDisk disk = new(new SimDiskOptions { Seed = seed });
+        WriteAheadLog wal = Create(disk);
+        wal.Append(State(1, 0), [NewEntry(1, data: new string('x', 5000)), NewEntry(2)]);
+        disk.KillProcess();
+        WalOpenResult opened = Open(disk);
+        AssertSame(opened.Entries, Open(disk.Crash(CrashKind.NothingUnsynced)).Entries);
+    });
 
     /// <summary>One run: what it appended, record by record, and how many of those were acknowledged.</summary>
     private sealed class Run(SimDisk disk, int seed)

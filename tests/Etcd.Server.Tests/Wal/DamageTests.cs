@@ -2,7 +2,7 @@ using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
 using Etcd.Server.RaftWire;
 using Etcd.Server.Wal;
-using Etcd.Server.Tests.Storage;
+using Etcd.TestKit;
 using Etcd.TestKit.Disk;
 
 namespace Etcd.Server.Tests.Wal;
@@ -96,14 +96,21 @@ public sealed class DamageTests : WalTest
     }
 
     [Fact]
-    public void A_flipped_byte_in_earlier_segments_is_refused_or_changes_nothing() => TestSeed.ForEach(1, random =>
+    [Trait("Category", "Random")]
+    public void A_flipped_byte_in_earlier_segments_is_refused_or_changes_nothing() => FlipBytes(step: 17);
+
+    [Fact]
+    [Trait("Category", "Random")]
+    [Trait("Category", "CI")]
+    public void Every_third_flipped_byte_is_refused_or_changes_nothing() => FlipBytes(step: 3);
+
+    private static void FlipBytes(int step) => Seeded.EachRandom(1, random =>
     {
-        // Every third byte; which ones, the seed decides.
-        const int Step = 3;
+        // The seed decides which bytes.
         GoodLog good = new(segments: 3);
         foreach (string path in good.Files.Keys)
         {
-            for (int offset = random.Next(Step); offset < good.Files[path].Length; offset += Step)
+            for (int offset = random.Next(step); offset < good.Files[path].Length; offset += step)
             {
                 byte mask = (byte)((offset * 37 % 255) + 1);
                 AssertRefusedOrSame(good, path, offset, mask);

@@ -2,6 +2,7 @@ using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
 using Etcd.Server.RaftWire;
 using Etcd.Server.Wal;
+using Etcd.TestKit;
 using Etcd.TestKit.Disk;
 
 namespace Etcd.Server.Tests.Wal;
@@ -11,11 +12,10 @@ public sealed class LogTailTests
 {
     private const string Folder = "/wal";
 
-    [Theory]
-    [MemberData(nameof(Seeds))]
-    public void The_committed_entries_come_in_order_however_the_log_is_written(int seed)
+    [Fact]
+    [Trait("Category", "Random")]
+    public void The_committed_entries_come_in_order_however_the_log_is_written() => Seeded.EachRandom(20, random =>
     {
-        var random = new Random(seed);
         var disk = new SimDisk();
         using var log = WriteAheadLog.Create(disk, Folder, new byte[] { 1 }, new WalOptions { SegmentBytes = 8192, BufferBytes = 4096 });
         using var tail = new LogTail(disk, Folder, new LogIndex(1));
@@ -43,9 +43,7 @@ public sealed class LogTailTests
 
         Assert.Equal(entries.Take((int)commit).Select(e => e.Data.ToArray()), found);
         Assert.True(disk.List(Folder).Count > 3);
-    }
-
-    public static TheoryData<int> Seeds => [.. Enumerable.Range(1, 20)];
+    });
 
     [Fact]
     public void A_log_that_was_deleted_before_it_was_read_is_refused()

@@ -1,18 +1,16 @@
 using System.Text;
 using Etcd.Server.Watch;
+using Etcd.TestKit;
 
 namespace Etcd.Server.Tests.Watch;
 
 /// <summary>The index of watched ranges against a plain list, under random inserts and removals.</summary>
 public sealed class IntervalTreeTests
 {
-    [Theory]
-    [InlineData(1)]
-    [InlineData(2)]
-    [InlineData(3)]
-    public void Finds_the_same_ranges_as_a_list(int seed)
+    [Fact]
+    [Trait("Category", "Random")]
+    public void Finds_the_same_ranges_as_a_list() => Seeded.EachRandom(3, random =>
     {
-        var random = new Random(seed);
         var tree = new IntervalTree();
         List<Interest> list = [];
         for (int i = 0; i < 2000; i++)
@@ -39,7 +37,7 @@ public sealed class IntervalTreeTests
         }
 
         Assert.All(list, r => Assert.Same(r, tree.Find(r.Key, r.End)));
-    }
+    });
 
     private static Interest? NewInterest(Random random)
     {

@@ -3,54 +3,42 @@ using Etcd.Protocol.Etcdserverpb;
 using Etcd.Protocol.Mvccpb;
 using Etcd.Server.Storage;
 using Etcd.Server.Watch;
+using Etcd.TestKit;
 
 namespace Etcd.Server.Tests.Watch;
 
 /// <summary>
 /// Goal: whatever happens, each watcher receives exactly the events that it asked for, in order, each once.
 /// Method: random writes, watches (many of them equal), cancels, compactions, lost batches, slow clients and tight bounds, all from one seed and
-/// on one thread; what each watcher received is compared with what a list of all events says. A failure names its seed;
-/// ETCD_TEST_SEED runs that one alone, ETCD_TEST_SEEDS sets how many are tried.
+/// on one thread; what each watcher received is compared with what a list of all events says.
 /// </summary>
 public sealed class WatchModelTests
 {
     private const int StepsPerRun = 400;
-    private const int RunsByDefault = 300;
+    private const int Runs = 300;
 
     [Fact]
+    [Trait("Category", "Random")]
     public void Every_watcher_receives_what_the_model_says()
     {
-        if (int.TryParse(Environment.GetEnvironmentVariable("ETCD_TEST_SEED"), out int one))
-        {
-            new Run(one).Go();
-            return;
-        }
-
-        int runs = int.TryParse(Environment.GetEnvironmentVariable("ETCD_TEST_SEEDS"), out int many) ? many : RunsByDefault;
         int events = 0;
         int compacted = 0;
         int slow = 0;
-        for (int seed = 1; seed <= runs; seed++)
+        Seeded.Each(Runs, seed =>
         {
             var run = new Run(seed);
-            try
-            {
-                run.Go();
-            }
-            catch (Exception e)
-            {
-                throw new InvalidOperationException($"ETCD_TEST_SEED={seed}", e);
-            }
-
+            run.Go();
             events += run.EventsReceived;
             compacted += run.CompactedWatches;
             slow += run.TimesSlow;
-        }
+        });
+        if (Seeded.IsReplay)
+            return;
 
         // The runs must have gone where it is difficult, or they prove nothing.
-        Assert.True(events > runs * 100, $"only {events} events");
+        Assert.True(events > Runs * 100, $"only {events} events");
         Assert.True(compacted > 0, "no watch was compacted");
-        Assert.True(slow > runs, $"only {slow} times slow");
+        Assert.True(slow > Runs, $"only {slow} times slow");
     }
 
     private sealed class Run

@@ -3,6 +3,7 @@ using Etcd.Protocol.Mvccpb;
 using Etcd.Server.Storage;
 using Etcd.Server.Tests.Storage;
 using Etcd.Server.Watch;
+using Etcd.TestKit;
 
 namespace Etcd.Server.Tests.Watch;
 
@@ -21,7 +22,8 @@ public sealed class WatchOverStoreTests
     /// value is the right one, or left out if it was compacted.
     /// </summary>
     [Fact]
-    public void Slow_watchers_with_previous_values_lose_nothing_while_compaction_goes_on_17529() => TestSeed.ForEach(2, random =>
+    [Trait("Category", "Random")]
+    public void Slow_watchers_with_previous_values_lose_nothing_while_compaction_goes_on_17529() => Seeded.EachRandom(2, random =>
     {
         var run = new Run(random);
         run.Go();

@@ -15,8 +15,6 @@ public sealed class WatchThreadsTests
     private const int Revisions = 20_000;
     private const int Clients = 8;
 
-    private static readonly TimeSpan Deadline = TimeSpan.FromMinutes(2);
-
     [Fact]
     public void Clients_on_their_own_threads_get_everything() => Run(index => index % 2 == 1);
 
@@ -53,7 +51,7 @@ public sealed class WatchThreadsTests
             }
         });
         apply.Start();
-        bool finished = readers.All(r => r.Join(Deadline));
+        bool finished = readers.All(r => r.Join(Patience));
         apply.Join();
         Volatile.Write(ref stop, true);
         wake.Set();
@@ -99,7 +97,7 @@ public sealed class WatchThreadsTests
         {
             while (Seen.Count < Revisions)
             {
-                if (!take() && !_available.WaitOne(Deadline))
+                if (!take() && !_available.WaitOne(Patience))
                     return;
             }
         }

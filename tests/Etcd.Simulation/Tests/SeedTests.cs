@@ -13,7 +13,7 @@ public sealed class SeedTests
 
     [Fact]
     [Trait("Category", "Random")]
-    public void A_few_seeds_break_no_rule() => Seeded.Each(12, Run);
+    public void A_few_seeds_break_no_rule() => Seeded.Each(4, Run);
 
     [Fact]
     [Trait("Category", "Random")]

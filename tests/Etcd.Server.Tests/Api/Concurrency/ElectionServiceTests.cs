@@ -171,6 +171,6 @@ public sealed class ElectionServiceTests : IAsyncLifetime
     private async Task<long> GrantAsync() =>
         (await Leases.LeaseGrantAsync(new LeaseGrantRequest { TTL = 600 }, cancellationToken: Cancel)).ID;
 
-    private Task LinesUpAsync(int count) => ApiHost.UntilAsync($"{count} candidates", () =>
-        Keys.Range(new RangeRequest { Key = Utf8("e/"), RangeEnd = Utf8("e0") }, cancellationToken: Cancel).Kvs.Count == count);
+    private Task LinesUpAsync(int count) => UntilAsync(() =>
+        Keys.Range(new RangeRequest { Key = Utf8("e/"), RangeEnd = Utf8("e0") }, cancellationToken: Cancel).Kvs.Count == count, $"{count} candidates");
 }

@@ -199,10 +199,10 @@ public sealed class LockServiceTests : IAsyncLifetime
     private async Task LinesUpAsync(string name, int count)
     {
         int seen = -1;
-        await ApiHost.UntilAsync($"{count} keys of {name}", () =>
+        await UntilAsync(() =>
         {
             seen = Keys.Range(new RangeRequest { Key = Utf8(name + "/"), RangeEnd = Utf8(name + "0") }, cancellationToken: Cancel).Kvs.Count;
             return seen == count;
-        });
+        }, $"{count} keys of {name}");
     }
 }

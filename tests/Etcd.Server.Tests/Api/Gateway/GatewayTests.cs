@@ -4,7 +4,6 @@ using System.Net.WebSockets;
 using System.Text;
 using System.Text.Json;
 using Etcd.Server.Api.Gateway;
-using Etcd.Server.Tests.Clusters;
 
 namespace Etcd.Server.Tests.Api.Gateway;
 
@@ -369,7 +368,7 @@ public sealed class GatewayTests : IAsyncLifetime
         await SendAsync(socket, """{"cancel_request":{"watch_id":"0"}}""");
         Assert.Contains("\"canceled\":true", await ReceiveAsync(socket), StringComparison.Ordinal);
         await socket.CloseOutputAsync(WebSocketCloseStatus.NormalClosure, null, Cancel);
-        await ApiHost.UntilAsync("the stream's end", () => _host.Member.Watches.Metrics.Streams == 0);
+        await UntilAsync(() => _host.Member.Watches.Metrics.Streams == 0, "the stream's end");
     }
 
     [Fact]
@@ -384,7 +383,7 @@ public sealed class GatewayTests : IAsyncLifetime
             socket.Abort();
         }
 
-        await ApiHost.UntilAsync("the stream's end", () => _host.Member.Watches.Metrics.Streams == 0);
+        await UntilAsync(() => _host.Member.Watches.Metrics.Streams == 0, "the stream's end");
     }
 
     [Fact]
@@ -428,9 +427,9 @@ public sealed class GatewayTests : IAsyncLifetime
         return (answer.StatusCode, await answer.Content.ReadAsStringAsync(Cancel));
     }
 
-    private Task UntilLineIsAsync(string count) => InProcessCluster.UntilAsync($"{count} in line", async () =>
+    private Task UntilLineIsAsync(string count) => UntilAsync(async () =>
         (await PostAsync("/v3/kv/range", """{"key":"bC8=","range_end":"bDA=","count_only":true}""")).Text
-        .Contains($"\"count\":\"{count}\"", StringComparison.Ordinal));
+        .Contains($"\"count\":\"{count}\"", StringComparison.Ordinal), $"{count} in line");
 
     private async Task<HttpResponseMessage> BeginAsync(string path, HttpContent content)
     {

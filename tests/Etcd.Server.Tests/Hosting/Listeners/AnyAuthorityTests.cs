@@ -74,7 +74,7 @@ public sealed class AnyAuthorityTests
     private static async Task<string> ReadAsync(PipeReader server, int length)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(Cancel);
-        limit.CancelAfter(TimeSpan.FromSeconds(30));
+        limit.CancelAfter(Patience);
         var text = new StringBuilder();
         while (text.Length < length)
         {

@@ -92,8 +92,8 @@ public sealed class KestrelDefaultsTests
         await using ListenerHost host = await StartAsync(new ConnectionSettings { KeepAliveInterval = TimeSpan.FromMilliseconds(1), KeepAliveTimeout = TimeSpan.FromMilliseconds(1) });
         await using NetworkStream connection = await OpenAsync(host);
 
-        await connection.ReadFrameAsync(Http2Frame.Ping, Cancellation).WaitAsync(TimeSpan.FromSeconds(30), Cancellation);
-        await connection.ReadFrameAsync(Http2Frame.GoAway, Cancellation).WaitAsync(TimeSpan.FromSeconds(30), Cancellation);
+        await connection.ReadFrameAsync(Http2Frame.Ping, Cancellation).WaitAsync(Patience, Cancellation);
+        await connection.ReadFrameAsync(Http2Frame.GoAway, Cancellation).WaitAsync(Patience, Cancellation);
     }
 
     [Fact]

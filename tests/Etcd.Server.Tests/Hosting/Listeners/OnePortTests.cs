@@ -260,7 +260,7 @@ public sealed class OnePortTests
         await using NetworkStream silent = await host.ConnectAsync();
 
         // The host itself would wait for minutes.
-        await host.StopAsync().WaitAsync(TimeSpan.FromSeconds(60), Cancellation);
+        await host.StopAsync().WaitAsync(Patience, Cancellation);
 
         await Assert.ThrowsAnyAsync<Exception>(() => response.Content.ReadAsStringAsync(Cancellation));
         Assert.Equal(string.Empty, await ReadToEndAsync(silent));
@@ -271,7 +271,7 @@ public sealed class OnePortTests
         using var all = new MemoryStream();
         try
         {
-            await stream.CopyToAsync(all, Cancellation).WaitAsync(TimeSpan.FromSeconds(60), Cancellation);
+            await stream.CopyToAsync(all, Cancellation).WaitAsync(Patience, Cancellation);
         }
         catch (IOException)
         {

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Net.Sockets;
 using System.Text;
 
@@ -13,7 +12,6 @@ namespace Etcd.Server.Tests.Hosting.Listeners;
 public sealed class ResourceExhaustionTests
 {
     private static readonly TimeSpan Short = TimeSpan.FromMilliseconds(200);
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
     private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
 
@@ -102,7 +100,6 @@ public sealed class ResourceExhaustionTests
     private static async Task<string> ReadToEndAsync(NetworkStream stream)
     {
         using var all = new MemoryStream();
-        long began = Stopwatch.GetTimestamp();
         try
         {
             await stream.CopyToAsync(all, Cancellation).WaitAsync(Patience, Cancellation);
@@ -112,7 +109,6 @@ public sealed class ResourceExhaustionTests
             // A reset is an end, too.
         }
 
-        Assert.True(Stopwatch.GetElapsedTime(began) < Patience, "the connection was not ended");
         return Encoding.ASCII.GetString(all.ToArray());
     }
 }

@@ -16,8 +16,6 @@ namespace Etcd.Server.Tests.Hosting.Listeners;
 /// </summary>
 public sealed class StreamReuseTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
-
     private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
 
     [Fact]

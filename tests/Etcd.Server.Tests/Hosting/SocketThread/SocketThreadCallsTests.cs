@@ -37,7 +37,6 @@ public sealed class SocketThreadCallsTests : IDisposable
     private const string ResponseWritten = "SendingMessage";
     private const string Compressed = "a request that may be compressed";
 
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
     private static readonly ByteString Key = ByteString.CopyFromUtf8("k");
 
     private readonly Witness _witness = new();
@@ -117,7 +116,7 @@ public sealed class SocketThreadCallsTests : IDisposable
             await client.SendRawAsync([.. parts[..first].SelectMany(part => part)], isSlow: false);
             if (awaited is not null)
             {
-                await ApiHost.UntilAsync("the call to wait for the rest", () => _witness.Seen.Any(seen => seen.Event == awaited));
+                await UntilAsync(() => _witness.Seen.Any(seen => seen.Event == awaited), "the call to wait for the rest");
                 await client.SendRawAsync([.. parts[first..].SelectMany(part => part)], isSlow: false);
             }
 
@@ -142,7 +141,7 @@ public sealed class SocketThreadCallsTests : IDisposable
             }
         }
 
-        await ApiHost.UntilAsync("the end of the call", () => _witness.Seen.Any(seen => seen.Event == "RpcConnectionError"));
+        await UntilAsync(() => _witness.Seen.Any(seen => seen.Event == "RpcConnectionError"), "the end of the call");
         Assert.All(_witness.Seen.Where(seen => seen.Event is RequestRead or "RpcConnectionError"), seen => Assert.True(seen.IsOnPool));
     }
 
@@ -181,12 +180,12 @@ public sealed class SocketThreadCallsTests : IDisposable
         await kv.PutAsync(put, cancellationToken: Cancel);
         Grpc.Core.Metadata? user = withAuth ? await EnableAuthAsync(host) : null;
 
-        await ApiHost.UntilAsync("a request that is read without the pool", async () =>
+        await UntilAsync(async () =>
         {
             _witness.Seen.Clear();
             Assert.Equal(put.Value, (await kv.RangeAsync(new RangeRequest { Key = Key }, user, cancellationToken: Cancel)).Kvs[0].Value);
             return _witness.Seen.Any(seen => seen is { Event: RequestRead, IsOnPool: false });
-        });
+        }, "a request that is read without the pool");
 
         Assert.True(Assert.Single(_witness.Seen, seen => seen.Event == ResponseWritten).IsOnPool);
     }
@@ -199,13 +198,13 @@ public sealed class SocketThreadCallsTests : IDisposable
         using AsyncDuplexStreamingCall<LeaseKeepAliveRequest, LeaseKeepAliveResponse> renewals =
             new Protocol.Etcdserverpb.Lease.LeaseClient(host.Channel).LeaseKeepAlive(root, cancellationToken: Cancel);
 
-        await ApiHost.UntilAsync("a renewal that is read without the pool", async () =>
+        await UntilAsync(async () =>
         {
             _witness.Seen.Clear();
             await renewals.RequestStream.WriteAsync(new LeaseKeepAliveRequest { ID = 1 }, Cancel);
             Assert.True(await renewals.ResponseStream.MoveNext(Cancel).WaitAsync(Patience, Cancel));
             return _witness.Seen.Any(seen => seen is { Event: RequestRead, IsOnPool: false });
-        });
+        }, "a renewal that is read without the pool");
 
         Assert.True(Assert.Single(_witness.Seen, seen => seen.Event == ResponseWritten).IsOnPool);
     }
@@ -330,13 +329,13 @@ public sealed class SocketThreadCallsTests : IDisposable
     private Task<ApiHost> StartAsync(Func<ServerOptions, ServerOptions>? configure = null) => ApiHost.StartAsync(configure, serverLog: _witness, load: AlwaysSmall());
 
     /// <summary>The first calls of a connection use the pool, and so does one that finds a thread of the pool still at work for it.</summary>
-    private Task WithoutPoolAsync(Func<Task> call) => ApiHost.UntilAsync("a call without the pool", async () =>
+    private Task WithoutPoolAsync(Func<Task> call) => UntilAsync(async () =>
     {
         _witness.Seen.Clear();
         await call().WaitAsync(Patience, Cancel);
         return ((string[])[RequestRead, ResponseWritten, FrameSent]).All(step =>
             _witness.Seen.Any(seen => seen.Event == step) && !_witness.Seen.Any(seen => seen.Event == step && seen.IsOnPool));
-    });
+    }, "a call without the pool");
 
     private async Task RenewWithoutPoolAsync(GrpcChannel channel)
     {

@@ -78,11 +78,11 @@ public sealed class ClusterStartTests
             Microsoft.Extensions.Logging.Abstractions.NullLogger.Instance);
         Task<string?> comparing = urls.DifferenceAsync(["http://late:1"], ["http://10.0.0.1:1"], TestContext.Current.CancellationToken);
         Assert.False(comparing.IsCompleted);
-        while (!comparing.IsCompleted)
+        await UntilAsync(() =>
         {
             clock.Advance(TimeSpan.FromSeconds(1));
-            await Task.Yield();
-        }
+            return comparing.IsCompleted;
+        }, "the comparison");
 
         Assert.Null(await comparing);
         Assert.Equal(3, asked);

@@ -4,7 +4,6 @@ using Etcd.Server.Io.Os;
 using Etcd.Server.Membership.Bootstrap;
 using Etcd.Server.Peers;
 using Etcd.Server.Primitives;
-using Etcd.Server.Tests.Clusters;
 using Etcd.TestKit.Members;
 using Etcd.TestKit.Processes;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -87,13 +86,13 @@ public sealed class FoundingTests
     };
 
     private static Task<ClusterBootstrap[]> FoundedAsync(Node[] nodes) =>
-        Task.WhenAll(nodes.Select(static n => n.Result)).WaitAsync(InProcessCluster.Patience, Cancel);
+        Task.WhenAll(nodes.Select(static n => n.Result)).WaitAsync(Patience, Cancel);
 
     /// <summary>Asserts that the nodes ask more often than founding would take.</summary>
     private static Task WaitAsync(params Node[] nodes) => Task.WhenAll(nodes.Select(static async node =>
     {
         int enough = node.Questions + 7;
-        await InProcessCluster.UntilAsync("more questions", () => node.Questions >= enough || node.Result.IsCompleted);
+        await UntilAsync(() => node.Questions >= enough || node.Result.IsCompleted, "more questions");
         Assert.False(node.Result.IsCompleted);
     }));
 

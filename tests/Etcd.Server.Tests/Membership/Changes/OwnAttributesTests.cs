@@ -39,7 +39,7 @@ public sealed class OwnAttributesTests
             await SettleAsync();
         }
 
-        await UntilAsync(() => _cluster.Members.Values.All(KnowsAll));
+        await TickUntilAsync(() => _cluster.Members.Values.All(KnowsAll));
         await SettleAsync();
     }
 
@@ -57,7 +57,7 @@ public sealed class OwnAttributesTests
         // The last one has led, and sent its state to one that was behind.
         Forget(_cluster[1]);
         _ = _cluster.Leader!.Node.ProposeConfChangeAsync(ConfChangeCommand.Remove(_cluster[3].Id));
-        await UntilAsync(() => _current.Keys.All(KnowsAll));
+        await TickUntilAsync(() => _current.Keys.All(KnowsAll));
         await SettleAsync();
     }
 
@@ -84,17 +84,18 @@ public sealed class OwnAttributesTests
         MemberId lost = cluster["m1"].Member.MemberId;
         MemberId other = cluster["m2"].Member.MemberId;
         var said = new Queue<Func<RaftCommand>>([() => OfOlder(lost)]);
-        int polls = 0;
-        await InProcessCluster.UntilAsync("the member to speak again", async () =>
+        var sinceChange = Stopwatch.StartNew();
+        bool isOlder = false;
+        await UntilAsync(async () =>
         {
             // Each lasts for some of the members' ticks.
-            if (polls++ % 20 == 0)
+            if (sinceChange.ElapsedMilliseconds > 2 * Limits.HeartbeatMilliseconds)
             {
-                said.Enqueue(() => OfOlder(other));
-            }
-            else if (polls % 20 == 10)
-            {
-                said.Enqueue(() => RaftCommand.Create(RaftCommandKind.ClusterMemberAttrSet, AttributesCommand.Encode(other, "m2", [Url])));
+                sinceChange.Restart();
+                isOlder = !isOlder;
+                said.Enqueue(isOlder
+                    ? () => OfOlder(other)
+                    : () => RaftCommand.Create(RaftCommandKind.ClusterMemberAttrSet, AttributesCommand.Encode(other, "m2", [Url])));
             }
 
             try
@@ -109,7 +110,7 @@ public sealed class OwnAttributesTests
             }
 
             return cluster.Running.Values.All(m => m.Member.Members.Single(known => known.Id == lost).ResetsLeaseCheckpoints);
-        });
+        }, "the member to speak again");
     }
 
     private static RaftCommand OfOlder(MemberId id) => RaftCommand.Create(
@@ -130,7 +131,7 @@ public sealed class OwnAttributesTests
         foreach (MemberId id in _cluster.Members.Keys)
         {
             Task published = leader.Node.ProposeAsync(OfOlder(id));
-            await UntilAsync(() => published.IsCompletedSuccessfully);
+            await TickUntilAsync(() => published.IsCompletedSuccessfully);
         }
 
         _older.UnionWith(_cluster.Members.Values);
@@ -142,7 +143,7 @@ public sealed class OwnAttributesTests
             member.Node, member.State, member.Id, $"m{member.Id}", [Url], _cluster.Clock, NullLogger.Instance, Cancel);
         Task published = attributes.PublishAsync();
         _current.Add(member, attributes);
-        await UntilAsync(() => published.IsCompletedSuccessfully);
+        await TickUntilAsync(() => published.IsCompletedSuccessfully);
     }
 
     /// <summary>Until nobody has said anything for a second; they would not come to an end if each answered each.</summary>
@@ -150,7 +151,7 @@ public sealed class OwnAttributesTests
     {
         LogIndex last = default;
         int quiet = 0;
-        await UntilAsync(() =>
+        await TickUntilAsync(() =>
         {
             LogIndex now = _cluster.Leader?.Node.Committed ?? default;
             quiet = now == last && now != default ? quiet + 1 : 0;
@@ -159,21 +160,19 @@ public sealed class OwnAttributesTests
         });
     }
 
-    private async Task UntilAsync(Func<bool> holds)
+    // What was proposed continues on other threads.
+    private Task TickUntilAsync(Func<bool> holds) => UntilAsync(() =>
     {
-        long began = Stopwatch.GetTimestamp();
-        while (!holds())
-        {
-            // What was proposed goes on on other threads.
-            await Task.Yield();
-            _cluster.Tick();
-            foreach (OwnAttributes attributes in _current.Values)
-                attributes.Tick();
+        if (holds())
+            return true;
 
-            foreach (TestMember older in _older)
-                Forget(older);
+        _cluster.Tick();
+        foreach (OwnAttributes attributes in _current.Values)
+            attributes.Tick();
 
-            Assert.True(Stopwatch.GetElapsedTime(began) < TimeSpan.FromSeconds(60));
-        }
-    }
+        foreach (TestMember older in _older)
+            Forget(older);
+
+        return false;
+    }, "the members' attributes");
 }

@@ -3,6 +3,7 @@ using Etcd.Server.Membership;
 using Etcd.Server.Membership.History;
 using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
+using Etcd.TestKit;
 using Etcd.TestKit.Processes;
 using Microsoft.Extensions.Logging.Abstractions;
 
@@ -16,32 +17,28 @@ public sealed class CommittedTermsTests : IDisposable
     public void Dispose() => _folder.Dispose();
 
     [Fact]
-    public void Members_of_one_history_agree_whatever_they_have_missed()
+    [Trait("Category", "Random")]
+    public void Members_of_one_history_agree_whatever_they_have_missed() => Seeded.Each(100, seed =>
     {
-        for (int seed = 0; seed < 100; seed++)
-        {
-            var random = new Random(seed);
-            Entry[] log = Continue([], random, 60);
-            CommittedTerms one = Follow(log[..random.Next(1, log.Length)], random, $"{seed}a", skips: true);
-            CommittedTerms other = Follow(log, random, $"{seed}b", skips: true);
+        var random = new Random(seed);
+        Entry[] log = Continue([], random, 60);
+        CommittedTerms one = Follow(log[..random.Next(1, log.Length)], random, $"{seed}a", skips: true);
+        CommittedTerms other = Follow(log, random, $"{seed}b", skips: true);
 
-            Assert.Equal((seed, null, null), (seed, one.FindContradiction(other.Newest()), other.FindContradiction(one.Newest())));
-        }
-    }
+        Assert.Equal((seed, null, null), (seed, one.FindContradiction(other.Newest()), other.FindContradiction(one.Newest())));
+    });
 
     [Fact]
-    public void Both_sides_of_a_fork_see_it_once_each_has_a_write()
+    [Trait("Category", "Random")]
+    public void Both_sides_of_a_fork_see_it_once_each_has_a_write() => Seeded.Each(100, seed =>
     {
-        for (int seed = 0; seed < 100; seed++)
-        {
-            var random = new Random(seed);
-            Entry[] common = Continue([], random, random.Next(2, 30));
-            CommittedTerms survivor = Follow(Continue(common, random, random.Next(2, 30), goesOn: seed % 2 == 0), random, $"{seed}a", skips: false);
-            CommittedTerms restored = Follow(Continue(common, random, random.Next(2, 30)), random, $"{seed}b", skips: false);
+        var random = new Random(seed);
+        Entry[] common = Continue([], random, random.Next(2, 30));
+        CommittedTerms survivor = Follow(Continue(common, random, random.Next(2, 30), goesOn: seed % 2 == 0), random, $"{seed}a", skips: false);
+        CommittedTerms restored = Follow(Continue(common, random, random.Next(2, 30)), random, $"{seed}b", skips: false);
 
-            Assert.True(survivor.FindContradiction(restored.Newest()) is not null && restored.FindContradiction(survivor.Newest()) is not null, $"seed {seed}");
-        }
-    }
+        Assert.True(survivor.FindContradiction(restored.Newest()) is not null && restored.FindContradiction(survivor.Newest()) is not null);
+    });
 
     [Fact]
     public void A_snapshot_leaves_the_record_that_its_entries_would_have_whatever_header_arrives_last()

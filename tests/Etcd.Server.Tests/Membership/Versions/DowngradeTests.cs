@@ -72,7 +72,7 @@ public sealed class DowngradeTests
         await VersionAsync(cluster, "3.6.0");
         foreach (RunningMember member in cluster.Running.Values)
         {
-            await InProcessCluster.UntilAsync("the downgrade to be known", () => member.Member.Api.Downgrades.Current.Target == "3.6.0");
+            await UntilAsync(() => member.Member.Api.Downgrades.Current.Target == "3.6.0", "the downgrade to be known");
             StatusResponse status = await Service(member).Status(new StatusRequest(), new TestCall(Cancel));
             Assert.Equal((true, "3.6.0", "3.6.0"), (status.DowngradeInfo.Enabled, status.DowngradeInfo.TargetVersion, status.StorageVersion));
             Assert.True(await member.Member.PeerServices.IsDowngradeEnabledAsync(Cancel));
@@ -92,7 +92,7 @@ public sealed class DowngradeTests
 
         foreach (RunningMember member in cluster.Running.Values)
         {
-            await InProcessCluster.UntilAsync("the downgrade to end", () => !member.Member.Api.Downgrades.Current.IsEnabled);
+            await UntilAsync(() => !member.Member.Api.Downgrades.Current.IsEnabled, "the downgrade to end");
             Assert.Equal("3.6.0", member.Member.ClusterVersion);
             Assert.Equal("3.6.13", member.Member.ServerVersion);
         }
@@ -134,7 +134,7 @@ public sealed class DowngradeTests
         cluster.Configure = options => Quick(options) with { ClaimedVersion = ClaimedVersion.V36 };
         RunningMember old = await cluster.StartAsync("m1");
 
-        Exception why = await Assert.ThrowsAsync<ClusterStartException>(() => old.Member.Failed.WaitAsync(InProcessCluster.Patience, Cancel));
+        Exception why = await Assert.ThrowsAsync<ClusterStartException>(() => old.Member.Failed.WaitAsync(Patience, Cancel));
         Assert.StartsWith("invalid downgrade; server version is lower than determined cluster version", why.Message, StringComparison.Ordinal);
         await Assert.ThrowsAsync<EtcdErrorException>(() => old.Member.Serving);
     }
@@ -164,12 +164,12 @@ public sealed class DowngradeTests
         return cluster;
     }
 
-    private static Task VersionAsync(InProcessCluster cluster, string version) => InProcessCluster.UntilAsync(
-        $"version {version}", () => cluster.Running.Values.All(m => m.Member.ClusterVersion == version));
+    private static Task VersionAsync(InProcessCluster cluster, string version) => UntilAsync(
+        () => cluster.Running.Values.All(m => m.Member.ClusterVersion == version), $"version {version}");
 
     private static MaintenanceService Service(RunningMember member) => new(member.Member.Api);
 
-    private static Task AskAsync(RunningMember member, DowngradeAction action, string version) => InProcessCluster.UntilAsync($"{action} to {version}", async () =>
+    private static Task AskAsync(RunningMember member, DowngradeAction action, string version) => UntilAsync(async () =>
     {
         try
         {
@@ -181,5 +181,5 @@ public sealed class DowngradeTests
             // The leader has changed meanwhile; what was asked for before may be under way.
             return e.Error == EtcdErrors.DowngradeInProcess;
         }
-    });
+    }, $"{action} to {version}");
 }

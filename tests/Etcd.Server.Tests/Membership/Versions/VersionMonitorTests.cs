@@ -28,7 +28,7 @@ public sealed class VersionMonitorTests
         other.Asked = () =>
         {
             second ??= Task.Factory.StartNew(() => monitor.AgreeAsync(stop), stop, TaskCreationOptions.LongRunning, TaskScheduler.Default);
-            Assert.True(second.Wait(TimeSpan.FromSeconds(30), stop), "the second call blocks its thread");
+            Assert.True(second.Wait(Patience, stop), "the second call blocks its thread");
         };
 
         Task first = monitor.AgreeAsync(stop);

@@ -5,6 +5,7 @@ using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
 using Etcd.Server.Recovery;
 using Etcd.Server.Wal;
+using Etcd.TestKit;
 using Etcd.TestKit.Disk;
 
 namespace Etcd.Server.Tests.Recovery.TakeOver;
@@ -67,24 +68,22 @@ public sealed class LogLossCheckTests
     }
 
     [Theory]
+    [Trait("Category", "Random")]
     [InlineData(CrashKind.NothingUnsynced)]
     [InlineData(CrashKind.EverythingUnsynced)]
     [InlineData(CrashKind.Torn)]
-    public void A_torn_last_write_starts(CrashKind kind)
+    public void A_torn_last_write_starts(CrashKind kind) => Seeded.Each(50, seed =>
     {
-        for (int seed = 0; seed < 50; seed++)
+        SimDisk disk = Written(seed);
+        using (RecoveredMember member = Open(disk))
         {
-            SimDisk disk = Written(seed);
-            using (RecoveredMember member = Open(disk))
-            {
-                // Never synced, and never noted.
-                member.Wal.Append(null, [Entry(Entries + 1, 3000), Entry(Entries + 2, 3000)]);
-            }
-
-            using RecoveredMember after = Open(disk.Crash(kind));
-            Assert.InRange(after.Log.Entries.Count, Entries, Entries + 2);
+            // Never synced, and never noted.
+            member.Wal.Append(null, [Entry(Entries + 1, 3000), Entry(Entries + 2, 3000)]);
         }
-    }
+
+        using RecoveredMember after = Open(disk.Crash(kind));
+        Assert.InRange(after.Log.Entries.Count, Entries, Entries + 2);
+    });
 
     private static SimDisk Written(int seed = 1)
     {

@@ -8,9 +8,9 @@ using Etcd.Server.Primitives;
 using Etcd.Server.Snapshots.State;
 using Etcd.Server.Storage;
 using Etcd.Server.Tests.Bolt;
-using Etcd.Server.Tests.Storage;
 using Etcd.Server.Tests.Watch;
 using Etcd.Server.Watch;
+using Etcd.TestKit;
 using Google.Protobuf;
 using Member = Etcd.Server.Membership.Member;
 
@@ -24,7 +24,8 @@ namespace Etcd.Server.Tests.Snapshots.State;
 public sealed class StateSnapshotTests
 {
     [Fact]
-    public void A_state_that_was_installed_behaves_as_the_one_that_was_exported() => TestSeed.ForEach(50, random =>
+    [Trait("Category", "Random")]
+    public void A_state_that_was_installed_behaves_as_the_one_that_was_exported() => Seeded.EachRandom(50, random =>
     {
         var source = new StateBench();
         var copy = new StateBench();
@@ -234,7 +235,15 @@ public sealed class StateSnapshotTests
     }
 
     [Fact]
-    public void A_state_that_is_damaged_replaces_nothing() => TestSeed.ForEach(40, random =>
+    [Trait("Category", "Random")]
+    public void A_state_that_is_damaged_replaces_nothing() => InstallDamaged(seeds: 5);
+
+    [Fact]
+    [Trait("Category", "Random")]
+    [Trait("Category", "CI")]
+    public void Many_damaged_states_replace_nothing() => InstallDamaged(seeds: 40);
+
+    private static void InstallDamaged(int seeds) => Seeded.EachRandom(seeds, random =>
     {
         var source = new StateBench();
         source.RandomCommands(random, 60);

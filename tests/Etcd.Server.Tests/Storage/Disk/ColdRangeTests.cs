@@ -121,11 +121,11 @@ public sealed class ColdRangeTests
     }
 
     [Fact]
-    public void A_read_that_must_not_wait_gives_the_answer_of_one_that_may()
+    [Trait("Category", "Random")]
+    public void A_read_that_must_not_wait_gives_the_answer_of_one_that_may() => Seeded.EachRandom(1, random =>
     {
         using var rig = new DiskRig(_disk);
         _disk.IsCached = true;
-        var random = new Random(9);
         long now = rig.Store.CurrentRevision;
         RangeResult expected = new(), actual = new();
         foreach (string name in _second.Where(pair => pair.Value.Length < 1000).Select(pair => pair.Key))
@@ -152,7 +152,7 @@ public sealed class ColdRangeTests
 
         static string Text(RangeResult result) =>
             $"{result.Revision} {result.Count} {result.More} {result.KvBytes} {string.Join(' ', result.Kvs.ToArray().Select(kv => Convert.ToHexString(kv.Span)))}";
-    }
+    });
 
     [Fact]
     public void A_read_that_must_not_wait_leaves_a_damaged_page_to_one_that_may()

@@ -1,6 +1,7 @@
 using Etcd.Protocol.Mvccpb;
 using Etcd.Server.Primitives;
 using Etcd.Server.Storage;
+using Etcd.TestKit;
 using Etcd.TestKit.Disk;
 
 namespace Etcd.Server.Tests.Storage.Disk;
@@ -19,13 +20,19 @@ public sealed class ImportMergeTests
     }
 
     [Theory]
+    [Trait("Category", "Random")]
+    [InlineData(15, 10)]
+    [InlineData(1, 60_000)]
+    public void Carried_keys_are_unchanged_wherever_the_state_is_stored(int seeds, int valueBytes) =>
+        Seeded.Each(seeds, seed => Assert.Single(Enum.GetValues<Place>().Select(place => Merge(seed, valueBytes, place)).Distinct()));
+
+    [Theory]
+    [Trait("Category", "Random")]
+    [Trait("Category", "CI")]
     [InlineData(100, 10)]
     [InlineData(2, 60_000)]
-    public void Carried_keys_are_unchanged_wherever_the_state_is_stored(int seeds, int valueBytes)
-    {
-        for (int seed = 0; seed < seeds; seed++)
-            Assert.True(Enum.GetValues<Place>().Select(place => Merge(seed, valueBytes, place)).Distinct().Count() == 1, $"seed {seed}");
-    }
+    public void Carried_keys_are_unchanged_in_many_runs(int seeds, int valueBytes) =>
+        Carried_keys_are_unchanged_wherever_the_state_is_stored(seeds, valueBytes);
 
     [Fact]
     public void Erasing_keys_does_not_grow_the_index()

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text;
 using Etcd.Server.Primitives;
 using Etcd.Server.Storage;
+using Etcd.TestKit;
 using Etcd.TestKit.Disk;
 
 namespace Etcd.Server.Tests.Storage.Disk;
@@ -14,14 +15,16 @@ namespace Etcd.Server.Tests.Storage.Disk;
 public sealed class StoreCountTests
 {
     [Fact]
-    public void Few_keys() => TestSeed.ForEach(10, random =>
+    [Trait("Category", "Random")]
+    public void Few_keys() => Seeded.EachRandom(10, random =>
     {
         using var life = new Life(random, keys: 30);
         life.Run(steps: 400);
     });
 
     [Fact]
-    public void Keys_of_several_levels_of_the_tree() => TestSeed.ForEach(1, random =>
+    [Trait("Category", "Random")]
+    public void Keys_of_several_levels_of_the_tree() => Seeded.EachRandom(1, random =>
     {
         using var life = new Life(random, keys: 20_000);
         life.Run(steps: 30, changesMax: 900);

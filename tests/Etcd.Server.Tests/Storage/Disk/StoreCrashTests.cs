@@ -1,5 +1,6 @@
 using Etcd.Server.Io;
 using Etcd.Server.Storage;
+using Etcd.TestKit;
 using Etcd.TestKit.Disk;
 
 namespace Etcd.Server.Tests.Storage.Disk;
@@ -7,7 +8,7 @@ namespace Etcd.Server.Tests.Storage.Disk;
 /// <summary>
 /// A crash between any two calls of the disk, with un-synced writes lost and torn; failing syncs; a full disk. What a restart finds is exactly
 /// the state after some whole batch, not before the last checkpoint that was reported durable, and not after the last one that was begun; or, after
-/// a failed sync, the same. Method: seeded runs of several lives. ETCD_TEST_SEED repeats one, ETCD_TEST_SEEDS says how many there are.
+/// a failed sync, the same. Method: seeded runs of several lives.
 /// Covers etcd's #13766 (index and data apart), #14685 and #17780 (crash during compaction or defragmentation).
 /// </summary>
 public sealed class StoreCrashTests
@@ -15,7 +16,15 @@ public sealed class StoreCrashTests
     private const int Lives = 4;
 
     [Fact]
-    public void A_restart_finds_exactly_a_checkpoint() => TestSeed.ForEach(100, Run);
+    [Trait("Category", "Random")]
+    public void A_restart_finds_exactly_a_checkpoint() => CrashAndRestart(seeds: 20);
+
+    [Fact]
+    [Trait("Category", "Random")]
+    [Trait("Category", "CI")]
+    public void Many_restarts_find_exactly_a_checkpoint() => CrashAndRestart(seeds: 100);
+
+    private static void CrashAndRestart(int seeds) => Seeded.EachRandom(seeds, Run);
 
     [Fact]
     public void A_crash_at_each_operation_of_a_checkpoint_leaves_the_old_one_or_the_new()

@@ -29,13 +29,19 @@ public sealed class StoreDamageTests
     }
 
     [Fact]
-    public void The_scrub_finds_a_flipped_bit_wherever_it_is_and_names_its_place()
+    public void The_scrub_finds_a_flipped_bit_wherever_it_is_and_names_its_place() => ScrubFlippedBits(step: 7);
+
+    [Fact]
+    [Trait("Category", "CI")]
+    public void The_scrub_finds_flipped_bits_in_many_more_places() => ScrubFlippedBits(step: 1);
+
+    private void ScrubFlippedBits(int step)
     {
         foreach (string name in _disk.List(DiskRig.Folder).Where(n => n != "LOCK"))
         {
             string path = Path.Combine(DiskRig.Folder, name);
             int length = _disk.ReadAll(path).Length;
-            for (int at = 0; at < length; at += at is < 64 or > 29_000 ? 1 : 61)
+            for (int at = 0; at < length; at += step * (at is < 64 or > 29_000 ? 1 : 61))
             {
                 using var rig = new DiskRig(_disk);
                 _disk.FlipBits(path, at, 0x10);

@@ -1,6 +1,7 @@
 using System.Text;
 using Etcd.Server.Primitives;
 using Etcd.Server.Storage;
+using Etcd.TestKit;
 using Etcd.TestKit.Disk;
 
 namespace Etcd.Server.Tests.Storage.Disk;
@@ -14,10 +15,12 @@ namespace Etcd.Server.Tests.Storage.Disk;
 public sealed class StoreModelTests
 {
     [Fact]
-    public void Few_keys() => TestSeed.ForEach(25, random => Run(random, keys: 5, valueBytesMax: 40, batches: 120));
+    [Trait("Category", "Random")]
+    public void Few_keys() => Seeded.EachRandom(25, random => Run(random, keys: 5, valueBytesMax: 40, batches: 120));
 
     [Fact]
-    public void Many_keys_and_large_values() => TestSeed.ForEach(1, random => Run(random, keys: 200, valueBytesMax: 30_000, batches: 120));
+    [Trait("Category", "Random")]
+    public void Many_keys_and_large_values() => Seeded.EachRandom(1, random => Run(random, keys: 200, valueBytesMax: 30_000, batches: 120));
 
     [Fact]
     public void Keys_with_leases_are_found_without_reading_values()

@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using Etcd.Server.Primitives;
 using Etcd.Server.Storage;
 using Etcd.Server.Storage.Disk;
+using Etcd.TestKit;
 using Etcd.TestKit.Disk;
 
 namespace Etcd.Server.Tests.Storage.Disk;
@@ -22,15 +23,22 @@ public sealed class StoreRefusalTests
     }
 
     [Fact]
-    public void Any_flipped_byte_is_found_with_its_file() => TestSeed.ForEach(1, random =>
+    [Trait("Category", "Random")]
+    public void Any_flipped_byte_is_found_with_its_file() => FlipBytes(step: 29);
+
+    [Fact]
+    [Trait("Category", "Random")]
+    [Trait("Category", "CI")]
+    public void Every_fourth_flipped_byte_is_found() => FlipBytes(step: 4);
+
+    private void FlipBytes(int step) => Seeded.EachRandom(1, random =>
     {
-        // Every fourth byte; which ones, the seed decides.
-        const int Step = 4;
+        // The seed decides which bytes.
         foreach (string name in _disk.List(DiskRig.Folder).Where(n => n != "LOCK"))
         {
             string path = Path.Combine(DiskRig.Folder, name);
             long length = _disk.ReadAll(path).Length;
-            for (long at = random.Next(Step); at < length; at += Step)
+            for (long at = random.Next(step); at < length; at += step)
             {
                 if (name.StartsWith("MANIFEST", StringComparison.Ordinal) && at is < 8 or > 11)
                     continue;

@@ -33,7 +33,7 @@ public sealed class StoreThreadsTests
             Task writer = OnItsOwnThread(() =>
             {
                 // All are there before anything changes.
-                Assert.True(SpinWait.SpinUntil(() => Volatile.Read(ref reads[0]) > 0 && Volatile.Read(ref reads[1]) > 0, TimeSpan.FromMinutes(1)));
+                Assert.True(SpinWait.SpinUntil(() => Volatile.Read(ref reads[0]) > 0 && Volatile.Read(ref reads[1]) > 0, Patience));
                 Write(store);
             });
             await Task.WhenAny([writer, disk, .. readers]);

@@ -1,4 +1,5 @@
 using Etcd.Server.Storage.Times;
+using Etcd.TestKit;
 
 namespace Etcd.Server.Tests.Storage.Times;
 
@@ -8,7 +9,8 @@ public sealed class RevisionTimesTests
     private const long Start = 1_800_000_000;
 
     [Fact]
-    public void Each_second_has_the_revision_that_was_the_newest_when_it_began() => TestSeed.ForEach(200, random =>
+    [Trait("Category", "Random")]
+    public void Each_second_has_the_revision_that_was_the_newest_when_it_began() => Seeded.EachRandom(200, random =>
     {
         var times = new RevisionTimes();
         long now = Start;
