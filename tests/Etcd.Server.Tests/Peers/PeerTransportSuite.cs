@@ -286,7 +286,8 @@ public sealed class MemoryPeerTransportTests : PeerTransportSuite
 /// <summary>Over loopback.</summary>
 public sealed class LoopbackPeerTransportTests : PeerTransportSuite
 {
-    private protected override IPeerRig NewRig() => new LoopbackRig();
+    // If a stream timed out while a test holds its reader, later messages would overtake on another channel.
+    private protected override IPeerRig NewRig() => new LoopbackRig { StreamTimeout = Patience };
 }
 
 /// <summary>
