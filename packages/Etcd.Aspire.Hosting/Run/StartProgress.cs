@@ -10,10 +10,15 @@ internal sealed partial class StartProgress(
 {
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
-        // If the application ends while it starts, the host would report the cancellation as a failure.
         using var stopping = CancellationTokenSource.CreateLinkedTokenSource(stoppingToken, lifetime.ApplicationStopping);
-        await Task.WhenAll(model.Resources.OfType<EtcdClusterResource>().Select(c => ReportAsync(c, stopping.Token)))
-            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        try
+        {
+            await Task.WhenAll(model.Resources.OfType<EtcdClusterResource>().Select(c => ReportAsync(c, stopping.Token)));
+        }
+        catch (OperationCanceledException) when (stopping.IsCancellationRequested)
+        {
+            // If the application ends while it starts, the host would report this as a failure.
+        }
     }
 
     [LoggerMessage(LogLevel.Information, "Waiting for {Resources}")]
