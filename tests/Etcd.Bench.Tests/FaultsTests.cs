@@ -40,7 +40,7 @@ public sealed class FaultsTests
         int sent = 0;
 
         Task loop = OpenLoop.RunAsync(1000, Send, history, stop.Token);
-        await sentAll.Task.WaitAsync(TimeSpan.FromMinutes(1), TestContext.Current.CancellationToken);
+        await sentAll.Task.WaitAsync(Patience, TestContext.Current.CancellationToken);
         response.SetException(new IOException());
         await loop;
 

@@ -1,4 +1,5 @@
 using Etcd.Bench.Load;
+using Etcd.TestKit;
 
 namespace Etcd.Bench.Tests;
 
@@ -15,9 +16,9 @@ public sealed class LatencyHistogramTests
     [InlineData(10)]
     [InlineData(1000)]
     [InlineData(100_000)]
-    public void Percentiles_agree_with_the_sorted_values(int count)
+    [Trait("Category", "Random")]
+    public void Percentiles_agree_with_the_sorted_values(int count) => Seeded.Each(1, seed =>
     {
-        int seed = 1;
         var random = new Random(seed);
         var histogram = new LatencyHistogram();
         long[] values = [.. Enumerable.Range(0, count).Select(_ => (long)Math.Pow(10, random.NextDouble() * 9))];
@@ -29,11 +30,11 @@ public sealed class LatencyHistogramTests
         {
             long exact = values[Math.Max(0, (int)Math.Ceiling(count * percent / 100) - 1)];
             long found = histogram.Percentile(percent);
-            Assert.True(Math.Abs(found - exact) <= exact * ErrorMax, $"seed {seed}: p{percent} is {found}, exactly {exact}");
+            Assert.True(Math.Abs(found - exact) <= exact * ErrorMax, $"p{percent} is {found}, exactly {exact}");
         }
         Assert.Equal(values[^1], histogram.Max);
         Assert.Equal(count, histogram.Count);
-    }
+    });
 
     [Fact]
     public void Small_values_are_exact()

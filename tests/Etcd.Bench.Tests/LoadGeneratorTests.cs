@@ -12,12 +12,12 @@ public sealed class LoadGeneratorTests
     public async Task A_number_of_calls_of_which_some_fail_ends_with_their_error()
     {
         await using EtcdTestServer server = await EtcdTestServer.StartAsync(cancellationToken: TestContext.Current.CancellationToken);
-        using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(2));
+        using var limit = new CancellationTokenSource(Patience);
         LoadOptions puts = new LoadOptions { Host = "127.0.0.1", Ports = [server.Port], KeySpace = 10 }.ForPreload();
-        Assert.Equal(10, LoadGenerator.Run(puts, [], patience.Token).Latency.Count);
+        Assert.Equal(10, LoadGenerator.Run(puts, [], limit.Token).Latency.Count);
 
         LoadOptions reads = puts with { Workload = WorkloadKind.Range, KeySpace = 13, CallsMax = 13 };
-        LoadResult result = LoadGenerator.Run(reads, [], patience.Token);
+        LoadResult result = LoadGenerator.Run(reads, [], limit.Token);
 
         Assert.Equal(10, result.Latency.Count);
         Assert.Equal(3, result.Errors.Total);

@@ -8,31 +8,29 @@ namespace Etcd.Bench.Tests;
 [Needs("/bin/sh")]
 public sealed class ServerMemberTests : IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
-
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("member-");
 
     public static bool IsLinux => OperatingSystem.IsLinux();
 
     [Fact(Skip = "the bench needs Linux", SkipUnless = nameof(IsLinux))]
-    public void A_paused_member_can_be_resumed_or_asked_to_stop()
+    public async Task A_paused_member_can_be_resumed_or_asked_to_stop()
     {
         string script = Path.Combine(_folder.FullName, "server");
         // A shell writes it. If this process did, a child of another test could inherit the open file, and Linux would refuse to run it.
         using Process writer = ExternalPrograms.Start(
             new ProcessStartInfo("/bin/sh", ["-c", "echo \"$1\" >\"$0\" && chmod +x \"$0\"", script, "#!/bin/sh\nexec sleep 600"]));
-        writer.WaitForExit();
+        await writer.WaitForExitAsync(TestContext.Current.CancellationToken);
         using var member = new ServerMember(script, Path.Combine(_folder.FullName, "data"), "m", port: 0, peerPort: 0, advertisedPeerPort: 0, "", []);
 
-        Assert.True(SpinWait.SpinUntil(() => File.ReadAllText($"/proc/{member.ProcessId}/comm") == "sleep\n", Patience));
+        await UntilAsync(() => File.ReadAllText($"/proc/{member.ProcessId}/comm") == "sleep\n");
         member.Pause();
-        Assert.True(SpinWait.SpinUntil(() => member.IsPaused, Patience));
+        await UntilAsync(() => member.IsPaused);
         member.Resume();
-        Assert.True(SpinWait.SpinUntil(() => !member.IsPaused, Patience));
+        await UntilAsync(() => !member.IsPaused);
         member.Pause();
-        Assert.True(SpinWait.SpinUntil(() => member.IsPaused, Patience));
+        await UntilAsync(() => member.IsPaused);
         member.RequestStop();
-        Assert.True(SpinWait.SpinUntil(() => member.HasExited, Patience));
+        await UntilAsync(() => member.HasExited);
     }
 
     public void Dispose() => _folder.Delete(recursive: true);

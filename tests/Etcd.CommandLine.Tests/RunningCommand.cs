@@ -8,8 +8,6 @@ namespace Etcd.CommandLine.Tests;
 /// <summary>An etcdctl command that runs in this process until it is disposed of, or ends by itself.</summary>
 internal sealed class RunningCommand : IAsyncDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
-
     private readonly CancellationTokenSource _ending = CancellationTokenSource.CreateLinkedTokenSource(TestContext.Current.CancellationToken);
     private readonly Pipe _input = new();
     private readonly Pipe _output = new();

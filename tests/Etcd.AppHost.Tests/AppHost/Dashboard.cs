@@ -6,8 +6,8 @@ namespace Etcd.AppHost.Tests.AppHost;
 /// <summary>A page of the dashboard in a real browser.</summary>
 internal sealed class Dashboard : IAsyncDisposable
 {
-    /// <summary>How long a busy machine may take to show something, in milliseconds.</summary>
-    public const int Timeout = 60_000;
+    /// <summary><see cref="Patience"/> in Playwright's unit.</summary>
+    public static readonly float Timeout = (float)Patience.TotalMilliseconds;
 
     private readonly IPlaywright _playwright;
     private readonly IBrowser _browser;

@@ -7,8 +7,6 @@ namespace Etcd.AppHost.Tests.AppHost;
 /// <summary>The whole application on the real orchestrator, with the dashboard. Its telemetry goes to a receiver of the tests.</summary>
 public sealed class RunningAppHost : IAsyncLifetime
 {
-    private static readonly TimeSpan s_patience = TimeSpan.FromMinutes(4);
-
     private readonly string _cluster = $"running-{Guid.NewGuid():N}";
 
     public DistributedApplication Application { get; private set; } = null!;
@@ -22,7 +20,7 @@ public sealed class RunningAppHost : IAsyncLifetime
 
     public async ValueTask InitializeAsync()
     {
-        using var limit = new CancellationTokenSource(s_patience);
+        using var limit = new CancellationTokenSource(2 * Patience);
         Receiver = await OtlpReceiver.StartAsync();
         IDistributedApplicationTestingBuilder builder = await DistributedApplicationTestingBuilder.CreateAsync<Projects.AppHost>(
             new DistributedApplicationTestingBuilderOptions { EnableDashboard = true },

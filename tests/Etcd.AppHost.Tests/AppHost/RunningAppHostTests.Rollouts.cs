@@ -11,6 +11,9 @@ namespace Etcd.AppHost.Tests.AppHost;
 
 public sealed partial class RunningAppHostTests
 {
+    // The attribute http.response.status_code = 502 in protobuf.
+    private const string BadGateway = "http.response.status_code\u0012\u0003\u0018\u00f6\u0003";
+
     private static readonly string[] s_orders = ["orders-0", "orders-1", "orders-2"];
 
     /// <summary>The README's tour. Besides the shop's load, the test orders from each instance itself, to see which settings it runs.</summary>
@@ -40,10 +43,13 @@ public sealed partial class RunningAppHostTests
             await enough.CancelAsync();
             await shop.DeleteAsync("/load", Cancel);
 
-            // The shop's own load may cause the abort before one of these orders is refused.
             await Expect(history.First).ToContainTextAsync("HTTP requests of Orders orders-");
             string entry = await history.First.InnerTextAsync();
             string canary = Assert.Single(s_orders, name => entry.Contains($"HTTP requests of Orders {name}", StringComparison.Ordinal));
+            // The shop's load may cause the abort before one of this test's orders is refused. The instances' metrics count both.
+            await app.Receiver.WaitForAsync("metrics", canary, BadGateway);
+            string[] failing = [.. app.Receiver.Received("metrics").Where(static body => body.Contains(BadGateway, StringComparison.Ordinal))];
+            Assert.Equal([canary], s_orders.Where(name => failing.Any(body => body.Contains(name, StringComparison.Ordinal))));
             Assert.DoesNotContain(s_orders.Zip(await refusals), instance => instance.First != canary && instance.Second.Count > 0);
             await Expect(history.First.Locator("del, ins")).ToHaveTextAsync(["EUR", "CHF"]);
             await Expect(history.First.GetByText("Revert")).ToHaveCountAsync(0);
@@ -94,13 +100,10 @@ public sealed partial class RunningAppHostTests
     private async Task WaitForCurrencyAsync(string instance, string currency)
     {
         using HttpClient orders = app.Application.CreateHttpClient(instance, "http");
-        using var limit = new CancellationTokenSource(CapturedProcess.Patience);
-        while (true)
+        await UntilAsync(async () =>
         {
-            using HttpResponseMessage answer = await orders.PutAsync($"/orders/{instance}/{Guid.NewGuid():N}", null, limit.Token);
-            if (answer.IsSuccessStatusCode && (await answer.Content.ReadFromJsonAsync<JsonElement>(limit.Token)).GetProperty("currency").GetString() == currency)
-                return;
-            await Task.Delay(50, limit.Token);
-        }
+            using HttpResponseMessage answer = await orders.PutAsync($"/orders/{instance}/{Guid.NewGuid():N}", null, Cancel);
+            return answer.IsSuccessStatusCode && (await answer.Content.ReadFromJsonAsync<JsonElement>(Cancel)).GetProperty("currency").GetString() == currency;
+        }, $"{instance} to charge {currency}");
     }
 }

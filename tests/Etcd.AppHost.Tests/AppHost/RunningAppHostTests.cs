@@ -214,10 +214,7 @@ public sealed partial class RunningAppHostTests(RunningAppHost app) : IClassFixt
         async Task IsAsync(HealthStatus expected)
         {
             HealthCheckService checks = app.Application.Services.GetRequiredService<HealthCheckService>();
-            using var limit = CancellationTokenSource.CreateLinkedTokenSource(Cancel);
-            limit.CancelAfter(TimeSpan.FromMinutes(1));
-            while ((await checks.CheckHealthAsync(static c => c.Name == "etcd_check", limit.Token)).Status != expected)
-                await Task.Delay(50, limit.Token);
+            await UntilAsync(async () => (await checks.CheckHealthAsync(static c => c.Name == "etcd_check", Cancel)).Status == expected);
         }
     }
 

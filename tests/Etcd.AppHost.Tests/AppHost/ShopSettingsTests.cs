@@ -69,7 +69,7 @@ public sealed partial class ShopSettingsTests
 
     private static async IAsyncEnumerable<JsonNode> StatesAsync(HttpClient shop)
     {
-        using var limit = new CancellationTokenSource(CapturedProcess.Patience);
+        using var limit = new CancellationTokenSource(Patience);
         await using Stream live = await shop.GetStreamAsync("/live", limit.Token);
         await foreach (SseItem<string> state in SseParser.Create(live).EnumerateAsync(limit.Token))
             yield return JsonNode.Parse(state.Data)!;

@@ -1,5 +1,4 @@
 using Etcd.Client;
-using Etcd.TestKit.Processes;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 
@@ -66,25 +65,20 @@ public sealed class MemberCommandTests(RunningClusters clusters)
 
         // Ask the member itself: for two seconds, the dashboard may show what was before.
         await using var own = new EtcdClient(new EtcdClientOptions { Endpoints = { member.Client.Url } });
-        await HasDataAsync().WaitAsync(CapturedProcess.Patience, Cancel);
+        await UntilAsync(HasDataAsync);
         Assert.NotEqual(old, (await client.Maintenance.GetStatusAsync(member.Client.Url, cancellationToken: Cancel)).Header.MemberId);
         await WaitAsync(member.Name, static e => Shown(e, "Role") is "follower");
 
-        async Task HasDataAsync()
+        async Task<bool> HasDataAsync()
         {
-            while (true)
+            try
             {
-                try
-                {
-                    if ((await own.Kv.GetAsync("lost", new() { Serializable = true }, Cancel))?.Value.ToString() == "1")
-                        return;
-                }
-                catch (EtcdException e) when (e.IsTransient)
-                {
-                    // It starts.
-                }
-
-                await Task.Delay(50, Cancel);
+                return (await own.Kv.GetAsync("lost", new() { Serializable = true }, Cancel))?.Value.ToString() == "1";
+            }
+            catch (EtcdException e) when (e.IsTransient)
+            {
+                // It starts.
+                return false;
             }
         }
     }
@@ -173,26 +167,27 @@ public sealed class MemberCommandTests(RunningClusters clusters)
     private async Task PutAsync(string key)
     {
         await using EtcdClient client = await clusters.ConnectAsync(clusters.PlainCluster);
-        while (true)
+        await UntilAsync(async () =>
         {
             try
             {
                 await client.Kv.PutAsync(key, "1", cancellationToken: Cancel);
-                return;
+                return true;
             }
             catch (EtcdException e) when (e.IsTransient || e.OutcomeUnknown)
             {
                 // It was on its way to the leader when that stopped.
+                return false;
             }
-        }
+        }, "a put");
     }
 
     /// <summary>Waits until the dashboard shows it.</summary>
     private Task<ResourceEvent> WaitAsync(string resource, Func<ResourceEvent, bool> shows) =>
-        clusters.Application.ResourceNotifications.WaitForResourceAsync(resource, shows, Cancel).WaitAsync(CapturedProcess.Patience, Cancel);
+        clusters.Application.ResourceNotifications.WaitForResourceAsync(resource, shows, Cancel).WaitAsync(Patience, Cancel);
 
     private Task<ResourceEvent> WaitUntilHealthyAsync(string resource) =>
-        clusters.Application.ResourceNotifications.WaitForResourceHealthyAsync(resource, Cancel).WaitAsync(CapturedProcess.Patience, Cancel);
+        clusters.Application.ResourceNotifications.WaitForResourceHealthyAsync(resource, Cancel).WaitAsync(Patience, Cancel);
 
     private static object? Shown(ResourceEvent e, string name) => e.Snapshot.Properties.FirstOrDefault(p => p.Name == name)?.Value;
 

@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using Aspire.Hosting.Run;
 using Etcd.TestKit;
-using Etcd.TestKit.Processes;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Testing;
@@ -46,7 +45,7 @@ public sealed class MemberKeeperTests : IAsyncLifetime
         }
 
         await _keeper.StartAsync(Cancel);
-        await WaitAsync(() => _cluster.Members.All(static m => !m.IsLeaving));
+        await UntilAsync(() => _cluster.Members.All(static m => !m.IsLeaving));
     }
 
     public async ValueTask DisposeAsync()
@@ -96,24 +95,16 @@ public sealed class MemberKeeperTests : IAsyncLifetime
     private async Task DieAsync(EtcdMemberResource member)
     {
         await ReportAsync(member, KnownResourceStates.Exited);
-        await WaitAsync(() => _log.Messages.Any(m => m.StartsWith($"{member.Name} exited", StringComparison.Ordinal)));
+        await UntilAsync(() => _log.Messages.Any(m => m.StartsWith($"{member.Name} exited", StringComparison.Ordinal)));
     }
 
     private async Task RequireStartsAsync(string member)
     {
-        await WaitAsync(() =>
+        await UntilAsync(() =>
         {
             _clock.Advance(RestartPolicy.DelayMax);
             return !_started.IsEmpty;
         });
         Assert.Equal([member], _started);
-    }
-
-    private static async Task WaitAsync(Func<bool> condition)
-    {
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(Cancel);
-        limit.CancelAfter(CapturedProcess.Patience);
-        while (!condition())
-            await Task.Delay(1, limit.Token);
     }
 }

@@ -19,7 +19,6 @@ public sealed class RunningClusters : IAsyncLifetime, ICollectionFixture<Running
     public const string Secure = "vault";
     public const string Password = "p;w\"d='1'";
 
-    private static readonly TimeSpan s_patience = TimeSpan.FromMinutes(4);
 
     private readonly string _directory = Directory.CreateTempSubdirectory("clusters-").FullName;
 
@@ -39,7 +38,7 @@ public sealed class RunningClusters : IAsyncLifetime, ICollectionFixture<Running
 
     public async ValueTask InitializeAsync()
     {
-        using var limit = new CancellationTokenSource(s_patience);
+        using var limit = new CancellationTokenSource(2 * Patience);
         IDistributedApplicationTestingBuilder builder = CreateBuilder();
         PlainCluster = builder.AddEtcd(Plain).WithMembers(3).WithDataDirectory(Path.Combine(_directory, Plain)).Resource;
         // An alarm that a test raises must stay until the test disarms it.

@@ -42,9 +42,7 @@ public sealed class SecureClusterTests(RunningClusters clusters)
 
         Assert.True(clusters.Application.ResourceNotifications.TryGetCurrentState("vault-1", out ResourceEvent? member));
         Assert.Contains("3600s", (IEnumerable<string>)member.Snapshot.Properties.Single(static p => p.Name == "executable.args").Value!);
-        using var limit = new CancellationTokenSource(CapturedProcess.Patience);
-        while (!Directory.Exists(clusters.Archive) || !Directory.EnumerateFiles(clusters.Archive, "*", SearchOption.AllDirectories).Any())
-            await Task.Delay(50, limit.Token);
+        await UntilAsync(() => Directory.Exists(clusters.Archive) && Directory.EnumerateFiles(clusters.Archive, "*", SearchOption.AllDirectories).Any());
     }
 
     [Fact]
@@ -139,9 +137,7 @@ public sealed class SecureClusterTests(RunningClusters clusters)
         Assert.True((await clusters.Application.ResourceCommands.ExecuteCommandAsync("vault-1", KnownResourceCommands.RestartCommand, Cancel)).Success);
         // The cluster's health check is what provisions them.
         string check = clusters.SecureCluster.Annotations.OfType<HealthCheckAnnotation>().Single().Key;
-        using var limit = new CancellationTokenSource(CapturedProcess.Patience);
-        while ((await health.CheckHealthAsync(c => c.Name == check, limit.Token)).Status != HealthStatus.Healthy)
-            await Task.Delay(50, limit.Token);
+        await UntilAsync(async () => (await health.CheckHealthAsync(c => c.Name == check, Cancel)).Status == HealthStatus.Healthy);
 
         Assert.Equal(before, await client.Auth.GetStatusAsync(null, Cancel));
     }

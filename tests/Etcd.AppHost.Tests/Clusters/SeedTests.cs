@@ -11,7 +11,7 @@ public sealed class SeedTests : IDisposable
 {
     private readonly string _directory = Directory.CreateTempSubdirectory("seed-").FullName;
     private readonly int _port = FreePorts.TakeRow(2);
-    private readonly CancellationTokenSource _limit = new(TimeSpan.FromMinutes(4));
+    private readonly CancellationTokenSource _limit = new(2 * Patience);
 
     public void Dispose()
     {

@@ -12,7 +12,7 @@ public sealed class ShutdownTests
     [Fact]
     public async Task Resources_that_stopped_with_the_application_fail_no_health_check()
     {
-        using var limit = new CancellationTokenSource(TimeSpan.FromMinutes(4));
+        using var limit = new CancellationTokenSource(2 * Patience);
         IDistributedApplicationTestingBuilder builder = RunningClusters.CreateBuilder();
         builder.AddEtcd("etcd", FreePorts.TakeRow(2)).WithBrowser();
         await using DistributedApplication application = await builder.BuildAsync(limit.Token);

@@ -18,7 +18,7 @@ public sealed class StartProgressTests
     [Fact]
     public async Task A_wrong_flag_is_named_in_the_restart_warning()
     {
-        using var limit = new CancellationTokenSource(TimeSpan.FromMinutes(4));
+        using var limit = new CancellationTokenSource(2 * Patience);
         var log = new FakeLogCollector();
         IDistributedApplicationTestingBuilder builder = RunningClusters.CreateBuilder();
         builder.Services.AddSingleton(log.Factory.CreateLogger<MemberKeeper>());
@@ -27,8 +27,7 @@ public sealed class StartProgressTests
         await application.StartAsync(limit.Token);
 
         // The keeper does not wait long for a member's output, so a busy machine's first warning may lack the cause.
-        while (!log.Messages.Any(static m => m.Contains("Cause:", StringComparison.Ordinal)))
-            await Task.Delay(50, limit.Token);
+        await UntilAsync(() => log.Messages.Any(static m => m.Contains("Cause:", StringComparison.Ordinal)));
         await application.StopAsync(limit.Token);
 
         Assert.Contains(log.Messages, static m => m.Contains("no-such-flag", StringComparison.Ordinal));
@@ -37,7 +36,7 @@ public sealed class StartProgressTests
     [Fact]
     public async Task A_late_member_is_named_without_an_error_and_ready_means_that_every_member_serves()
     {
-        using var limit = new CancellationTokenSource(TimeSpan.FromMinutes(4));
+        using var limit = new CancellationTokenSource(2 * Patience);
         using var folder = new TempFolder();
         var log = new FakeLogCollector();
         IDistributedApplicationTestingBuilder builder = RunningClusters.CreateBuilder();
@@ -73,10 +72,9 @@ public sealed class StartProgressTests
 
         async Task<string> LineAsync(string start)
         {
-            string? line;
-            while ((line = log.Messages.FirstOrDefault(m => m.StartsWith(start, StringComparison.Ordinal))) is null)
-                await Task.Delay(50, limit.Token);
-            return line[start.Length..];
+            string? line = null;
+            await UntilAsync(() => (line = log.Messages.FirstOrDefault(m => m.StartsWith(start, StringComparison.Ordinal))) is not null, start);
+            return line![start.Length..];
         }
     }
 }

@@ -21,7 +21,7 @@ public sealed class TakenPortTests : IAsyncLifetime
 {
     private readonly TempFolder _folder = new();
     private readonly int _port = FreePorts.TakeRow(2);
-    private readonly CancellationTokenSource _limit = new(TimeSpan.FromMinutes(4));
+    private readonly CancellationTokenSource _limit = new(2 * Patience);
     private readonly FakeLogCollector _log = new();
     private ServerProcess _other = null!;
     private DistributedApplication _application = null!;
@@ -97,9 +97,7 @@ public sealed class TakenPortTests : IAsyncLifetime
 
     private async Task<string> WarningAsync(int index)
     {
-        while (_log.Count <= index)
-            await Task.Delay(10, _limit.Token);
-
+        await UntilAsync(() => _log.Count > index);
         return _log.Messages.ElementAt(index);
     }
 }

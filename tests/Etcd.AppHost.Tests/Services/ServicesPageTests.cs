@@ -16,7 +16,7 @@ public sealed partial class ServicesPageTests : IDisposable
 {
     private const string Page = "docs/services.md";
 
-    private readonly CancellationTokenSource _limit = new(TimeSpan.FromMinutes(4));
+    private readonly CancellationTokenSource _limit = new(2 * Patience);
     private readonly string _directory = Directory.CreateTempSubdirectory("services-").FullName;
 
     private CancellationToken Cancel => _limit.Token;
@@ -123,11 +123,8 @@ public sealed partial class ServicesPageTests : IDisposable
         return started.Snapshot.EnvironmentVariables.First(static v => v.Name == Name).Value!;
     }
 
-    private async Task UntilKeysAsync(EtcdClient client, string prefix, int count)
-    {
-        while (await client.Kv.CountAsync(EtcdRange.Prefix(prefix), null, Cancel) < count)
-            await Task.Delay(50, Cancel);
-    }
+    private Task UntilKeysAsync(EtcdClient client, string prefix, int count) =>
+        UntilAsync(async () => await client.Kv.CountAsync(EtcdRange.Prefix(prefix), null, Cancel) >= count, $"{count} keys in {prefix}");
 
     private async Task RequireDeniedAsync(IEtcdClient client, string[] read, string[] write)
     {

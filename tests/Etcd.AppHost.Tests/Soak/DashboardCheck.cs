@@ -13,7 +13,7 @@ internal sealed class DashboardCheck(DistributedApplication application, EtcdMem
     private static readonly string[] s_ofCluster = [LeaderOfCluster, ServingOfCluster, HealthOfCluster];
     private static readonly TimeSpan s_interval = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan s_long = TimeSpan.FromSeconds(10);
-    private static readonly EtcdCallOptions s_patience = new() { Timeout = TimeSpan.FromSeconds(3) };
+    private static readonly EtcdCallOptions s_probe = new() { Timeout = TimeSpan.FromSeconds(3) };
 
     private readonly Dictionary<string, (string Truth, long Since)> _wrong = [];
     private readonly Dictionary<string, long> _silentSince = [];
@@ -74,7 +74,7 @@ internal sealed class DashboardCheck(DistributedApplication application, EtcdMem
     {
         try
         {
-            return (true, await client.Maintenance.GetStatusAsync(url, s_patience, TestContext.Current.CancellationToken));
+            return (true, await client.Maintenance.GetStatusAsync(url, s_probe, TestContext.Current.CancellationToken));
         }
         catch (EtcdException e)
         {

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text.Json;
 using Aspire.Hosting.Testing;
 using Etcd.Client;
+using Etcd.TestKit;
 using Etcd.TestKit.Processes;
 
 namespace Etcd.AppHost.Tests.Soak;
@@ -11,6 +12,7 @@ namespace Etcd.AppHost.Tests.Soak;
 /// shows follows what the members say. ETCD_SOAK_MINUTES sets how long.
 /// </summary>
 [Trait("Category", "Slow")]
+[Trait("Category", "Random")]
 public sealed class SoakTests
 {
     private const int MinutesDefault = 10;
@@ -68,14 +70,15 @@ public sealed class SoakTests
 
             async Task KillAsync(CancellationToken cancellationToken)
             {
-                while (await DelayAsync(TimeSpan.FromSeconds(Random.Shared.Next(1, 8)), cancellationToken))
+                Random random = Seeded.NewRandom();
+                while (await DelayAsync(TimeSpan.FromSeconds(random.Next(1, 8)), cancellationToken))
                 {
                     // One that is down already cannot be killed.
-                    if ((await application.ResourceCommands.ExecuteCommandAsync($"etcd-{Random.Shared.Next(3)}", "kill", Cancel)).Success)
+                    if ((await application.ResourceCommands.ExecuteCommandAsync($"etcd-{random.Next(3)}", "kill", Cancel)).Success)
                         kills++;
 
                     // One time in three, the next one dies while this one starts. Otherwise the cluster recovers, however slow the machine is.
-                    if (Random.Shared.Next(3) > 0)
+                    if (random.Next(3) > 0)
                         await AllHealthyAsync(application);
                 }
             }

@@ -46,15 +46,10 @@ internal sealed class OtlpReceiver : IAsyncDisposable
     /// <summary>Waits for a body that has all of these texts.</summary>
     public async Task<string> WaitForAsync(string signal, params string[] texts)
     {
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(TestContext.Current.CancellationToken);
-        limit.CancelAfter(TimeSpan.FromSeconds(30));
-        while (true)
-        {
-            if (Received(signal).FirstOrDefault(body => texts.All(text => body.Contains(text, StringComparison.Ordinal))) is { } found)
-                return found;
+        await UntilAsync(() => Received(signal).Any(HasAll), $"{signal} with {string.Join(", ", texts)}");
+        return Received(signal).First(HasAll);
 
-            await Task.Delay(10, limit.Token);
-        }
+        bool HasAll(string body) => texts.All(text => body.Contains(text, StringComparison.Ordinal));
     }
 
     public ValueTask DisposeAsync() => _app.DisposeAsync();

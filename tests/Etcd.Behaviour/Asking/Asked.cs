@@ -67,7 +67,7 @@ internal sealed class Asked : IAsyncDisposable
 
     /// <summary>Its term, which changes with the leader.</summary>
     public async Task<ulong> TermAsync(CancellationToken cancellation) => (await new Maintenance.MaintenanceClient(Channel).StatusAsync(
-        new StatusRequest(), new CallOptions(deadline: DateTime.UtcNow + CapturedProcess.Patience, cancellationToken: cancellation))).RaftTerm;
+        new StatusRequest(), new CallOptions(deadline: DateTime.UtcNow + Patience, cancellationToken: cancellation))).RaftTerm;
 
     public async ValueTask DisposeAsync()
     {

@@ -1,5 +1,4 @@
 using Etcd.Protocol.Etcdserverpb;
-using Etcd.TestKit.Processes;
 using Google.Protobuf;
 using Grpc.Core;
 using Metadata = Grpc.Core.Metadata;
@@ -151,7 +150,7 @@ internal sealed class Session : IAsyncDisposable
         }
     }
 
-    private CallOptions Options() => new(deadline: DateTime.UtcNow + CapturedProcess.Patience, cancellationToken: _cancellation);
+    private CallOptions Options() => new(deadline: DateTime.UtcNow + Patience, cancellationToken: _cancellation);
 
     private async Task<IMessage> SendAsync(IMessage request) => request switch
     {

@@ -1,6 +1,5 @@
 using Etcd.Protocol.Etcdserverpb;
 using Etcd.Protocol.Mvccpb;
-using Etcd.TestKit.Processes;
 using Grpc.Core;
 
 namespace Etcd.Behaviour.Asking;
@@ -37,13 +36,13 @@ internal sealed class WatchLine(Session session, AsyncDuplexStreamingCall<WatchR
     /// <summary>The next response, with the session's revisions.</summary>
     /// <exception cref="TimeoutException">None came in time.</exception>
     public async Task<WatchResponse> NextAsync() =>
-        await NextAsync(CapturedProcess.Patience) ?? throw new TimeoutException("no response on the watch stream");
+        await NextAsync(Patience) ?? throw new TimeoutException("no response on the watch stream");
 
     /// <summary>The next response, or null if none comes in that time.</summary>
-    public async Task<WatchResponse?> NextAsync(TimeSpan patience)
+    public async Task<WatchResponse?> NextAsync(TimeSpan timeout)
     {
         _coming ??= call.ResponseStream.MoveNext(cancellation);
-        await Task.WhenAny(_coming, Task.Delay(patience, cancellation));
+        await Task.WhenAny(_coming, Task.Delay(timeout, cancellation));
         if (!_coming.IsCompleted)
             return null;
 

@@ -2,6 +2,7 @@ using Etcd.Browser.Keys;
 using Etcd.Browser.Stores;
 using Etcd.Client;
 using Etcd.Testing;
+using Etcd.TestKit;
 
 namespace Etcd.Browser.Tests.Keys;
 
@@ -11,11 +12,12 @@ public sealed class FolderReaderTests
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Pages_have_each_entry_once_and_in_order()
+    [Trait("Category", "Random")]
+    public Task Pages_have_each_entry_once_and_in_order() => Seeded.EachAsync(1, async seed =>
     {
         await using EtcdTestServer etcd = await EtcdTestServer.StartAsync(cancellationToken: Cancel);
         await using EtcdClient client = etcd.CreateClient();
-        var random = new Random(7);
+        var random = new Random(seed);
         string[] parts = ["a", "a/", "b/", "/", "c-", "\u00ff", "d"];
         SortedSet<EtcdKey> keys = [.. Enumerable.Range(0, 400).Select(_ => (EtcdKey)string.Concat(Enumerable.Range(0, random.Next(1, 6)).Select(_ => parts[random.Next(parts.Length)])))];
         foreach (EtcdKey[] some in keys.Chunk(100))
@@ -31,7 +33,7 @@ public sealed class FolderReaderTests
                 Assert.All(kv.Answers, answer => Assert.InRange(answer, 0, size + 1));
             }
         }
-    }
+    });
 
     /// <summary>A member refuses a request for keys that the user may not read, even if there are none.</summary>
     [Fact]

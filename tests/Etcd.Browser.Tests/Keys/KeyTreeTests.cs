@@ -2,6 +2,7 @@ using Etcd.Browser.Keys;
 using Etcd.Browser.Stores;
 using Etcd.Client;
 using Etcd.Testing;
+using Etcd.TestKit;
 
 namespace Etcd.Browser.Tests.Keys;
 
@@ -11,11 +12,12 @@ public sealed class KeyTreeTests
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task It_follows_changes()
+    [Trait("Category", "Random")]
+    public Task It_follows_changes() => Seeded.EachAsync(1, async seed =>
     {
         await using EtcdTestServer etcd = await EtcdTestServer.StartAsync(cancellationToken: Cancel);
         await using EtcdClient client = etcd.CreateClient();
-        var random = new Random(11);
+        var random = new Random(seed);
         for (int i = 0; i < 150; i++)
             await client.Kv.PutAsync($"open/{i:000}", "", cancellationToken: Cancel);
 
@@ -43,7 +45,7 @@ public sealed class KeyTreeTests
         await tree.ReloadAsync(Cancel);
         Assert.Equal(TreeText.Of(tree).Take(90), followed.Take(90));
         Assert.Equal(TreeText.Of(tree)[^1], followed[^1]);
-    }
+    });
 
     [Fact]
     public async Task It_shows_an_earlier_revision_with_the_same_folders_open()

@@ -28,7 +28,7 @@ public sealed class LocksPageTests(ShownStore store) : IClassFixture<ShownStore>
         await rows.Filter(new() { HasText = "locks/report" }).Locator("fluent-button").ClickAsync();
         await page.OpenDialog.Locator("fluent-button.danger").ClickAsync();
 
-        await using EtcdLock next = await waiting.WaitAsync(TimeSpan.FromMinutes(1), Cancel);
+        await using EtcdLock next = await waiting.WaitAsync(Patience, Cancel);
         await Expect(rows.Filter(new() { HasText = "waits" })).ToHaveCountAsync(0);
         Assert.Null(await store.Client.Kv.GetAsync(held.Key, null, Cancel));
         Assert.NotNull(await store.Client.Kv.GetAsync(leader.Key, null, Cancel));

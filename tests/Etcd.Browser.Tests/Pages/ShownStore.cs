@@ -9,8 +9,8 @@ namespace Etcd.Browser.Tests.Pages;
 /// <summary>A member, the program that shows it, and a real browser to look at it. Each test has its own keys.</summary>
 public sealed class ShownStore : IAsyncLifetime
 {
-    /// <summary>How long a busy machine may take to show something, in milliseconds.</summary>
-    private const int Timeout = 60_000;
+    /// <summary><see cref="Patience"/> in Playwright's unit.</summary>
+    private static readonly float Timeout = (float)Patience.TotalMilliseconds;
 
     private static readonly string Program =
         typeof(ShownStore).Assembly.GetCustomAttributes<AssemblyMetadataAttribute>().Single(static a => a.Key == "EtcdBrowser").Value!;

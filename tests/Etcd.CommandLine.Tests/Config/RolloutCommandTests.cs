@@ -55,14 +55,6 @@ public sealed class RolloutCommandTests : IAsyncLifetime
         Assert.Equal(0, (await watch.WaitForEndAsync()).ExitCode);
     }
 
-    private static async Task UntilAsync(Func<Task<bool>> holds)
-    {
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(TestContext.Current.CancellationToken);
-        limit.CancelAfter(TimeSpan.FromMinutes(1));
-        while (!await holds())
-            await Task.Delay(20, limit.Token);
-    }
-
     private async Task<string> RunAsync(int exitCode, string line)
     {
         CommandResult result = await _member.RunAsync(line.Split(' '), "Limit=2");

@@ -56,9 +56,7 @@ public sealed class FailOverTests
         await using var command = new RunningCommand(
             "--endpoints", $"{one.Url},{other.Url}", "--dial-timeout=1h", "--keepalive-timeout=1h", "lease", "keep-alive", lease);
 
-        using var patience = new CancellationTokenSource(CapturedProcess.Patience);
-        while (one.Accepted == 0 || other.Accepted == 0)
-            await Task.Delay(10, patience.Token);
+        await UntilAsync(() => one.Accepted > 0 && other.Accepted > 0);
 
         one.Release();
         other.Release();

@@ -38,7 +38,7 @@ public sealed class MakeMirrorTests : IAsyncLifetime
 
         await using var mirror = new RunningCommand("make-mirror", "--endpoints", _from.Url, "--max-txn-ops=0", _to.Url);
         await _destination.Watch.GetThenWatchAsync("src/99", null, Cancellation).FirstAsync(batch => batch.Events.Count > 0, Cancellation)
-            .AsTask().WaitAsync(TimeSpan.FromMinutes(1), Cancellation);
+            .AsTask().WaitAsync(Patience, Cancellation);
         Assert.Equal(200, (await ReadAsync()).Count());
     }
 

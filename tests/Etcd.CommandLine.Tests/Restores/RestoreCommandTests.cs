@@ -155,18 +155,16 @@ public sealed class RestoreCommandTests : IAsyncLifetime
     public async Task Writes_that_are_in_no_file_are_named()
     {
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(TestContext.Current.CancellationToken);
-        ending.CancelAfter(CapturedProcess.Patience);
         await using var client = new EtcdClient(_member.Url);
         Task writing = WriteAsync(client, ending.Token);
-        Match lost;
+        Match lost = Match.Empty;
         int round = 0;
-        do
+        await UntilAsync(async () =>
         {
-            ending.Token.ThrowIfCancellationRequested();
             string told = await SucceedAsync("restore", _temp.File("old.db"), "--backup", _temp.File($"busy{++round}.db"));
             lost = Regex.Match(told, @"^revisions (\d+) to \d+ were written after the current state was saved, and are lost$", RegexOptions.Multiline);
-        }
-        while (!lost.Success);
+            return lost.Success;
+        }, "a write between the backup and the switch");
 
         await ending.CancelAsync();
         await writing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
@@ -310,7 +308,7 @@ public sealed class RestoreCommandTests : IAsyncLifetime
             new Terminal(Stream.Null, output, new ByteOutput(error), new Dictionary<string, string>()),
             token);
 
-        Assert.True(await paused.WaitAsync(CapturedProcess.Patience, token));
+        Assert.True(await paused.WaitAsync(Patience, token));
         await SucceedAsync("put", "tardy", "write");
         proxy.Hold(ProxyDirection.ToClient);
         resumed.Set();
@@ -327,20 +325,14 @@ public sealed class RestoreCommandTests : IAsyncLifetime
                 return false;
 
             paused.Release();
-            return !resumed.Wait(CapturedProcess.Patience, token);
+            return !resumed.Wait(Patience, token);
         }
     }
 
     private IReadOnlyList<Timeline> Timelines() => new ArchiveReader(
         new FolderTarget(OsFileSystem.Instance, Archive, "test"), OsFileSystem.Instance, TimeProvider.System, static work => Task.Run(work)).List();
 
-    private async Task UntilArchivedAsync(long revision)
-    {
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(TestContext.Current.CancellationToken);
-        limit.CancelAfter(CapturedProcess.Patience);
-        while (!Timelines().Any(timeline => timeline.LastRevision >= revision))
-            await Task.Delay(5, limit.Token);
-    }
+    private Task UntilArchivedAsync(long revision) => UntilAsync(() => Timelines().Any(timeline => timeline.LastRevision >= revision));
 
     private static async Task WriteAsync(EtcdClient client, CancellationToken cancellation)
     {

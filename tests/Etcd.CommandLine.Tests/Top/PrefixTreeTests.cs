@@ -1,6 +1,7 @@
 using System.Text;
 using Etcd.Client;
 using Etcd.Ctl.Utility.Top;
+using Etcd.TestKit;
 
 namespace Etcd.CommandLine.Tests.Top;
 
@@ -34,11 +35,9 @@ public sealed class PrefixTreeTests
         Assert.Equal(["config/big 1000", " 10"], tree.Heaviest().Select(p => $"{p.Prefix} {p.Weight.Bytes}"));
     }
 
-    [Theory]
-    [InlineData(1)]
-    [InlineData(2)]
-    [InlineData(3)]
-    public void What_was_forgotten_would_not_have_been_told(int seed)
+    [Fact]
+    [Trait("Category", "Random")]
+    public void What_was_forgotten_would_not_have_been_told() => Seeded.Each(3, seed =>
     {
         var random = new Random(seed);
         EtcdKey[] keys = [.. Enumerable.Range(0, 5000).Select(_ => RandomKey(random)).Distinct().Order()];
@@ -58,7 +57,7 @@ public sealed class PrefixTreeTests
         Assert.Equal(whole.Total, told.Aggregate(default(Weight), (sum, prefix) => sum + prefix.Weight));
         Assert.All(told.SkipLast(1), prefix => Assert.True(prefix.Weight.Amount >= whole.Total.Amount / Lines));
         Assert.True(told.Count > 1);
-    }
+    });
 
     private static void Add(PrefixTree tree, string prefix, int keys, int bytes)
     {

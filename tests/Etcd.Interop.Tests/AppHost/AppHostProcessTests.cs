@@ -72,21 +72,19 @@ public sealed class AppHostProcessTests
         {
             ulong removed = (await client.Cluster.ListMembersAsync(cancellationToken: Cancel)).Single(m => m.Name == "etcd-1").Id;
             // Strict reconfiguration wants members that have been connected for five seconds.
-            bool isGone = false;
-            while (!isGone)
+            await UntilAsync(async () =>
             {
                 try
                 {
                     await client.Cluster.RemoveMemberAsync(removed, cancellationToken: Cancel);
-                    isGone = true;
+                    return true;
                 }
                 catch (EtcdException e) when (e.Code is StatusCode.Unavailable or StatusCode.NotFound)
                 {
                     // One that had no answer may have been carried out.
-                    isGone = e.Code == StatusCode.NotFound;
-                    await Task.Delay(100, Cancel);
+                    return e.Code == StatusCode.NotFound;
                 }
-            }
+            }, "the removal of etcd-1");
         }
 
         static bool IsSaid(string line) => line.Contains("etcd-1 was removed from the cluster.", StringComparison.Ordinal);

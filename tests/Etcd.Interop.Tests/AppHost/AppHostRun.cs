@@ -9,7 +9,6 @@ namespace Etcd.Interop.Tests.AppHost;
 /// <summary>The AppHost as a process, with a cluster name of its own. Disposing it ends it and deletes what it stored.</summary>
 internal sealed class AppHostRun : IAsyncDisposable
 {
-    private static readonly TimeSpan s_patience = TimeSpan.FromMinutes(3);
     private static readonly TimeSpan s_lastWordsMax = TimeSpan.FromSeconds(5);
 
     // What the AppHost starts has its environment, and so has what those start.
@@ -64,19 +63,15 @@ internal sealed class AppHostRun : IAsyncDisposable
     /// <summary>Waits for a line, the given number of times.</summary>
     public async Task<string> LineAsync(Func<string, bool> isIt, int times = 1)
     {
-        (Stopwatch since, Stopwatch sinceEnd) = (Stopwatch.StartNew(), new Stopwatch());
-        while (since.Elapsed < s_patience && sinceEnd.Elapsed < s_lastWordsMax)
+        var sinceEnd = new Stopwatch();
+        await UntilAsync(() =>
         {
             if (_process.HasExited)
                 sinceEnd.Start();
 
-            if (_output.Where(isIt).Take(times).ToArray() is { } found && found.Length == times)
-                return found[^1];
-
-            await Task.Delay(20, TestContext.Current.CancellationToken);
-        }
-
-        throw new TimeoutException($"The line did not come. The output was:{Environment.NewLine}{string.Join(Environment.NewLine, _output)}");
+            return _output.Count(isIt) >= times || sinceEnd.Elapsed > s_lastWordsMax;
+        }, "a line", Printed);
+        return _output.Where(isIt).ElementAtOrDefault(times - 1) ?? throw new EndOfStreamException($"The AppHost ended without the line:\n{Printed()}");
     }
 
     /// <summary>Asks how the members are until one of them is said to do that; it may have another leader, or none, for a moment.</summary>
@@ -85,15 +80,17 @@ internal sealed class AppHostRun : IAsyncDisposable
     public async Task MemberAsync((string Name, int Port) member, string does)
     {
         var line = new Regex($"^{member.Name} +http://localhost:{member.Port} +({does})$");
-        (Stopwatch start, int since) = (Stopwatch.StartNew(), _output.Count);
-        while (!_output.Skip(since).Any(line.IsMatch))
+        int since = _output.Count;
+        await UntilAsync(async () =>
         {
-            if (start.Elapsed > s_patience)
-                throw new TimeoutException($"No line was {line}. The output was:{Environment.NewLine}{string.Join(Environment.NewLine, _output)}");
-
+            // Wait for each response, so that commands do not pile up.
+            int before = _output.Count(IsStatus);
             await TypeAsync("status");
-            await Task.Delay(500, TestContext.Current.CancellationToken);
-        }
+            await LineAsync(IsStatus, before + 1);
+            return _output.Skip(since).Any(line.IsMatch);
+        }, $"{line}", Printed);
+
+        bool IsStatus(string printed) => printed.StartsWith($"{member.Name} ", StringComparison.Ordinal);
     }
 
     /// <summary>Types a line.</summary>
@@ -111,15 +108,8 @@ internal sealed class AppHostRun : IAsyncDisposable
             && (p.Command + p.Environment).Contains(text, StringComparison.Ordinal)).Id;
 
     /// <summary>Waits until no process of this run is left.</summary>
-    public async Task NobodyIsLeftAsync()
-    {
-        var start = Stopwatch.StartNew();
-        while (Processes().Select(p => p.Command.Replace('\0', ' ')).ToArray() is { Length: > 0 } left)
-        {
-            Assert.True(start.Elapsed < s_patience, $"Left behind:{Environment.NewLine}{string.Join(Environment.NewLine, left)}");
-            await Task.Delay(100, TestContext.Current.CancellationToken);
-        }
-    }
+    public Task NobodyIsLeftAsync() =>
+        UntilAsync(() => !Processes().Any(), "all processes to end", () => string.Join('\n', Processes().Select(p => p.Command.Replace('\0', ' '))));
 
     /// <summary>Sends a signal to the AppHost alone.</summary>
     public void Send(Signal signal) => Signals.Send(Id, signal);
@@ -127,7 +117,7 @@ internal sealed class AppHostRun : IAsyncDisposable
     public async Task<int> ExitCodeAsync()
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(TestContext.Current.CancellationToken);
-        limit.CancelAfter(s_patience);
+        limit.CancelAfter(Patience);
         await _process.WaitForExitAsync(limit.Token);
         return _process.ExitCode;
     }
@@ -137,7 +127,7 @@ internal sealed class AppHostRun : IAsyncDisposable
         if (!_process.HasExited)
         {
             Send(Signal.Terminate);
-            if (!_process.WaitForExit(s_patience))
+            if (!_process.WaitForExit(Patience))
                 _process.Kill();
         }
 
@@ -166,6 +156,8 @@ internal sealed class AppHostRun : IAsyncDisposable
             return "";
         }
     }
+
+    private string Printed() => string.Join('\n', _output);
 
     private void Add(string? line)
     {

@@ -108,7 +108,7 @@ public sealed class SampleTests
         string name = MemberThat("frozen", await StateAsync(shop, s => MemberThat("frozen", s) is not null))!;
         await run.TypeAsync("stop shop");
         await using var client = new EtcdClient($"http://localhost:{port + (2 * (name[^1] - '0'))}");
-        await client.Kv.GetAsync("shipped", new() { Timeout = CapturedProcess.Patience }, Cancel);
+        await client.Kv.GetAsync("shipped", new() { Timeout = Patience }, Cancel);
     }
 
     /// <param name="dies">Whether an owner is killed, so that it cannot hand its partitions over; else it is stopped.</param>
@@ -134,51 +134,46 @@ public sealed class SampleTests
         await OwnsAsync("scheduler-1", 8);
         await ShippedAsync(client, moreThan: shipped + 10);
 
-        async Task OwnsAsync(string instance, int count)
-        {
-            while ((await client.GetPartitionGroupAsync("shipping", Cancel))?.Partitions.Count(p => p.Owner == instance) != count)
-                await Task.Delay(50, Cancel);
-        }
+        Task OwnsAsync(string instance, int count) => UntilAsync(
+            async () => (await client.GetPartitionGroupAsync("shipping", Cancel))?.Partitions.Count(p => p.Owner == instance) == count,
+            $"{instance} to own {count} partitions");
     }
 
     /// <summary>Waits until more orders than that are shipped. At any time, each order is either shipped or in the outbox.</summary>
     private static async Task<long> ShippedAsync(EtcdClient client, long moreThan)
     {
-        while (true)
+        long count = 0;
+        await UntilAsync(async () =>
         {
             var shipped = EtcdOp.Get(EtcdRange.Prefix("shipped/"));
             var outbox = EtcdOp.Get(EtcdRange.Prefix("outbox/"), new() { CountOnly = true });
             var orders = EtcdOp.Get(EtcdRange.Prefix("orders/"), new() { CountOnly = true });
             EtcdTxnResult now = await client.Kv.CommitAsync(new EtcdTxn().Then(shipped, outbox, orders), cancellationToken: Cancel);
-            long count = now.ResultOf(shipped).Items.Sum(counter => long.Parse(counter.Value.ToString(), CultureInfo.InvariantCulture));
+            count = now.ResultOf(shipped).Items.Sum(counter => long.Parse(counter.Value.ToString(), CultureInfo.InvariantCulture));
             Assert.Equal(now.ResultOf(orders).Count, count + now.ResultOf(outbox).Count);
-            if (count > moreThan)
-                return count;
-
-            await Task.Delay(50, Cancel);
-        }
+            return count > moreThan;
+        }, $"more than {moreThan} shipped orders");
+        return count;
     }
 
     /// <summary>Waits until a write succeeds in a term above this one.</summary>
     private static async Task<ulong> TermAsync(EtcdClient client, ulong above)
     {
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(Cancel);
-        limit.CancelAfter(CapturedProcess.Patience);
-        while (true)
+        ulong term = 0;
+        await UntilAsync(async () =>
         {
             try
             {
-                ulong term = (await client.Kv.PutAsync("term", "", null, limit.Token)).Header.RaftTerm;
-                if (term > above)
-                    return term;
+                term = (await client.Kv.PutAsync("term", "", null, Cancel)).Header.RaftTerm;
             }
             catch (EtcdException)
             {
                 // No leader, or the client's member is the killed one.
             }
 
-            await Task.Delay(50, limit.Token);
-        }
+            return term > above;
+        }, $"a term above {above}");
+        return term;
     }
 
     private static async Task<HttpClient> ShopAsync(AppHostRun run) =>
@@ -205,7 +200,7 @@ public sealed class SampleTests
     {
         const string Data = "data: ";
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(Cancel);
-        limit.CancelAfter(CapturedProcess.Patience);
+        limit.CancelAfter(Patience);
         using var states = new StreamReader(await shop.GetStreamAsync("/live", limit.Token));
         JsonElement state = default;
         try

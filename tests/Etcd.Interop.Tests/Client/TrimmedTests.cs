@@ -11,8 +11,6 @@ namespace Etcd.Interop.Tests.Client;
 [Collection(Alone.Name)]
 public sealed class TrimmedTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(9);
-
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
@@ -47,10 +45,10 @@ public sealed class TrimmedTests
     {
         using Process process = ExternalPrograms.Start(
             new ProcessStartInfo(program, arguments) { RedirectStandardOutput = true });
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(Token);
-        patience.CancelAfter(Patience);
-        string output = await process.StandardOutput.ReadToEndAsync(patience.Token);
-        await process.WaitForExitAsync(patience.Token);
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(Token);
+        limit.CancelAfter(CapturedProcess.BuildTimeout);
+        string output = await process.StandardOutput.ReadToEndAsync(limit.Token);
+        await process.WaitForExitAsync(limit.Token);
         return (process.ExitCode, output);
     }
 }

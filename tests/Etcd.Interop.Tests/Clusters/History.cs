@@ -1,6 +1,6 @@
-using System.Globalization;
 using Etcd.Protocol.Etcdserverpb;
 using Etcd.Protocol.Mvccpb;
+using Etcd.TestKit;
 using Etcd.TestKit.Linearizability;
 using Etcd.TestKit.Processes.Clusters;
 using Google.Protobuf;
@@ -26,17 +26,13 @@ internal sealed class History : IAsyncDisposable
     private readonly Task[] _clients;
     private readonly Task _watch;
     private readonly List<Event> _watched = [];
-    private readonly int _seed;
 
     /// <summary>Starts the clients and the watch.</summary>
     public History(ServerCluster cluster)
     {
         _cluster = cluster;
-        _seed = int.TryParse(Environment.GetEnvironmentVariable("ETCD_TEST_SEED"), CultureInfo.InvariantCulture, out int seed)
-            ? seed
-            : Random.Shared.Next();
         KV.KVClient[] members = [.. cluster.Members.Select(m => new KV.KVClient(m.Channel))];
-        _clients = [.. Enumerable.Range(0, Clients).Select(i => Task.Run(() => _recorder.RunClientAsync(members[i % members.Length], unchecked(_seed + i), _stop.Token)))];
+        _clients = [.. Enumerable.Range(0, Clients).Select(i => Task.Run(() => _recorder.RunClientAsync(members[i % members.Length], Seeded.First + i, _stop.Token)))];
         _watch = Task.Run(WatchAsync);
     }
 
@@ -60,7 +56,7 @@ internal sealed class History : IAsyncDisposable
 
         IReadOnlyList<KvOperation> operations = _recorder.Operations;
         int unanswered = operations.Count(o => o.Answer is null);
-        string summary = $"seed {_seed}: {operations.Count} calls, {unanswered} unanswered writes, {events.Count} revisions";
+        string summary = $"seed {Seeded.First}: {operations.Count} calls, {unanswered} unanswered writes, {events.Count} revisions";
         TestContext.Current.SendDiagnosticMessage(summary);
         string? problem = LinearizabilityChecker.Check(operations, [.. events.Select(e => new KvEvent(
             e.Kv.ModRevision, e.Kv.Key.ToStringUtf8(), e.Type == Event.Types.EventType.Put ? e.Kv.Value.ToStringUtf8() : null))]);

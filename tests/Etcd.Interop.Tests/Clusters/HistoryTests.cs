@@ -11,6 +11,7 @@ namespace Etcd.Interop.Tests.Clusters;
 /// </summary>
 [Trait("Category", "Slow")]
 [Collection(Alone.Name)]
+[Trait("Category", "Random")]
 public sealed class HistoryTests
 {
     private static readonly int Rounds = ProofSize.Of(2, 5);

@@ -125,7 +125,7 @@ public sealed class OutageTests
         try
         {
             RangeResponse answer = await new KV.KVClient(member.Channel).RangeAsync(
-                new RangeRequest { Key = Key }, deadline: DateTime.UtcNow + CapturedProcess.Patience / 2, cancellationToken: Token);
+                new RangeRequest { Key = Key }, deadline: DateTime.UtcNow + Patience / 2, cancellationToken: Token);
             return answer.Kvs.Single().Value.ToStringUtf8();
         }
         catch (RpcException)

@@ -15,6 +15,7 @@ namespace Etcd.Interop.Tests.Clusters;
 [Collection(ClustersInTurn.Name)]
 [Trait("Category", "CI")]
 [Needs("ip")]
+[Trait("Category", "Random")]
 public sealed class PartitionTests
 {
     private const int SecondsByDefault = 3;

@@ -63,7 +63,7 @@ public sealed class PasswordRotationTests : IAsyncLifetime
         Task<EtcdLeadership>[] waiting = [.. _instances.Select(static instance => instance.Campaign).Where(static c => !c.IsCompleted)];
         Assert.Equal(2, waiting.Length);
         await leadership.DisposeAsync();
-        await await Task.WhenAny(waiting).WaitAsync(TimeSpan.FromMinutes(1), Cancel);
+        await await Task.WhenAny(waiting).WaitAsync(Patience, Cancel);
         foreach (EtcdClient member in Deployment.All.Select(i => Keep(_cluster.Connect(i))))
         {
             EtcdException refusal = await Assert.ThrowsAsync<EtcdAuthException>(async () => await member.Auth.AuthenticateAsync("app", Old, null, Cancel));
@@ -135,7 +135,7 @@ public sealed class PasswordRotationTests : IAsyncLifetime
 
         EtcdRangeResult written = await instance.Client.Kv.GetRangeAsync(EtcdRange.Prefix(KeyWriters.Prefix), null, Cancel);
         List<long> seen = await instance.Watcher.SelectMany(static batch => batch.Events).Select(static e => e.KeyValue.ModRevision)
-            .Take(written.Items.Count).ToListAsync(Cancel).AsTask().WaitAsync(TimeSpan.FromMinutes(1), Cancel);
+            .Take(written.Items.Count).ToListAsync(Cancel).AsTask().WaitAsync(Patience, Cancel);
         Assert.Equal(written.Items.Select(static kv => kv.ModRevision).Order(), seen);
     }
 

@@ -82,7 +82,7 @@ internal abstract class CtlProgram
 
         public override Task<CommandResult> RunAsync(
             IReadOnlyList<string> words, string input, CancellationToken cancellation, IReadOnlyDictionary<string, string>? variables = null) =>
-            Environment.GetEnvironmentVariable("ETCD_CTL") is { Length: > 0 } || words.Intersect(Starting).Any()
+            Environment.GetEnvironmentVariable("ETCD_CTL") is { Length: > 0 } || (words is not ["--help", ..] && words.Intersect(Starting).Any())
                 ? base.RunAsync(words, input, cancellation, variables)
                 : RunHereAsync(new EtcdctlCommand(), words, input, With(variables), cancellation);
 
@@ -99,7 +99,7 @@ internal abstract class CtlProgram
             using var stdin = new MemoryStream(Encoding.UTF8.GetBytes(input));
             var terminal = new Terminal(stdin, new ByteOutput(output), new ByteOutput(error), variables);
             using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-            limit.CancelAfter(CapturedProcess.Patience);
+            limit.CancelAfter(Patience);
             int exitCode = await program.RunAsync(words, terminal, limit.Token);
             var result = new CommandResult(exitCode, Encoding.UTF8.GetString(output.ToArray()), Encoding.UTF8.GetString(error.ToArray()));
             return !limit.IsCancellationRequested ? result : throw new TimeoutException($"{program.Name} {string.Join(' ', words)} did not end: {result}");

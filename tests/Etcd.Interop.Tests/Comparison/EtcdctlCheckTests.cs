@@ -13,9 +13,6 @@ namespace Etcd.Interop.Tests.Comparison;
 [Needs("etcd")]
 public sealed partial class EtcdctlCheckTests
 {
-    // The check of the performance writes for a minute.
-    private static readonly TimeSpan Minutes = TimeSpan.FromMinutes(4);
-
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Theory]
@@ -34,12 +31,8 @@ public sealed partial class EtcdctlCheckTests
         await using ServerProcess server = await ServerProcess.StartAsync(program, [], Token);
         // The check of the memory reads the metrics, and takes an endpoint with a scheme for that.
         await using CapturedProcess check = ctl.StartReading(["--endpoints", server.ClientUrl, .. line.Split(' ')]);
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(Token);
-        limit.CancelAfter(Minutes);
-        while (!check.HasExited)
-            await Task.Delay(TimeSpan.FromMilliseconds(100), limit.Token);
-
-        CommandResult result = await check.WaitForExitAsync(Token);
+        // The check of the performance writes for a minute.
+        CommandResult result = await check.WaitForExitAsync(2 * Patience, Token);
         CommandResult left = await EtcdCtl.RunAsync(server.Endpoint, ["get", "--prefix", "", "--count-only", "-w", "fields"], Token);
         Assert.Contains("\"Count\" : 0", left.Stdout, StringComparison.Ordinal);
         return [.. result.Stdout.Split('\n', '\r').Select(l => Form(Progress().Replace(l, "").Trim())).Where(l => l.Length > 0)];

@@ -13,12 +13,12 @@ internal sealed partial class Session(Target target, CtlProgram ctl) : IAsyncDis
     /// <summary>Ends a command whose answer comes in no order.</summary>
     private const string Sort = " | sort";
 
-    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan SettleTime = TimeSpan.FromSeconds(10);
 
     private readonly Dictionary<string, Job> _jobs = [];
 
-    /// <summary>How long an answer that is to come eventually may take.</summary>
-    public TimeSpan Patience { get; init; } = CapturedProcess.Patience;
+    /// <summary>Whether the expected output may be out of date. Then "eventually" takes whatever comes after <see cref="SettleTime"/>.</summary>
+    public bool IsRecording { get; init; }
 
     private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
 
@@ -31,15 +31,15 @@ internal sealed partial class Session(Target target, CtlProgram ctl) : IAsyncDis
         string command = isSorted ? exchange.Command[..^Sort.Length] : exchange.Command;
         string input = string.Concat(exchange.Input.Select(l => CommandLine.Expand(l) + "\n"));
         long started = Stopwatch.GetTimestamp();
-        while (true)
+        string[] answer = [];
+        await UntilAsync(async () =>
         {
             IEnumerable<string> lines = (await RunAsync(command, input)).Select(target.Names.Hide);
-            string[] answer = [.. isSorted ? lines.Order(StringComparer.Ordinal) : lines];
-            if (!command.StartsWith("eventually ", StringComparison.Ordinal) || answer.SequenceEqual(expected) || Stopwatch.GetElapsedTime(started) > Patience)
-                return answer;
-
-            await Task.Delay(PollInterval, Cancellation);
-        }
+            answer = [.. isSorted ? lines.Order(StringComparer.Ordinal) : lines];
+            return !command.StartsWith("eventually ", StringComparison.Ordinal) || answer.SequenceEqual(expected)
+                || Stopwatch.GetElapsedTime(started) > (IsRecording ? SettleTime : Patience); // The caller reports the difference.
+        }, command);
+        return answer;
     }
 
     public async ValueTask DisposeAsync()
@@ -142,15 +142,7 @@ internal sealed partial class Session(Target target, CtlProgram ctl) : IAsyncDis
     private async Task<IEnumerable<string>> WaitForWatchesAsync(string metric)
     {
         using var http = new HttpClient { BaseAddress = new Uri(target.ClientUrl) };
-        long started = Stopwatch.GetTimestamp();
-        while (!(await http.GetStringAsync("/metrics", Cancellation)).Split('\n').Contains(metric))
-        {
-            if (Stopwatch.GetElapsedTime(started) > CapturedProcess.Patience)
-                throw new TimeoutException($"waited for {metric}");
-
-            await Task.Delay(PollInterval, Cancellation);
-        }
-
+        await UntilAsync(async () => (await http.GetStringAsync("/metrics", Cancellation)).Split('\n').Contains(metric), metric);
         return [];
     }
 

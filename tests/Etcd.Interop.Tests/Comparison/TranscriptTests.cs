@@ -57,7 +57,7 @@ public abstract class TranscriptTests
 
     private static async Task<IReadOnlyList<IReadOnlyList<string>>> AskAsync(Target target, CtlProgram ctl, Transcript transcript, bool isOriginal)
     {
-        await using var session = new Session(target, ctl) { Patience = Updates ? TimeSpan.FromSeconds(10) : CapturedProcess.Patience };
+        await using var session = new Session(target, ctl) { IsRecording = Updates };
         var answers = new List<IReadOnlyList<string>>();
         foreach (Transcript.Exchange exchange in transcript.Exchanges)
         {

@@ -3,6 +3,7 @@ using Etcd.Client;
 using Etcd.Configuration;
 using Etcd.Configuration.Tests.Suites;
 using Etcd.Interop.Tests.Client.Proofs;
+using Etcd.TestKit;
 using Etcd.TestKit.Network;
 using Etcd.TestKit.Processes;
 using Etcd.TestKit.Processes.Clusters;
@@ -21,6 +22,7 @@ namespace Etcd.Interop.Tests.Configuration;
 /// </summary>
 [Collection(ClustersInTurn.Name)]
 [Trait("Category", "CI")]
+[Trait("Category", "Random")]
 public sealed class ConfigurationProofTests : ConfigurationSuite
 {
     private const int ChangesPerFault = 20;
@@ -44,7 +46,7 @@ public sealed class ConfigurationProofTests : ConfigurationSuite
         await cluster.StartAsync(Token);
         _url = string.Join(',', cluster.Members.Select(member => member.Place.ClientUrl));
         FaultProxy[] proxies = [.. cluster.Members.Select(member => Keep(FaultProxy.Start(member.Place.ClientUrl)))];
-        var trouble = new Troublemaker(proxies, ProofSize.Seed);
+        var trouble = new Troublemaker(proxies, Seeded.First);
         await WriteAsync(1, Token);
         Followed[] all =
         [
@@ -62,7 +64,7 @@ public sealed class ConfigurationProofTests : ConfigurationSuite
         {
             int[] due = [.. all.Select(followed => followed.Told.Changes + ChangesPerFault)];
             trouble.Next();
-            await WaitAsync(() => all.Index().All(each => each.Item.Told.Changes >= due[each.Index]), trouble, all, longest.Token);
+            await Waiting.UntilAsync(() => all.Index().All(each => each.Item.Told.Changes >= due[each.Index]), details: State);
         }
 
         await killing;
@@ -70,10 +72,10 @@ public sealed class ConfigurationProofTests : ConfigurationSuite
         await writing;
         trouble.Calm();
         string last = Text(_written);
-        await WaitAsync(() => all.All(followed => followed.Root["a:0"] == last && followed.Options.CurrentValue.A[0] == last), trouble, all, longest.Token);
+        await Waiting.UntilAsync(() => all.All(followed => followed.Root["a:0"] == last && followed.Options.CurrentValue.A[0] == last), details: State);
 
         TestContext.Current.SendDiagnosticMessage(
-            $"{_written} revisions, {trouble.Made.Count} faults, {Kills} leaders killed, {proxies.Sum(proxy => proxy.Accepted)} connections, seed {ProofSize.Seed}\n{string.Join('\n', (object[])all)}");
+            $"{_written} revisions, {trouble.Made.Count} faults, {Kills} leaders killed, {proxies.Sum(proxy => proxy.Accepted)} connections, seed {Seeded.First}\n{string.Join('\n', (object[])all)}");
         Assert.All(all, followed =>
         {
             Assert.Empty(followed.Problems);
@@ -81,25 +83,13 @@ public sealed class ConfigurationProofTests : ConfigurationSuite
             Assert.Equal(Keys.Select(_ => last), Read(followed.Root));
             Assert.Equal((EtcdConfigurationOrigin.Etcd, Keys.Length), (ProviderOf(followed.Root).Status.Origin, ProviderOf(followed.Root).Status.Count));
         });
+
+        string State() => $"{string.Join(' ', trouble.Made)}, seed {Seeded.First}\n{string.Join('\n', (object[])all)}";
     }
 
     private static string Text(long number) => number.ToString("D8", CultureInfo.InvariantCulture);
 
     private static string?[] Read(IConfiguration configuration) => [.. Keys.Select(key => configuration[key.Replace('/', ':')])];
-
-    private static async Task WaitAsync(Func<bool> condition, Troublemaker trouble, Followed[] all, CancellationToken cancellation)
-    {
-        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(5));
-        try
-        {
-            while (!condition())
-                await timer.WaitForNextTickAsync(cancellation);
-        }
-        catch (OperationCanceledException e)
-        {
-            throw new TimeoutException($"{string.Join(' ', trouble.Made)}, seed {ProofSize.Seed}\n{string.Join('\n', (object[])all)}", e);
-        }
-    }
 
     private IConfigurationRoot FollowThrough(FaultProxy[] proxies, Action<EtcdConfigurationSource> select) => Build(source =>
     {

@@ -1,7 +1,7 @@
-using System.Diagnostics;
 using Etcd.Client;
 using Etcd.Interop.Tests.Comparison;
 using Etcd.Interop.Tests.Documentation;
+using Etcd.TestKit;
 using Etcd.TestKit.Processes;
 using Etcd.TestKit.Processes.Clusters;
 
@@ -59,7 +59,7 @@ internal sealed class DiagnosedCluster : IAsyncDisposable
 
     public void Ask(params int[] members) => Endpoints = [.. members.Select(i => this[i].Url)];
 
-    public EtcdClient Connect() => new(new EtcdClientOptions { Endpoints = { this[0].Url }, Timeout = CapturedProcess.Patience });
+    public EtcdClient Connect() => new(new EtcdClientOptions { Endpoints = { this[0].Url }, Timeout = Patience });
 
     public async Task EnableAuthAsync(string password)
     {
@@ -122,17 +122,8 @@ internal sealed class DiagnosedCluster : IAsyncDisposable
 
     private async Task<T> PollAsync<T>(string what, Func<Task<T>> read, Func<T, bool> holds)
     {
-        var elapsed = Stopwatch.StartNew();
-        while (true)
-        {
-            T seen = await read();
-            if (holds(seen))
-                return seen;
-
-            if (elapsed.Elapsed > CapturedProcess.Patience)
-                throw new TimeoutException($"waited for {what}; last: {seen}\n{string.Join('\n', _members.Select(static m => m.Log))}");
-
-            await Task.Delay(100, Cancel);
-        }
+        T seen = default!;
+        await Waiting.UntilAsync(async () => holds(seen = await read()), what, () => $"last: {seen}\n{string.Join('\n', _members.Select(static m => m.Log))}");
+        return seen;
     }
 }

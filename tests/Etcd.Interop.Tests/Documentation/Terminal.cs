@@ -14,7 +14,7 @@ internal sealed class Terminal(string command, string folder, IReadOnlyDictionar
     public static bool Matches(string shown, string line) =>
         Regex.IsMatch(line.Trim(), $"^{Regex.Escape(shown.Trim()).Replace(@"\.\.\.", ".+", StringComparison.Ordinal)}$");
 
-    public Task<CommandResult> WaitForExitAsync() => _process.WaitForExitAsync(CapturedProcess.BuildPatience, Token);
+    public Task<CommandResult> WaitForExitAsync() => _process.WaitForExitAsync(CapturedProcess.BuildTimeout, Token);
 
     public Task WaitForLineAsync(string shown) => WaitUntilAsync(shown, () => _process.Lines.Any(line => Matches(shown, line)));
 

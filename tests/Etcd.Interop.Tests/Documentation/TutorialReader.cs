@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Globalization;
 using System.Text.RegularExpressions;
 using Etcd.TestKit;
@@ -142,17 +141,15 @@ internal sealed partial class TutorialReader : IAsyncDisposable
     // A reader types more slowly than a server starts or a change spreads. So a command whose output is shown is repeated until that appears.
     private async Task RunAsync(string command, string[] shown)
     {
-        long started = Stopwatch.GetTimestamp();
-        while (true)
+        CommandResult? result = null;
+        await UntilAsync(async () =>
         {
             await using var terminal = new Terminal(command, _folder, _variables);
-            CommandResult result = await terminal.WaitForExitAsync();
+            result = await terminal.WaitForExitAsync();
             string[] lines = result.Stdout.Split('\n', StringSplitOptions.RemoveEmptyEntries);
-            if (result.ExitCode == 0 && (shown.Length == 0 || (shown.Length == lines.Length && shown.Zip(lines, Terminal.Matches).All(static ok => ok))))
-                return;
-
-            Assert.True(shown.Length > 0 && Stopwatch.GetElapsedTime(started) < CapturedProcess.Patience, $"{command}\n{result}");
-        }
+            Assert.True(shown.Length > 0 || result.ExitCode == 0, $"{command}\n{result}");
+            return result.ExitCode == 0 && (shown.Length == 0 || (shown.Length == lines.Length && shown.Zip(lines, Terminal.Matches).All(static ok => ok)));
+        }, command, () => $"{result}");
     }
 
     // The server also takes the port after its own.

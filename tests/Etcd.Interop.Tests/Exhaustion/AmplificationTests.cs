@@ -20,7 +20,7 @@ public sealed partial class AmplificationTests : IAsyncDisposable
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
-    private static CallOptions Options => new CallOptions(deadline: DateTime.UtcNow + CapturedProcess.Patience, cancellationToken: Token).WithWaitForReady();
+    private static CallOptions Options => new CallOptions(deadline: DateTime.UtcNow + Patience, cancellationToken: Token).WithWaitForReady();
 
     private ServerCluster Cluster => _clusters[^1];
 

@@ -135,7 +135,7 @@ public sealed class FileLimitTests
     private static async Task<string> AnswerAsync(NetworkStream client)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(Token);
-        limit.CancelAfter(CapturedProcess.Patience);
+        limit.CancelAfter(Patience);
         byte[] bytes = new byte[1024];
         return Encoding.ASCII.GetString(bytes, 0, await client.ReadAsync(bytes, limit.Token));
     }

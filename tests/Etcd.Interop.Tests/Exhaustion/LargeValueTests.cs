@@ -27,7 +27,7 @@ public sealed class LargeValueTests : IAsyncLifetime
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
-    private static CallOptions Options => new(deadline: DateTime.UtcNow + (2 * CapturedProcess.Patience), cancellationToken: Token);
+    private static CallOptions Options => new(deadline: DateTime.UtcNow + (2 * Patience), cancellationToken: Token);
 
     private KV.KVClient Kv => new(_channel);
 

@@ -14,7 +14,7 @@ public sealed class MassDeleteTests : IAsyncDisposable
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
-    private static CallOptions Options => new(deadline: DateTime.UtcNow + CapturedProcess.Patience, cancellationToken: Token);
+    private static CallOptions Options => new(deadline: DateTime.UtcNow + Patience, cancellationToken: Token);
 
     private ClusterMember Leader => _cluster.Members[0];
 

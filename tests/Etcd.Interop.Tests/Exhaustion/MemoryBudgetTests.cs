@@ -23,7 +23,7 @@ public sealed partial class MemoryBudgetTests : IAsyncDisposable
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
-    private static CallOptions Options => new(deadline: DateTime.UtcNow + CapturedProcess.Patience, cancellationToken: Token);
+    private static CallOptions Options => new(deadline: DateTime.UtcNow + Patience, cancellationToken: Token);
 
     private ClusterMember Small => _cluster.Members[^1];
 

@@ -26,7 +26,7 @@ public sealed class MemoryTests : IAsyncLifetime
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
-    private static CallOptions Options => new(deadline: DateTime.UtcNow + CapturedProcess.Patience, cancellationToken: Token);
+    private static CallOptions Options => new(deadline: DateTime.UtcNow + Patience, cancellationToken: Token);
 
     public async ValueTask InitializeAsync()
     {

@@ -83,9 +83,7 @@ public sealed class ArchivedRestoreTests : IDisposable
     private static async Task<string> NextSecondAsync()
     {
         long next = DateTimeOffset.UtcNow.ToUnixTimeSeconds() + 1;
-        while (DateTimeOffset.UtcNow.ToUnixTimeSeconds() < next)
-            await Task.Delay(10, Token);
-
+        await UntilAsync(() => DateTimeOffset.UtcNow.ToUnixTimeSeconds() >= next);
         return DateTimeOffset.FromUnixTimeSeconds(next).ToString("yyyy-MM-dd'T'HH:mm:ss'Z'", CultureInfo.InvariantCulture);
     }
 }

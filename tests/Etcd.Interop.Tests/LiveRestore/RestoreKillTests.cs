@@ -1,6 +1,7 @@
 using Etcd.Interop.Tests.Client.Proofs;
 using Etcd.Protocol.Mvccpb;
 using Etcd.Protocol.Restorepb;
+using Etcd.TestKit;
 using Etcd.TestKit.Processes;
 using Etcd.TestKit.Processes.Clusters;
 using Grpc.Core;
@@ -13,6 +14,7 @@ namespace Etcd.Interop.Tests.LiveRestore;
 /// </summary>
 [Collection(ClustersInTurn.Name)]
 [Trait("Category", "CI")]
+[Trait("Category", "Random")]
 public sealed class RestoreKillTests
 {
     private const int Keys = 1000;
@@ -22,9 +24,9 @@ public sealed class RestoreKillTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task All_members_have_the_old_state_or_all_the_new_one()
+    public Task All_members_have_the_old_state_or_all_the_new_one() => Seeded.EachAsync(1, async seed =>
     {
-        var random = new Random(1);
+        var random = new Random(seed);
         await using ServerCluster cluster = await ServerCluster.StartAsync(ServerProgram.Ours, 3, Token);
         await PutAllAsync(cluster, "saved");
         // The Snapshot RPC returns what this member has applied, which may lack a put that another acknowledged.
@@ -36,8 +38,8 @@ public sealed class RestoreKillTests
             string present = "round " + round;
             await PutAllAsync(cluster, present);
             // The first ones are whole, and show how long they take.
-            int patience = round == 0 ? 0 : 400;
-            await KillDuringAsync(cluster, random, patience, member => RestoreClient.PrepareAsync(member, snapshot, Token));
+            int killWithin = round == 0 ? 0 : 400;
+            await KillDuringAsync(cluster, random, killWithin, member => RestoreClient.PrepareAsync(member, snapshot, Token));
             Assert.Equal(present, await OnlyValueAsync(cluster));
 
             PrepareResponse? prepared = null;
@@ -47,14 +49,14 @@ public sealed class RestoreKillTests
                 return prepared is not null;
             }, Token);
             Assert.Equal(Keys, prepared!.Keys);
-            await KillDuringAsync(cluster, random, patience / 10, member => RestoreClient.SwitchAsync(member, prepared.Id, Token));
+            await KillDuringAsync(cluster, random, killWithin / 10, member => RestoreClient.SwitchAsync(member, prepared.Id, Token));
             string now = await OnlyValueAsync(cluster);
             Assert.Contains(now, new[] { "saved", present });
             restored += now == "saved" ? 1 : 0;
         }
 
         Assert.True(restored > 0, "nothing was restored");
-    }
+    });
 
     /// <summary>Asks one member for something, and kills one meanwhile, perhaps the same.</summary>
     /// <param name="cluster">The cluster.</param>

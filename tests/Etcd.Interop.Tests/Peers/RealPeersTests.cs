@@ -181,13 +181,9 @@ public sealed class RealPeersTests
     private static async Task<PeerMembers> MembersAsync(RealCluster cluster)
     {
         await using PeerTransport transport = NewTransport(new MemberId(1), 1, []);
-        PeerMembers members;
+        PeerMembers members = default!;
         // The one that is asked may be the last to hear the others' names.
-        do
-        {
-            members = await transport.Calls.MembersAsync([cluster.PeerUrl(0)], Cancel);
-        }
-        while (members.Members.Any(m => m.Name.Length == 0));
+        await UntilAsync(async () => (members = await transport.Calls.MembersAsync([cluster.PeerUrl(0)], Cancel)).Members.All(m => m.Name.Length > 0));
         return members;
     }
 
@@ -200,18 +196,6 @@ public sealed class RealPeersTests
         OsFileSystem.Instance,
         TimeProvider.System,
         NullLogger.Instance);
-
-    private static Task UntilAsync(Func<bool> holds) => UntilAsync(() => Task.FromResult(holds()));
-
-    private static async Task UntilAsync(Func<Task<bool>> holds)
-    {
-        long started = Stopwatch.GetTimestamp();
-        while (!await holds())
-        {
-            Assert.True(Stopwatch.GetElapsedTime(started) < CapturedProcess.Patience, "it did not come true");
-            await Task.Delay(20, Cancel);
-        }
-    }
 
     /// <summary>The request names the asking member, who receives; the answering one sends.</summary>
     private static MsgAppStreamDecoder MsgAppDecoder(RecordedExchange exchange)

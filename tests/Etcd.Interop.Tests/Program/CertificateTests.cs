@@ -65,11 +65,11 @@ public sealed class CertificateTests : IDisposable
             listener.Start();
             (string url, string ca) = ($"https://localhost:{((IPEndPoint)listener.LocalEndpoint).Port}", _folder.Write("ca", shape.TrustedPem));
             await using IAsyncDisposable client = isOurs
-                ? new EtcdClient(new EtcdClientOptions { Endpoints = { url }, Tls = new() { CaFile = ca }, ConnectTimeout = CapturedProcess.Patience })
+                ? new EtcdClient(new EtcdClientOptions { Endpoints = { url }, Tls = new() { CaFile = ca }, ConnectTimeout = Patience })
                 : EtcdCtl.Start(url, $"--cacert={ca}", "get", "k");
             _ = (client as EtcdClient)?.Kv.GetAsync("k", cancellationToken: Token).AsTask();
 
-            bool isAccepted = await shape.ServeAsync(listener, Token).WaitAsync(CapturedProcess.Patience, Token);
+            bool isAccepted = await shape.ServeAsync(listener, Token).WaitAsync(Patience, Token);
             Assert.Equal((name, shape.ServerRefusal is null || (shape.EtcdAccepts && !isOurs)), (name, isAccepted));
         }
     }

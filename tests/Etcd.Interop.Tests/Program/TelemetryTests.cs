@@ -100,7 +100,7 @@ public sealed class TelemetryTests
         await using var client = new EtcdClient(server.ClientUrl);
         await client.Kv.PutAsync("a", "1", null, Cancel);
 
-        string sent = await spans.Task.WaitAsync(CapturedProcess.Patience, Cancel);
+        string sent = await spans.Task.WaitAsync(Patience, Cancel);
         Assert.StartsWith("/opentelemetry.proto.collector.trace.v1.TraceService/Export", sent, StringComparison.Ordinal);
         Assert.Contains("m7", sent, StringComparison.Ordinal);
     }

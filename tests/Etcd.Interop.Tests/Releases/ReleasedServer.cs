@@ -28,7 +28,7 @@ public abstract class ReleasedServer(string commit, string variable) : IDisposab
     private async Task RunAsync(string folder, string program, params string[] arguments)
     {
         await using var process = CapturedProcess.Start(program, arguments, folder: folder);
-        CommandResult result = await process.WaitForExitAsync(CapturedProcess.BuildPatience, TestContext.Current.CancellationToken);
+        CommandResult result = await process.WaitForExitAsync(CapturedProcess.BuildTimeout, TestContext.Current.CancellationToken);
         Assert.True(result.ExitCode == 0, $"Cannot build release {commit}. Fetch the whole history, or set {variable}.\n{result}");
     }
 

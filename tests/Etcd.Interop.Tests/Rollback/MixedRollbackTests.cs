@@ -73,8 +73,7 @@ public sealed class MixedRollbackTests
     private static async Task<DateTimeOffset> NextSecondAsync()
     {
         long before = DateTimeOffset.UtcNow.ToUnixTimeSeconds();
-        while (DateTimeOffset.UtcNow.ToUnixTimeSeconds() <= before)
-            await Task.Delay(10, Token);
+        await UntilAsync(() => DateTimeOffset.UtcNow.ToUnixTimeSeconds() > before);
         return DateTimeOffset.FromUnixTimeSeconds(before + 1);
     }
 }

@@ -1,5 +1,6 @@
 using Etcd.Client;
 using Etcd.Client.Tests.Suites;
+using Etcd.TestKit;
 using Etcd.TestKit.Processes;
 using Etcd.TestKit.Processes.Clusters;
 
@@ -7,9 +8,10 @@ namespace Etcd.Interop.Tests.Rollback;
 
 /// <summary>
 /// Goal: after a rollback to any revision and any second the keys are exactly those of a model, 1000 times. Method: a cluster of three, of which one
-/// after the other is killed while clients write. The seed is random and shown; ETCD_TEST_SEED sets it.
+/// after the other is killed while clients write.
 /// </summary>
 [Collection(ClustersInTurn.Name)]
+[Trait("Category", "Random")]
 public sealed class RollbackProofTests
 {
     private const int KillEvery = 20;
@@ -18,23 +20,21 @@ public sealed class RollbackProofTests
 
     [Fact]
     [Trait("Category", "CI")]
-    public Task The_keys_are_those_of_a_model_in_spite_of_kills() => RunAsync(60);
+    public Task The_keys_are_those_of_a_model_in_spite_of_kills() => Seeded.EachAsync(1, seed => RunAsync(60, seed));
 
     [Fact]
     [Trait("Category", "Slow")]
-    public Task The_keys_are_those_of_a_model_a_thousand_times() => RunAsync(1000);
+    public Task The_keys_are_those_of_a_model_a_thousand_times() => Seeded.EachAsync(1, seed => RunAsync(1000, seed));
 
-    private static async Task RunAsync(int rounds)
+    private static async Task RunAsync(int rounds, int seed)
     {
-        int seed = int.TryParse(Environment.GetEnvironmentVariable("ETCD_TEST_SEED"), out int given) ? given : Environment.TickCount;
-        TestContext.Current.TestOutputHelper?.WriteLine($"ETCD_TEST_SEED={seed}");
         var random = new Random(seed);
         await using var cluster = ServerCluster.Create(ServerProgram.Ours, MemberPlace.OnLoopback(3), "--unsafe-no-fsync", "--snapshot-count=500");
         await cluster.StartAsync(Token);
         await using var client = new EtcdClient(new EtcdClientOptions
         {
             Endpoints = [.. cluster.Members.Select(m => m.Place.ClientUrl)],
-            Timeout = TimeSpan.FromMinutes(1),
+            Timeout = Patience,
         });
         var model = new RollbackModel(client, random, TimeProvider.System);
         await model.BeginAsync();

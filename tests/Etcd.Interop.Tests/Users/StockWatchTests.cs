@@ -39,7 +39,7 @@ public sealed class StockWatchTests
 
         await cluster.FollowAsync("etcdctl user revoke-role alice app", "etcdctl put k 'after the revocation'");
 
-        await watch.WaitForExitAsync(Cancel).WaitAsync(CapturedProcess.Patience, Cancel);
+        await watch.WaitForExitAsync(Cancel).WaitAsync(Patience, Cancel);
         Assert.Equal(changes.Select(static change => $"after {change}"), watch.Lines.Where(static line => line.StartsWith("after", StringComparison.Ordinal)));
 
         string[] CertificateOf(string name) => authority.Issue(name, days: 100) is var (cert, secret) ? [$"--cacert={authority.File}", $"--cert={cert}", $"--key={secret}"] : [];

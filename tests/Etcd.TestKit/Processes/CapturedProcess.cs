@@ -8,15 +8,8 @@ namespace Etcd.TestKit.Processes;
 /// </summary>
 internal sealed class CapturedProcess : IAsyncDisposable
 {
-    /// <summary>
-    /// How long tests wait for something that takes no time on an idle machine. Three servers that start on a busy one take half a minute.
-    /// </summary>
-    public static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
-
     /// <summary>How long tests wait for a build.</summary>
-    public static readonly TimeSpan BuildPatience = TimeSpan.FromMinutes(15);
-
-    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(5);
+    public static readonly TimeSpan BuildTimeout = TimeSpan.FromMinutes(15);
 
     private readonly Process _process;
     private readonly Lock _gate = new();
@@ -124,17 +117,17 @@ internal sealed class CapturedProcess : IAsyncDisposable
     public Task<CommandResult> WaitForExitAsync(CancellationToken cancellation) => WaitForExitAsync(Patience, cancellation);
 
     /// <summary>The same with another deadline, for builds.</summary>
-    public async Task<CommandResult> WaitForExitAsync(TimeSpan patience, CancellationToken cancellation)
+    public async Task<CommandResult> WaitForExitAsync(TimeSpan timeout, CancellationToken cancellation)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        limit.CancelAfter(patience);
+        limit.CancelAfter(timeout);
         try
         {
             await _process.WaitForExitAsync(limit.Token);
         }
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
         {
-            throw new TimeoutException($"{Describe()} did not end; its output:\n{string.Join('\n', Lines)}");
+            throw new TimeoutException(Report("did not end"));
         }
 
         lock (_gate)
@@ -147,27 +140,16 @@ internal sealed class CapturedProcess : IAsyncDisposable
     /// </exception>
     public async Task WaitUntilAsync(string what, Func<ValueTask<bool>> holds, CancellationToken cancellation)
     {
-        long started = Stopwatch.GetTimestamp();
-        while (true)
+        await UntilAsync(async () =>
         {
-            bool ended = HasExited;
-            if (ended)
-            {
-                // Its last output may still be in the pipe.
-                await WaitForExitAsync(cancellation);
-            }
+            cancellation.ThrowIfCancellationRequested();
+            if (!HasExited)
+                return await holds();
 
-            if (await holds())
-                return;
-
-            if (ended || Stopwatch.GetElapsedTime(started) > Patience)
-            {
-                string fate = ended ? $"ended with exit code {_process.ExitCode}" : "still runs";
-                throw new TimeoutException($"{Describe()} {fate}, waited for {what}; its output:\n{string.Join('\n', Lines)}");
-            }
-
-            await Task.Delay(PollInterval, cancellation);
-        }
+            // Its last output may still be in the pipe.
+            await WaitForExitAsync(cancellation);
+            return await holds() ? true : throw new TimeoutException(Report($"ended with exit code {_process.ExitCode}, waited for {what}"));
+        }, what, () => Report("still runs"));
     }
 
     /// <summary>Waits until a line of either output contains the text.</summary>
@@ -183,7 +165,8 @@ internal sealed class CapturedProcess : IAsyncDisposable
         _process.Dispose();
     }
 
-    private string Describe() => Path.GetFileName(_process.StartInfo.FileName) + " " + string.Join(' ', _process.StartInfo.ArgumentList);
+    private string Report(string fate) =>
+        $"{Path.GetFileName(_process.StartInfo.FileName)} {string.Join(' ', _process.StartInfo.ArgumentList)} {fate}; its output:\n{string.Join('\n', Lines)}";
 
     private void Feed(string input, bool keepsOpen)
     {

@@ -144,7 +144,7 @@ public sealed class ArchiveTests : IDisposable
         };
         await using EtcdMember member = MemberThreads.Open(options, OsFileSystem.Instance, TimeProvider.System, NullLogger.Instance);
         member.Start();
-        await member.Started.WaitAsync(CapturedProcess.Patience, Cancel);
+        await member.Started.WaitAsync(Patience, Cancel);
         await UntilArchivedAsync(member);
         long middle = 0;
         for (int i = 0; i < writes; i++)
@@ -159,10 +159,7 @@ public sealed class ArchiveTests : IDisposable
 
     private async Task UntilArchivedAsync(EtcdMember member)
     {
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(Cancel);
-        limit.CancelAfter(CapturedProcess.Patience);
         var reader = new ArchiveReader(new FolderTarget(OsFileSystem.Instance, Archive, "test"), OsFileSystem.Instance, TimeProvider.System, static work => Task.Run(work));
-        while (!(reader.List() is [var newest, ..] && newest.End?.Last >= member.Applied && newest.LastRevision == member.Revision))
-            await Task.Delay(10, limit.Token);
+        await UntilAsync(() => reader.List() is [var newest, ..] && newest.End?.Last >= member.Applied && newest.LastRevision == member.Revision);
     }
 }

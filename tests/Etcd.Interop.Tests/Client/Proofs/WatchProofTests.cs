@@ -1,5 +1,6 @@
 using Etcd.Client;
 using Etcd.Client.Tests.Suites;
+using Etcd.TestKit;
 using Etcd.TestKit.Network;
 using Etcd.TestKit.Processes;
 using Etcd.TestKit.Processes.Clusters;
@@ -13,6 +14,7 @@ namespace Etcd.Interop.Tests.Client.Proofs;
 /// </summary>
 [Collection(ClustersInTurn.Name)]
 [Trait("Category", "CI")]
+[Trait("Category", "Random")]
 public sealed class WatchProofTests : ClientSuite
 {
     private const int Writers = 20;
@@ -36,7 +38,7 @@ public sealed class WatchProofTests : ClientSuite
             ServerProgram.Tested, MemberPlace.OnLoopback(3), "--unsafe-no-fsync", "--heartbeat-interval=50", "--election-timeout=500");
         await cluster.StartAsync(Token);
         FaultProxy[] proxies = [.. cluster.Members.Select(member => Keep(FaultProxy.Start(member.Place.ClientUrl)))];
-        var trouble = new Troublemaker(proxies, ProofSize.Seed);
+        var trouble = new Troublemaker(proxies, Seeded.First);
         EtcdClient writer = NewClient(string.Join(',', cluster.Members.Select(member => member.Place.ClientUrl)));
         EtcdClient reader = NewClient(string.Join(',', proxies.Select(proxy => proxy.Url)), options =>
         {
@@ -52,7 +54,7 @@ public sealed class WatchProofTests : ClientSuite
         Task killing = KillAsync(cluster, longest.Token);
         var told = new List<long>();
         await using CancellationTokenRegistration late = longest.Token.Register(() => TestContext.Current.SendDiagnosticMessage(
-            $"too late: {told.Count} revisions told, {_written} written, {string.Join(' ', trouble.Made)}, seed {ProofSize.Seed}"));
+            $"too late: {told.Count} revisions told, {_written} written, {string.Join(' ', trouble.Made)}, seed {Seeded.First}"));
         await foreach (EtcdWatchBatch batch in watcher.WithCancellation(longest.Token))
         {
             told.Add(batch.Revision);
@@ -66,7 +68,7 @@ public sealed class WatchProofTests : ClientSuite
         await writing;
         await killing;
         TestContext.Current.SendDiagnosticMessage(
-            $"{told.Count} revisions, {trouble.Made.Count} faults, {Kills} leaders killed, {proxies.Sum(proxy => proxy.Accepted)} connections, seed {ProofSize.Seed}");
+            $"{told.Count} revisions, {trouble.Made.Count} faults, {Kills} leaders killed, {proxies.Sum(proxy => proxy.Accepted)} connections, seed {Seeded.First}");
         // An unanswered put may have made a revision too; none has a gap before it.
         long[] expected = [.. Enumerable.Range(0, told.Count).Select(i => watcher.StartRevision + i)];
         Assert.Equal(expected, told);
@@ -107,18 +109,11 @@ public sealed class WatchProofTests : ClientSuite
         for (int kill = 1; kill <= Kills; kill++)
         {
             int due = Events * kill / (Kills + 1);
-            await UntilWrittenAsync(due, cancellation);
+            await cluster.WaitUntilAsync($"{due} writes", () => Task.FromResult(Interlocked.Read(ref _written) >= due), cancellation);
             ClusterMember leader = await cluster.WaitForLeaderAsync(cancellation);
             await leader.KillAsync(cancellation);
             await cluster.WaitForLeaderAsync(cancellation);
             await leader.StartAsync(cancellation);
         }
-    }
-
-    private async Task UntilWrittenAsync(long due, CancellationToken cancellation)
-    {
-        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(5));
-        while (Interlocked.Read(ref _written) < due)
-            await timer.WaitForNextTickAsync(cancellation);
     }
 }

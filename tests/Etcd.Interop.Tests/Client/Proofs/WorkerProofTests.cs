@@ -1,6 +1,7 @@
 using System.Globalization;
 using Etcd.Client;
 using Etcd.Client.Tests.Suites;
+using Etcd.TestKit;
 using Etcd.TestKit.Processes;
 
 namespace Etcd.Interop.Tests.Client.Proofs;
@@ -8,11 +9,12 @@ namespace Etcd.Interop.Tests.Client.Proofs;
 /// <summary>
 /// Goal: workers under a lock of <see cref="IEtcdLocks"/> exclude each other whatever happens to them, and all go on afterwards. Method: processes
 /// write to two keys of etcd. One refuses fencing tokens older than the newest that it has seen, the other is written only while the lock exists. The
-/// holder is killed, suspended or cut off until another one works, or all are cut off until every lease has ended. Seeded; ETCD_PROOF_SEED sets the
+/// holder is killed, suspended or cut off until another one works, or all are cut off until every lease has ended. The seed sets the
 /// order of the troubles.
 /// </summary>
 [Trait("Category", "CI")]
 [Needs("etcd")]
+[Trait("Category", "Random")]
 public sealed class WorkerProofTests : ClientSuite
 {
     private const int Workers = 3;
@@ -51,8 +53,8 @@ public sealed class WorkerProofTests : ClientSuite
             ours ? ServerProgram.Ours : ServerProgram.Real, ["--heartbeat-interval=20", "--election-timeout=200"], Token));
         _url = server.ClientUrl;
         _client = NewClient();
-        var random = new Random(ProofSize.Seed);
-        TestContext.Current.SendDiagnosticMessage($"seed {ProofSize.Seed}");
+        Random random = Seeded.NewRandom();
+        TestContext.Current.SendDiagnosticMessage($"seed {Seeded.First}");
         for (int i = 0; i < Workers; i++)
             Start();
         await AllWorkAsync();

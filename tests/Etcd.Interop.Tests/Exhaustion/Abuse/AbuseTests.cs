@@ -1,7 +1,7 @@
 using System.Diagnostics;
-using System.Globalization;
 using System.Reflection;
 using Etcd.Protocol.Etcdserverpb;
+using Etcd.TestKit;
 using Google.Protobuf;
 using Google.Protobuf.Reflection;
 
@@ -33,20 +33,11 @@ public sealed class AbuseTests(ITestOutputHelper output)
     [InlineData(512, 6)]
     public Task Every_method_is_served_or_refused(int mebibytes, int seed) => RunAsync(mebibytes, seed, burstsPerField: 0);
 
-    /// <summary>Runs for ETCD_ABUSE_MINUTES, from ETCD_ABUSE_SEED on. Seven seeds in a row cover all stores, and then the limit changes.</summary>
+    /// <summary>Seven seeds in a row cover all stores, and then the limit changes.</summary>
     [Fact]
     [Trait("Category", "Slow")]
-    public async Task Many_seeds_are_survived()
-    {
-        var time = Stopwatch.StartNew();
-        int seed = Number("ETCD_ABUSE_SEED", 0);
-        do
-            await RunAsync(seed / 7 % 2 == 0 ? 128 : 512, seed++, burstsPerField: 1);
-        while (time.Elapsed.TotalMinutes < Number("ETCD_ABUSE_MINUTES", 10));
-    }
-
-    private static int Number(string variable, int otherwise) =>
-        Environment.GetEnvironmentVariable(variable) is { } text ? int.Parse(text, CultureInfo.InvariantCulture) : otherwise;
+    [Trait("Category", "Random")]
+    public Task Many_seeds_are_survived() => Seeded.EachAsync(4, seed => RunAsync((seed - 1) / 7 % 2 == 0 ? 128 : 512, seed, burstsPerField: 1));
 
     // Requests with many fields, directly or nested, have more ways to be extreme.
     private static int FieldsOf(MessageDescriptor type, int depth = 0) => type.Fields.InDeclarationOrder()

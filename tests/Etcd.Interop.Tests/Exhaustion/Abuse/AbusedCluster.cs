@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Globalization;
 using Etcd.Protocol.Etcdserverpb;
 using Etcd.TestKit.Processes;
@@ -31,7 +30,7 @@ internal sealed class AbusedCluster : IAsyncDisposable
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
-    private CallOptions Options => new(Token is null ? null : [new("token", Token)], DateTime.UtcNow + CapturedProcess.Patience, Cancel);
+    private CallOptions Options => new(Token is null ? null : [new("token", Token)], DateTime.UtcNow + Patience, Cancel);
 
     private ChannelBase First => _cluster.Members[0].Channel;
 
@@ -256,15 +255,14 @@ internal sealed class AbusedCluster : IAsyncDisposable
     /// <summary>Repeats what fails for the moment, as a client would. A member that has ended or run out of memory fails the test at once.</summary>
     private async Task<T> RetryAsync<T>(string what, Func<Task<T>> attempt)
     {
-        var time = Stopwatch.StartNew();
-        while (true)
+        T result = default!;
+        Exception? failure = null;
+        await UntilAsync(async () =>
         {
-            Exception failure;
             try
             {
-                T result = await attempt();
-                RequireAlive();
-                return result;
+                result = await attempt();
+                failure = null;
             }
             catch (RpcException e) when (e.Status.Detail is "etcdserver: invalid auth token" or "etcdserver: user name is empty" or "etcdserver: revision of auth store is old")
             {
@@ -280,11 +278,9 @@ internal sealed class AbusedCluster : IAsyncDisposable
             }
 
             RequireAlive();
-            if (time.Elapsed > TimeSpan.FromMinutes(1))
-                Assert.Fail($"{Doing}: waited too long for {what}: {failure.Message}\n{_cluster.Logs()}");
-
-            await Task.Delay(TimeSpan.FromMilliseconds(50), Cancel);
-        }
+            return failure is null;
+        }, what, () => $"{Doing}: {failure?.Message}\n{_cluster.Logs()}");
+        return result;
     }
 
     private void RequireAlive()

@@ -7,9 +7,6 @@ namespace Etcd.Interop.Tests.Program.Installations;
 /// <summary>What <c>tools/archive</c> makes; or, if ETCD_TARBALL names one, that archive.</summary>
 public sealed class ServerArchive : IAsyncLifetime
 {
-    // Three native executables on two cores, if none of their parts has been built before.
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(30);
-
     private readonly TempFolder _folder = new();
 
     /// <summary>The archive.</summary>
@@ -22,12 +19,13 @@ public sealed class ServerArchive : IAsyncLifetime
 
         using Process script = ExternalPrograms.Start(
             new ProcessStartInfo(Path.Combine(Repository.Root, "tools", "archive"), [_folder.Path]) { RedirectStandardOutput = true });
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(TestContext.Current.CancellationToken);
-        patience.CancelAfter(Patience);
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(TestContext.Current.CancellationToken);
+        // Three native executables on two cores, if none of their parts has been built before.
+        limit.CancelAfter(2 * CapturedProcess.BuildTimeout);
         try
         {
-            File = (await script.StandardOutput.ReadToEndAsync(patience.Token)).TrimEnd('\n');
-            await script.WaitForExitAsync(patience.Token);
+            File = (await script.StandardOutput.ReadToEndAsync(limit.Token)).TrimEnd('\n');
+            await script.WaitForExitAsync(limit.Token);
             Assert.True(script.ExitCode == 0, "tools/archive failed; its output is that of the tests");
         }
         finally

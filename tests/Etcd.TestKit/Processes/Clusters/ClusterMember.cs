@@ -13,7 +13,7 @@ internal sealed class ClusterMember : IAsyncDisposable
     // The kernel takes up to a second to notice that a connection is dead; the channel's back-off must not add to that.
     private static readonly TimeSpan ReconnectFirst = TimeSpan.FromMilliseconds(10);
     private static readonly TimeSpan ReconnectMax = TimeSpan.FromMilliseconds(100);
-    private static readonly TimeSpan StatusPatience = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan StatusTimeout = TimeSpan.FromSeconds(2);
 
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("etcd-cluster-");
     private CapturedProcess? _process;
@@ -123,7 +123,7 @@ internal sealed class ClusterMember : IAsyncDisposable
         try
         {
             StatusResponse status = await new Maintenance.MaintenanceClient(Channel).StatusAsync(
-                new StatusRequest(), deadline: DateTime.UtcNow + StatusPatience, cancellationToken: cancellation);
+                new StatusRequest(), deadline: DateTime.UtcNow + StatusTimeout, cancellationToken: cancellation);
             Id = status.Header.MemberId;
             return status;
         }

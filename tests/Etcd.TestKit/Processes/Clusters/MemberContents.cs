@@ -28,7 +28,7 @@ internal static class MemberContents
     public static async Task<IReadOnlyList<Event>> EventsAsync(ClusterMember member, long last, CancellationToken cancellation)
     {
         using AsyncDuplexStreamingCall<WatchRequest, WatchResponse> call =
-            new Watch.WatchClient(member.Channel).Watch(deadline: DateTime.UtcNow + CapturedProcess.Patience, cancellationToken: cancellation);
+            new Watch.WatchClient(member.Channel).Watch(deadline: DateTime.UtcNow + Patience, cancellationToken: cancellation);
         await call.RequestStream.WriteAsync(
             new WatchRequest { CreateRequest = new WatchCreateRequest { Key = First, RangeEnd = First, StartRevision = 1 } }, cancellation);
         var events = new List<Event>();

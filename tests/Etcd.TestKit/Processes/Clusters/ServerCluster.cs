@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Text.Json.Nodes;
 using Etcd.Protocol.Etcdserverpb;
 using Grpc.Core;
@@ -11,9 +10,6 @@ namespace Etcd.TestKit.Processes.Clusters;
 /// </summary>
 internal sealed class ServerCluster : IAsyncDisposable
 {
-    private static readonly TimeSpan Patience = 2 * CapturedProcess.Patience;
-    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
-
     private readonly List<ClusterMember> _members;
     private readonly IReadOnlyList<string> _flags;
 
@@ -214,17 +210,8 @@ internal sealed class ServerCluster : IAsyncDisposable
 
     /// <summary>Waits until a condition of the cluster holds.</summary>
     /// <exception cref="TimeoutException">It did not hold in time; the message has the end of each member's log.</exception>
-    public async Task WaitUntilAsync(string what, Func<Task<bool>> holds, CancellationToken cancellation)
-    {
-        long started = Stopwatch.GetTimestamp();
-        while (!await holds())
-        {
-            if (Stopwatch.GetElapsedTime(started) > Patience)
-                throw new TimeoutException($"waited for {what};\n{Logs()}");
-
-            await Task.Delay(PollInterval, cancellation);
-        }
-    }
+    public Task WaitUntilAsync(string what, Func<Task<bool>> holds, CancellationToken cancellation) =>
+        UntilAsync(() => cancellation.IsCancellationRequested ? Task.FromCanceled<bool>(cancellation) : holds(), what, Logs);
 
     /// <summary>The end of each member's log, for error messages.</summary>
     public string Logs() => string.Join('\n', _members.Select(m =>
