@@ -27,7 +27,7 @@ public sealed class LostDiskTests : IDisposable
         IReadOnlyList<MemberPlace> places = MemberPlace.OnLoopback(3);
         await using var cluster = ServerCluster.Create(
             ServerProgram.Tested, places, "--unsafe-no-fsync", "--rejoin-after-data-loss", "--peer-client-cert-auth", $"--peer-trusted-ca-file={_authority.File}",
-            $"--peer-cert-file={own.File}", $"--peer-key-file={own.Key}");
+            $"--peer-cert-file={own.File}", $"--peer-key-file={own.Key}", "--bcrypt-cost=4");
         foreach (ClusterMember member in cluster.Members)
         {
             member.InitialCluster = string.Join(',', places.Select(static p => $"{p.Name}=https://{p.Peer}"));
@@ -36,8 +36,8 @@ public sealed class LostDiskTests : IDisposable
 
         await cluster.StartAsync(Token);
         await Load.PutAsync(cluster, "k", Keys, Token);
-        await EtcdCtl.RunAsync(cluster.Members[0].Place.Client, ["user", "add", "root:secret"], Token);
-        await EtcdCtl.RunAsync(cluster.Members[0].Place.Client, ["user", "grant-role", "root", "root"], Token);
+        await CtlAsync(cluster.Members[0], "user", "add", "root:secret");
+        await CtlAsync(cluster.Members[0], "user", "grant-role", "root", "root");
         await CtlAsync(cluster.Members[0], "auth", "enable");
 
         await Task.WhenAll(cluster.Members.Select(static m => m.KillAsync(Token)));
@@ -55,12 +55,10 @@ public sealed class LostDiskTests : IDisposable
             Assert.Equal($"{i}\n", await CtlAsync(lost, "--user=root:secret", "get", $"k{i}", "--print-value-only"));
     }
 
-    /// <summary>Runs etcdctl, again if need be: it waits for five seconds only, which a busy machine may need for an election or a password.</summary>
     private static async Task<string> CtlAsync(ClusterMember member, params string[] command)
     {
-        CommandResult? result = null;
-        await member.Process.WaitUntilAsync(
-            string.Join(' ', command), async () => (result = await EtcdCtl.RunAsync(member.Place.Client, command, Token)).ExitCode == 0, Token);
-        return result!.Stdout;
+        CommandResult result = await EtcdCtl.RunAsync(member.Place.Client, command, Token);
+        Assert.True(result.ExitCode == 0, result.ToString());
+        return result.Stdout;
     }
 }

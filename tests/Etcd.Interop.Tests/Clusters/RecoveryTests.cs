@@ -131,7 +131,8 @@ public sealed class RecoveryTests : IAsyncLifetime
     [Fact]
     public async Task The_archive_is_taken_if_it_is_newer_than_the_survivor()
     {
-        await RefusesAsync("a quorum", "--gone=m0,m2", "--yes");
+        // It must always refuse. During an election, its reason is only that a quorum responds.
+        await UntilAsync(async () => (await RefusesAsync("a quorum", "--gone=m0,m2", "--yes")).Contains("has a quorum", StringComparison.Ordinal));
         await _cluster.KillAsync(1);
         await _cluster.PutAsync(0, "late", 88);
         await _cluster.StopAsync(0, 2);
@@ -249,10 +250,11 @@ public sealed class RecoveryTests : IAsyncLifetime
             await File.WriteAllTextAsync(piece, "damaged", Cancel);
     }
 
-    private async Task RefusesAsync(string why, params string[] flags)
+    private async Task<string> RefusesAsync(string why, params string[] flags)
     {
         CommandResult result = await _cluster.RecoverAsync(flags);
         Assert.True(result.ExitCode == 1 && result.Output.Contains(why, StringComparison.Ordinal), result.ToString());
+        return result.Output;
     }
 
     private async Task<CommandResult> RecoversAsync(params string[] flags)

@@ -25,6 +25,7 @@ public sealed class ExactlyOnceProofTests
         await cluster.StartAsync(Token);
         await using var writers = new SdkWriters(cluster);
         var faults = new ProcessFaults(cluster, writers);
+        ulong firstTerm = await cluster.WaitForTermAsync(Token);
 
         for (int kill = 1; kill <= Kills; kill++)
         {
@@ -37,5 +38,9 @@ public sealed class ExactlyOnceProofTests
         long version = await writers.VerifyAsync();
         writers.AssertNoneFailed();
         Assert.Equal(writers.Calls, version);
+        ulong terms = await cluster.WaitForTermAsync(Token) - firstTerm;
+        string summary = $"{Kills} kills, {Kills / KillsPerPause} pauses, {terms} terms, {version} puts";
+        TestContext.Current.TestOutputHelper!.WriteLine(summary);
+        Assert.True(terms >= (ulong)(Kills + (Kills / KillsPerPause)), $"Some faults deposed no leader: {summary}");
     }
 }
