@@ -16,6 +16,9 @@ public sealed class ChangeFeedTests
     {
         await using EtcdTestServer etcd = await EtcdTestServer.StartAsync(cancellationToken: Cancel);
         await using EtcdClient client = etcd.CreateClient();
+        foreach (int[] keys in Enumerable.Range(0, 600).Chunk(100))
+            await client.Kv.CommitAsync(new EtcdTxn().Then([.. keys.Select(static i => EtcdOp.Put($"many/{i}", ""))]), null, Cancel);
+
         var told = Channel.CreateUnbounded<long>();
         using var end = CancellationTokenSource.CreateLinkedTokenSource(Cancel);
         long seen = (await client.Kv.PutAsync("a", "", cancellationToken: Cancel)).Revision;
@@ -36,17 +39,14 @@ public sealed class ChangeFeedTests
             end.Token);
 
         long first = (await client.Kv.PutAsync("b", "", cancellationToken: Cancel)).Revision;
-        Assert.Equal(first, await told.Reader.ReadAsync(Cancel));
+        Assert.Equal(first, await told.Reader.ReadAsync(Cancel).AsTask().WaitAsync(Patience, Cancel));
 
-        for (int i = 0; i < 50; i++)
-            await client.Kv.CommitAsync(new EtcdTxn().Then([.. Enumerable.Range(0, 100).Select(j => EtcdOp.Put($"{i}/{j}", ""))]), null, Cancel);
+        // In one revision, it is a flood however slowly the machine writes.
+        await client.Kv.DeleteAsync(EtcdRange.Prefix("many/"), null, Cancel);
 
-        await reloaded.Task.WaitAsync(Cancel);
+        await reloaded.Task.WaitAsync(Patience, Cancel);
         long last = (await client.Kv.PutAsync("c", "", cancellationToken: Cancel)).Revision;
-        while (await told.Reader.ReadAsync(Cancel) != last)
-        {
-            // Some of the flood may be told too.
-        }
+        Assert.Equal(last, await told.Reader.ReadAsync(Cancel).AsTask().WaitAsync(Patience, Cancel));
 
         await end.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => running);

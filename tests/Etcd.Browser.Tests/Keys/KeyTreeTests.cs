@@ -43,7 +43,9 @@ public sealed class KeyTreeTests
         string[] followed = TreeText.Of(tree);
         // Behind the page that was read, changes are not shown. Its last entry is where it ended, however many came and went since.
         await tree.ReloadAsync(Cancel);
-        Assert.Equal(TreeText.Of(tree).Take(90), followed.Take(90));
+        int common = Math.Min(TreeText.Of(tree).Length, followed.Length) - 2; // Without the rows for the next page and for shut/.
+        Assert.InRange(common, 60, int.MaxValue);
+        Assert.Equal(TreeText.Of(tree)[..common], followed[..common]);
         Assert.Equal(TreeText.Of(tree)[^1], followed[^1]);
     });
 

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Diagnostics;
 using Etcd.Protocol.Errors;
 using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Io.Os;
