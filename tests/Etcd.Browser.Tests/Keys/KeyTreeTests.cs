@@ -2,6 +2,7 @@ using Etcd.Browser.Keys;
 using Etcd.Browser.Stores;
 using Etcd.Client;
 using Etcd.Testing;
+using Etcd.TestKit;
 
 namespace Etcd.Browser.Tests.Keys;
 
@@ -11,11 +12,12 @@ public sealed class KeyTreeTests
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task It_follows_changes()
+    [Trait("Category", "Random")]
+    public Task It_follows_changes() => Seeded.EachAsync(1, async seed =>
     {
         await using EtcdTestServer etcd = await EtcdTestServer.StartAsync(cancellationToken: Cancel);
         await using EtcdClient client = etcd.CreateClient();
-        var random = new Random(11);
+        var random = new Random(seed);
         for (int i = 0; i < 150; i++)
             await client.Kv.PutAsync($"open/{i:000}", "", cancellationToken: Cancel);
 
@@ -41,9 +43,11 @@ public sealed class KeyTreeTests
         string[] followed = TreeText.Of(tree);
         // Behind the page that was read, changes are not shown. Its last entry is where it ended, however many came and went since.
         await tree.ReloadAsync(Cancel);
-        Assert.Equal(TreeText.Of(tree).Take(90), followed.Take(90));
+        int common = Math.Min(TreeText.Of(tree).Length, followed.Length) - 2; // Without the rows for the next page and for shut/.
+        Assert.InRange(common, 60, int.MaxValue);
+        Assert.Equal(TreeText.Of(tree)[..common], followed[..common]);
         Assert.Equal(TreeText.Of(tree)[^1], followed[^1]);
-    }
+    });
 
     [Fact]
     public async Task It_shows_an_earlier_revision_with_the_same_folders_open()
