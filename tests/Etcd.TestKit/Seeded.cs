@@ -52,7 +52,7 @@ public static class Seeded
             {
                 await test(seed);
             }
-            catch (Exception e) when (e is not SkipException && !cancellation.IsCancellationRequested)
+            catch (Exception e) when (e is not SkipException && !(e is OperationCanceledException && cancellation.IsCancellationRequested))
             {
                 throw new XunitException($"Seed {seed} failed. Replay it with:\n{ReplayCommand(seed)}", e);
             }

@@ -42,7 +42,7 @@ internal sealed class Consumer : IDisposable
         using Process process = ExternalPrograms.Start(
             new ProcessStartInfo("dotnet", arguments) { RedirectStandardOutput = true, WorkingDirectory = folder });
         using var patience = CancellationTokenSource.CreateLinkedTokenSource(TestContext.Current.CancellationToken);
-        patience.CancelAfter(CapturedProcess.BuildPatience);
+        patience.CancelAfter(CapturedProcess.BuildTimeout);
         try
         {
             string output = await process.StandardOutput.ReadToEndAsync(patience.Token);

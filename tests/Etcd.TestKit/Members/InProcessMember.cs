@@ -56,6 +56,7 @@ internal sealed class InProcessMember : IAsyncDisposable
             ListenClientUrls = [EtcdUrl.Parse(Url)],
             AdvertiseClientUrls = [EtcdUrl.Parse(Url)],
             UnsafeNoFsync = true,
+            BcryptCost = 4,
         });
 
         _member = MemberThreads.Open(options, OsFileSystem.Instance, TimeProvider.System, NullLogger.Instance, leaseClock: _clock);
