@@ -7,8 +7,9 @@ internal static class FreePorts
     public const int Attempts = 5;
 
     // Below the range that systems use for outgoing connections, so that none of those can take the port while the server is stopped.
-    private const int First = 20_000;
-    private const int End = 32_000;
+    // This repository's other tests reserve the ports from 20,000 on.
+    private const int First = 10_200;
+    private const int End = 20_000;
 
     public static int Any() => Random.Shared.Next(First, End);
 

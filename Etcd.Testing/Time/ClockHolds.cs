@@ -6,7 +6,7 @@ namespace Etcd.Testing.Time;
 /// <summary>The work that a clock waits for before each step. Any thread may add some; one at a time asks.</summary>
 internal sealed class ClockHolds(ClockedServers servers)
 {
-    // Work that stays busy may be waiting for the test, or for time in a way that the clock cannot see. It is then ignored until it rests.
+    // Work that stays busy may be waiting for the test, or for time in a way that the clock cannot see. It is then ignored until it rests, or until the next advance.
     // That is to be expected of a job, and of a client whose member is down. Anything else is more likely slowed by a busy machine.
     private static readonly TimeSpan ShortLimit = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan LongLimit = TimeSpan.FromMinutes(1);
@@ -45,7 +45,7 @@ internal sealed class ClockHolds(ClockedServers servers)
         }, isJob: true);
     }
 
-    /// <summary>The time since the last advance does not count as waiting.</summary>
+    /// <summary>Each advance waits anew: the test may have released what was stuck.</summary>
     public void RestartLimits()
     {
         foreach (Hold hold in _holds)
@@ -85,7 +85,7 @@ internal sealed class ClockHolds(ClockedServers servers)
             return !_isIgnored;
         }
 
-        public void RestartLimit() => _busySince = null;
+        public void RestartLimit() => (_busySince, _isIgnored) = (null, false);
 
         public void Dispose() => ImmutableInterlocked.Update(ref owner._holds, holds => holds.Remove(this));
     }

@@ -20,7 +20,6 @@ internal sealed class NullArguments(Assembly assembly)
     // Not an address, so that a call that goes through although it should not connects to nothing.
     private const string Text = "no address";
 
-
     private readonly Dictionary<Type, object> _known = new()
     {
         [typeof(string)] = Text,

@@ -22,13 +22,14 @@ public static class Waiting
     {
         TimeProvider clock = WaitingClock;
         long began = clock.GetTimestamp();
-        while (!await holds())
+        for (long polled = began; !await holds(); polled = clock.GetTimestamp())
         {
             TimeSpan waited = clock.GetElapsedTime(began);
             if (waited > Patience)
                 throw new TimeoutException($"Timed out waiting for {what}\n{details?.Invoke()}".TrimEnd());
-            // A long wait polls less often, to leave the CPU to what it waits for.
-            await Task.Delay(TimeSpan.FromMilliseconds(Math.Clamp(waited.TotalMilliseconds / 200, 5, 100)), clock, TestContext.Current.CancellationToken);
+            // A long wait or a costly condition polls less often, to leave the CPU to what it waits for.
+            double pause = Math.Max(waited.TotalMilliseconds / 200, 2 * clock.GetElapsedTime(polled).TotalMilliseconds);
+            await Task.Delay(TimeSpan.FromMilliseconds(Math.Clamp(pause, 5, 100)), clock, TestContext.Current.CancellationToken);
         }
     }
 

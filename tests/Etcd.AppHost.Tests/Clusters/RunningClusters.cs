@@ -19,7 +19,6 @@ public sealed class RunningClusters : IAsyncLifetime, ICollectionFixture<Running
     public const string Secure = "vault";
     public const string Password = "p;w\"d='1'";
 
-
     private readonly string _directory = Directory.CreateTempSubdirectory("clusters-").FullName;
 
     public DistributedApplication Application { get; private set; } = null!;

@@ -13,7 +13,7 @@ public sealed class RollbackCommandTests : IAsyncLifetime
 
     public async ValueTask InitializeAsync()
     {
-        _member = await InProcessMember.StartAsync(configure: static o => o with { BcryptCost = 4 }, clock: _clock);
+        _member = await InProcessMember.StartAsync(clock: _clock);
         await SucceedAsync("put", "config/color", "blue");
         await SucceedAsync("put", "config/size", "4");
         await SucceedAsync("put", "other", "1");

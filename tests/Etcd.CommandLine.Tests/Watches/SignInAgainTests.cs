@@ -8,7 +8,7 @@ public sealed class SignInAgainTests
     [Fact]
     public async Task Streaming_commands_continue_after_a_restart()
     {
-        await using InProcessMember member = await InProcessMember.StartAsync(configure: static o => o with { BcryptCost = 4 });
+        await using InProcessMember member = await InProcessMember.StartAsync();
         await RunAsync("--endpoints", member.Url, "--command-timeout=1m", "user", "add", "root:secret");
         await RunAsync("--endpoints", member.Url, "--command-timeout=1m", "auth", "enable");
         string[] root = ["--endpoints", member.Url, "--user", "root:secret", "--command-timeout=1m", "--dial-timeout=1m"];

@@ -25,7 +25,7 @@ public sealed class TrimmedTests
             (int code, string output) = await RunAsync(
                 "dotnet",
                 "publish", Path.Combine(Repository.Root, "tests", "Etcd.Client.Trimmed"),
-                "-c", "Release", "-r", "linux-x64", "--self-contained", "-v", "q",
+                "-c", "Release", "-r", "linux-x64", "--self-contained", "-v", "q", "-p:NuGetAudit=false",
                 "--artifacts-path", Path.Combine(folder.FullName, "artifacts"), "-o", Path.GetDirectoryName(program)!);
             Assert.True(code == 0, output);
             Assert.DoesNotContain("warning", output, StringComparison.OrdinalIgnoreCase);

@@ -64,7 +64,7 @@ public sealed class ConfigurationProofTests : ConfigurationSuite
         {
             int[] due = [.. all.Select(followed => followed.Told.Changes + ChangesPerFault)];
             trouble.Next();
-            await Waiting.UntilAsync(() => all.Index().All(each => each.Item.Told.Changes >= due[each.Index]), details: State);
+            await Waiting.UntilAsync(() => all.Index().All(each => each.Item.Told.Changes >= due[each.Index]), details: State).WaitAsync(longest.Token);
         }
 
         await killing;

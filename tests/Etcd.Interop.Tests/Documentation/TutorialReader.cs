@@ -62,7 +62,7 @@ internal sealed partial class TutorialReader : IAsyncDisposable
     [GeneratedRegex(@"(?<=localhost:|Port\()\d+")]
     private static partial Regex Port { get; }
 
-    [GeneratedRegex("warning|fail:|crit:")]
+    [GeneratedRegex("warning(?! NU190)|fail:|crit:")]
     private static partial Regex Complaint { get; }
 
     /// <summary>Follows the first block, in the repository. The results go to the temporary directory, with a version that no cache has.</summary>

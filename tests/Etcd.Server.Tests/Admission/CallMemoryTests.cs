@@ -325,10 +325,13 @@ public sealed class CallMemoryTests : IAsyncLifetime
 
     private static async Task<string> RefusalAsync<T>(AsyncUnaryCall<T> call) => (await Assert.ThrowsAsync<RpcException>(() => call.ResponseAsync)).Status.Detail;
 
-    private static Task UntilServedAsync(Func<Task> call)
+    // After PatienceWithFew, a stalled holder is evicted in any case, which would prove nothing.
+    private static async Task UntilServedAsync(Func<Task> call)
     {
+        long began = TimeProvider.System.GetTimestamp();
         Exception? refusal = null;
-        return UntilAsync(async () => (refusal = await Record.ExceptionAsync(call)) is null, "a call that is served", () => $"{refusal}");
+        await UntilAsync(async () => (refusal = await Record.ExceptionAsync(call)) is null, "a call that is served", () => $"{refusal}");
+        Assert.InRange(TimeProvider.System.GetElapsedTime(began), TimeSpan.Zero, AdmissionControl.PatienceWithFew * 2 / 3);
     }
 
     private static HttpRequestMessage Stalling(string stops)

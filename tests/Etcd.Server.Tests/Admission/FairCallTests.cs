@@ -4,10 +4,13 @@ using Etcd.Protocol.Usagepb;
 using Etcd.Server.Admission;
 using Etcd.Server.Api.Metrics;
 using Etcd.Server.Hosting.Flags;
+using Etcd.Server.Primitives;
 using Etcd.Server.Tests.Api;
+using Etcd.TestKit.Processes;
 using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Net.Client;
+
 using AuthClient = Etcd.Protocol.Etcdserverpb.Auth.AuthClient;
 using LeaseClient = Etcd.Protocol.Etcdserverpb.Lease.LeaseClient;
 using LockClient = Etcd.Protocol.V3Lockpb.Lock.LockClient;
@@ -194,7 +197,10 @@ public sealed class FairCallTests : IAsyncLifetime
             // The shared channel is root's.
             int limit = _host.Member.Admission.Budget.Connections;
             for (int i = 1; i < limit; i++)
-                await ReadAsync(_noisy);
+            {
+                if (await Record.ExceptionAsync(() => ReadAsync(_noisy)) is { } failure)
+                    Assert.Fail($"Connection {i + 1} of {limit} failed. Callers: {string.Join(", ", await CallersAsync())}\n{failure}");
+            }
 
             await Assert.ThrowsAsync<RpcException>(() => ReadAsync(_noisy));
             await ReadAsync(_quiet);
@@ -207,7 +213,8 @@ public sealed class FairCallTests : IAsyncLifetime
 
         async Task ReadAsync(CallOptions user)
         {
-            channels.Add(GrpcChannel.ForAddress(_host.Http.BaseAddress!));
+            // With its own HttpClient, a channel opens no sockets in the background.
+            channels.Add(GrpcChannel.ForAddress(_host.Http.BaseAddress!, new() { HttpClient = new(), DisposeHttpClient = true }));
             await new KV.KVClient(channels[^1]).RangeAsync(new() { Key = Text("k") }, user);
         }
     }
@@ -235,7 +242,9 @@ public sealed class FairCallTests : IAsyncLifetime
     private async Task StartAsync(params string[] flags)
     {
         ServerOptions given = ServerFlags.Parse(["--bcrypt-cost=4", "--auth-token-ttl=3600", .. flags], new Dictionary<string, string>()).Options;
-        _host = await ApiHost.StartAsync(options => given with { DataDir = options.DataDir, ListenClientUrls = options.ListenClientUrls, UnsafeNoFsync = true });
+        // Connections are counted, so it takes a port that no client of an earlier test still dials.
+        var url = EtcdUrl.Parse($"http://127.0.0.1:{FreePorts.Take()}");
+        _host = await ApiHost.StartAsync(options => given with { DataDir = options.DataDir, ListenClientUrls = [url], UnsafeNoFsync = true });
         var auth = new AuthClient(_host.Channel);
         var anonymous = new CallOptions(cancellationToken: Cancel);
         string[] users = ["root", "noisy", "quiet"];

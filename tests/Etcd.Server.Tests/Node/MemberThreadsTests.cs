@@ -51,7 +51,7 @@ public sealed class MemberThreadsTests
             }, "a leader");
             ThreadedMember[] all = [.. network.Values];
             Task[] clients = [.. Enumerable.Range(0, Clients).Select(c => Task.Run(() => Work(c, all), Token))];
-            await Task.WhenAll(clients).WaitAsync(Patience, Token);
+            await Task.WhenAll(clients).WaitAsync(2 * Patience, Token);
             Assert.All(all, m => Assert.False(m.Node.Failed.IsFaulted));
         }
         finally

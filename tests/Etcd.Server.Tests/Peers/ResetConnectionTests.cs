@@ -40,9 +40,9 @@ public sealed class ResetConnectionTests
                 accepted.Close(0);
             }
         }
-        catch (Exception e) when (e is SocketException or ObjectDisposedException)
+        catch (Exception e) when (e is SocketException or InvalidOperationException)
         {
-            // The listener has stopped.
+            // The listener has stopped, during an accept or between two.
         }
     }
 }

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using Etcd.Simulation.Checkers;
+using Etcd.Simulation.Faults;
 using Etcd.Simulation.Mutations;
 
 namespace Etcd.Simulation.Runs;
@@ -72,7 +73,7 @@ internal static class SimulatorCommands
             catch (SimulationFailure found) when (found.Checker != ThreadPoolChecker.Rule)
             {
                 // Without this control, a bug in the product would pass for any mutation.
-                new Simulator(seed).Run(onlyVolumes: bug is VolumeMutation);
+                new Simulator(seed, mutation: bug is VolumeMutation ? new VolumeMutation() : new SameOptions(bug)).Run();
                 return found;
             }
         }
@@ -159,5 +160,10 @@ internal static class SimulatorCommands
     {
         int at = Array.IndexOf(args, name);
         return at >= 0 && at + 1 < args.Length ? args[at + 1] : null;
+    }
+
+    private sealed class SameOptions(Mutation bug) : Mutation
+    {
+        public override SwarmOptions Adjust(SwarmOptions options) => bug.Adjust(options);
     }
 }

@@ -255,6 +255,7 @@ internal sealed class AbusedCluster : IAsyncDisposable
     /// <summary>Repeats what fails for the moment, as a client would. A member that has ended or run out of memory fails the test at once.</summary>
     private async Task<T> RetryAsync<T>(string what, Func<Task<T>> attempt)
     {
+        long began = TimeProvider.System.GetTimestamp();
         T result = default!;
         Exception? failure = null;
         await UntilAsync(async () =>
@@ -278,8 +279,10 @@ internal sealed class AbusedCluster : IAsyncDisposable
             }
 
             RequireAlive();
+            if (failure is not null && TimeProvider.System.GetElapsedTime(began) > TimeSpan.FromMinutes(1))
+                Assert.Fail($"{Doing}: {what} was not served for a minute: {failure.Message}\n{_cluster.Logs()}");
             return failure is null;
-        }, what, () => $"{Doing}: {failure?.Message}\n{_cluster.Logs()}");
+        });
         return result;
     }
 
