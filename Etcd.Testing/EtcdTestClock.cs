@@ -83,7 +83,7 @@ public sealed class EtcdTestClock : TimeProvider, IControlledClock
 
     /// <summary>
     /// Lets time pass, from one timer or lease expiry to the next. At each, it waits for the calls of this clock's clients, for schedules and
-    /// partitions, and for running jobs without a pending delay by this clock. If one stays busy, it warns on standard error and goes on.
+    /// partitions, and for running jobs without a pending delay by this clock. If one stays busy, it warns on standard error and continues.
     /// </summary>
     /// <param name="duration">How much time passes. Zero only waits.</param>
     /// <param name="cancellationToken">Stops the clock where it is.</param>

@@ -125,7 +125,7 @@ public sealed class EtcdClientOptions
     /// </summary>
     public string? LockHolder { get; set; }
 
-    /// <summary>The clock for lease renewals and retry delays. The default is the system's.</summary>
+    /// <summary>The clock for lease renewals, lock timeouts and, unless it is an EtcdTestClock, retry delays. The default is the system's.</summary>
     public TimeProvider TimeProvider { get; set; } = TimeProvider.System;
 
     /// <summary>

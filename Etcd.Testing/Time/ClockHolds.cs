@@ -6,8 +6,9 @@ namespace Etcd.Testing.Time;
 /// <summary>The work that a clock waits for before each step. Any thread may add some; one at a time asks.</summary>
 internal sealed class ClockHolds(ClockedServers servers)
 {
-    // Work that stays busy may be waiting for the test, or for time in a way that the clock cannot see. It is then ignored until it rests, or until the next advance.
+    // Work that stays busy may be waiting for the test, or for time in a way that the clock cannot see.
     // That is to be expected of a job, and of a client whose member is down. Anything else is more likely slowed by a busy machine.
+    // After its limit, work is ignored until it rests, or until the next advance.
     private static readonly TimeSpan ShortLimit = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan LongLimit = TimeSpan.FromMinutes(1);
 
@@ -45,7 +46,7 @@ internal sealed class ClockHolds(ClockedServers servers)
         }, isJob: true);
     }
 
-    /// <summary>Each advance waits anew: the test may have released what was stuck.</summary>
+    /// <summary>Each advance waits again: the test may have released what was stuck.</summary>
     public void RestartLimits()
     {
         foreach (Hold hold in _holds)
@@ -79,7 +80,7 @@ internal sealed class ClockHolds(ClockedServers servers)
             if (!_isIgnored && Stopwatch.GetElapsedTime(_busySince ??= Stopwatch.GetTimestamp()) is var waited && waited > limit())
             {
                 _isIgnored = true;
-                Console.Error.WriteLine($"{nameof(EtcdTestClock)} has waited {waited.TotalSeconds:0} s for {what}, and goes on without it.");
+                Console.Error.WriteLine($"{nameof(EtcdTestClock)} has waited {waited.TotalSeconds:0} s for {what}, and continues without it.");
             }
 
             return !_isIgnored;

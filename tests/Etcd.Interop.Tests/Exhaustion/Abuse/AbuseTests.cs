@@ -37,7 +37,7 @@ public sealed class AbuseTests(ITestOutputHelper output)
     [Fact]
     [Trait("Category", "Slow")]
     [Trait("Category", "Random")]
-    public Task Many_seeds_are_survived() => Seeded.EachAsync(4, seed => RunAsync((seed - 1) / 7 % 2 == 0 ? 128 : 512, seed - 1, burstsPerField: 1));
+    public Task Many_seeds_are_survived() => Seeded.EachAsync(7, seed => RunAsync((seed - 1) / 7 % 2 == 0 ? 128 : 512, seed, burstsPerField: 1));
 
     // Requests with many fields, directly or nested, have more ways to be extreme.
     private static int FieldsOf(MessageDescriptor type, int depth = 0) => type.Fields.InDeclarationOrder()
