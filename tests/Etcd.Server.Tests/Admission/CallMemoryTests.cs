@@ -58,17 +58,25 @@ public sealed class CallMemoryTests : IAsyncLifetime
         using (var stalled = new HttpClient(new SocketsHttpHandler { InitialHttp2StreamWindowSize = ushort.MaxValue }) { BaseAddress = _host.Http.BaseAddress })
         {
             List<Task<HttpResponseMessage>> calls = [];
+            void Stall() => calls.Add(stalled.SendAsync(Stalling(stops), HttpCompletionOption.ResponseHeadersRead, Cancel).MayFailLate());
             await UntilAsync(() =>
             {
-                calls.Add(stalled.SendAsync(Stalling(stops), HttpCompletionOption.ResponseHeadersRead, Cancel).MayFailLate());
+                Stall();
                 return Admission.Refusals[Refusal.Memory] + Admission.Refusals[Refusal.Stalled] > 0;
             }, "the memory to be full");
 
             // More than any of the stalled calls holds.
             var read = new TxnRequest { Success = { new RequestOp { RequestRange = All } } };
             using var channel = GrpcChannel.ForAddress(_host.Http.BaseAddress!, new GrpcChannelOptions { MaxReceiveMessageSize = null });
-            await UntilAsync(async () => await Record.ExceptionAsync(async () => await new KV.KVClient(channel).TxnAsync(read, Call)) is null, "a large read");
-            Assert.NotEqual(0, Admission.Refusals[Refusal.Stalled]);
+            await UntilAsync(async () =>
+            {
+                bool isServed = await Record.ExceptionAsync(async () => await new KV.KVClient(channel).TxnAsync(read, Call)) is null;
+                bool hasEvicted = Admission.Refusals[Refusal.Stalled] > 0;
+                // A call holds more while it builds its response than after it stalls, so there may be room again.
+                if (isServed && !hasEvicted)
+                    Stall();
+                return isServed && hasEvicted;
+            }, "a large read after an eviction");
             await Kv.PutAsync(LargePut, Call);
             stalled.CancelPendingRequests();
             foreach (Task<HttpResponseMessage> call in calls)
