@@ -56,8 +56,6 @@ public abstract class FailureTests : ClientSuite
         await UntilAsync(() => calling.IsCompleted || _failed.Count > methods.Length / 2);
         await ending.CancelAsync();
         await calling;
-        // Otherwise each session's disposal waits for its timeout.
-        await client.DisposeAsync();
 
         Assert.Empty(_leaks);
         Assert.True(methods.Length > 70, $"{methods.Length} methods");
