@@ -1,5 +1,5 @@
 using Etcd.Server.Archive.Writing;
-using Etcd.Server.Membership.Bootstrap;
+using Etcd.Server.Lifecycle.Bootstrap;
 using Etcd.Server.Primitives;
 using Etcd.Server.Wal;
 

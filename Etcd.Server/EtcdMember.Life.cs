@@ -1,14 +1,14 @@
 using Etcd.Protocol.Errors;
 using Etcd.Server.Admission;
 using Etcd.Server.Api.Provisioning;
+using Etcd.Server.DataDirectory;
 using Etcd.Server.Leadership;
+using Etcd.Server.Lifecycle.Bootstrap;
 using Etcd.Server.Membership;
-using Etcd.Server.Membership.Bootstrap;
 using Etcd.Server.Node;
 using Etcd.Server.Peers.Services;
 using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
-using Etcd.Server.Recovery;
 using Etcd.Server.Storage.Disk;
 
 namespace Etcd.Server;

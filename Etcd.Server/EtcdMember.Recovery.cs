@@ -1,6 +1,6 @@
 using Etcd.Protocol.Errors;
 using Etcd.Server.Alarms;
-using Etcd.Server.ClusterRecovery;
+using Etcd.Server.Lifecycle.DisasterRecovery;
 using Etcd.Server.Membership;
 
 namespace Etcd.Server;

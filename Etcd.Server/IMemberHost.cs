@@ -1,7 +1,7 @@
+using Etcd.Server.DataDirectory;
 using Etcd.Server.Io;
 using Etcd.Server.Node;
 using Etcd.Server.Peers;
-using Etcd.Server.Recovery;
 using Microsoft.Extensions.Logging;
 
 namespace Etcd.Server;

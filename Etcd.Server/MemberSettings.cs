@@ -1,6 +1,7 @@
 using Etcd.Server.Admission;
 using Etcd.Server.Apply;
 using Etcd.Server.Archive;
+using Etcd.Server.DataDirectory;
 using Etcd.Server.Hosting;
 using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Io;
@@ -8,7 +9,6 @@ using Etcd.Server.Lease;
 using Etcd.Server.Node;
 using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
-using Etcd.Server.Recovery;
 using Etcd.Server.Storage;
 using Etcd.Server.Wal;
 using Etcd.Server.Watch;

@@ -1,13 +1,13 @@
 using System.Collections;
 using System.Globalization;
 using System.Runtime.InteropServices;
-using Etcd.Server.ClusterRecovery;
 using Etcd.Server.Diagnostics;
 using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Io.Os;
-using Etcd.Server.Membership.Bootstrap;
+using Etcd.Server.Lifecycle.Bootstrap;
+using Etcd.Server.Lifecycle.DisasterRecovery;
 using Etcd.Server.Primitives;
-using Etcd.Server.Snapshots.Restore;
+using Etcd.Server.Snapshots.OfflineRestore;
 using Etcd.Server.Tls;
 using Etcd.Server.Tls.Trust;
 using Microsoft.Extensions.Logging;

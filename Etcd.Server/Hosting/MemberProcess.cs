@@ -1,10 +1,10 @@
 using Etcd.Server.Api.Metrics;
-using Etcd.Server.ClusterRecovery;
 using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Hosting.Listeners;
 using Etcd.Server.Io.Os;
-using Etcd.Server.Membership.Bootstrap;
-using Etcd.Server.Membership.History;
+using Etcd.Server.Lifecycle.Bootstrap;
+using Etcd.Server.Lifecycle.DisasterRecovery;
+using Etcd.Server.Lifecycle.History;
 using Etcd.Server.Peers.Http;
 using Etcd.Server.Raft;
 using Etcd.Server.Tls;

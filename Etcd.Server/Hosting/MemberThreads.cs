@@ -1,12 +1,12 @@
+using Etcd.Server.DataDirectory.TakeOver;
 using Etcd.Server.Diagnostics;
 using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Io;
-using Etcd.Server.Membership.Bootstrap;
+using Etcd.Server.Lifecycle.Bootstrap;
 using Etcd.Server.Node;
 using Etcd.Server.Peers;
 using Etcd.Server.Peers.Http;
 using Etcd.Server.Primitives;
-using Etcd.Server.Recovery.TakeOver;
 using Etcd.Server.Tls;
 using Microsoft.Extensions.Hosting.Systemd;
 using Microsoft.Extensions.Logging;

@@ -1,4 +1,4 @@
-using Etcd.Server.Membership.History;
+using Etcd.Server.Lifecycle.History;
 using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
 

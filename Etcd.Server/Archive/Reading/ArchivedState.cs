@@ -1,4 +1,4 @@
-using Etcd.Server.Snapshots.Restore;
+using Etcd.Server.Snapshots.OfflineRestore;
 using Etcd.Server.Snapshots.State;
 
 namespace Etcd.Server.Archive.Reading;

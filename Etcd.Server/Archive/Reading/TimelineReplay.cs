@@ -2,7 +2,7 @@ using Etcd.Server.Commands;
 using Etcd.Server.Io;
 using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
-using Etcd.Server.Snapshots.Restore;
+using Etcd.Server.Snapshots.OfflineRestore;
 using Etcd.Server.Snapshots.State;
 using Etcd.Server.Storage;
 using Etcd.Server.Storage.Disk;

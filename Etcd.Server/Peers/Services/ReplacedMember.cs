@@ -1,6 +1,6 @@
 using Etcd.Protocol.Errors;
+using Etcd.Server.Lifecycle.Bootstrap;
 using Etcd.Server.Membership;
-using Etcd.Server.Membership.Bootstrap;
 using Etcd.Server.Node;
 using Etcd.Server.Primitives;
 using Microsoft.Extensions.Logging;

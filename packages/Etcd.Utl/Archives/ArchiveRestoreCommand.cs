@@ -3,7 +3,7 @@ using Etcd.CommandLine.Commands;
 using Etcd.CommandLine.Parsing;
 using Etcd.Server.Archive.Reading;
 using Etcd.Server.Io.Os;
-using Etcd.Server.Snapshots.Restore;
+using Etcd.Server.Snapshots.OfflineRestore;
 using Etcd.Utl.Snapshots;
 
 namespace Etcd.Utl.Archives;

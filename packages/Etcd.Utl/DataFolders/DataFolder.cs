@@ -1,6 +1,6 @@
+using Etcd.Server.DataDirectory;
+using Etcd.Server.DataDirectory.TakeOver;
 using Etcd.Server.Io;
-using Etcd.Server.Recovery;
-using Etcd.Server.Recovery.TakeOver;
 using Etcd.Server.Wal;
 
 namespace Etcd.Utl.DataFolders;

@@ -2,7 +2,7 @@ using Etcd.CommandLine.Commands;
 using Etcd.CommandLine.Output;
 using Etcd.CommandLine.Parsing;
 using Etcd.Server.Io.Os;
-using Etcd.Server.Snapshots.Restore;
+using Etcd.Server.Snapshots.OfflineRestore;
 using Etcd.Utl.Databases;
 
 namespace Etcd.Utl.DataFolders;

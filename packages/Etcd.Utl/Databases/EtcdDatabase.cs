@@ -1,7 +1,7 @@
 using Etcd.Server.Bolt;
 using Etcd.Server.Io;
 using Etcd.Server.Io.Os;
-using Etcd.Server.Snapshots.Restore;
+using Etcd.Server.Snapshots.OfflineRestore;
 using Etcd.Utl.DataFolders;
 
 namespace Etcd.Utl.Databases;

@@ -2,7 +2,7 @@ using Etcd.CommandLine;
 using Etcd.CommandLine.Commands;
 using Etcd.CommandLine.Parsing;
 using Etcd.Server.Io.Os;
-using Etcd.Server.Snapshots.Restore;
+using Etcd.Server.Snapshots.OfflineRestore;
 
 namespace Etcd.Utl.Snapshots;
 

@@ -4,7 +4,7 @@ using Etcd.CommandLine.Output;
 using Etcd.CommandLine.Parsing;
 using Etcd.Server.Io.Os;
 using Etcd.Server.Snapshots;
-using Etcd.Server.Snapshots.Restore;
+using Etcd.Server.Snapshots.OfflineRestore;
 using Etcd.Utl.DataFolders;
 
 namespace Etcd.Utl.Snapshots;

@@ -1,7 +1,7 @@
 using System.Globalization;
 using Etcd.CommandLine.Output;
 using Etcd.Server.Snapshots;
-using Etcd.Server.Snapshots.Restore;
+using Etcd.Server.Snapshots.OfflineRestore;
 using Etcd.Server.Storage.Damage;
 using Etcd.Server.Storage.Disk;
 using Etcd.Server.Wal;

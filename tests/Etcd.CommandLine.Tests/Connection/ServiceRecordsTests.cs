@@ -1,7 +1,7 @@
 using DnsClient;
 using Etcd.CommandLine.Output;
 using Etcd.Ctl.Connection;
-using Etcd.Server.Tests.Membership.Discovery;
+using Etcd.Server.Tests.Lifecycle.Discovery;
 
 namespace Etcd.CommandLine.Tests.Connection;
 

@@ -4,7 +4,7 @@ using Etcd.CommandLine.Help;
 using Etcd.Ctl;
 using Etcd.Interop.Tests.Comparison;
 using Etcd.Server.Hosting.Flags;
-using Etcd.Server.Snapshots.Restore;
+using Etcd.Server.Snapshots.OfflineRestore;
 using Etcd.TestKit.Processes;
 using Etcd.Utl;
 

@@ -38,7 +38,7 @@ public sealed class RoomTests
         ["Snapshots.Prepared"] = ["Admission", "Bolt", "Io", "Storage", "Snapshots.State"],
         ["Apply"] = ["Admission", "Bolt", "Storage", "Watch", "Lease", "Membership", "Auth", "Auth.Permissions", "Alarms", "Quota", "Commands", "Snapshots.State", "Raft", "Io"],
         ["Peers"] = ["Raft", "RaftWire", "Membership", "Snapshots", "Io"],
-        ["Recovery"] = ["Admission", "Wal", "Snapshots", "Snapshots.State", "Apply", "Commands", "Storage", "Lease", "Membership", "Auth", "Raft", "Io"],
+        ["DataDirectory"] = ["Admission", "Wal", "Snapshots", "Snapshots.State", "Apply", "Commands", "Storage", "Lease", "Membership", "Auth", "Raft", "Io"],
         ["Node"] =
         [
             "Raft", "Wal", "Snapshots", "Snapshots.State", "Apply", "Alarms", "Quota", "Commands", "Peers", "Storage", "Watch", "Lease", "Membership", "Auth", "Io",
@@ -56,10 +56,10 @@ public sealed class RoomTests
 
     /// <summary>The way in and out: these stand on the core, on each other, and on flags and listeners.</summary>
     private static readonly string[] Connections =
-        ["Diagnostics.Causes", "Tls", "Peers.Http", "Snapshots.Transfer", "Snapshots.Restore", "Archive.Reading", "Membership.Bootstrap", "Membership.Discovery", "Membership.History"];
+        ["Diagnostics.Causes", "Tls", "Peers.Http", "Snapshots.Transfer", "Snapshots.OfflineRestore", "Archive.Reading", "Lifecycle.Bootstrap", "Lifecycle.Discovery", "Lifecycle.History"];
 
     /// <summary>What puts the others together.</summary>
-    private static readonly string[] Top = ["Hosting", "Hosting.Flags", "Hosting.Listeners", "Hosting.SocketThread", "Diagnostics", "Upkeep", "Peers.Services", "ClusterRecovery"];
+    private static readonly string[] Top = ["Hosting", "Hosting.Flags", "Hosting.Listeners", "Hosting.SocketThread", "Diagnostics", "Upkeep", "Peers.Services", "Lifecycle.DisasterRecovery"];
 
     private static readonly Dictionary<string, string[]> Arrows = new(
         [
@@ -74,7 +74,7 @@ public sealed class RoomTests
     /// <summary>Rooms that may use protobuf messages; the others see values, bytes, the error table and the wire helpers.</summary>
     private static readonly string[] MayUseMessages =
     [
-        "Wal", "Snapshots", "Auth", "Auth.Permissions", "Commands", "Alarms", "Snapshots.State", "Apply", "Recovery", "Peers", "Compaction", "Membership.Versions",
+        "Wal", "Snapshots", "Auth", "Auth.Permissions", "Commands", "Alarms", "Snapshots.State", "Apply", "DataDirectory", "Peers", "Compaction", "Membership.Versions",
         "Admission.Estimates", "Admission.Calls", "Api", .. Connections, .. Top,
     ];
 

@@ -5,7 +5,7 @@ using Etcd.Server.Api.Lease;
 using Etcd.Server.Api.Watch;
 using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Lease;
-using Etcd.Server.Membership.Bootstrap;
+using Etcd.Server.Lifecycle.Bootstrap;
 using Etcd.Server.Primitives;
 using Etcd.Server.Tests.Api;
 using Etcd.TestKit.Processes;

@@ -1,5 +1,5 @@
 using Etcd.Server.Hosting.Flags;
-using Etcd.Server.Membership.Bootstrap;
+using Etcd.Server.Lifecycle.Bootstrap;
 using Etcd.Server.Primitives;
 using Etcd.TestKit;
 using Microsoft.Extensions.Logging.Testing;

@@ -1,6 +1,6 @@
 using Etcd.Server.Io.Os;
+using Etcd.Server.Lifecycle.Bootstrap;
 using Etcd.Server.Membership;
-using Etcd.Server.Membership.Bootstrap;
 using Etcd.Server.Peers.Services;
 using Etcd.Server.Primitives;
 using Etcd.TestKit.Members;

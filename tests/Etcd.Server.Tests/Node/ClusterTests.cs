@@ -1,8 +1,8 @@
 using Etcd.Protocol.Errors;
 using Etcd.Server.Commands;
+using Etcd.Server.DataDirectory;
 using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
-using Etcd.Server.Recovery;
 
 namespace Etcd.Server.Tests.Node;
 

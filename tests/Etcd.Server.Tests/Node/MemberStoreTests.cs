@@ -1,6 +1,6 @@
+using Etcd.Server.DataDirectory;
 using Etcd.Server.Io;
 using Etcd.Server.Primitives;
-using Etcd.Server.Recovery;
 using Etcd.Server.Storage.Disk;
 using Etcd.Server.Wal;
 

@@ -1,14 +1,14 @@
 using System.Collections.Concurrent;
 using Etcd.Server.Commands;
+using Etcd.Server.DataDirectory;
 using Etcd.Server.Hosting;
 using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Io;
-using Etcd.Server.Membership.Bootstrap;
+using Etcd.Server.Lifecycle.Bootstrap;
 using Etcd.Server.Node;
 using Etcd.Server.Peers;
 using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
-using Etcd.Server.Recovery;
 using Etcd.Server.Storage;
 using Etcd.TestKit.Disk;
 using Etcd.TestKit.Members;

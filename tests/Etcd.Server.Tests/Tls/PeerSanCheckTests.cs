@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using DnsClient;
-using Etcd.Server.Tests.Membership.Discovery;
+using Etcd.Server.Tests.Lifecycle.Discovery;
 using Etcd.Server.Tls;
 using Etcd.TestKit.Processes;
 

@@ -1,7 +1,7 @@
+using Etcd.Server.DataDirectory;
 using Etcd.Server.Io;
-using Etcd.Server.Membership.Bootstrap;
+using Etcd.Server.Lifecycle.Bootstrap;
 using Etcd.Server.Peers;
-using Etcd.Server.Recovery;
 using Etcd.Simulation.Engine;
 using Microsoft.Extensions.Logging.Abstractions;
 

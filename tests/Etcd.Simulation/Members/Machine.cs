@@ -1,11 +1,11 @@
 using System.Globalization;
 using Etcd.Server.Admission;
+using Etcd.Server.DataDirectory;
 using Etcd.Server.Io;
-using Etcd.Server.Membership.Bootstrap;
+using Etcd.Server.Lifecycle.Bootstrap;
 using Etcd.Server.Peers;
 using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
-using Etcd.Server.Recovery;
 using Etcd.Server.Storage.Disk;
 using Etcd.Server.Wal;
 using Etcd.Simulation.Checkers;

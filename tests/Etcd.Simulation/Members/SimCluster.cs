@@ -1,7 +1,7 @@
 using System.Globalization;
 using Etcd.Server.Commands;
+using Etcd.Server.Lifecycle.Bootstrap;
 using Etcd.Server.Membership;
-using Etcd.Server.Membership.Bootstrap;
 using Etcd.Server.Peers;
 using Etcd.Server.Primitives;
 using Etcd.Server.Raft;

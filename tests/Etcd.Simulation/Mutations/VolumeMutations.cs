@@ -1,4 +1,4 @@
-using Etcd.Server.Membership.Bootstrap;
+using Etcd.Server.Lifecycle.Bootstrap;
 using Etcd.Server.Raft;
 using Etcd.Simulation.Volumes;
 using Etcd.TestKit.Disk;

@@ -1,9 +1,9 @@
 using Etcd.Protocol.Errors;
 using Etcd.Protocol.Etcdserverpb;
 using Etcd.Server.Commands;
+using Etcd.Server.DataDirectory;
 using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
-using Etcd.Server.Recovery;
 using Etcd.Server.Wal;
 using Etcd.Simulation.Clients;
 using Etcd.Simulation.Engine;

@@ -1,13 +1,13 @@
 using Etcd.Server;
 using Etcd.Server.Admission;
+using Etcd.Server.DataDirectory;
 using Etcd.Server.Integrity;
 using Etcd.Server.Io;
-using Etcd.Server.Membership.Bootstrap;
+using Etcd.Server.Lifecycle.Bootstrap;
 using Etcd.Server.Node;
 using Etcd.Server.Peers;
 using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
-using Etcd.Server.Recovery;
 using Etcd.Server.Wal;
 using Etcd.Simulation.Checkers;
 using Etcd.Simulation.Engine;

@@ -1,8 +1,8 @@
 using Etcd.Server;
+using Etcd.Server.DataDirectory;
 using Etcd.Server.Io;
 using Etcd.Server.Node;
 using Etcd.Server.Peers;
-using Etcd.Server.Recovery;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Testing;
 

@@ -1,8 +1,8 @@
 using Etcd.Protocol.Etcdserverpb;
+using Etcd.Server.DataDirectory;
 using Etcd.Server.Io.Os;
 using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
-using Etcd.Server.Recovery;
 using Etcd.Server.Wal;
 using Etcd.TestKit.Processes;
 using Google.Protobuf;

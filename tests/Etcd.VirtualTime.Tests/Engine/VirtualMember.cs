@@ -4,7 +4,7 @@ using Etcd.Server.Api.Calls;
 using Etcd.Server.Hosting;
 using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Io;
-using Etcd.Server.Membership.Bootstrap;
+using Etcd.Server.Lifecycle.Bootstrap;
 using Etcd.Server.Node;
 using Etcd.Server.Peers;
 using Etcd.Server.Primitives;

@@ -2,7 +2,7 @@ using Etcd.Protocol.Errors;
 using Etcd.Protocol.Etcdserverpb;
 using Etcd.Server.Api.Maintenance;
 using Etcd.Server.Hosting.Flags;
-using Etcd.Server.Membership.Bootstrap;
+using Etcd.Server.Lifecycle.Bootstrap;
 using Etcd.Server.Primitives;
 using Etcd.Server.Tests.Api;
 using Etcd.Server.Tests.Clusters;

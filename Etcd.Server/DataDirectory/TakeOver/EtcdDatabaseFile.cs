@@ -1,0 +1,113 @@
+using System.Globalization;
+using System.Text;
+using Etcd.Server.Io;
+using Etcd.Server.Storage.Disk;
+
+namespace Etcd.Server.DataDirectory.TakeOver;
+
+/// <summary>
+/// <c>member/snap/db</c>, where etcd keeps a member's state. This server keeps its state elsewhere, and puts a file there that neither etcd
+/// nor etcdutl can open. Otherwise etcd, started on this folder by mistake, would serve an old state or none.
+/// </summary>
+/// <param name="files">The file system.</param>
+/// <param name="folder">The snapshots' folder.</param>
+/// <param name="syncs">Whether to sync writes to disk.</param>
+internal sealed class EtcdDatabaseFile(IFileSystem files, string folder, bool syncs)
+{
+    // etcd and etcdutl look for numbers in the first two pages. A length of whole sectors means that there is no hash at the end.
+    private const int GuardBytes = 1024;
+    private const string FirstLine = "This is no etcd database: Etcd.Server has this member's data.\n";
+    private const string Text = FirstLine + """
+
+        Its state is in ../store, its log in ../wal. This file keeps etcd and etcdutl from opening the folder: they
+        would find an old state here, or none.
+
+        To read what the member has, or to go back to etcd, while the server is stopped:
+
+            Etcd.Server snapshot export FILE --data-dir DIR
+            etcdutl snapshot restore FILE --data-dir NEW
+
+        If etcd had this folder before, the database that it left is beside this file, as db.etcd. What was written since
+        is not in it.
+
+        """;
+
+    private const string KeptName = "db.etcd";
+
+    public string FilePath { get; } = Path.Combine(folder, "db");
+
+    /// <summary>Whether there is a database of etcd's.</summary>
+    public bool IsEtcds => files.FileExists(FilePath) && !IsOurs();
+
+    /// <summary>Opens etcd's database for reading.</summary>
+    public Stream Open() => new DataFileStream(files.Open(FilePath, FileOpenMode.Read));
+
+    /// <summary>
+    /// Renames etcd's database, if there is one, and puts this server's file in its place; durable on return. After a crash or on a full
+    /// disk, there may be no file or still etcd's; the next start tries again. Until then the log has all that etcd would lack.
+    /// </summary>
+    /// <returns>The new path of etcd's database; null if there was none.</returns>
+    public string? TakePlace()
+    {
+        string? kept = null;
+        if (files.FileExists(FilePath))
+        {
+            if (IsOurs())
+            {
+                return null;
+            }
+
+            kept = FreeName();
+            files.Rename(FilePath, kept);
+            // Sync before reusing the name, or after a crash only the new file might exist.
+            Sync();
+        }
+
+        FullDisk.Try(WriteOurs);
+        return kept;
+    }
+
+    private void WriteOurs()
+    {
+        string temporary = FilePath + ".tmp";
+        using (IDataFile file = files.Open(temporary, FileOpenMode.CreateOrTruncate))
+        {
+            file.WriteAt(Encoding.ASCII.GetBytes(Text.PadRight(GuardBytes, '\n')), 0);
+            if (syncs)
+            {
+                file.FullSync();
+            }
+        }
+
+        files.Rename(temporary, FilePath);
+        Sync();
+    }
+
+    private bool IsOurs()
+    {
+        using IDataFile file = files.Open(FilePath, FileOpenMode.Read);
+        byte[] expected = Encoding.ASCII.GetBytes(FirstLine);
+        byte[] found = new byte[expected.Length];
+        return file.ReadAt(found, 0) == found.Length && found.AsSpan().SequenceEqual(expected);
+    }
+
+    /// <summary>The folder may switch between etcd and this server repeatedly; never replace an earlier database.</summary>
+    private string FreeName()
+    {
+        string name = Path.Combine(folder, KeptName);
+        for (int i = 2; files.FileExists(name); i++)
+        {
+            name = Path.Combine(folder, string.Create(CultureInfo.InvariantCulture, $"{KeptName}.{i}"));
+        }
+
+        return name;
+    }
+
+    private void Sync()
+    {
+        if (syncs)
+        {
+            files.SyncDirectory(folder);
+        }
+    }
+}

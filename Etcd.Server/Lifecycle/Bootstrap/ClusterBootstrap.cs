@@ -1,0 +1,274 @@
+using System.Security.Cryptography;
+using Etcd.Server.DataDirectory;
+using Etcd.Server.Hosting.Flags;
+using Etcd.Server.Io;
+using Etcd.Server.Lifecycle.Discovery;
+using Etcd.Server.Lifecycle.History;
+using Etcd.Server.Membership;
+using Etcd.Server.Peers;
+using Etcd.Server.Peers.Http;
+using Etcd.Server.Primitives;
+using Etcd.Server.Raft;
+using Etcd.Server.Tls;
+using Etcd.Server.Wal;
+using Microsoft.Extensions.Logging;
+
+namespace Etcd.Server.Lifecycle.Bootstrap;
+
+/// <summary>
+/// How a member starts: its identity, and the peers that it can contact before it knows its cluster. A member with data knows both from there.
+/// </summary>
+/// <param name="Self">The member's identity, used if it has no data.</param>
+/// <param name="KnownPeers">The other members, for a member that joins an existing cluster; otherwise empty.</param>
+internal sealed record ClusterBootstrap(MemberBootstrap Self, IReadOnlyList<PeerAddress> KnownPeers)
+{
+    /// <summary>The first starts that this member remembers; null for those in its folder.</summary>
+    public FirstStarts? Starts { get; init; }
+
+    /// <summary>Whether --force-new-cluster must be ignored; see <see cref="ForcedStart"/>.</summary>
+    public bool IsForceRefused { get; init; }
+
+    /// <summary>
+    /// The bootstrap of an initial member of a new cluster, from the flags alone. Does not check that the member is listed under its advertised URLs;
+    /// see <see cref="RequireListedAsync"/>.
+    /// </summary>
+    /// <param name="options">The flags.</param>
+    /// <exception cref="ClusterStartException">The flags contradict each other.</exception>
+    public static ClusterBootstrap New(ServerOptions options)
+    {
+        Require(InitialCluster.Of(options).Check(options));
+        Member[] members = Listed(options);
+        return new ClusterBootstrap(
+            new MemberBootstrap(members.Single(m => m.Name == options.Name).Id, ClusterIds.ForCluster(members.Select(m => m.Id)), members), []);
+    }
+
+    /// <summary>
+    /// Determines how a member starts. Without data, it asks the other members, and waits until they know whether it ever had any: under its id, only a
+    /// member that has all that it ever promised may vote.
+    /// </summary>
+    /// <param name="options">The flags.</param>
+    /// <param name="files">The file system.</param>
+    /// <param name="port">Answers the other members meanwhile, which may wait for this one.</param>
+    /// <param name="log">The log.</param>
+    /// <param name="cancellation">Cancels the wait.</param>
+    /// <param name="guard">Can forbid a new cluster under --auto-bootstrap.</param>
+    /// <param name="substitute">Lets the simulator replace the network, the clock and the random names of a member without data.</param>
+    /// <exception cref="ClusterStartException">The member cannot start this way.</exception>
+    /// <exception cref="WrongHistoryException">An earlier process has found its data to be wrong.</exception>
+    public static async Task<ClusterBootstrap> FindAsync(
+        ServerOptions options, IFileSystem files, IFirstStartPort port, ILogger log, CancellationToken cancellation,
+        IFoundingGuard? guard = null, Func<FirstStartParts, FirstStartParts>? substitute = null)
+    {
+        if (WriteAheadLog.Exists(files, options.EffectiveWalDir))
+            return await ResumeAsync(options, files, port, log, cancellation);
+
+        options = await FirstMembers.FindAsync(options, log, cancellation);
+        using PeerHttp http = Connect(options);
+        FirstStartParts parts = Parts(options, files, http, log);
+        parts = substitute?.Invoke(parts) ?? parts;
+        if (options.AutoBootstrap)
+        {
+            if (InitialCluster.Of(options).Members.ContainsKey(options.Name))
+                await RequireListedAsync(options, UrlComparison.OfSystem(log), cancellation);
+
+            // The others would remove this member's old ID, and then wait for a learner that cannot start.
+            files.RequireWritable(options.EffectiveDataDir);
+            if (options.ForceNewCluster)
+                parts.Starts.SpendForce();
+
+            return await new AutoBootstrap(parts, options) { Guard = guard }.RunAsync(port, cancellation) with { Starts = parts.Starts };
+        }
+
+        ClusterBootstrap planned;
+        IReadOnlyList<Member> members;
+        bool isNew = options.InitialClusterState == InitialClusterState.New || parts.Starts.IsReplaced;
+        if (isNew)
+        {
+            planned = New(options);
+            members = planned.Self.InitialMembers;
+            await RequireListedAsync(options, UrlComparison.OfSystem(log), cancellation);
+        }
+        else
+        {
+            (planned, members) = await ExistingCluster.JoinAsync(options, parts.Calls, log, cancellation);
+        }
+
+        if (members.Count > 1)
+            await port.OpenAsync(question => parts.Starts.Answer(question, isEmpty: true, isKnown: false), dialed: null, cancellation);
+
+        return await AdmitAsync(parts, planned, members, isNew, cancellation);
+    }
+
+    /// <summary>Waits until a member without data may take part: as planned or, if it has lost its data, as the member that replaces it.</summary>
+    /// <param name="parts">The parts of the member that exist before its first start.</param>
+    /// <param name="planned">How it starts if it never had any data.</param>
+    /// <param name="members">All members, including it.</param>
+    /// <param name="isNew">Whether the flags describe a new cluster.</param>
+    /// <param name="cancellation">Cancels the wait.</param>
+    /// <exception cref="ClusterStartException">It has lost its data, and an operator has to replace it.</exception>
+    internal static async Task<ClusterBootstrap> AdmitAsync(
+        FirstStartParts parts, ClusterBootstrap planned, IReadOnlyList<Member> members, bool isNew, CancellationToken cancellation)
+    {
+        Member self = members.Single(m => m.Id == planned.Self.Id);
+        Member[] others = [.. members.Where(m => m.Id != self.Id)];
+        var check = new FirstStartCheck(parts, self.Id, [.. others.Where(static m => !m.IsLearner)], isNew);
+        ClusterBootstrap admitted = !parts.Starts.IsReplaced && await check.MayTakePartAsync(cancellation)
+            ? planned
+            : await new LostMember(parts, self, others).ReplaceAsync(cancellation);
+        return admitted with { Starts = parts.Starts };
+    }
+
+    /// <summary>Takes the place that a running cluster offers; null if a member has already taken part under its ID.</summary>
+    internal static async Task<ClusterBootstrap?> TryTakeAsync(FirstStartParts parts, Replacement place, CancellationToken cancellation)
+    {
+        Member[] rest = [.. place.Members.Where(m => m.Id != place.Member.Id)];
+        var check = new FirstStartCheck(parts, place.Member.Id, [.. rest.Where(static m => !m.IsLearner)], isNewCluster: false);
+        return await check.MayTakePartAsync(cancellation)
+            ? new(new MemberBootstrap(place.Member.Id, place.ClusterId, []), [.. rest.Select(static m => new PeerAddress(m.Id, m.PeerUrls))])
+            : null;
+    }
+
+    /// <summary>The members in --initial-cluster, with the IDs that they have as founders.</summary>
+    internal static Member[] Listed(ServerOptions options) => [.. InitialCluster.Of(options).Members.Select(m => new Member(
+        ClusterIds.ForMember(m.Value, options.InitialClusterToken), m.Value, IsLearner: false, m.Key, ClientUrls: []))];
+
+    internal static PeerHttp Connect(ServerOptions options) =>
+        new(TimeSpan.FromMilliseconds(1000 + options.ElectionMilliseconds), PeerTls.ForClient(options), options.LocalAddress);
+
+    internal static FirstStartParts Parts(ServerOptions options, IFileSystem files, PeerHttp http, ILogger log) => new()
+    {
+        Calls = Calls(options, http),
+        Starts = StartsOf(options, files),
+        NewStart = static () => RandomNumberGenerator.GetHexString(16, lowercase: true),
+        Rejoins = options.RejoinAfterDataLoss,
+        Clock = TimeProvider.System,
+        Log = log,
+    };
+
+    /// <summary>Checks that a member of a new cluster is listed in --initial-cluster under its advertised URLs.</summary>
+    /// <param name="options">The flags. They list the member.</param>
+    /// <param name="urls">Compares the URLs.</param>
+    /// <param name="cancellation">Cancels name resolution.</param>
+    /// <exception cref="ClusterStartException">The URLs differ.</exception>
+    internal static async Task RequireListedAsync(ServerOptions options, UrlComparison urls, CancellationToken cancellation)
+    {
+        var cluster = InitialCluster.Of(options);
+        using CancellationTokenSource limit = Limit(UrlComparison.Patience, cancellation);
+        string? difference = await urls.DifferenceAsync(
+            InitialCluster.Advertised(options), cluster.Members[options.Name], limit.Token);
+        cancellation.ThrowIfCancellationRequested();
+        Require(difference is null ? null : cluster.DescribeUnlisted(options, difference));
+    }
+
+    /// <summary>Matches the members in the flags with those of an existing cluster, by peer URLs. Each must have exactly one counterpart.</summary>
+    /// <param name="named">The members in the flags.</param>
+    /// <param name="existing">The cluster's members.</param>
+    /// <param name="urls">Compares the URLs.</param>
+    /// <param name="cancellation">Cancels name resolution.</param>
+    /// <returns>The members with the cluster's ids and the flags' names.</returns>
+    /// <exception cref="ClusterStartException">The members do not match.</exception>
+    internal static async Task<IReadOnlyList<Member>> AssignIdsAsync(
+        InitialCluster named, PeerMembers existing, UrlComparison urls, CancellationToken cancellation)
+    {
+        string text = Describe(existing);
+        if (named.Members.Count != existing.Members.Count)
+            throw new ClusterStartException($"error validating peerURLs {text}: member count is unequal");
+
+        using CancellationTokenSource limit = Limit(UrlComparison.Patience, cancellation);
+        var found = new List<Member>();
+        foreach (Member member in existing.Members)
+        {
+            (string? name, string difference) = await FindAsync(named, member, urls, limit.Token);
+            cancellation.ThrowIfCancellationRequested();
+            found.Add(name is not null ? member with { Name = name } : throw new ClusterStartException(
+                $"error validating peerURLs {text}: PeerURLs: no match found for existing member ({member.Id}, [{string.Join(' ', member.PeerUrls)}]), last resolver error ({difference})"));
+        }
+
+        return found;
+    }
+
+    private static async Task<(string? Name, string Difference)> FindAsync(
+        InitialCluster named, Member member, UrlComparison urls, CancellationToken cancellation)
+    {
+        string last = "";
+        foreach ((string name, string[] theirs) in named.Members)
+        {
+            if (await urls.DifferenceAsync(member.PeerUrls, theirs, cancellation) is not { } difference)
+                return (name, "");
+
+            last = difference;
+        }
+
+        return (null, last);
+    }
+
+    /// <summary>Renames the folder of a stopped member, and replaces an earlier one with that suffix.</summary>
+    /// <returns>The new path.</returns>
+    internal static string SetAside(ServerOptions options, IFileSystem files, string suffix)
+    {
+        string directory = new MemberSettings(options).Folders.Member;
+        WriteAheadLog.RequireFree(files, options.EffectiveWalDir);
+        files.DeleteTree(directory + suffix);
+        files.Rename(directory, directory + suffix);
+        files.SyncDirectory(Path.GetDirectoryName(directory)!);
+        return directory + suffix;
+    }
+
+    private static async Task<ClusterBootstrap> ResumeAsync(
+        ServerOptions options, IFileSystem files, IFirstStartPort port, ILogger log, CancellationToken cancellation)
+    {
+        FirstStarts starts = StartsOf(options, files);
+        bool forces = options.ForceNewCluster;
+        if (forces && options.AutoBootstrap)
+        {
+            using PeerHttp http = Connect(options);
+            forces = await ForcedStart.IsAllowedAsync(Parts(options, files, http, log) with { Starts = starts }, options, port, cancellation);
+        }
+        else if (!forces)
+        {
+            starts.RenewForce();
+        }
+
+        return !forces && starts.WrongHistory is { } proof
+            ? throw proof
+            : ForMemberWithData(options) with { Starts = starts, IsForceRefused = !forces };
+    }
+
+    private static FirstStarts StartsOf(ServerOptions options, IFileSystem files) =>
+        new(files, new MemberSettings(options).Folders.Member, !options.UnsafeNoFsync);
+
+    private static ClusterBootstrap ForMemberWithData(ServerOptions options)
+    {
+        try
+        {
+            // A crash right after creating the log leaves it empty; then the flags apply again.
+            return options.InitialClusterState == InitialClusterState.New ? New(options) : None;
+        }
+        catch (ClusterStartException)
+        {
+            return None;
+        }
+    }
+
+    private static ClusterBootstrap None { get; } = new(new MemberBootstrap(MemberId.None, 0, []), []);
+
+    private static PeerCalls Calls(ServerOptions options, PeerHttp http) => new(
+        http, new PeerIdentity(MemberId.None, 0, [.. options.InitialAdvertisePeerUrls.Select(u => u.Text)], options.ClaimedVersion));
+
+    /// <summary>Cancels after a time, or with another token.</summary>
+    internal static CancellationTokenSource Limit(TimeSpan limit, CancellationToken cancellation)
+    {
+        var source = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        source.CancelAfter(limit);
+        return source;
+    }
+
+    private static string Describe(PeerMembers members) =>
+        $"{{ClusterID:{members.ClusterId:x} Members:[{string.Join(' ', members.Members.Select(m => $"&{{ID:{m.Id} PeerURLs:[{string.Join(' ', m.PeerUrls)}]}}"))}]}}";
+
+    internal static void Require(string? error)
+    {
+        if (error is not null)
+            throw new ClusterStartException(error);
+    }
+}

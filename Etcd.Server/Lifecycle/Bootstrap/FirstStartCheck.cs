@@ -1,0 +1,136 @@
+using Etcd.Server.Membership;
+using Etcd.Server.Peers;
+using Etcd.Server.Primitives;
+
+namespace Etcd.Server.Lifecycle.Bootstrap;
+
+/// <summary>
+/// Finds out, before a member without data takes part, whether it ever did: the others know. It waits until enough of them have answered, and until
+/// enough remember this start (docs/internals/raft.md, A lost disk).
+/// </summary>
+/// <param name="parts">The parts of the member that exist before its first start.</param>
+/// <param name="self">The id under which this member would take part.</param>
+/// <param name="others">The other voters.</param>
+/// <param name="isNewCluster">Whether the flags describe a new cluster, so that the others may have no data either.</param>
+internal sealed class FirstStartCheck(FirstStartParts parts, MemberId self, IReadOnlyList<Member> others, bool isNewCluster)
+{
+    /// <summary>
+    /// How long empty members wait for those that have not answered, before they start a new cluster without them. All members of a restarted cluster
+    /// are usually up by then, and one that has data can still say so.
+    /// </summary>
+    public static readonly TimeSpan PatienceWithAbsent = TimeSpan.FromSeconds(3);
+
+    private static readonly TimeSpan QuietTime = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan ShortPause = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan LongPause = TimeSpan.FromMilliseconds(500);
+
+    private FirstStartRule Rule => new(others.Count);
+
+    /// <summary>Waits for the decision.</summary>
+    /// <param name="cancellation">Cancels the wait.</param>
+    /// <returns>Whether the member may take part under its id; if not, it has lost its data.</returns>
+    public async Task<bool> MayTakePartAsync(CancellationToken cancellation)
+    {
+        if (others.Count == 0)
+            return true;
+
+        string? start = parts.Starts.Pending(self);
+        if (start is null)
+        {
+            if (!await AskAsync(cancellation))
+                return false;
+
+            // From here on, a crash does not make this member ask again. The others that were empty may have data by then.
+            start = parts.NewStart();
+            parts.Starts.Begin(self, start);
+        }
+
+        return await AnnounceAsync(start, cancellation);
+    }
+
+    private async Task<bool> AskAsync(CancellationToken cancellation)
+    {
+        var answers = new Dictionary<MemberId, FirstStartAnswer>();
+        var seenEmpty = new HashSet<MemberId>();
+        var waiting = new Waiting(parts, self, "a member without data votes only if the others say that it never had any");
+        while (true)
+        {
+            // One that had no data may have begun since.
+            List<Task<FirstStartReply>> asked = [.. others
+                .Where(o => !answers.TryGetValue(o.Id, out FirstStartAnswer? last) || last.IsEmpty)
+                .Select(o => AskAsync(o, "", cancellation))];
+            List<FirstStartReply> missing = [];
+            while (true)
+            {
+                // A member that has told this one of its first start was empty then, and so was this one.
+                int begun = answers.Count(a => !a.Value.IsEmpty && (seenEmpty.Contains(a.Key) || parts.Starts.Knows(a.Key)));
+                bool mayBeNew = isNewCluster && (answers.Count == others.Count || waiting.Time >= PatienceWithAbsent);
+                FirstStartDecision decision = Rule.Decide(answers.Values, begun, mayBeNew);
+                if (decision != FirstStartDecision.Wait)
+                    return decision == FirstStartDecision.TakePart;
+
+                if (asked.Count == 0)
+                    break;
+
+                Task<FirstStartReply> next = await Task.WhenAny(asked);
+                asked.Remove(next);
+                FirstStartReply answer = await next;
+                if (answer.Given is { } given)
+                    answers[answer.From.Id] = given;
+
+                if (answer.Given is { IsEmpty: true })
+                    seenEmpty.Add(answer.From.Id);
+
+                if (answer.Given is not { IsEmpty: false })
+                    missing.Add(answer);
+            }
+
+            await waiting.PauseAsync(missing, cancellation);
+        }
+    }
+
+    /// <summary>Has the others remember this start.</summary>
+    private async Task<bool> AnnounceAsync(string start, CancellationToken cancellation)
+    {
+        var waiting = new Waiting(parts, self, "others must remember the first start of this member before it votes");
+        while (true)
+        {
+            FirstStartReply[] answers = await Task.WhenAll(others.Select(o => AskAsync(o, start, cancellation)));
+            if (answers.Any(static a => a.Given is { HasTakenPart: true }))
+                return false;
+
+            FirstStartReply[] silent = [.. answers.Where(static a => a.Given is null)];
+            if (answers.Length - silent.Length >= Rule.Witnesses)
+                return true;
+
+            await waiting.PauseAsync(silent, cancellation);
+        }
+    }
+
+    private Task<FirstStartReply> AskAsync(Member other, string start, CancellationToken cancellation) =>
+        FirstStartReply.GetAsync(parts, other, new FirstStartQuestion(self, start), cancellation);
+
+    /// <summary>Paces the questions, and logs who is waited for if that takes long.</summary>
+    private sealed class Waiting(FirstStartParts parts, MemberId self, string why)
+    {
+        private readonly long _began = parts.Clock.GetTimestamp();
+        private string _logged = "";
+
+        public TimeSpan Time => parts.Clock.GetElapsedTime(_began);
+
+        private static string NameOf(Member member) => member.Name.Length > 0 ? member.Name : member.Id.ToString();
+
+        public Task PauseAsync(IReadOnlyList<FirstStartReply> from, CancellationToken cancellation)
+        {
+            (string Name, string Error)[] missing = [.. from.Select(static a => (NameOf(a.From), a.Error)).Order()];
+            string names = string.Join(' ', missing.Select(static m => m.Name));
+            if (Time >= QuietTime && names != _logged)
+            {
+                _logged = names;
+                MembershipLog.WaitsForFirstStart(parts.Log, self.ToString(), missing.Select(static m => $"{m.Name}: {m.Error}"), why);
+            }
+
+            return Task.Delay(Time < PatienceWithAbsent ? ShortPause : LongPause, parts.Clock, cancellation);
+        }
+    }
+}

@@ -1,0 +1,30 @@
+using Etcd.Server.Membership;
+using Etcd.Server.Peers;
+
+namespace Etcd.Server.Lifecycle.Bootstrap;
+
+/// <summary>The outcome of a <see cref="FirstStartQuestion"/> to one member.</summary>
+/// <param name="From">The member that was asked.</param>
+/// <param name="Given">Its answer; null if there was none.</param>
+/// <param name="Error">Why it could not help, for the log.</param>
+internal sealed record FirstStartReply(Member From, FirstStartAnswer? Given, string Error)
+{
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(1);
+
+    /// <summary>Asks a member. Throws only if cancelled.</summary>
+    public static async Task<FirstStartReply> GetAsync(
+        FirstStartParts parts, Member other, FirstStartQuestion question, CancellationToken cancellation)
+    {
+        using var limit = new CancellationTokenSource(Timeout, parts.Clock);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellation);
+        try
+        {
+            FirstStartAnswer given = await parts.Calls.AskFirstStartAsync(other.PeerUrls, question, either.Token);
+            return new FirstStartReply(other, given, given.IsEmpty ? "it has no data either" : "");
+        }
+        catch (Exception e) when (e is PeerCallException or OperationCanceledException && !cancellation.IsCancellationRequested)
+        {
+            return new FirstStartReply(other, null, e.Message);
+        }
+    }
+}

@@ -1,0 +1,205 @@
+using System.Text;
+using Etcd.Server.Io;
+using Etcd.Server.Peers;
+using Etcd.Server.Primitives;
+using Etcd.Server.Raft;
+using Etcd.Server.Storage.Disk;
+
+namespace Etcd.Server.Lifecycle.Bootstrap;
+
+/// <summary>
+/// Remembers durably which members have started for the first time, so that one that comes back without its data is recognized even if it was lost
+/// before the log knew of the member (docs/internals/storage-format.md, STARTS). Any thread.
+/// </summary>
+/// <param name="files">The file system.</param>
+/// <param name="folder">The member's folder; created with the first record.</param>
+/// <param name="syncs">Whether records survive a crash of the machine.</param>
+internal sealed class FirstStarts(IFileSystem files, string folder, bool syncs)
+{
+    private const string FileName = "STARTS";
+    private const string TemporaryName = "STARTS.tmp";
+    private const string Own = "own";
+    private const string IncarnationPrefix = "incarnation-";
+    private const string Replaced = "replaced";
+    private const string RetiredPrefix = "retired-";
+    private const string Forced = "forced";
+    private const string History = "history";
+    private const string Voter = "voter";
+    private const string Learner = "learner";
+
+    private readonly FolderFiles _files = new(files, folder, syncs);
+    private readonly Lock _gate = new();
+    private Dictionary<string, string>? _records;
+
+    /// <summary>Whether this member has asked to be replaced, and does not yet have the role that it had.</summary>
+    public bool IsReplaced => Value(Replaced) is not null;
+
+    /// <summary>Whether it was a voter before.</summary>
+    public bool WasVoter => Value(Replaced) == Voter;
+
+    /// <summary>Whether --force-new-cluster was set at the last start.</summary>
+    public bool HasSpentForce => Value(Forced) is not null;
+
+    /// <summary>Why this member's data must not be served; usually null.</summary>
+    public WrongHistoryException? WrongHistory =>
+        Value(History)?.Split(' ', 2) is [var name, var evidence] && Enum.TryParse(name, out HistoryFault fault) ? new(fault, evidence) : null;
+
+    /// <summary>The member whose first start has begun here, and that has not taken part yet; usually none.</summary>
+    public MemberId PendingMember => Value(Own)?.Split(' ') is [var id, _] && PeerIdentity.TryParseId(id, out MemberId member) ? member : MemberId.None;
+
+    /// <summary>The first start of this member that has begun and has not taken part yet; null if there is none.</summary>
+    public string? Pending(MemberId self) => PendingMember == self ? Value(Own)!.Split(' ')[1] : null;
+
+    /// <summary>Records that the first start of this member has begun.</summary>
+    public void Begin(MemberId self, string start) => Change(records =>
+    {
+        records[Own] = $"{self} {start}";
+        // Incarnations describe the history in a log, and that log is gone.
+        foreach (MemberId member in Incarnations().Keys)
+            records.Remove(IncarnationPrefix + member);
+    });
+
+    /// <summary>This member takes part from now on: if its log is gone one day, it was lost.</summary>
+    public void TakePart()
+    {
+        if (Value(Own)?.Split(' ') is not [var self, var start])
+            return;
+
+        Change(records =>
+        {
+            records.Remove(Own);
+            records[IncarnationPrefix + self] = start;
+        });
+    }
+
+    /// <summary>The first starts that other members have announced here. Not all of them need have taken part.</summary>
+    public Dictionary<MemberId, string> Announced() => ByMember("");
+
+    /// <summary>The first starts that have taken part in this member's cluster, including its own.</summary>
+    public Dictionary<MemberId, string> Incarnations() => ByMember(IncarnationPrefix);
+
+    /// <summary>Adds to <see cref="Incarnations"/>.</summary>
+    /// <exception cref="FileSystemException">They could not be recorded.</exception>
+    public void Remember(IEnumerable<KeyValuePair<MemberId, string>> incarnations) => Change(records =>
+    {
+        foreach ((MemberId member, string start) in incarnations)
+            records[IncarnationPrefix + member] = start;
+    });
+
+    /// <summary>This member asks to be replaced from now on.</summary>
+    public void BeginReplacement(bool wasVoter) => Change(records => records[Replaced] = wasVoter ? Voter : Learner);
+
+    public void EndReplacement() => Forget(Replaced);
+
+    public void SpendForce()
+    {
+        if (!HasSpentForce)
+            UnlessDiskIsFull(() => Change(static records => records[Forced] = "yes"));
+    }
+
+    public void RenewForce() => UnlessDiskIsFull(() => Forget(Forced));
+
+    /// <summary>Records proof against this member's data. It may not come again: a new leader does not know what was acknowledged to the last.</summary>
+    public void Condemn(WrongHistoryException proof) => Change(records => records[History] = $"{proof.Fault} {proof.Evidence}");
+
+    /// <summary>An operator has chosen this member's data.</summary>
+    public void Acquit() => Forget(History);
+
+    /// <summary>Records that the deployment has dropped these removed members; see <see cref="RemovedMember"/>.</summary>
+    /// <exception cref="FileSystemException">They could not be recorded.</exception>
+    public void Retire(IReadOnlyList<MemberId> removed)
+    {
+        if (removed.All(IsRetired))
+            return;
+
+        Change(records =>
+        {
+            foreach (MemberId member in removed)
+                records[RetiredPrefix + member] = "yes";
+        });
+    }
+
+    public bool IsRetired(MemberId member) => Value(RetiredPrefix + member) is not null;
+
+    /// <summary>Whether a member has started.</summary>
+    public bool Knows(MemberId member) => Value(member.ToString()) is not null;
+
+    /// <summary>Answers another member, and remembers its start if it is about to take part.</summary>
+    /// <param name="question">The question.</param>
+    /// <param name="isEmpty">Whether this member has no data.</param>
+    /// <param name="isKnown">Whether the cluster's log proves that the other member has taken part.</param>
+    /// <exception cref="FileSystemException">The start could not be recorded.</exception>
+    public FirstStartAnswer Answer(FirstStartQuestion question, bool isEmpty, bool isKnown)
+    {
+        lock (_gate)
+        {
+            string member = question.Member.ToString();
+            string? start = Value(member);
+            bool hasTakenPart = isKnown || (start is not null && start != question.Start);
+            if (!hasTakenPart && question.Start.Length > 0 && start is null)
+                Change(records => records[member] = question.Start);
+
+            return new FirstStartAnswer(isEmpty, hasTakenPart);
+        }
+    }
+
+    // A full disk must not stop a start. The next one tries again.
+    private static void UnlessDiskIsFull(Action change)
+    {
+        try
+        {
+            change();
+        }
+        catch (FileSystemException e) when (e.Error == FileSystemError.NoSpace)
+        {
+        }
+    }
+
+    private string? Value(string name)
+    {
+        lock (_gate)
+            return Read().GetValueOrDefault(name);
+    }
+
+    private Dictionary<MemberId, string> ByMember(string prefix)
+    {
+        var found = new Dictionary<MemberId, string>();
+        lock (_gate)
+        {
+            foreach ((string name, string start) in Read())
+            {
+                if (name.StartsWith(prefix, StringComparison.Ordinal) && PeerIdentity.TryParseId(name[prefix.Length..], out MemberId member))
+                    found[member] = start;
+            }
+        }
+
+        return found;
+    }
+
+    private void Forget(string name)
+    {
+        lock (_gate)
+        {
+            if (Read().ContainsKey(name))
+                Change(records => records.Remove(name));
+        }
+    }
+
+    private void Change(Action<Dictionary<string, string>> change)
+    {
+        lock (_gate)
+        {
+            var next = new Dictionary<string, string>(Read(), StringComparer.Ordinal);
+            change(next);
+            files.CreateDirectoryDurably(folder);
+            string text = string.Concat(next.OrderBy(r => r.Key, StringComparer.Ordinal).Select(r => $"{r.Key} {r.Value}\n"));
+            _files.Replace(FileName, TemporaryName, Encoding.ASCII.GetBytes(text));
+            _records = next;
+        }
+    }
+
+    private Dictionary<string, string> Read() => _records ??= Encoding.ASCII.GetString(_files.Read(FileName))
+        .Split('\n', StringSplitOptions.RemoveEmptyEntries)
+        .Select(static line => line.Split(' ', 2))
+        .ToDictionary(static words => words[0], static words => words[^1], StringComparer.Ordinal);
+}

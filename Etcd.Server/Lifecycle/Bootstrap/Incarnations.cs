@@ -1,0 +1,151 @@
+using System.Collections.Concurrent;
+using Etcd.Server.Io;
+using Etcd.Server.Membership;
+using Etcd.Server.Peers;
+using Etcd.Server.Primitives;
+using Microsoft.Extensions.Logging;
+
+namespace Etcd.Server.Lifecycle.Bootstrap;
+
+/// <summary>
+/// Refuses peers of another cluster with the same IDs, whose terms and indexes raft would mistake for its own (docs/internals/raft.md, A late
+/// survivor). A member's incarnation is the name of its first start. Within one cluster no ID has two, so members that know different
+/// incarnations of one ID have different histories. Any thread.
+/// </summary>
+internal sealed class Incarnations : IIncarnations
+{
+    // A member whose data directory comes from etcd or an older release has no name. It can get one only by starting without data.
+    private const string Unnamed = "-";
+    private const int NameLengthMax = 64;
+
+    private readonly MemberId _self;
+    private readonly FirstStarts _starts;
+    private readonly ClusterState _cluster;
+    private readonly IReadOnlyList<MemberId> _joined;
+    private readonly Action<ClusterStartException> _stop;
+    private readonly ILogger _logger;
+    private readonly ConcurrentDictionary<MemberId, string> _known;
+    private readonly HashSet<MemberId> _refused = [];
+    private readonly Lock _gate = new();
+    private int _hasNews;
+
+    /// <summary>Reads what this member knows.</summary>
+    /// <param name="self">This member.</param>
+    /// <param name="starts">Stores the incarnations.</param>
+    /// <param name="cluster">The members.</param>
+    /// <param name="joined">The members that this one has just joined, which its log may not have yet.</param>
+    /// <param name="stop">Is called with each refusal once the remaining voters are no quorum.</param>
+    /// <param name="logger">The logger.</param>
+    public Incarnations(
+        MemberId self, FirstStarts starts, ClusterState cluster, IReadOnlyList<MemberId> joined, Action<ClusterStartException> stop,
+        ILogger logger)
+    {
+        _self = self;
+        _starts = starts;
+        _cluster = cluster;
+        _joined = joined;
+        _stop = stop;
+        _logger = logger;
+        _known = new(starts.Incarnations().Where(static known => IsValid(known.Value)));
+        _known.TryAdd(self, Unnamed);
+    }
+
+    /// <inheritdoc/>
+    public string Header => string.Join(',', _known
+        .Where(known => known.Key == _self || (known.Value != Unnamed && !_cluster.Current.Removed.Contains(known.Key)))
+        .OrderBy(known => known.Key != _self)
+        .Select(static known => $"{known.Key}={known.Value}"));
+
+    /// <inheritdoc/>
+    public bool Admits(string header)
+    {
+        if (Parse(header) is not [{ Member: var peer }, ..] claims)
+            return true;
+
+        // After --force-new-cluster, a removed ID may live on in another cluster. Having heard of it does not make a peer part of that one.
+        ClusterState.Snapshot now = _cluster.Current;
+        claims.RemoveAll(claim => claim.Member != peer && now.Removed.Contains(claim.Member));
+        lock (_gate)
+        {
+            if (claims.Find(claim => Contradicts(claim, peer)) is { } conflict)
+            {
+                Refuse(peer, conflict.Member);
+                return false;
+            }
+
+            _refused.Remove(peer);
+            // Only members are believed: another cluster may still dial this URL.
+            if (now.Removed.Contains(peer) || (now.Find(peer) is null && !_joined.Contains(peer)))
+                return true;
+
+            foreach (Claim claim in claims)
+            {
+                if (_known.TryAdd(claim.Member, claim.Name))
+                    _hasNews = 1;
+            }
+        }
+
+        SaveNews();
+        return true;
+    }
+
+    private static bool IsValid(string name) => name == Unnamed || (name.Length is > 0 and <= NameLengthMax && name.All(char.IsAsciiLetterOrDigit));
+
+    /// <summary>Parses <c>8e9e05c52164694d=5f0c2a9be1d47733,91bc3c398fb3c146=07aa41c9d2e8b6f0</c>; null for anything else.</summary>
+    private static List<Claim>? Parse(string header)
+    {
+        List<Claim> claims = [];
+        foreach (string pair in header.Split(','))
+        {
+            if (pair.Split('=') is not [var id, var name] || !PeerIdentity.TryParseId(id, out MemberId member) || !IsValid(name))
+                return null;
+
+            claims.Add(new Claim(member, name));
+        }
+
+        return claims;
+    }
+
+    private bool Contradicts(Claim claim, MemberId peer)
+    {
+        string? known = _known.GetValueOrDefault(claim.Member);
+        if (known is null || claim.Name == Unnamed)
+            return false;
+
+        // A member loses its name if it is migrated to etcd and back, while others still remember it. So only its own claim counts then.
+        return known == Unnamed ? claim.Member == peer : claim.Name != known;
+    }
+
+    private void Refuse(MemberId peer, MemberId recreated)
+    {
+        if (_refused.Add(peer))
+            MembershipLog.OtherIncarnation(_logger, _self.ToString(), peer.ToString(), recreated.ToString());
+
+        MemberId[] voters = [.. _cluster.Current.Members.Where(static m => !m.IsLearner).Select(static m => m.Id)];
+        MemberId[] others = [.. voters.Where(_refused.Contains)];
+        if (others.Length == 0 || voters.Length - others.Length > voters.Length / 2)
+            return;
+
+        _stop(new ClusterStartException(
+            $"members {string.Join(", ", others)} belong to another cluster with the same IDs, because the data directory of member {recreated} "
+            + $"was lost or replaced. This member ({_self}) has taken nothing from them, and may have the last copy of its data: back it up. "
+            + "To continue with its data, stop all other members, start this one once with --force-new-cluster, and add the others again "
+            + "with empty data directories. To continue with their data, remove this member there, and add it again with an empty one"));
+    }
+
+    private void SaveNews()
+    {
+        try
+        {
+            if (Interlocked.Exchange(ref _hasNews, 0) != 0)
+                _starts.Remember(_known);
+        }
+        catch (FileSystemException)
+        {
+            // A full disk is no reason to refuse a peer. The next connection tries again.
+            Volatile.Write(ref _hasNews, 1);
+        }
+    }
+
+    private sealed record Claim(MemberId Member, string Name);
+}

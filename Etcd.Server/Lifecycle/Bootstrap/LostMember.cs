@@ -1,0 +1,112 @@
+using Etcd.Server.Membership;
+using Etcd.Server.Peers;
+
+namespace Etcd.Server.Lifecycle.Bootstrap;
+
+/// <summary>
+/// A member that has lost its data. It never votes under its old id again: either it asks the others to replace it, or it says how an operator does that.
+/// </summary>
+/// <param name="parts">The parts of the member that exist before its first start.</param>
+/// <param name="self">The member according to its flags.</param>
+/// <param name="others">The other members according to its flags.</param>
+internal sealed class LostMember(FirstStartParts parts, Member self, IReadOnlyList<Member> others)
+{
+    // The others need time to agree, and more if they are electing a leader.
+    private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(500);
+
+    private string _logged = "";
+
+    /// <summary>Returns the member that takes its place, and may take part.</summary>
+    /// <exception cref="ClusterStartException">An operator has to replace it.</exception>
+    public async Task<ClusterBootstrap> ReplaceAsync(CancellationToken cancellation)
+    {
+        if (!parts.Rejoins)
+            throw new ClusterStartException($"{await DescribeAsync(cancellation)}. With --rejoin-after-data-loss, the others do that");
+
+        if (!parts.Starts.IsReplaced)
+        {
+            Replacement lost = await AskAsync(hasBegun: false, cancellation);
+            MembershipLog.DataLost(parts.Log, lost.Member.Id.ToString());
+            parts.Starts.BeginReplacement(wasVoter: !lost.Member.IsLearner);
+        }
+
+        while (true)
+        {
+            Replacement found = await AskAsync(hasBegun: true, cancellation);
+            // If not, this one has lost its data again, right after it was replaced.
+            if (await ClusterBootstrap.TryTakeAsync(parts, found, cancellation) is { } replaced)
+            {
+                MembershipLog.Replaced(parts.Log, found.Member.Id.ToString(), self.Id.ToString());
+                return replaced;
+            }
+        }
+    }
+
+    /// <summary>Asks the others in turn until one has done it.</summary>
+    private async Task<Replacement> AskAsync(bool hasBegun, CancellationToken cancellation)
+    {
+        var request = new ReplacementRequest(self.Id, self.PeerUrls, hasBegun, parts.Starts.PendingMember);
+        while (true)
+        {
+            var errors = new List<string>();
+            int cannot = 0;
+            foreach (Member other in others)
+            {
+                using var limit = new CancellationTokenSource(AnswerTimeout, parts.Clock);
+                using var either = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellation);
+                try
+                {
+                    return await parts.Calls.ReplaceAsync(other.PeerUrls, request, either.Token);
+                }
+                catch (Exception e) when (e is ReplacementException or NotSupportedException or PeerCallException or OperationCanceledException
+                    && !cancellation.IsCancellationRequested)
+                {
+                    cannot += e is NotSupportedException ? 1 : 0;
+                    if (e is ReplacementException { IsFinal: true } || cannot == others.Count)
+                        throw new ClusterStartException($"{await DescribeAsync(cancellation)}. --rejoin-after-data-loss cannot do that: {e.Message}", e);
+
+                    errors.Add($"{other.Name}: {e.Message}");
+                }
+            }
+
+            if (string.Join('\n', errors) is var text && text != _logged)
+            {
+                _logged = text;
+                MembershipLog.NotReplaced(parts.Log, self.Id.ToString(), errors);
+            }
+
+            await Task.Delay(Pause, parts.Clock, cancellation);
+        }
+    }
+
+    private async Task<string> DescribeAsync(CancellationToken cancellation)
+    {
+        Member? listed = await FindAsync(cancellation);
+        string urls = string.Join(',', self.PeerUrls);
+        string remove = listed is null ? "" : $"etcdctl member remove {listed.Id}, then ";
+        return $"member {self.Id} has already been bootstrapped: it has lost its data, and must not vote as if it never had any. "
+            + $"Replace it: {remove}etcdctl member add {self.Name} --peer-urls={urls}, and start it with --initial-cluster-state=existing and the --initial-cluster that this prints";
+    }
+
+    /// <summary>The member that the others know at these URLs: another id than in the flags if it was replaced before.</summary>
+    private async Task<Member?> FindAsync(CancellationToken cancellation)
+    {
+        foreach (Member other in others)
+        {
+            using var limit = new CancellationTokenSource(TimeSpan.FromSeconds(1), parts.Clock);
+            using var either = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellation);
+            try
+            {
+                PeerMembers known = await parts.Calls.MembersAsync(other.PeerUrls, either.Token);
+                return known.Members.FirstOrDefault(m => m.Id == self.Id || m.PeerUrls.Intersect(self.PeerUrls).Any());
+            }
+            catch (Exception e) when (e is PeerCallException or OperationCanceledException && !cancellation.IsCancellationRequested)
+            {
+                // The next one may answer.
+            }
+        }
+
+        return self;
+    }
+}

@@ -1,0 +1,50 @@
+using Etcd.Server.Primitives;
+
+namespace Etcd.Server.Lifecycle.DisasterRecovery;
+
+/// <summary>Tells one member to become the only member of the recovered cluster. The others then join it as empty ones.</summary>
+/// <param name="Member">Its new ID. All earlier IDs are removed.</param>
+/// <param name="Cluster">The cluster's ID. It stays, so that an old member that returns learns of its removal instead of serving on.</param>
+internal sealed record RecoveryOrder(ulong Member, ulong Cluster)
+{
+    /// <summary>
+    /// What a recovery adds to the revision and the log index. At 100,000 writes per second, the lost history would have to be almost three hours
+    /// longer than the recovered one to reach the same numbers.
+    /// </summary>
+    public const long Margin = 1_000_000_000;
+
+    /// <summary>The timeline to restore; null to take the member's own data.</summary>
+    public string? Timeline { get; init; }
+
+    /// <summary>The revision to restore from it; zero for its end.</summary>
+    public long To { get; init; }
+
+    /// <summary>The lineage that the recovered cluster continues; null for none.</summary>
+    public string? Lineage { get; init; }
+
+    /// <summary>Whether the archive was compared. If not, <see cref="Lineage"/> is only what the survivor remembers.</summary>
+    public bool UsesArchive { get; init; }
+
+    /// <summary>The highest term that any survivor or the archive has.</summary>
+    public ulong Term { get; init; }
+
+    /// <summary>The highest log index that any of them has.</summary>
+    public ulong Index { get; init; }
+
+    /// <summary>The highest revision that any of them has.</summary>
+    public long Revision { get; init; }
+
+    /// <summary>The members whose data was compared. They set it aside and join again, whereas any other old member stays idle.</summary>
+    public IReadOnlyList<ulong>? Survivors { get; init; }
+
+    /// <summary>The IDs that any survivor knows, since the chosen state may not have them all.</summary>
+    public IReadOnlyList<ulong>? Known { get; init; }
+
+    /// <summary>An ID that no earlier member has, also if a clock is wrong.</summary>
+    public static ulong NewMember() => Membership.ClusterIds.ForMember([], System.Security.Cryptography.RandomNumberGenerator.GetHexString(32)).Value;
+
+    /// <summary>The source, for logs.</summary>
+    public string DescribeSource() => Timeline is null ? "this member's data" : $"timeline {Timeline} of the archive";
+
+    public IEnumerable<MemberId> SurvivorIds() => (Survivors ?? []).Select(static id => new MemberId(id));
+}

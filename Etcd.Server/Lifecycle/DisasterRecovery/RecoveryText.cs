@@ -1,0 +1,51 @@
+using System.Text;
+using Etcd.Server.Primitives;
+
+namespace Etcd.Server.Lifecycle.DisasterRecovery;
+
+/// <summary>What <see cref="RecoverCommand"/> shows before it acts.</summary>
+internal static class RecoveryText
+{
+    public static string Members(IReadOnlyList<Sighting> members)
+    {
+        int width = members.Max(static s => s.Name.Length);
+        return string.Concat(members.Select(s => $"{s.Name.PadRight(width)}  {Describe(s)}\n"));
+    }
+
+    public static string Plan(RecoveryPlan plan, IReadOnlyList<Sighting> members)
+    {
+        RecoveryOrder order = plan.Order;
+        string[] lost = [.. members.Where(static s => s.Report?.Condition is null or MemberCondition.Empty or MemberCondition.Damaged).Select(static s => s.Name)];
+        var text = new StringBuilder("\n");
+        Line(order.To != 0 ? $"Source:  the archive, at revision {order.To}."
+            : $"Source:  {(order.Timeline is null ? plan.First.Name : "the archive")}, which has the newest data.");
+        Line(order.To != 0 || lost.Length == 0 ? "Lost:    any later write." : $"Lost:    any later write, which can have reached only {string.Join(", ", lost)}.");
+        Line($"Changed: the revision rises by at least {RecoveryOrder.Margin}, history is compacted, and all leases are revoked with their keys.");
+        Line("Members: all get new IDs. Those that respond rejoin, and keep their old data on their volumes.");
+        foreach (Sighting idle in members.Where(s => s != plan.First && s.Report?.Condition is null or MemberCondition.Diverged or MemberCondition.Removed))
+            Line($"         {idle.Name} is rejected with its old data. It joins when it starts with an empty volume.");
+
+        return text.Append('\n').ToString();
+
+        void Line(string line) => text.Append(line).Append('\n');
+    }
+
+    private static string Describe(Sighting member) => member.Report switch
+    {
+        null => $"{(member.IsUnable ? "cannot report" : "no response")}: {member.Error}",
+        { HasQuorum: true } report => $"serving at revision {report.Revision}",
+        { Condition: MemberCondition.Empty } => "no data",
+        { Condition: MemberCondition.Starting } => "starting",
+        { Condition: MemberCondition.Recovering } => "recovering",
+        { Condition: MemberCondition.Damaged } report => $"corrupt: {report.Damage}",
+        var report => $"revision {report.Revision}{(report.Unapplied > 0 ? $" and {report.Unapplied} more log entries" : "")}, "
+            + $"log index {report.Index}, term {report.Term}, member {new MemberId(report.Member)}"
+            + report.Condition switch
+            {
+                MemberCondition.RolledBack => ", rolled back",
+                MemberCondition.Diverged => ", diverged",
+                MemberCondition.Removed => ", removed",
+                _ => "",
+            },
+    };
+}

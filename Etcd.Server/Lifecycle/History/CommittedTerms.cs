@@ -1,0 +1,111 @@
+using System.IO.Hashing;
+using Etcd.Server.Primitives;
+using Etcd.Server.Raft;
+
+namespace Etcd.Server.Lifecycle.History;
+
+/// <summary>
+/// A summary of the committed log that outlasts its entries. Members that return to an older state begin a new term, so two histories of one
+/// cluster differ in it (docs/internals/raft.md, A rolled-back volume). Gaps only make it prove less. Thread-safe.
+/// </summary>
+/// <param name="known">What an earlier process has saved, oldest first.</param>
+internal sealed class CommittedTerms(IEnumerable<TermSpan> known) : ICommittedTerms
+{
+    private const int SpansMax = 1024;
+
+    private readonly List<TermSpan> _spans = [.. known];
+    private readonly Dictionary<MemberId, LogIndex> _elsewhere = [];
+    private readonly Lock _gate = new();
+
+    /// <summary>The newest spans, oldest first.</summary>
+    public TermSpan[] Newest(int count = SpansMax)
+    {
+        lock (_gate)
+            return [.. _spans.TakeLast(count)];
+    }
+
+    /// <inheritdoc/>
+    public void Add(ReadOnlySpan<Entry> entries)
+    {
+        if (entries.IsEmpty)
+            return;
+
+        lock (_gate)
+        {
+            foreach (ref readonly Entry entry in entries)
+                Add(entry);
+        }
+    }
+
+    /// <summary>Finds the earliest span of this member that rules out one of another member.</summary>
+    public TermSpan? FindContradiction(IReadOnlyList<TermSpan> others)
+    {
+        foreach (TermSpan own in Newest())
+        {
+            if (others.Any(other => own.Contradicts(other)))
+                return own;
+        }
+
+        return null;
+    }
+
+    /// <summary>Notes how far a member with the same history has committed.</summary>
+    public void NoteCommitted(MemberId peer, LogIndex index)
+    {
+        lock (_gate)
+            _elsewhere[peer] = index;
+    }
+
+    /// <inheritdoc/>
+    public void AddSnapshot(Snapshot snapshot)
+    {
+        LogIndex last = snapshot.Index;
+        lock (_gate)
+        {
+            foreach (TermSpan theirs in snapshot.SenderTerms.Where(span => span.First <= last))
+            {
+                TermSpan span = theirs.Last <= last ? theirs : theirs with { Last = last, Fingerprint = theirs.First < last ? theirs.Fingerprint : 0 };
+                TermSpan own = _spans.Count > 0 ? _spans[^1] : default;
+                if (span.Last <= own.Last)
+                    continue;
+
+                if (span.Term == own.Term)
+                    _spans[^1] = own.First == span.First && span.Fingerprint != 0 ? span : own with { Last = span.Last };
+                else if (span.Term > own.Term && span.First > own.Last)
+                    Append(span);
+            }
+        }
+    }
+
+    /// <inheritdoc/>
+    public LogIndex CommittedAt(MemberId peer)
+    {
+        lock (_gate)
+            return _elsewhere.GetValueOrDefault(peer);
+    }
+
+    private void Add(in Entry entry)
+    {
+        TermSpan last = _spans.Count > 0 ? _spans[^1] : default;
+        if (entry.Index <= last.Last)
+            return;
+
+        if (entry.Term == last.Term)
+        {
+            // Founders write their first configuration changes themselves, and etcd encodes those differently.
+            bool isSecond = entry.Index == last.First.Next && entry.Type == EntryType.Normal;
+            _spans[^1] = last with { Last = entry.Index, Fingerprint = isSecond ? XxHash32.HashToUInt32(entry.Data.Span) : last.Fingerprint };
+            return;
+        }
+
+        Append(new TermSpan(entry.Term, entry.Index, entry.Index, Fingerprint: 0));
+    }
+
+    private void Append(TermSpan span)
+    {
+        if (_spans.Count == SpansMax)
+            _spans.RemoveAt(0);
+
+        _spans.Add(span);
+    }
+}

@@ -1,0 +1,108 @@
+using Etcd.Server.Lifecycle.Bootstrap;
+using Etcd.Server.Membership;
+using Etcd.Server.Peers;
+using Etcd.Server.Primitives;
+using Etcd.Server.Raft;
+using Microsoft.Extensions.Logging;
+
+namespace Etcd.Server.Lifecycle.History;
+
+/// <summary>Refuses peers whose committed entries contradict this member's. The side that is left without a quorum stops. Any thread.</summary>
+/// <param name="self">This member.</param>
+/// <param name="terms">What it has committed.</param>
+/// <param name="cluster">The members.</param>
+/// <param name="stop">Is called with each refusal once the remaining voters are no quorum.</param>
+/// <param name="log">The log.</param>
+internal sealed class HistoryCheck(MemberId self, CommittedTerms terms, ClusterState cluster, Action<Exception> stop, ILogger log) : IHistoryCheck
+{
+    // A peer that is further behind is judged by this member alone, and learns the result from the response.
+    private const int SpansSent = 64;
+    private const string Refused = "refused";
+
+    private readonly HashSet<MemberId> _refused = [];
+    private readonly Lock _gate = new();
+    private int _secondProcessRefusals;
+
+    /// <summary>How often peers have refused this process as a second one with its ID.</summary>
+    public int SecondProcessRefusals => Volatile.Read(ref _secondProcessRefusals);
+
+    /// <inheritdoc/>
+    public string Header => $"{self};{TermsFile.Format(terms.Newest(SpansSent))}";
+
+    /// <inheritdoc/>
+    public bool AdmitsRequest(string header, out string? response)
+    {
+        bool? agrees = Judge(header, isResponse: false);
+        response = agrees is null ? null : agrees.Value ? Header : $"{Header};{Refused}";
+        return agrees ?? true;
+    }
+
+    /// <inheritdoc/>
+    public bool AdmitsResponse(string header) => Judge(header, isResponse: true) ?? true;
+
+    /// <inheritdoc/>
+    public Message WithSenderTerms(in Message message, string header) =>
+        message.Snapshot is { } snapshot && header.Split(';') is [_, var text, ..]
+            ? message with { Snapshot = snapshot with { SenderTerms = TermsFile.Parse(text) } }
+            : message;
+
+    /// <inheritdoc/>
+    public bool NeedsRequest(MessageType type)
+    {
+        if (type is not (MessageType.PreVote or MessageType.Vote))
+            return false;
+
+        // A stream may be older than the divergence. If only the leader were refused, this member would campaign forever.
+        lock (_gate)
+            return _refused.Any(peer => cluster.Current.Find(peer) is not null);
+    }
+
+    /// <inheritdoc/>
+    public void OnSecondProcess(MemberId peer, bool isProven)
+    {
+        Interlocked.Increment(ref _secondProcessRefusals);
+        if (isProven)
+            stop(new ClusterStartException($"member {peer} is connected to another process with the ID {self}, at this member's peer URL. {CopyCheck.Advice}"));
+    }
+
+    /// <returns>Null if the header is malformed, or its sender was removed: after --force-new-cluster it differs, but must learn of its removal.</returns>
+    private bool? Judge(string header, bool isResponse)
+    {
+        ClusterState.Snapshot now = cluster.Current;
+        if (header.Split(';') is not [var id, var text, .. var verdict] || !PeerIdentity.TryParseId(id, out MemberId peer) || now.Removed.Contains(peer))
+            return null;
+
+        List<TermSpan> theirs = TermsFile.Parse(text);
+        TermSpan? contradicted = terms.FindContradiction(theirs);
+        bool agrees = contradicted is null && verdict is not [Refused, ..];
+        if (now.Find(peer) is null)
+            return agrees;
+
+        if (agrees)
+            terms.NoteCommitted(peer, theirs is [.., var newest] ? newest.Last : default);
+
+        lock (_gate)
+        {
+            if (agrees)
+            {
+                if (isResponse)
+                    _refused.Remove(peer);
+
+                return true;
+            }
+
+            if (_refused.Add(peer))
+                HistoryLog.OtherHistory(log, self.ToString(), peer.ToString());
+
+            MemberId[] voters = [.. now.Members.Where(static m => !m.IsLearner).Select(static m => m.Id)];
+            MemberId[] others = [.. voters.Where(_refused.Contains)];
+            if (others.Length > 0 && voters.Length - others.Length <= voters.Length / 2)
+            {
+                string where = contradicted is { } span ? $", in or after term {span.Term} (index {span.First})" : "";
+                stop(new WrongHistoryException(HistoryFault.Diverged, $"members {string.Join(", ", others)} have committed entries that differ from those of member {self}{where}"));
+            }
+
+            return false;
+        }
+    }
+}

@@ -1,0 +1,109 @@
+using Etcd.Server.Apply;
+using Etcd.Server.Hosting;
+using Etcd.Server.Io;
+using Etcd.Server.Lease;
+using Etcd.Server.Membership;
+using Etcd.Server.Primitives;
+using Etcd.Server.Raft;
+using Etcd.Server.Snapshots.State;
+using Etcd.Server.Storage;
+using Etcd.Server.Storage.Disk;
+
+namespace Etcd.Server.Snapshots.OfflineRestore;
+
+/// <summary>
+/// A state that is built to be saved as a snapshot. It may be larger than the memory, so it is in a store beside the snapshot's file; disposing deletes
+/// that store. One thread.
+/// </summary>
+internal sealed class ScratchState : IDisposable
+{
+    private const string Extension = ".part.d";
+    private const long EntriesInMemoryMax = 10_000_000;
+
+    private readonly IFileSystem _files;
+    private readonly string _folder;
+    private readonly DatabaseFile _file;
+    private readonly StoreFolder _store;
+
+    /// <summary>Creates an empty state.</summary>
+    /// <param name="files">The file system.</param>
+    /// <param name="file">The full path of the snapshot.</param>
+    /// <param name="replaces">Whether it may exist.</param>
+    /// <param name="clock">The clock.</param>
+    /// <exception cref="IOException">The snapshot exists and may not, or another process is writing it.</exception>
+    public ScratchState(IFileSystem files, string file, bool replaces, TimeProvider clock)
+    {
+        _files = files;
+        _folder = file + Extension;
+        files.CreateDirectoryDurably(Path.GetDirectoryName(file)!);
+        _file = DatabaseFile.Begin(files, file, replaces);
+        try
+        {
+            files.DeleteTree(_folder);
+            _store = StoreFolder.Open(files, _folder, syncs: false);
+        }
+        catch
+        {
+            _file.Dispose();
+            throw;
+        }
+
+        _store.Begin(clusterId: 0, MemberId.None);
+        Store = new MvccStore(_store, budget: ProcessHeap.Budget);
+        State = new StateMachine(Store, new LeaseManager(clock), new ClusterState(clusterId: 0), learnersMax: int.MaxValue)
+        {
+            Awaiting = static _ => null,
+            // Nobody needs what is on the disk once this is gone, so it is only for what does not fit into memory.
+            Checkpoints = new CheckpointOptions { Entries = EntriesInMemoryMax, Bytes = Store.Budget.QueueBytes },
+        };
+    }
+
+    public MvccStore Store { get; }
+
+    public StateMachine State { get; }
+
+    /// <summary>Applies the next entry of a log.</summary>
+    public void Apply(in Entry entry)
+    {
+        if (entry.Type == EntryType.ConfChange)
+            State.ApplyConfChange(entry, out _, out _);
+        else
+            State.Apply(entry, out _);
+    }
+
+    /// <summary>Makes everything applied visible, and does what is due then.</summary>
+    /// <param name="applied">The last entry.</param>
+    public void Publish(LogIndex applied)
+    {
+        State.Publish(applied);
+        Maintain();
+    }
+
+    /// <inheritdoc cref="StateMachine.MaintainAlone"/>
+    public void Maintain() => State.MaintainAlone();
+
+    /// <summary>Keeps the state as it is now, to save it later. Its leases begin anew.</summary>
+    /// <param name="end">The last entry in it.</param>
+    public StateExport Keep(CheckpointMark end) => State.Export(end.Index, end.Term).WithWholeLeases();
+
+    /// <summary>Saves a state as a snapshot.</summary>
+    /// <param name="state">The state.</param>
+    public void Save(StateExport state) => _file.Write(state.Pieces(), withHash: true);
+
+    /// <summary>Saves the state as it is now as a snapshot.</summary>
+    /// <param name="end">The last entry in it.</param>
+    public void Save(CheckpointMark end)
+    {
+        using StateExport state = Keep(end);
+        Save(state);
+    }
+
+    /// <inheritdoc/>
+    public void Dispose()
+    {
+        _store.CloseFiles();
+        _store.Dispose();
+        _files.DeleteTree(_folder);
+        _file.Dispose();
+    }
+}

@@ -1,0 +1,123 @@
+using System.Security.Cryptography;
+using Etcd.Server.Snapshots.State;
+
+namespace Etcd.Server.Snapshots.OfflineRestore;
+
+/// <summary>
+/// A state as the bytes of a saved snapshot, etcd's database and its SHA-256, which are made while they are read. So they need no room on the disk. Can be
+/// set back to its beginning, and nowhere else. One thread at a time. Does not dispose the state.
+/// </summary>
+/// <param name="state">The state.</param>
+internal sealed class SnapshotStream(StateExport state) : Stream
+{
+    private readonly IncrementalHash _hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+    private IEnumerator<ReadOnlyMemory<byte>>? _pieces;
+    private ReadOnlyMemory<byte> _left;
+    private bool _isHashed;
+    private long _position;
+
+    /// <inheritdoc/>
+    public override bool CanRead => true;
+
+    /// <inheritdoc/>
+    public override bool CanSeek => true;
+
+    /// <inheritdoc/>
+    public override bool CanWrite => false;
+
+    /// <inheritdoc/>
+    public override long Length { get; } = state.Length + SHA256.HashSizeInBytes;
+
+    /// <inheritdoc/>
+    public override long Position
+    {
+        get => _position;
+        set => Seek(value, SeekOrigin.Begin);
+    }
+
+    /// <inheritdoc/>
+    public override int Read(Span<byte> buffer)
+    {
+        if (_left.IsEmpty && !MoveNext())
+            return 0;
+
+        int read = Math.Min(buffer.Length, _left.Length);
+        _left.Span[..read].CopyTo(buffer);
+        _left = _left[read..];
+        _position += read;
+        return read;
+    }
+
+    /// <inheritdoc/>
+    public override int Read(byte[] buffer, int offset, int count) => Read(buffer.AsSpan(offset, count));
+
+    /// <inheritdoc/>
+    public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) => new(Read(buffer.Span));
+
+    /// <inheritdoc/>
+    public override Task<int> ReadAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) =>
+        Task.FromResult(Read(buffer.AsSpan(offset, count)));
+
+    /// <inheritdoc/>
+    public override long Seek(long offset, SeekOrigin origin)
+    {
+        long position = offset + origin switch
+        {
+            SeekOrigin.Current => _position,
+            SeekOrigin.End => Length,
+            _ => 0,
+        };
+        if (position == _position)
+            return position;
+        if (position != 0)
+            throw new NotSupportedException("a snapshot that is made while it is read can only begin anew");
+
+        _pieces?.Dispose();
+        _pieces = null;
+        _left = default;
+        _isHashed = false;
+        _ = _hash.GetHashAndReset();
+        return _position = 0;
+    }
+
+    /// <inheritdoc/>
+    public override void SetLength(long value) => throw new NotSupportedException();
+
+    /// <inheritdoc/>
+    public override void Write(byte[] buffer, int offset, int count) => throw new NotSupportedException();
+
+    /// <inheritdoc/>
+    public override void Flush()
+    {
+    }
+
+    /// <inheritdoc/>
+    protected override void Dispose(bool disposing)
+    {
+        if (disposing)
+        {
+            _pieces?.Dispose();
+            _hash.Dispose();
+        }
+
+        base.Dispose(disposing);
+    }
+
+    private bool MoveNext()
+    {
+        if (_isHashed)
+            return false;
+
+        _pieces ??= state.Pieces().GetEnumerator();
+        if (_pieces.MoveNext())
+        {
+            _left = _pieces.Current;
+            _hash.AppendData(_left.Span);
+            return true;
+        }
+
+        _isHashed = true;
+        _left = _hash.GetHashAndReset();
+        return true;
+    }
+}

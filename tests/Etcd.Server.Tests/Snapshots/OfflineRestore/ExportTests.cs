@@ -1,0 +1,94 @@
+using Etcd.Server.Snapshots.OfflineRestore;
+using Etcd.Server.Tests.DataDirectory.TakeOver;
+using Etcd.TestKit.Disk;
+
+namespace Etcd.Server.Tests.Snapshots.OfflineRestore;
+
+/// <summary>
+/// Goal: a single member whose folder is damaged loses what is damaged and nothing else, and is told what. Method: one byte of a folder that an
+/// earlier version has left is changed, and its export read.
+/// </summary>
+public sealed class ExportTests
+{
+    private const string File = "/backup.db";
+    private const string Records = "/data/member/store/0000000000000001.seg";
+    private const string Manifest = "/data/member/store/MANIFEST";
+    private const string Segment = "/data/member/wal/0000000000000000-0000000000000000.wal";
+
+    private static readonly Found Whole = new(12433, 4145871619, 2575, 1, 2, "default 1");
+
+    private readonly List<string> _told = [];
+
+    [Theory]
+    [InlineData("89f29ba", 12433, 4145871619)]
+    [InlineData("f1cf85a0", 106, 1874783692)]
+    [InlineData("8fabe3d1", 23, 106225418)]
+    [InlineData("4a210bdd", 1000000115, 1726322636)]
+    [InlineData("etcd-cut-3.7.1", 265, 2713075548)]
+    public void A_sound_folder_is_exported_whole_and_not_touched(string name, long revision, uint hash)
+    {
+        SimDisk disk = LeftFolder.Load(name);
+        Found found = Export(disk);
+        Assert.Equal((revision, hash), (found.Revision, found.Hash));
+        Assert.Contains("no corruption found", Assert.Single(_told), StringComparison.Ordinal);
+        Assert.Equal(["backup.db", "data"], disk.List("/"));
+        Assert.Equal(found, LeftFolder.Start(disk));
+    }
+
+    [Fact]
+    public void A_damaged_page_costs_its_records_which_are_named()
+    {
+        SimDisk disk = LeftFolder.Load("89f29ba");
+        disk.FlipBits(Records, 100_000, 1);
+        Found found = Export(disk);
+        int lost = _told.Count(line => line.Contains("corrupt: key \"k/0", StringComparison.Ordinal));
+        Assert.InRange(lost, 1, 200);
+        Assert.Equal(Whole.Revision, found.Revision);
+        Assert.InRange(found.Keys, Whole.Keys - lost, Whole.Keys);
+        Assert.Equal((Whole.Leases, Whole.Users, Whole.Members), (found.Leases, found.Users, found.Members));
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(-20)]
+    public void A_damaged_head_or_index_costs_nothing(int offset)
+    {
+        SimDisk disk = LeftFolder.Load("89f29ba");
+        disk.FlipBits(Records, offset < 0 ? disk.ReadAll(Records).Length + offset : offset, 1);
+        Assert.Equal(Whole, Export(disk));
+        Assert.Equal(2, _told.Count);
+    }
+
+    [Fact]
+    public void One_manifest_is_enough()
+    {
+        SimDisk disk = LeftFolder.Load("89f29ba");
+        disk.FlipBits(Manifest, 100, 1);
+        Assert.Equal(Whole, Export(disk));
+    }
+
+    [Fact]
+    public void A_damaged_log_counts_up_to_there()
+    {
+        SimDisk disk = LeftFolder.Load("89f29ba");
+        disk.FlipBits(Segment, LogBytes.EndOfEntry(disk.ReadAll(Segment), 12_400) + 20, 1);
+        Found found = Export(disk);
+        Assert.InRange(found.Revision, 12_300, 12_432);
+        Assert.Contains(_told, line => line.Contains("corrupt: the log after index 12400", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void What_is_there_is_not_replaced()
+    {
+        SimDisk disk = LeftFolder.Load("89f29ba");
+        disk.Place(File, [1]);
+        Assert.Contains("exists", Assert.Throws<IOException>(() => Export(disk)).Message, StringComparison.Ordinal);
+        Assert.Equal([1], disk.ReadAll(File));
+    }
+
+    private Found Export(SimDisk disk)
+    {
+        ExportCommand.Run(File, new ExportOptions { DataDir = "/data" }, disk, _told.Add);
+        return LeftFolder.Read(disk.ReadAll(File));
+    }
+}
