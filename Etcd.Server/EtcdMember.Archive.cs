@@ -8,8 +8,14 @@ namespace Etcd.Server;
 /// <content>How the archive's writer is connected to the member, and ends with it.</content>
 internal sealed partial class EtcdMember
 {
+    // A slow archive delays a start by this much. Its proof still stops the member later.
+    private static readonly TimeSpan ArchiveCheckTimeout = TimeSpan.FromSeconds(3);
+
     // Never disposed: a thread that the stop gave up on may still use its token.
     private readonly CancellationTokenSource _archiveAbandoned = new();
+
+    /// <inheritdoc/>
+    public bool AwaitsArchive => _archive is { Checked.IsCompleted: false } && !Serving.IsCompletedSuccessfully;
 
     private ArchiveWriter? OpenArchive()
     {
@@ -28,8 +34,10 @@ internal sealed partial class EtcdMember
             Store = Store,
             Owner = new MemberMetadata(MemberId, ClusterId),
             Founders = _options.AutoBootstrap ? [.. ClusterBootstrap.Listed(_options).Select(static m => m.Id)] : [],
-            // An operator who forces a start has chosen this data.
-            Knows = id => _recovered.Forced is not null || _cluster.Current.Find(id) is not null || _cluster.Current.Removed.Contains(id),
+            IsForced = _recovered.Forced is not null,
+            HasReplayed = () => HasReplayed,
+            Terms = () => _terms.Newest(TermsCompared),
+            Knows = id => _cluster.Current.Find(id) is not null || _cluster.Current.Removed.Contains(id),
             Others = () => Members.Where(m => m.Id != MemberId).Select(m => (m.Id, _peers.ActiveFor(m.Id))),
             Files = _host.Files,
             LogFolder = _recovered.Wal.Directory,
@@ -59,6 +67,6 @@ internal sealed partial class EtcdMember
         if ((finished.IsCompleted ? await finished : $"timed out after {GoDuration.ToText(_options.ArchivePace.StopTimeout)}") is { } error)
             ArchiveLog.Unfinished(_log, error);
 
-        await _archiveAbandoned.CancelAsync();
+        _archiveAbandoned.CancelInline();
     }
 }

@@ -13,6 +13,7 @@ using Etcd.Server.Io;
 using Etcd.Server.Leadership;
 using Etcd.Server.Lease;
 using Etcd.Server.Lease.Renewals;
+using Etcd.Server.Lifecycle;
 using Etcd.Server.Lifecycle.Bootstrap;
 using Etcd.Server.Lifecycle.History;
 using Etcd.Server.LiveRestore;
@@ -58,13 +59,10 @@ internal sealed partial class EtcdMember
             _options.ForceNewCluster && !bootstrap.IsForceRefused,
             settings.Memory);
         _recovered = recovered;
-        _starts = bootstrap.Starts ?? new FirstStarts(host.Files, settings.Folders.Member, !_options.UnsafeNoFsync);
+        _starts = bootstrap.Starts ?? new StartRecords(host.Files, settings.Folders.Member, !_options.UnsafeNoFsync);
         _starts.TakePart();
         if (recovered.Forced is not null)
-        {
-            _starts.Acquit();
             _starts.SpendForce();
-        }
 
         NameNewHistory(bootstrap.Self);
         _termsFile = new TermsFile(host.Files, settings.Folders.Member, !_options.UnsafeNoFsync);
@@ -99,17 +97,17 @@ internal sealed partial class EtcdMember
         };
         var identity = new PeerIdentity(recovered.Id, recovered.ClusterId, peerUrls, _options.ClaimedVersion)
         {
-            Incarnations = new Incarnations(recovered.Id, _starts, _cluster, [.. bootstrap.KnownPeers.Select(static p => p.Member)], StopAsOutsider, _log),
-            History = _history = new HistoryCheck(recovered.Id, _terms, _cluster, StopAsOutsider, _log),
+            Incarnations = new Incarnations(recovered.Id, _starts, _cluster, [.. bootstrap.KnownPeers.Select(static p => p.Member)], Judge, _log),
+            History = _history = new HistoryCheck(recovered.Id, _terms, _cluster, Judge, _log),
         };
-        _peers = host.Connect(identity, () => _removed.TrySetResult());
+        _peers = host.Connect(identity, OnRemovedByPeer);
         StoreException? damage = recovered.InstallInto(_machine);
         LogTakeOver(recovered);
         _prepared.Recover(recovered.Log.Applied, _machine.PreparedState);
         if (recovered.HasLongLog)
             recovered = recovered with { Log = LongLog.Replay(host.Files, settings.Folders.Wal, recovered.Log, _machine, Store, _terms, ref damage) };
 
-        _copyCheck = new CopyCheck(_options, identity, CopyCheck.UrlsAfter(_cluster.Current.Members, recovered.Log.Entries), _peers.Calls, _clock, _log);
+        Stored = DescribeEnd(recovered.Log);
         _metadata = new MetadataSize(auth, _cluster, _machine.Alarms, Admission);
         _release = new LogRelease(host.Files, recovered.Wal, _options.MaxWals);
         var parts = new MemberParts

@@ -2,7 +2,9 @@ using Etcd.Protocol.Errors;
 using Etcd.Server.Admission;
 using Etcd.Server.Api.Provisioning;
 using Etcd.Server.DataDirectory;
+using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Leadership;
+using Etcd.Server.Lifecycle;
 using Etcd.Server.Lifecycle.Bootstrap;
 using Etcd.Server.Membership;
 using Etcd.Server.Node;
@@ -18,9 +20,6 @@ internal sealed partial class EtcdMember
 {
     private static readonly TimeSpan RedialTimeMax = TimeSpan.FromSeconds(3);
 
-    /// <summary>Refuses a copy of another deployment's data. Call it before <see cref="Start"/>.</summary>
-    public Task RequireOriginalAsync(CancellationToken cancellation) => _copyCheck.RequireOriginalAsync(cancellation);
-
     /// <summary>Starts the threads, connects to the other members and publishes this member's attributes.</summary>
     public void Start()
     {
@@ -31,7 +30,6 @@ internal sealed partial class EtcdMember
         _ticksToAdvance = alone || !_options.InitialElectionTickAdvance ? 0 : AdvanceMilliseconds / _options.HeartbeatMilliseconds;
         _host.Start(this);
         _node.Start();
-        _ = WakeLogOnFailureAsync();
         _ = PublishAsync();
         _ = ServeAsync();
         _ = LeaveIfRemovedAsync();
@@ -94,11 +92,10 @@ internal sealed partial class EtcdMember
         if (Interlocked.Exchange(ref _disposed, 1) != 0)
             return;
 
-        await _stopping.CancelAsync();
+        BeginStop();
         _node.Stop();
         await _host.StopAsync();
         SaveCommitIndex();
-        SaveProof();
         await _peers.DisposeAsync();
         Fail(_started);
         Fail(_serving);
@@ -126,7 +123,7 @@ internal sealed partial class EtcdMember
     /// </summary>
     public TimeSpan Run(MemberStep step) => step switch
     {
-        MemberStep.Log => RunLog(),
+        MemberStep.Log => _node.RunLogOnce() ? TimeSpan.Zero : Timeout.InfiniteTimeSpan,
         MemberStep.Apply => _node.RunApplyOnce(),
         MemberStep.Store => RunStore(),
         MemberStep.Archive => _archive?.RunOnce() ?? Timeout.InfiniteTimeSpan,
@@ -220,27 +217,6 @@ internal sealed partial class EtcdMember
         }
     }
 
-    /// <summary>The thread that finds proof against the data must not block, and the shutdown first waits for clients.</summary>
-    private async Task WakeLogOnFailureAsync()
-    {
-        await Failed.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
-        _host.Wake(MemberStep.Log);
-    }
-
-    /// <summary>Call it on the log thread, or after that has ended.</summary>
-    private void SaveProof()
-    {
-        try
-        {
-            if (Failed.Exception?.GetBaseException() is WrongHistoryException proof && _starts.WrongHistory is null)
-                _starts.Condemn(proof);
-        }
-        catch (IOException)
-        {
-            // The proof itself is the error to report.
-        }
-    }
-
     private async Task<IReadOnlyList<MemberProgress>> ProgressOrNoneAsync()
     {
         try
@@ -299,12 +275,15 @@ internal sealed partial class EtcdMember
             StopIfTooOld();
             await AgreeIfAloneAsync();
             if (_options.AutoBootstrap)
-                RemovedMember.RetireUnlisted(_options, _cluster.Current, _starts);
+                _replacement.RetireUnlisted(InitialCluster.Of(_options).Members.Keys);
 
             _started.TrySetResult();
         }
         catch (Exception e)
         {
+            if (!_stopping.IsCancellationRequested && !Removed.IsCompleted)
+                _node.Fail(e);
+
             _started.TryFail(e);
         }
     }
@@ -321,13 +300,6 @@ internal sealed partial class EtcdMember
                 $"invalid downgrade; server version is lower than determined cluster version (server {_options.ClaimedVersion.Cluster}, cluster {agreed})"));
             throw EtcdErrors.Stopped.ToException();
         }
-    }
-
-    private void StopAsOutsider(Exception why)
-    {
-        // Until the log is replayed, the membership may still have voters that --force-new-cluster has removed.
-        if (_node.Applied >= _recovered.Log.HardState.Commit)
-            _node.Fail(why);
     }
 
     private async Task ServeAsync()
@@ -356,6 +328,10 @@ internal sealed partial class EtcdMember
                 await _started.Task;
             }
 
+            if (_archive is not null && _started.Task.IsCompleted)
+                await _archive.Checked.WaitAtMostAsync(ArchiveCheckTimeout, _clock, stopping);
+
+            stopping.ThrowIfCancellationRequested();
             await EnableAuthAsync(stopping);
             WarnOfIdleLimits();
             await CheckDataAsync();
@@ -481,15 +457,6 @@ internal sealed partial class EtcdMember
         {
             MembershipLog.ClusterVersionFailed(_log, e.Error.Text);
         }
-    }
-
-    private TimeSpan RunLog()
-    {
-        if (_node.RunLogOnce())
-            return TimeSpan.Zero;
-
-        SaveProof();
-        return Timeout.InfiniteTimeSpan;
     }
 
     private TimeSpan RunStore()

@@ -14,6 +14,7 @@ using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Leadership;
 using Etcd.Server.Lease;
 using Etcd.Server.Lease.Renewals;
+using Etcd.Server.Lifecycle;
 using Etcd.Server.Lifecycle.Bootstrap;
 using Etcd.Server.Lifecycle.History;
 using Etcd.Server.LiveRestore;
@@ -25,6 +26,7 @@ using Etcd.Server.Peers;
 using Etcd.Server.Peers.Services;
 using Etcd.Server.Primitives;
 using Etcd.Server.Quota;
+using Etcd.Server.Raft;
 using Etcd.Server.Snapshots.Prepared;
 using Etcd.Server.Snapshots.State;
 using Etcd.Server.Storage;
@@ -79,10 +81,9 @@ internal sealed partial class EtcdMember : IMemberStatus, IReads, IWatchesAndLea
     private readonly MemberMeter _meter;
     private readonly CallerAuth _auth;
     private readonly ManagedUsers? _managedUsers;
-    private readonly FirstStarts _starts;
+    private readonly StartRecords _starts;
     private readonly TermsFile _termsFile;
     private readonly CommittedTerms _terms;
-    private readonly CopyCheck _copyCheck;
     private readonly HistoryCheck _history;
     private readonly MemberReplacement _replacement;
     private readonly PreparedStates _prepared;
@@ -166,6 +167,13 @@ internal sealed partial class EtcdMember : IMemberStatus, IReads, IWatchesAndLea
 
     /// <inheritdoc/>
     public Task Started => _started.Task;
+
+    /// <summary>Completes when there is a <see cref="Failure"/>.</summary>
+    public Task Ended => Task.WhenAny(Failed, Removed);
+
+    /// <summary>Why the member cannot continue; null while it can.</summary>
+    public Exception? Failure => Failed.Exception?.GetBaseException()
+        ?? (Removed.IsCompleted ? new WrongHistoryException(HistoryFault.Removed, $"member {MemberId} was removed from the cluster") : null);
 
     /// <summary>Faults when the member cannot continue; see <see cref="MemberNode.Failed"/>.</summary>
     public Task Failed => _node.Failed;

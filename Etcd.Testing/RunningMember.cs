@@ -13,18 +13,17 @@ namespace Etcd.Testing;
 /// <summary>A member with its web servers, from a start to the next stop.</summary>
 internal sealed class RunningMember : IAsyncDisposable
 {
-    private readonly WebApplication _clients;
-    private readonly PeerPort? _peers;
+    private readonly CancellationTokenSource _stop = new();
+    private readonly MemberPorts _ports;
+    private readonly Task _running;
 
-    private RunningMember(EtcdMember member, WebApplication clients, PeerPort? peers, MemberFaults faults)
+    private RunningMember(MemberPorts ports, MemberFaults faults)
     {
-        Member = member;
-        Faults = faults;
-        _clients = clients;
-        _peers = peers;
+        (_ports, Faults) = (ports, faults);
+        _running = Task.Run(() => ports.RunAsync(_stop.Token));
     }
 
-    public EtcdMember Member { get; }
+    public EtcdMember Member => _ports.Started.Result;
 
     public MemberFaults Faults { get; }
 
@@ -43,31 +42,20 @@ internal sealed class RunningMember : IAsyncDisposable
         options = options with { Faults = faults };
         ListenCheck.EnsureFree(hasPeers ? [.. options.ListenClientUrls, .. options.ListenPeerUrls] : options.ListenClientUrls);
         ILogger log = logging.CreateLogger("Etcd.Server.EtcdMember");
-        PeerPort? peers = hasPeers ? new PeerPort(options, logging) : null;
-        EtcdMember? member = null;
-        WebApplication? clients = null;
+        var ports = new MemberPorts(options, logging, log) { IsEmbedded = true, HasPeerPort = hasPeers, LeaseClock = leaseClock };
+        var member = new RunningMember(ports, faults);
         try
         {
-            ClusterBootstrap? bootstrap = peers is null ? null
-                : await ClusterBootstrap.FindAsync(options, OsFileSystem.Instance, peers, log, cancellation).ConfigureAwait(false);
-            member = MemberThreads.Open(options, OsFileSystem.Instance, TimeProvider.System, log, bootstrap, leaseClock);
-            clients = ClientServer.Build(options, member, logging);
-            await clients.StartAsync(cancellation).ConfigureAwait(false);
-            member.Start();
-            if (peers is not null)
-                await peers.ServeAsync((PeerTransport)member.Peers, member.PeerServices, cancellation).ConfigureAwait(false);
+            await Task.WhenAny(ports.Started, member._running).Unwrap().WaitAsync(cancellation).ConfigureAwait(false);
+            if (!ports.Started.IsCompleted)
+                throw new InvalidOperationException("The member was removed from its cluster, or its data does not fit it. See its log.");
 
-            await member.Started.WaitAsync(cancellation).ConfigureAwait(false);
-            return new RunningMember(member, clients, peers, faults);
+            await member.Member.Started.WaitAsync(cancellation).ConfigureAwait(false);
+            return member;
         }
         catch
         {
-            if (clients is not null)
-                await clients.DisposeAsync().ConfigureAwait(false);
-            if (member is not null)
-                await member.DisposeAsync().ConfigureAwait(false);
-            if (peers is not null)
-                await peers.DisposeAsync().ConfigureAwait(false);
+            await member.DisposeAsync().ConfigureAwait(false);
             throw;
         }
     }
@@ -78,26 +66,20 @@ internal sealed class RunningMember : IAsyncDisposable
     /// </summary>
     public async ValueTask DisposeAsync()
     {
-        Member.BeginStop();
         try
         {
-            await (Faults.IsPaused ? AbortAsync() : _clients.StopAsync()).ConfigureAwait(false);
+            if (Faults.IsPaused && Member.Failure is null)
+            {
+                Member.BeginStop();
+                Member.EndRequests();
+                await _ports.AbortAsync().ConfigureAwait(false);
+            }
         }
         finally
         {
-            await _clients.DisposeAsync().ConfigureAwait(false);
-            // Closes the streams to the peers, so that their server has nothing to wait for.
-            await Member.DisposeAsync().ConfigureAwait(false);
-            if (_peers is not null)
-                await _peers.DisposeAsync().ConfigureAwait(false);
+            await _stop.CancelAsync().ConfigureAwait(false);
+            await _running.ConfigureAwait(false);
+            _stop.Dispose();
         }
-    }
-
-    // Kestrel closes a port before it resets the connections, so a peer that redials at once is refused.
-    private Task AbortAsync()
-    {
-        var noGrace = new CancellationToken(canceled: true);
-        Member.EndRequests();
-        return Task.WhenAll(_peers?.StopAsync(noGrace) ?? Task.CompletedTask, _clients.StopAsync(noGrace));
     }
 }

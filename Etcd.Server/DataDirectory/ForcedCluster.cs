@@ -49,16 +49,14 @@ internal sealed record ForcedCluster(int Unconfirmed, IReadOnlyList<MemberId> Re
         if (peerUrls is not null)
             changes.Add(ConfChangeCommand.Update(new Membership.Member(self, peerUrls, IsLearner: false, Name: "", ClientUrls: [])));
 
-        HardState before = found.HardState;
-        if (kept.Length > 0 && kept[^1].Term > before.Term)
-        {
-            // The write tore between a term's first entries and its hard state. Terms never fall in a log.
-            before = new HardState(kept[^1].Term, MemberId.None, before.Commit);
-        }
-
+        // A write may have torn between a term's first entries and its hard state.
+        Term term = new Term(Math.Max(found.HardState.Term.Value, kept.LastOrDefault().Term.Value)).EpochsLater(1);
         Entry[] added = [.. changes.Select((change, i) => new Entry(
-            before.Term, new LogIndex(last.Value + 1 + (ulong)i), EntryType.ConfChange, change.Encode()))];
-        HardState state = before with { Commit = new LogIndex(last.Value + (ulong)added.Length) };
+            term, new LogIndex(last.Value + 1 + (ulong)i), EntryType.ConfChange, change.Encode()))];
+        var state = new HardState(term, MemberId.None, new LogIndex(last.Value + (ulong)added.Length));
+        // The term comes first. After a crash, a start without the flag must not lead in an earlier term than its log has.
+        log.Append(state with { Commit = confirmed }, []);
+        log.Sync();
         log.Append(state, added);
         log.Sync();
         return (

@@ -10,6 +10,7 @@ using Etcd.Server.Primitives;
 using Etcd.Server.Snapshots.OfflineRestore;
 using Etcd.Server.Tls;
 using Etcd.Server.Tls.Trust;
+using Microsoft.Extensions.Hosting.Systemd;
 using Microsoft.Extensions.Logging;
 
 namespace Etcd.Server.Hosting;
@@ -30,7 +31,7 @@ internal static class EtcdProgram
             return await ProbeCommand.RunAsync(url, Console.Out);
 
         if (arguments is ["recover", .. var flags])
-            return await RecoverCommand.RunAsync(flags, EnvironmentVariables(), OsFileSystem.Instance);
+            return await RecoverCommand.RunAsync(flags, EnvironmentVariables());
 
         StopSignals.StopIgnoringInterrupt();
         if (arguments.Any(a => a is "--help" or "-help" or "-h" or "--h"))
@@ -150,7 +151,18 @@ internal static class EtcdProgram
 
             return stop.TrySetResult();
         });
-        return await new MemberProcess(options, stop.Task, logging, log).RunAsync();
+        using var stopping = new CancellationTokenSource();
+        var ports = new MemberPorts(options, logging, log);
+        CancellationToken token = stopping.Token;
+        Task<int> running = Task.Run(() => ports.RunAsync(token));
+        if (await Task.WhenAny(running, stop.Task) == running)
+            return await running;
+
+        ServiceManager.Notify(ServiceState.Stopping, log);
+        await stopping.CancelAsync();
+        // Opening or recovering a large directory takes long. To exit meanwhile is the same to it as a kill: the next start begins again.
+        await running.WaitAtMostAsync(TimeSpan.FromMilliseconds(500), TimeProvider.System, CancellationToken.None);
+        return running.IsCompleted || ports.Status?.Member is not null ? await running : 0;
     }
 
     private static Dictionary<string, string> EnvironmentVariables() => Environment.GetEnvironmentVariables()

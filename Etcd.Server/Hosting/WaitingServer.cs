@@ -3,6 +3,7 @@ using Etcd.Server.Api.Calls;
 using Etcd.Server.Api.Http;
 using Etcd.Server.Api.Metrics;
 using Etcd.Server.Hosting.Flags;
+using Etcd.Server.Lifecycle;
 using Etcd.Server.Primitives;
 using Etcd.Server.Tls;
 using Microsoft.AspNetCore.Builder;
@@ -17,11 +18,11 @@ namespace Etcd.Server.Hosting;
 /// </summary>
 internal static class WaitingServer
 {
-    public static WebApplication Build(ServerOptions options, ILoggerFactory logging, MemberState state)
+    public static WebApplication Build(ServerOptions options, ILoggerFactory logging, Func<MemberState> state)
     {
         EtcdUrl[] urls = [.. options.ListenClientUrls, .. options.ListenClientHttpUrls, .. options.ListenMetricsUrls];
         WebApplication app = ClientServer.NewBuilder(logging, urls, options, ClientTls.For(options, urls)).Build();
-        app.Run(http => AnswerAsync(http, options.ClaimedVersion.Server, state));
+        app.Run(http => AnswerAsync(http, options.ClaimedVersion.Server, state()));
         return app;
     }
 

@@ -85,7 +85,7 @@ internal sealed class LeaderCalls(MemberNode node, ClusterState cluster, IPeerTr
                 {
                     _ = attempt.MayFailLate();
                     patience *= node.Leader == leader ? 2 : 1;
-                    Abandon(abandoned);
+                    abandoned.CancelInline();
                 }
                 else if (await OutcomeAsync(attempt, leads) is (true, var answer))
                 {
@@ -113,9 +113,6 @@ internal sealed class LeaderCalls(MemberNode node, ClusterState cluster, IPeerTr
             return (true, await there([.. member.PeerUrls.Skip(first), .. member.PeerUrls.Take(first)], stop));
         }
     }
-
-    // Not CancelAsync, which goes through the thread pool.
-    private static void Abandon(CancellationTokenSource attempt) => attempt.Cancel();
 
     private static async Task<(bool Answered, T Answer)> OutcomeAsync<T>(Task<(bool Answered, T Answer)> attempt, bool isLocal)
     {

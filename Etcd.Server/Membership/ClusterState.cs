@@ -84,6 +84,8 @@ internal sealed class ClusterState(ulong clusterId)
         /// <summary>Whether the cluster version is below 3.6, so that etcd 3.5 can join or replace a member at any time.</summary>
         public bool AdmitsEtcd35 => Version is not null && EtcdVersion.StorageOf(Version) is null;
 
+        public MemberId[] Voters() => [.. Members.Where(static m => !m.IsLearner).Select(static m => m.Id)];
+
         /// <summary>The member with an id; null if there is none.</summary>
         public Member? Find(MemberId id)
         {

@@ -82,12 +82,6 @@ internal static partial class MembershipLog
     [LoggerMessage(1162, LogLevel.Warning, "waiting to found or join a cluster")]
     public static partial void WaitsToFoundOrJoin(ILogger log, IEnumerable<string> waitingFor, string reason);
 
-    [LoggerMessage(1163, LogLevel.Warning, "this member was removed and stays idle; to add it again, restart it without its data")]
-    public static partial void StaysRemoved(ILogger log, string removedMemberId, string dataDir);
-
-    [LoggerMessage(1164, LogLevel.Warning, "this removed member may join again; moved its old data aside")]
-    public static partial void SetAside(ILogger log, string removedMemberId, string path);
-
     [LoggerMessage(1006, LogLevel.Information, "published local member to cluster through raft")]
     public static partial void Published(ILogger log, string localMemberId, string name, IEnumerable<string> clientUrls, string clusterId);
 

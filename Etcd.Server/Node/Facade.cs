@@ -52,6 +52,9 @@ internal interface IMemberStatus
     /// <summary>Completes when this member has published itself to the cluster; faults if the member fails first.</summary>
     Task Started { get; }
 
+    /// <summary>Whether clients still wait for the member to compare its data with the archive.</summary>
+    bool AwaitsArchive => false;
+
     /// <summary>
     /// Cancelled once this member has had no leader for three election timeouts, or when it stalls; a new token replaces it then.
     /// Ends the streams whose clients require a leader.

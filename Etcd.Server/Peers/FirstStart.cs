@@ -53,13 +53,3 @@ internal sealed class ReplacementException(string message, bool isFinal) : Excep
 {
     public bool IsFinal { get; } = isFinal;
 }
-
-/// <summary>Answers other members while this one has no data yet.</summary>
-internal interface IFirstStartPort
-{
-    /// <summary>Opens the peer port for these questions alone, until the member itself serves it.</summary>
-    /// <param name="answer">Answers a question. Any thread.</param>
-    /// <param name="dialed">Gets each member with data that tries to connect; may be null. Any thread.</param>
-    /// <param name="cancellation">Cancels the start.</param>
-    Task OpenAsync(Func<FirstStartQuestion, FirstStartAnswer> answer, Action<PeerAddress>? dialed, CancellationToken cancellation);
-}

@@ -20,14 +20,19 @@ internal interface IHistoryCheck
     /// <summary>Whether a peer that has responded shares this member's history, in the judgement of both.</summary>
     bool AdmitsResponse(string header);
 
-    /// <summary>Gives a snapshot the terms in the header of its own request. Any other header may be older than the snapshot, however late it arrives.</summary>
-    Message WithSenderTerms(in Message message, string header);
+    /// <summary>Adds all terms to a snapshot's message, as its context. A header could not hold them, and etcd and older releases ignore that field.</summary>
+    Message WithOwnTerms(in Message snapshot);
+
+    /// <summary>Whether a snapshot's sender shares this member's history. Gives the snapshot the sender's terms.</summary>
+    /// <param name="message">The snapshot's message.</param>
+    /// <param name="header">The header of its own request, which has all that release 0.2.0 sends.</param>
+    bool AdmitsSnapshot(ref Message message, string header);
 
     /// <summary>Whether to send a message as a request, which compares the terms again, even if a stream is open.</summary>
     bool NeedsRequest(MessageType type);
 
     /// <summary>A peer is connected to another process with this member's ID, at its peer URL.</summary>
     /// <param name="peer">The peer.</param>
-    /// <param name="isProven">Whether that has lasted too long to be this member's previous process.</param>
+    /// <param name="isProven">Whether that process has responded since this one's request, so that it is not the previous one.</param>
     void OnSecondProcess(MemberId peer, bool isProven);
 }

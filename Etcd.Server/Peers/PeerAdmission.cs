@@ -18,6 +18,18 @@ internal readonly record struct PeerRequestHead(
 /// <param name="Text">The text; peers recognize some refusals by it.</param>
 internal readonly record struct PeerRefusal(int Status, string Text);
 
+/// <summary>What the sender of a request is, if a stream is open from another process with its ID.</summary>
+internal enum SenderProcess
+{
+    Unknown,
+
+    /// <summary>The member's next process. The stream only delivers what the last one has left in the network.</summary>
+    Restarted,
+
+    /// <summary>Both processes run.</summary>
+    Second,
+}
+
 /// <summary>Decides which requests on the peer port are accepted, with etcd's statuses and texts. Pure; callable from any thread.</summary>
 internal static class PeerAdmission
 {
@@ -63,6 +75,13 @@ internal static class PeerAdmission
 
         return head.ClusterId == self.ClusterText ? null : new PeerRefusal(PreconditionFailed, ClusterMismatch);
     }
+
+    /// <summary>An open stream does not prove that its process lives, however long it lasts. Only a response to a new request does.</summary>
+    /// <param name="sender">The process that has sent a request.</param>
+    /// <param name="connected">The process from which the stream is open.</param>
+    /// <param name="responding">The process that has responded at the member's URL since that request; null for none.</param>
+    public static SenderProcess CheckProcess(string sender, string connected, string? responding) =>
+        responding == sender ? SenderProcess.Restarted : responding == connected ? SenderProcess.Second : SenderProcess.Unknown;
 
     /// <summary>Checks whether to open a stream, after <see cref="CheckCluster"/>.</summary>
     /// <param name="self">This member.</param>

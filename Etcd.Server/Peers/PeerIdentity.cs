@@ -58,6 +58,9 @@ internal static class PeerHeaders
     /// <summary>A random name of the sender's process. Not etcd's.</summary>
     public const string Process = "X-Etcd-Process";
 
+    /// <summary>In the refusal of a second process, the first one, if it has responded since the request. Not etcd's.</summary>
+    public const string LiveProcess = "X-Etcd-Live-Process";
+
     /// <summary>The last entry in a transferred state, decimal. Not etcd's.</summary>
     public const string StateIndex = "X-Etcd-State-Index";
 
@@ -130,6 +133,9 @@ internal static class PeerPaths
 
     /// <summary>POST, followed by a decimal id: make a learner that has replaced a voter one. Not etcd's.</summary>
     public const string ReplacementPromote = "/members/replacement/promote/";
+
+    /// <summary>GET: the member's state, members and terms. Not etcd's.</summary>
+    public const string Report = "/members/report";
 
     /// <summary>GET: what the member has. POST: recover the cluster there. Not etcd's.</summary>
     public const string Recovery = "/members/recovery";

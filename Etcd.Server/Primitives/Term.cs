@@ -4,6 +4,9 @@ namespace Etcd.Server.Primitives;
 /// <param name="Value">The number, as sent and stored.</param>
 internal readonly record struct Term(ulong Value) : IComparable<Term>
 {
+    // More elections than any history has, so that no client has seen a term of the next epoch.
+    private const ulong EpochLength = 1_000_000;
+
     /// <summary>Before the first term; no entry, message or vote has it.</summary>
     public static Term Zero => default;
 
@@ -14,6 +17,11 @@ internal readonly record struct Term(ulong Value) : IComparable<Term>
     public static Term operator +(Term from, ulong count) => new(from.Value + count);
 
     public Term Next => new(Value + 1);
+
+    /// <summary>A recovery or a forced start begins a new epoch. That ranks the history that an operator has chosen above those given up.</summary>
+    public ulong Epoch => Value / EpochLength;
+
+    public Term EpochsLater(int count) => new((Epoch + (ulong)count) * EpochLength);
 
     public static bool operator <(Term left, Term right) => left.Value < right.Value;
 

@@ -13,4 +13,7 @@ internal static class TimedWaits
     /// </remarks>
     public static ConfiguredTaskAwaitable WaitAtMostAsync(this Task task, TimeSpan limit, TimeProvider clock, CancellationToken cancellation) =>
         task.WaitAsync(limit, clock, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+
+    /// <summary>For asynchronous code that the simulator runs: <see cref="CancellationTokenSource.CancelAsync"/> goes through the thread pool.</summary>
+    public static void CancelInline(this CancellationTokenSource source) => source.Cancel();
 }

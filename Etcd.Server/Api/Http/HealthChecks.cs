@@ -33,7 +33,8 @@ internal sealed class HealthChecks
         "readyz",
         ("data_corruption", _ => Task.FromResult(Corruption(api))),
         ("serializable_read", stop => ReadCheck.RunAsync(api, serializable: true, stop)),
-        ("linearizable_read", stop => ReadCheck.RunAsync(api, serializable: false, stop)),
+        ("linearizable_read", async stop =>
+            await ReadCheck.RunAsync(api, serializable: false, stop) ?? (api.Status.AwaitsArchive ? "comparing the data with the archive" : null)),
         ("non_learner", _ => Task.FromResult(api.Status.IsLearner ? "not supported for learner" : null)));
 
     /// <summary>Maps the combined path and one for each check.</summary>

@@ -1,3 +1,4 @@
+using Etcd.Server.Lifecycle;
 using Etcd.Server.Membership;
 
 namespace Etcd.Server.Api.Metrics;

@@ -1,3 +1,5 @@
+using Etcd.Server.Lifecycle;
+
 namespace Etcd.Server.Api.Metrics;
 
 /// <summary>The page at /metrics: a member's figures, and those of its process. They are collected on request only.</summary>

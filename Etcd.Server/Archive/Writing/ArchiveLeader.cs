@@ -103,13 +103,9 @@ internal sealed class ArchiveLeader(ArchiveParts parts, ArchiveView view, Retent
 
         _confirmed.GetAwaiter().GetResult();
         var own = OwnLineage.Find(parts, _listed);
-        // Only a leader looks: members that were given up have returned as a quorum, and no member of the recovered cluster has told them.
-        if (own?.FindSuccessor(parts) is { } successor)
-        {
-            parts.Node.Fail(new WrongHistoryException(
-                HistoryFault.Diverged, $"this cluster was recovered without member {parts.Owner.Member}, and has continued in timeline {successor.Name} of the archive"));
+        // Members that were given up may have run all along, and now be a quorum again.
+        if (own is not null && ArchiveCheck.StopsForSuccessor(parts, own.Lineage))
             return parts.Options.Interval;
-        }
 
         bool continues = TryContinue(own);
         sweep.DeleteOwnAttempts(_listed, own, () => _timeline?.KeepUp());

@@ -2,6 +2,7 @@ using Etcd.Server.Integrity;
 using Etcd.Server.Io;
 using Etcd.Server.Node;
 using Etcd.Server.Primitives;
+using Etcd.Server.Raft;
 using Etcd.Server.Snapshots.State;
 using Etcd.Server.Storage;
 using Etcd.Server.Wal;
@@ -31,7 +32,16 @@ internal sealed record ArchiveParts
     public IReadOnlyList<MemberId> Founders { get; init; } = [];
 
     /// <summary>Whether an ID is or was that of a member of this cluster.</summary>
-    public Func<MemberId, bool> Knows { get; init; } = static _ => true;
+    public required Func<MemberId, bool> Knows { get; init; }
+
+    /// <summary>Whether an operator has chosen the member's data with --force-new-cluster.</summary>
+    public required bool IsForced { get; init; }
+
+    /// <summary>Whether the member has applied all that it had committed before its start.</summary>
+    public required Func<bool> HasReplayed { get; init; }
+
+    /// <summary>The member's newest committed terms, oldest first.</summary>
+    public required Func<TermSpan[]> Terms { get; init; }
 
     /// <summary>The other members, and for how long each has been connected.</summary>
     public required Func<IEnumerable<(MemberId Id, TimeSpan? ActiveFor)>> Others { get; init; }

@@ -1,4 +1,5 @@
 using Etcd.Server.Primitives;
+using Etcd.Server.Raft;
 using Etcd.Server.Snapshots.State;
 
 namespace Etcd.Server.Archive.Writing;
@@ -15,6 +16,8 @@ internal sealed class ArchiveWriter
     private readonly ArchiveView _view;
     private readonly ArchiveFollower _follower;
     private readonly RetentionSweep _sweep;
+    private readonly TaskCompletionSource _checked = TaskSource.New();
+    private ArchiveCheck? _check;
     private Term _term;
     private ArchiveLeader? _leader;
     private Trouble? _trouble;
@@ -24,10 +27,14 @@ internal sealed class ArchiveWriter
         _parts = parts;
         _view = new ArchiveView(parts);
         _follower = new ArchiveFollower(parts, _view);
+        _check = new ArchiveCheck(parts, _view);
         _sweep = new RetentionSweep(parts);
     }
 
     public ArchiveStatus Status => _parts.Status;
+
+    /// <summary>Completes when the <see cref="ArchiveCheck"/> has passed, or has found the archive unreadable.</summary>
+    public Task Checked => _checked.Task;
 
     /// <inheritdoc cref="ArchiveDeletes.IsFailing"/>
     public bool IsDeleteFailing => _parts.Deletes.IsFailing;
@@ -72,6 +79,10 @@ internal sealed class ArchiveWriter
             try
             {
                 _parts.Abandoned.ThrowIfCancellationRequested();
+                // The archive belongs to the history that has continued.
+                if (_parts.Node.Failed.Exception?.GetBaseException() is WrongHistoryException)
+                    return null;
+
                 bool hasLed = _term != default || !_parts.Others().Any();
                 (_leader ??= new ArchiveLeader(_parts, _view, _sweep, _term)).Finish(hasLed ? export : null);
                 return null;
@@ -98,6 +109,7 @@ internal sealed class ArchiveWriter
         catch (Exception e)
         {
             // Whatever it is, the member continues without its archive.
+            _checked.TrySetResult();
             Rest();
             if (_parts.Node.LeadsIn == _term && !_parts.Stopping.IsCancellationRequested)
                 NoteTrouble(e);
@@ -108,6 +120,11 @@ internal sealed class ArchiveWriter
 
     private TimeSpan Step()
     {
+        if (_check?.TryPass() == false)
+            return _parts.Options.Interval / 20;
+
+        _check = null;
+        _checked.TrySetResult();
         if (_term == default)
         {
             if (_follower.RunOnce())

@@ -34,12 +34,6 @@ internal sealed record OwnLineage(Lineage Lineage, LogComparison End)
         return remembered;
     }
 
-    /// <summary>The timeline of a cluster that was recovered from this one, which the member knows nothing of; usually null.</summary>
-    public Timeline? FindSuccessor(ArchiveParts parts) => Lineage.Timelines.LastOrDefault(timeline =>
-        timeline.LastIndex > parts.Node.Applied
-        && !parts.Knows(timeline.Name.Member)
-        && Lineage.Timelines.Any(earlier => earlier.Tags.Contains(TagNames.Recovery(timeline.Name.Member))));
-
     /// <summary>Whether the log can be appended to the last timeline.</summary>
     /// <param name="target">The archive.</param>
     /// <param name="obstacle">Why it cannot; null if a restore has ended the timeline, which is normal.</param>

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Etcd.Server.Hosting.Flags;
+using Etcd.Server.Lifecycle.DisasterRecovery;
 using Etcd.Server.Membership;
 using Etcd.Server.Peers;
 using Etcd.Server.Primitives;
@@ -7,27 +8,22 @@ using Etcd.Server.Primitives;
 namespace Etcd.Server.Lifecycle.Bootstrap;
 
 /// <summary>
-/// Lets a member without data found a cluster, join one, or wait (--auto-bootstrap; docs/bootstrap.md). Each round decides again from the
-/// others' answers, so a crash at any point only repeats a round.
+/// Gathers the facts for a member without data, and founds, joins or restores as decided (--auto-bootstrap). Each round decides again, so a
+/// crash at any point only repeats a round.
 /// </summary>
 internal sealed class AutoBootstrap
 {
-    // A member with data dials its peers continuously. One attempt at a dead address takes an election timeout and a second.
-    private const int ElectionTimeoutsToListen = 3;
-
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan JoinTimeout = TimeSpan.FromSeconds(15);
 
-    private readonly FirstStartParts _parts;
+    private readonly LifecycleParts _parts;
     private readonly ServerOptions _options;
     private readonly MemberId _self;
-    private readonly Member[] _listed;
+    private readonly ProcessStatus _status;
+    private readonly ArchiveSurvey _archive;
 
     // Null if this member never founds a cluster.
     private readonly ClusterBootstrap? _planned;
-
-    // Members with data that have dialed this one, although --initial-cluster does not list them.
-    private readonly ConcurrentDictionary<MemberId, Member> _unlisted = new();
     private volatile bool _hasListened;
 
     // An ID at this member's URLs that has taken part, although the member that offered it did not know.
@@ -35,131 +31,100 @@ internal sealed class AutoBootstrap
 
     /// <summary>Asks nobody yet.</summary>
     /// <exception cref="ClusterStartException">The flags contradict each other.</exception>
-    public AutoBootstrap(FirstStartParts parts, ServerOptions options)
+    public AutoBootstrap(LifecycleParts parts, ProcessStatus status)
     {
-        _parts = parts;
-        _options = options;
-        Member[] all = ClusterBootstrap.Listed(options);
-        _listed = [.. all.Where(m => m.Name != options.Name)];
-        bool isListed = _listed.Length < all.Length;
+        (_parts, _status, _archive) = (parts, status, new ArchiveSurvey(parts));
+        ServerOptions options = _options = parts.Options;
+        bool isListed = InitialCluster.Of(options).Members.ContainsKey(options.Name);
         _planned = isListed && options.InitialClusterState == InitialClusterState.New ? ClusterBootstrap.New(options) : null;
         _self = _planned?.Self.Id ?? ClusterIds.ForMember(InitialCluster.Advertised(options), options.InitialClusterToken);
     }
 
-    /// <summary>Null if nothing but members can forbid a new cluster.</summary>
-    public IFoundingGuard? Guard { private get; init; }
+    private bool IsWilling => _planned is not null && _hasListened && _status.Unlisted.Length == 0;
 
-    /// <summary>The cluster that this member agrees to found now; null for none.</summary>
-    private ClusterBootstrap? Agreed => IsHeld ? null : Willing;
+    /// <summary>A member with data dials its peers continuously. One attempt at a dead address takes an election timeout and a second.</summary>
+    public static TimeSpan ListeningTime(ServerOptions options) => TimeSpan.FromMilliseconds(3 * options.ElectionMilliseconds);
 
-    private ClusterBootstrap? Willing => _hasListened && _unlisted.IsEmpty ? _planned : null;
-
-    private bool IsHeld => Guard is { Allows: false };
-
-    /// <summary>Waits until this member may take part, and returns how.</summary>
-    public async Task<ClusterBootstrap> RunAsync(IFirstStartPort port, CancellationToken cancellation)
+    /// <summary>Waits until this member may take part, and returns how. A restore is an order, which cancels the wait.</summary>
+    public async Task<ClusterBootstrap> RunAsync(Func<Task> listen, CancellationToken cancellation)
     {
-        await port.OpenAsync(Answer, OnDialed, cancellation);
+        _status.Show(MemberState.Waiting, Answer);
+        await listen();
         long began = _parts.Clock.GetTimestamp();
-        var listening = TimeSpan.FromMilliseconds(ElectionTimeoutsToListen * _options.ElectionMilliseconds);
         string[] logged = [];
-        string advised = "";
         while (true)
         {
-            _hasListened = _parts.Clock.GetElapsedTime(began) >= listening;
+            _hasListened = _parts.Clock.GetElapsedTime(began) >= ListeningTime(_options);
             string? start = _parts.Starts.Pending(_self);
-            FirstStartReply[] replies = await AskAllAsync(start, cancellation);
-            if (_planned is not null && replies.All(r => r.Given is { IsEmpty: true } || (r.Given is not null && _parts.Starts.Knows(r.From.Id))))
-                Guard?.Check(Leads(replies));
-
-            List<string> obstacles = [.. replies.Where(r => Objection(r) is not null).Select(r => $"{r.From.Name}: {Objection(r)}")];
-            if (obstacles.Count == 0 && Agreed is { } agreed)
+            EmptyFacts facts = await SurveyAsync(start, cancellation);
+            Decision decision = _parts.Decide(facts);
+            List<string> obstacles = [.. decision.Obstacles];
+            switch (decision.Step)
             {
-                if (start is not null)
-                {
-                    MembershipLog.Founding(_parts.Log, _self.ToString());
-                    return agreed;
-                }
-
-                // In the next round, all others record this start.
-                _parts.Starts.Begin(_self, _parts.NewStart());
-                continue;
-            }
-
-            if (await TryJoinAsync(replies, obstacles, cancellation) is { } joined)
-                return joined;
-
-            if (_hasListened && Advice(replies) is var advice && (advice != advised || !obstacles.SequenceEqual(logged)))
-            {
-                (logged, advised) = ([.. obstacles], advice);
-                MembershipLog.WaitsToFoundOrJoin(_parts.Log, logged, advice);
+                case NextStep.Found when start is null:
+                    // In the next round, all others record this start.
+                    _parts.Starts.Begin(_self, _parts.NewName());
+                    continue;
+                case NextStep.Found:
+                    return Found(decision.Reason);
+                case NextStep.Join when await TryJoinAsync(facts.Replies, obstacles, cancellation) is { } joined:
+                    return joined;
+                case NextStep.Restore when facts.Archive.Restorable is { } end:
+                    await _status.OrderAsync(end.AsSource(new(RecoveryOrder.NewMember(_parts), end.Timeline.Name.ClusterId) { IsAutomatic = true }), cancellation);
+                    break;
+                case var _ when _hasListened && !obstacles.Append(decision.Reason).SequenceEqual(logged):
+                    logged = [.. obstacles, decision.Reason];
+                    MembershipLog.WaitsToFoundOrJoin(_parts.Log, obstacles, decision.Reason);
+                    break;
+                default:
+                    break;
             }
 
             await Task.Delay(Pause, _parts.Clock, cancellation);
         }
     }
 
-    private FirstStartAnswer Answer(FirstStartQuestion question) =>
-        _parts.Starts.Answer(question, isEmpty: true, isKnown: false) with
-        {
-            Member = _self,
-            ClusterId = Agreed?.Self.ClusterId ?? 0,
-            HeldClusterId = IsHeld ? Willing?.Self.ClusterId ?? 0 : 0,
-        };
-
-    /// <summary>All members have the same list, so only one of them is the first.</summary>
-    private bool Leads(FirstStartReply[] replies) => Willing?.Self.ClusterId is { } cluster && replies.All(r =>
-        r.Given is { IsEmpty: true } given && given.Member == r.From.Id && (given.ClusterId == cluster || given.HeldClusterId == cluster)
-        && string.CompareOrdinal(_options.Name, r.From.Name) < 0);
-
-    private void OnDialed(PeerAddress peer)
+    private FirstStartAnswer Answer(FirstStartQuestion question)
     {
-        if (!_listed.Any(m => m.Id == peer.Member || m.PeerUrls.Intersect(peer.Urls).Any()))
-            _unlisted.TryAdd(peer.Member, new Member(peer.Member, peer.Urls, IsLearner: false, peer.Urls[0], ClientUrls: []));
+        ulong cluster = IsWilling ? _planned!.Self.ClusterId : 0;
+        FirstStartAnswer answer = _parts.Starts.Answer(question, isEmpty: true, isKnown: false) with { Member = _self };
+        return _archive.Last.AllowsFounding ? answer with { ClusterId = cluster } : answer with { HeldClusterId = cluster };
     }
 
-    private async Task<FirstStartReply[]> AskAllAsync(string? start, CancellationToken cancellation)
+    private async Task<EmptyFacts> SurveyAsync(string? start, CancellationToken cancellation)
     {
         var question = new FirstStartQuestion(_self, start ?? "");
         FirstStartReply[] replies = await Task.WhenAll(
-            _listed.Concat(_unlisted.Values).Select(other => FirstStartReply.GetAsync(_parts, other, question, cancellation)));
-        foreach (FirstStartReply reply in replies.Where(static r => r.Given is { IsEmpty: true }))
-            _unlisted.TryRemove(reply.From.Id, out _);
-
-        return replies;
+            _status.Listed.Concat(_status.Unlisted).Select(other => FirstStartReply.GetAsync(_parts, other, question, cancellation)));
+        _status.Forget(replies.Where(static r => r.Given is { IsEmpty: true }).Select(static r => r.From));
+        MemberId[] announced = [.. _parts.Starts.Announced().Keys];
+        bool needsArchive = _planned is not null && replies.All(r => r.Given is { } given && (given.IsEmpty || announced.Contains(r.From.Id)));
+        return new EmptyFacts(_planned?.Self.ClusterId, IsWilling, replies, announced, needsArchive ? _archive.Poll(cancellation) : _archive.Last)
+        {
+            Failure = _status.Failure,
+            IsBackingOff = _status.IsBackingOff,
+        };
     }
 
-    /// <summary>Why a reply forbids founding a cluster; null if it does not.</summary>
-    private string? Objection(FirstStartReply reply) => reply.Given switch
+    private ClusterBootstrap Found(string warning)
     {
-        null => reply.Error,
-        { HasTakenPart: true } => "it knows that this member had data",
-        // A member whose first start is recorded here is a faster founder: it was empty while this one was.
-        { IsEmpty: false } when !_parts.Starts.Knows(reply.From.Id) => "it has data",
-        { IsEmpty: true } when _planned is null => reply.Error,
-        { HeldClusterId: not 0 } => "it is empty, and its archive does not allow a new cluster",
-        { ClusterId: 0 } => "it has not agreed to a new cluster",
-        var given when given.ClusterId != _planned?.Self.ClusterId => "it has another --initial-cluster or --initial-cluster-token",
-        // With stale DNS records, two names can lead to one member.
-        var given when given.Member != reply.From.Id => "another member responds at its address",
-        _ => null,
-    };
+        if (warning.Length > 0)
+        {
+            LifecycleLog.ForeignArchive(_parts.Log, warning);
+            _parts.Starts.NoteOrigin("empty_beside_archive", _parts.Clock);
+        }
 
-    private string Advice(FirstStartReply[] replies) => replies.Any(static r => r.Given is { IsEmpty: false })
-        ? $"joining needs a quorum; if most members have lost their data, run \"{ProgramName.Server} recover\""
-        : _planned is null ? "this member only joins a running cluster"
-        : IsHeld && replies.All(static r => r.Given is not null) ? Guard!.Advice
-        : "a new cluster needs every member to confirm that it has no data";
+        MembershipLog.Founding(_parts.Log, _self.ToString());
+        return _planned!;
+    }
 
-    private async Task<ClusterBootstrap?> TryJoinAsync(FirstStartReply[] replies, List<string> obstacles, CancellationToken cancellation)
+    private async Task<ClusterBootstrap?> TryJoinAsync(IReadOnlyList<FirstStartReply> replies, List<string> obstacles, CancellationToken cancellation)
     {
         foreach (Member other in replies.Where(static r => r.Given is { IsEmpty: false }).Select(static r => r.From))
         {
-            using var limit = new CancellationTokenSource(JoinTimeout, _parts.Clock);
-            using var either = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellation);
             try
             {
-                return await JoinAsync(other, either.Token);
+                return await _parts.WithinAsync(JoinTimeout, limit => JoinAsync(other, limit), cancellation);
             }
             catch (Exception e) when (e is ReplacementException or NotSupportedException or PeerCallException or OperationCanceledException)
             {

@@ -23,9 +23,9 @@ namespace Etcd.Server.Lifecycle.Bootstrap;
 internal sealed record ClusterBootstrap(MemberBootstrap Self, IReadOnlyList<PeerAddress> KnownPeers)
 {
     /// <summary>The first starts that this member remembers; null for those in its folder.</summary>
-    public FirstStarts? Starts { get; init; }
+    public StartRecords? Starts { get; init; }
 
-    /// <summary>Whether --force-new-cluster must be ignored; see <see cref="ForcedStart"/>.</summary>
+    /// <summary>Whether --force-new-cluster must be ignored.</summary>
     public bool IsForceRefused { get; init; }
 
     /// <summary>
@@ -42,41 +42,27 @@ internal sealed record ClusterBootstrap(MemberBootstrap Self, IReadOnlyList<Peer
             new MemberBootstrap(members.Single(m => m.Name == options.Name).Id, ClusterIds.ForCluster(members.Select(m => m.Id)), members), []);
     }
 
-    /// <summary>
-    /// Determines how a member starts. Without data, it asks the other members, and waits until they know whether it ever had any: under its id, only a
-    /// member that has all that it ever promised may vote.
-    /// </summary>
-    /// <param name="options">The flags.</param>
-    /// <param name="files">The file system.</param>
-    /// <param name="port">Answers the other members meanwhile, which may wait for this one.</param>
-    /// <param name="log">The log.</param>
+    /// <summary>Determines how a member without data starts. It asks the others, and waits until they know whether it ever had any.</summary>
+    /// <param name="parts">The outside world.</param>
+    /// <param name="status">Answers the other members meanwhile, which may wait for this one.</param>
+    /// <param name="listen">Opens the peer port for them.</param>
     /// <param name="cancellation">Cancels the wait.</param>
-    /// <param name="guard">Can forbid a new cluster under --auto-bootstrap.</param>
-    /// <param name="substitute">Lets the simulator replace the network, the clock and the random names of a member without data.</param>
     /// <exception cref="ClusterStartException">The member cannot start this way.</exception>
-    /// <exception cref="WrongHistoryException">An earlier process has found its data to be wrong.</exception>
-    public static async Task<ClusterBootstrap> FindAsync(
-        ServerOptions options, IFileSystem files, IFirstStartPort port, ILogger log, CancellationToken cancellation,
-        IFoundingGuard? guard = null, Func<FirstStartParts, FirstStartParts>? substitute = null)
+    public static async Task<ClusterBootstrap> FindAsync(LifecycleParts parts, ProcessStatus status, Func<Task> listen, CancellationToken cancellation)
     {
-        if (WriteAheadLog.Exists(files, options.EffectiveWalDir))
-            return await ResumeAsync(options, files, port, log, cancellation);
-
-        options = await FirstMembers.FindAsync(options, log, cancellation);
-        using PeerHttp http = Connect(options);
-        FirstStartParts parts = Parts(options, files, http, log);
-        parts = substitute?.Invoke(parts) ?? parts;
+        ILogger log = parts.Log;
+        ServerOptions options = await FirstMembers.FindAsync(parts.Options, log, cancellation);
         if (options.AutoBootstrap)
         {
             if (InitialCluster.Of(options).Members.ContainsKey(options.Name))
                 await RequireListedAsync(options, UrlComparison.OfSystem(log), cancellation);
 
             // The others would remove this member's old ID, and then wait for a learner that cannot start.
-            files.RequireWritable(options.EffectiveDataDir);
+            parts.Files.RequireWritable(options.EffectiveDataDir);
             if (options.ForceNewCluster)
                 parts.Starts.SpendForce();
 
-            return await new AutoBootstrap(parts, options) { Guard = guard }.RunAsync(port, cancellation) with { Starts = parts.Starts };
+            return await new AutoBootstrap(parts, status).RunAsync(listen, cancellation);
         }
 
         ClusterBootstrap planned;
@@ -90,11 +76,14 @@ internal sealed record ClusterBootstrap(MemberBootstrap Self, IReadOnlyList<Peer
         }
         else
         {
-            (planned, members) = await ExistingCluster.JoinAsync(options, parts.Calls, log, cancellation);
+            (planned, members) = await ExistingCluster.JoinAsync(parts with { Options = options }, cancellation);
         }
 
         if (members.Count > 1)
-            await port.OpenAsync(question => parts.Starts.Answer(question, isEmpty: true, isKnown: false), dialed: null, cancellation);
+        {
+            status.Show(MemberState.Waiting, question => parts.Starts.Answer(question, isEmpty: true, isKnown: false));
+            await listen();
+        }
 
         return await AdmitAsync(parts, planned, members, isNew, cancellation);
     }
@@ -107,7 +96,7 @@ internal sealed record ClusterBootstrap(MemberBootstrap Self, IReadOnlyList<Peer
     /// <param name="cancellation">Cancels the wait.</param>
     /// <exception cref="ClusterStartException">It has lost its data, and an operator has to replace it.</exception>
     internal static async Task<ClusterBootstrap> AdmitAsync(
-        FirstStartParts parts, ClusterBootstrap planned, IReadOnlyList<Member> members, bool isNew, CancellationToken cancellation)
+        LifecycleParts parts, ClusterBootstrap planned, IReadOnlyList<Member> members, bool isNew, CancellationToken cancellation)
     {
         Member self = members.Single(m => m.Id == planned.Self.Id);
         Member[] others = [.. members.Where(m => m.Id != self.Id)];
@@ -119,7 +108,7 @@ internal sealed record ClusterBootstrap(MemberBootstrap Self, IReadOnlyList<Peer
     }
 
     /// <summary>Takes the place that a running cluster offers; null if a member has already taken part under its ID.</summary>
-    internal static async Task<ClusterBootstrap?> TryTakeAsync(FirstStartParts parts, Replacement place, CancellationToken cancellation)
+    internal static async Task<ClusterBootstrap?> TryTakeAsync(LifecycleParts parts, Replacement place, CancellationToken cancellation)
     {
         Member[] rest = [.. place.Members.Where(m => m.Id != place.Member.Id)];
         var check = new FirstStartCheck(parts, place.Member.Id, [.. rest.Where(static m => !m.IsLearner)], isNewCluster: false);
@@ -131,19 +120,6 @@ internal sealed record ClusterBootstrap(MemberBootstrap Self, IReadOnlyList<Peer
     /// <summary>The members in --initial-cluster, with the IDs that they have as founders.</summary>
     internal static Member[] Listed(ServerOptions options) => [.. InitialCluster.Of(options).Members.Select(m => new Member(
         ClusterIds.ForMember(m.Value, options.InitialClusterToken), m.Value, IsLearner: false, m.Key, ClientUrls: []))];
-
-    internal static PeerHttp Connect(ServerOptions options) =>
-        new(TimeSpan.FromMilliseconds(1000 + options.ElectionMilliseconds), PeerTls.ForClient(options), options.LocalAddress);
-
-    internal static FirstStartParts Parts(ServerOptions options, IFileSystem files, PeerHttp http, ILogger log) => new()
-    {
-        Calls = Calls(options, http),
-        Starts = StartsOf(options, files),
-        NewStart = static () => RandomNumberGenerator.GetHexString(16, lowercase: true),
-        Rejoins = options.RejoinAfterDataLoss,
-        Clock = TimeProvider.System,
-        Log = log,
-    };
 
     /// <summary>Checks that a member of a new cluster is listed in --initial-cluster under its advertised URLs.</summary>
     /// <param name="options">The flags. They list the member.</param>
@@ -202,42 +178,7 @@ internal sealed record ClusterBootstrap(MemberBootstrap Self, IReadOnlyList<Peer
         return (null, last);
     }
 
-    /// <summary>Renames the folder of a stopped member, and replaces an earlier one with that suffix.</summary>
-    /// <returns>The new path.</returns>
-    internal static string SetAside(ServerOptions options, IFileSystem files, string suffix)
-    {
-        string directory = new MemberSettings(options).Folders.Member;
-        WriteAheadLog.RequireFree(files, options.EffectiveWalDir);
-        files.DeleteTree(directory + suffix);
-        files.Rename(directory, directory + suffix);
-        files.SyncDirectory(Path.GetDirectoryName(directory)!);
-        return directory + suffix;
-    }
-
-    private static async Task<ClusterBootstrap> ResumeAsync(
-        ServerOptions options, IFileSystem files, IFirstStartPort port, ILogger log, CancellationToken cancellation)
-    {
-        FirstStarts starts = StartsOf(options, files);
-        bool forces = options.ForceNewCluster;
-        if (forces && options.AutoBootstrap)
-        {
-            using PeerHttp http = Connect(options);
-            forces = await ForcedStart.IsAllowedAsync(Parts(options, files, http, log) with { Starts = starts }, options, port, cancellation);
-        }
-        else if (!forces)
-        {
-            starts.RenewForce();
-        }
-
-        return !forces && starts.WrongHistory is { } proof
-            ? throw proof
-            : ForMemberWithData(options) with { Starts = starts, IsForceRefused = !forces };
-    }
-
-    private static FirstStarts StartsOf(ServerOptions options, IFileSystem files) =>
-        new(files, new MemberSettings(options).Folders.Member, !options.UnsafeNoFsync);
-
-    private static ClusterBootstrap ForMemberWithData(ServerOptions options)
+    internal static ClusterBootstrap ForMemberWithData(ServerOptions options)
     {
         try
         {
@@ -252,11 +193,8 @@ internal sealed record ClusterBootstrap(MemberBootstrap Self, IReadOnlyList<Peer
 
     private static ClusterBootstrap None { get; } = new(new MemberBootstrap(MemberId.None, 0, []), []);
 
-    private static PeerCalls Calls(ServerOptions options, PeerHttp http) => new(
-        http, new PeerIdentity(MemberId.None, 0, [.. options.InitialAdvertisePeerUrls.Select(u => u.Text)], options.ClaimedVersion));
-
-    /// <summary>Cancels after a time, or with another token.</summary>
-    internal static CancellationTokenSource Limit(TimeSpan limit, CancellationToken cancellation)
+    /// <summary>Limits name resolution, which runs on the system's clock.</summary>
+    private static CancellationTokenSource Limit(TimeSpan limit, CancellationToken cancellation)
     {
         var source = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         source.CancelAfter(limit);

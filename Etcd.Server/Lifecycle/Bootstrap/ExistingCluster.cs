@@ -14,22 +14,17 @@ internal static class ExistingCluster
     private static readonly TimeSpan VersionPause = TimeSpan.FromMilliseconds(100);
 
     /// <summary>Asks the other members that the flags name.</summary>
-    /// <param name="options">The flags.</param>
-    /// <param name="calls">Asks the other members.</param>
-    /// <param name="log">The log.</param>
-    /// <param name="cancellation">Cancels the requests.</param>
     /// <returns>How the member starts, and all members.</returns>
     /// <exception cref="ClusterStartException">The member cannot join this way.</exception>
-    public static async Task<(ClusterBootstrap Planned, IReadOnlyList<Member> Members)> JoinAsync(
-        ServerOptions options, IPeerCalls calls, ILogger log, CancellationToken cancellation)
+    public static async Task<(ClusterBootstrap Planned, IReadOnlyList<Member> Members)> JoinAsync(LifecycleParts parts, CancellationToken cancellation)
     {
+        ServerOptions options = parts.Options;
         var named = InitialCluster.Of(options);
         ClusterBootstrap.Require(named.Check(options));
-        (PeerMembers existing, IReadOnlyList<Member> members) = await AskAsync(
-            calls, named, options.Name, log, cancellation);
+        (PeerMembers existing, IReadOnlyList<Member> members) = await AskAsync(parts, named, cancellation);
         MemberId self = members.FirstOrDefault(m => m.Name == options.Name)?.Id
             ?? throw new ClusterStartException($"couldn't find local name \"{options.Name}\" in the initial cluster configuration");
-        await RefuseIfIncompatibleAsync(calls, [.. members.Where(m => m.Id != self)], options, cancellation);
+        await RefuseIfIncompatibleAsync(parts, [.. members.Where(m => m.Id != self)], cancellation);
         if (existing.Members.Count(m => m.IsLearner) > options.MaxLearners)
             throw new ClusterStartException("membership: too many learner members in cluster");
 
@@ -42,21 +37,20 @@ internal static class ExistingCluster
     /// changes yet, such as the addition of this member, returns an outdated list.
     /// </summary>
     private static async Task<(PeerMembers Existing, IReadOnlyList<Member> Named)> AskAsync(
-        IPeerCalls calls, InitialCluster named, string self, ILogger log, CancellationToken cancellation)
+        LifecycleParts parts, InitialCluster named, CancellationToken cancellation)
     {
-        var comparison = UrlComparison.OfSystem(log);
+        var comparison = UrlComparison.OfSystem(parts.Log);
         ClusterStartException? disagreement = null;
-        foreach (string url in OtherUrls(named, self))
+        foreach (string url in OtherUrls(named, parts.Options.Name))
         {
             PeerMembers existing;
             try
             {
-                using CancellationTokenSource limit = ClusterBootstrap.Limit(JoinTimeout, cancellation);
-                existing = await calls.MembersAsync([url], limit.Token);
+                existing = await parts.WithinAsync(JoinTimeout, limit => parts.Calls.MembersAsync([url], limit), cancellation);
             }
             catch (Exception e) when (e is PeerCallException or OperationCanceledException && !cancellation.IsCancellationRequested)
             {
-                MembershipLog.NoClusterAnswer(log, url + PeerPaths.Members, e.Message);
+                MembershipLog.NoClusterAnswer(parts.Log, url + PeerPaths.Members, e.Message);
                 continue;
             }
 
@@ -75,22 +69,20 @@ internal static class ExistingCluster
     }
 
     private static async Task RefuseIfIncompatibleAsync(
-        IPeerCalls calls, IReadOnlyList<Member> others, ServerOptions options, CancellationToken cancellation)
+        LifecycleParts parts, IReadOnlyList<Member> others, CancellationToken cancellation)
     {
-        using CancellationTokenSource patience = ClusterBootstrap.Limit(JoinTimeout, cancellation);
+        long began = parts.Clock.GetTimestamp();
         while (true)
         {
-            (bool any, bool undecided) = await AskVersionsAsync(calls, others, options, cancellation);
+            (bool any, bool undecided) = await AskVersionsAsync(parts, others, cancellation);
             if (any)
                 return;
 
             // A cluster that is just starting soon agrees on a version.
-            if (undecided)
-                await Task.Delay(VersionPause, patience.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-
-            cancellation.ThrowIfCancellationRequested();
-            if (!undecided || patience.IsCancellationRequested)
+            if (!undecided || parts.Clock.GetElapsedTime(began) >= JoinTimeout)
                 throw new ClusterStartException("incompatible with current running cluster");
+
+            await Task.Delay(VersionPause, parts.Clock, cancellation);
         }
     }
 
@@ -98,7 +90,7 @@ internal static class ExistingCluster
     /// Whether any member reported an agreed version that is compatible with this member, and whether any reported that there is none yet.
     /// </summary>
     private static async Task<(bool Any, bool Undecided)> AskVersionsAsync(
-        IPeerCalls calls, IReadOnlyList<Member> others, ServerOptions options, CancellationToken cancellation)
+        LifecycleParts parts, IReadOnlyList<Member> others, CancellationToken cancellation)
     {
         bool any = false;
         bool undecided = false;
@@ -106,19 +98,18 @@ internal static class ExistingCluster
         {
             try
             {
-                using CancellationTokenSource limit = ClusterBootstrap.Limit(JoinTimeout, cancellation);
-                PeerVersions versions = await calls.VersionAsync(other.PeerUrls, limit.Token);
+                PeerVersions versions = await parts.WithinAsync(JoinTimeout, limit => parts.Calls.VersionAsync(other.PeerUrls, limit), cancellation);
                 if (ClaimedVersion.Number(versions.Cluster) is not { } cluster)
                 {
                     undecided = true;
                     continue;
                 }
 
-                if (cluster < ClaimedVersion.Number(ClaimedVersion.MinCluster) || cluster > ClaimedVersion.Number(options.ClaimedVersion.Cluster))
+                if (cluster < ClaimedVersion.Number(ClaimedVersion.MinCluster) || cluster > ClaimedVersion.Number(parts.Options.ClaimedVersion.Cluster))
                     throw new ClusterStartException("incompatible with current running cluster");
 
-                if (cluster < ClaimedVersion.Number(options.ClaimedVersion.Cluster)
-                    && await IsDowngradingAsync(calls, other, cancellation))
+                if (cluster < ClaimedVersion.Number(parts.Options.ClaimedVersion.Cluster)
+                    && await IsDowngradingAsync(parts, other, cancellation))
                 {
                     // The cluster is replacing its members of this version.
                     throw new ClusterStartException("incompatible with current running cluster");
@@ -135,12 +126,11 @@ internal static class ExistingCluster
         return (any, undecided);
     }
 
-    private static async Task<bool> IsDowngradingAsync(IPeerCalls calls, Member member, CancellationToken cancellation)
+    private static async Task<bool> IsDowngradingAsync(LifecycleParts parts, Member member, CancellationToken cancellation)
     {
         try
         {
-            using CancellationTokenSource limit = ClusterBootstrap.Limit(JoinTimeout, cancellation);
-            return await calls.IsDowngradeEnabledAsync(member.PeerUrls, limit.Token);
+            return await parts.WithinAsync(JoinTimeout, limit => parts.Calls.IsDowngradeEnabledAsync(member.PeerUrls, limit), cancellation);
         }
         catch (Exception e) when (e is PeerCallException or OperationCanceledException && !cancellation.IsCancellationRequested)
         {

@@ -12,7 +12,7 @@ namespace Etcd.Server.Lifecycle.Bootstrap;
 /// <param name="self">The id under which this member would take part.</param>
 /// <param name="others">The other voters.</param>
 /// <param name="isNewCluster">Whether the flags describe a new cluster, so that the others may have no data either.</param>
-internal sealed class FirstStartCheck(FirstStartParts parts, MemberId self, IReadOnlyList<Member> others, bool isNewCluster)
+internal sealed class FirstStartCheck(LifecycleParts parts, MemberId self, IReadOnlyList<Member> others, bool isNewCluster)
 {
     /// <summary>
     /// How long empty members wait for those that have not answered, before they start a new cluster without them. All members of a restarted cluster
@@ -24,7 +24,8 @@ internal sealed class FirstStartCheck(FirstStartParts parts, MemberId self, IRea
     private static readonly TimeSpan ShortPause = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan LongPause = TimeSpan.FromMilliseconds(500);
 
-    private FirstStartRule Rule => new(others.Count);
+    /// <summary>How many others must remember a first start: with the member itself, a majority. So any majority of the others includes one.</summary>
+    public static int Witnesses(int others) => (others + 1) / 2;
 
     /// <summary>Waits for the decision.</summary>
     /// <param name="cancellation">Cancels the wait.</param>
@@ -41,7 +42,7 @@ internal sealed class FirstStartCheck(FirstStartParts parts, MemberId self, IRea
                 return false;
 
             // From here on, a crash does not make this member ask again. The others that were empty may have data by then.
-            start = parts.NewStart();
+            start = parts.NewName();
             parts.Starts.Begin(self, start);
         }
 
@@ -65,9 +66,9 @@ internal sealed class FirstStartCheck(FirstStartParts parts, MemberId self, IRea
                 // A member that has told this one of its first start was empty then, and so was this one.
                 int begun = answers.Count(a => !a.Value.IsEmpty && (seenEmpty.Contains(a.Key) || parts.Starts.Knows(a.Key)));
                 bool mayBeNew = isNewCluster && (answers.Count == others.Count || waiting.Time >= PatienceWithAbsent);
-                FirstStartDecision decision = Rule.Decide(answers.Values, begun, mayBeNew);
-                if (decision != FirstStartDecision.Wait)
-                    return decision == FirstStartDecision.TakePart;
+                NextStep step = parts.Decide(new UnusedIdFacts(others.Count, answers.Values, begun, mayBeNew)).Step;
+                if (step != NextStep.Wait)
+                    return step != NextStep.Replace;
 
                 if (asked.Count == 0)
                     break;
@@ -100,7 +101,7 @@ internal sealed class FirstStartCheck(FirstStartParts parts, MemberId self, IRea
                 return false;
 
             FirstStartReply[] silent = [.. answers.Where(static a => a.Given is null)];
-            if (answers.Length - silent.Length >= Rule.Witnesses)
+            if (answers.Length - silent.Length >= Witnesses(others.Count))
                 return true;
 
             await waiting.PauseAsync(silent, cancellation);
@@ -111,7 +112,7 @@ internal sealed class FirstStartCheck(FirstStartParts parts, MemberId self, IRea
         FirstStartReply.GetAsync(parts, other, new FirstStartQuestion(self, start), cancellation);
 
     /// <summary>Paces the questions, and logs who is waited for if that takes long.</summary>
-    private sealed class Waiting(FirstStartParts parts, MemberId self, string why)
+    private sealed class Waiting(LifecycleParts parts, MemberId self, string why)
     {
         private readonly long _began = parts.Clock.GetTimestamp();
         private string _logged = "";

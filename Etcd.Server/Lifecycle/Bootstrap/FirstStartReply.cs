@@ -13,17 +13,16 @@ internal sealed record FirstStartReply(Member From, FirstStartAnswer? Given, str
 
     /// <summary>Asks a member. Throws only if cancelled.</summary>
     public static async Task<FirstStartReply> GetAsync(
-        FirstStartParts parts, Member other, FirstStartQuestion question, CancellationToken cancellation)
+        LifecycleParts parts, Member other, FirstStartQuestion question, CancellationToken cancellation)
     {
-        using var limit = new CancellationTokenSource(Timeout, parts.Clock);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellation);
         try
         {
-            FirstStartAnswer given = await parts.Calls.AskFirstStartAsync(other.PeerUrls, question, either.Token);
+            FirstStartAnswer given = await parts.WithinAsync(Timeout, limit => parts.Calls.AskFirstStartAsync(other.PeerUrls, question, limit), cancellation);
             return new FirstStartReply(other, given, given.IsEmpty ? "it has no data either" : "");
         }
-        catch (Exception e) when (e is PeerCallException or OperationCanceledException && !cancellation.IsCancellationRequested)
+        catch (Exception e) when (e is PeerCallException or OperationCanceledException)
         {
+            cancellation.ThrowIfCancellationRequested();
             return new FirstStartReply(other, null, e.Message);
         }
     }

@@ -9,7 +9,7 @@ namespace Etcd.Server.Lifecycle.Bootstrap;
 /// <param name="parts">The parts of the member that exist before its first start.</param>
 /// <param name="self">The member according to its flags.</param>
 /// <param name="others">The other members according to its flags.</param>
-internal sealed class LostMember(FirstStartParts parts, Member self, IReadOnlyList<Member> others)
+internal sealed class LostMember(LifecycleParts parts, Member self, IReadOnlyList<Member> others)
 {
     // The others need time to agree, and more if they are electing a leader.
     private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(10);
@@ -21,7 +21,7 @@ internal sealed class LostMember(FirstStartParts parts, Member self, IReadOnlyLi
     /// <exception cref="ClusterStartException">An operator has to replace it.</exception>
     public async Task<ClusterBootstrap> ReplaceAsync(CancellationToken cancellation)
     {
-        if (!parts.Rejoins)
+        if (!parts.Options.RejoinAfterDataLoss)
             throw new ClusterStartException($"{await DescribeAsync(cancellation)}. With --rejoin-after-data-loss, the others do that");
 
         if (!parts.Starts.IsReplaced)
@@ -53,11 +53,9 @@ internal sealed class LostMember(FirstStartParts parts, Member self, IReadOnlyLi
             int cannot = 0;
             foreach (Member other in others)
             {
-                using var limit = new CancellationTokenSource(AnswerTimeout, parts.Clock);
-                using var either = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellation);
                 try
                 {
-                    return await parts.Calls.ReplaceAsync(other.PeerUrls, request, either.Token);
+                    return await parts.WithinAsync(AnswerTimeout, limit => parts.Calls.ReplaceAsync(other.PeerUrls, request, limit), cancellation);
                 }
                 catch (Exception e) when (e is ReplacementException or NotSupportedException or PeerCallException or OperationCanceledException
                     && !cancellation.IsCancellationRequested)
@@ -94,11 +92,9 @@ internal sealed class LostMember(FirstStartParts parts, Member self, IReadOnlyLi
     {
         foreach (Member other in others)
         {
-            using var limit = new CancellationTokenSource(TimeSpan.FromSeconds(1), parts.Clock);
-            using var either = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellation);
             try
             {
-                PeerMembers known = await parts.Calls.MembersAsync(other.PeerUrls, either.Token);
+                PeerMembers known = await parts.WithinAsync(TimeSpan.FromSeconds(1), limit => parts.Calls.MembersAsync(other.PeerUrls, limit), cancellation);
                 return known.Members.FirstOrDefault(m => m.Id == self.Id || m.PeerUrls.Intersect(self.PeerUrls).Any());
             }
             catch (Exception e) when (e is PeerCallException or OperationCanceledException && !cancellation.IsCancellationRequested)

@@ -27,6 +27,14 @@ internal sealed class UrlComparison(Func<string, CancellationToken, Task<IPAddre
     /// <param name="log">Logs the name resolution.</param>
     public static UrlComparison OfSystem(ILogger log) => new(HostNames.ResolveAsync, TimeProvider.System, log);
 
+    /// <summary>Whether two lists have a host and port in common, as they are written. A change from http to https does not move a member.</summary>
+    public static bool Overlap(IEnumerable<string> some, IEnumerable<string> others)
+    {
+        return some.Select(WithoutScheme).Intersect(others.Select(WithoutScheme), StringComparer.OrdinalIgnoreCase).Any();
+
+        static string WithoutScheme(string url) => url.Split("://", 2)[^1];
+    }
+
     /// <summary>Returns null if the lists are equivalent, otherwise the difference in etcd's words.</summary>
     /// <param name="some">URLs.</param>
     /// <param name="others">URLs.</param>

@@ -30,15 +30,14 @@ internal sealed class ClusterArchive : IDisposable
 {
     private readonly ServerOptions _options;
     private readonly IFileSystem _files;
+    private readonly TimeProvider _clock;
     private readonly CancellationToken _cancellation;
 
-    public ClusterArchive(ServerOptions options, IFileSystem files, CancellationToken cancellation)
+    public ClusterArchive(LifecycleParts parts, CancellationToken cancellation)
     {
-        _options = options;
-        _files = files;
-        _cancellation = cancellation;
-        Target = options.Archive.Open(files, "recovery", cancellation);
-        Reader = new ArchiveReader(Target, files, TimeProvider.System, static work => Task.Run(work));
+        (_options, _files, _clock, _cancellation) = (parts.Options, parts.Files, parts.Clock, cancellation);
+        Target = parts.OpenArchive(cancellation);
+        Reader = new ArchiveReader(Target, _files, _clock, parts.RunBeside);
     }
 
     public IArchiveTarget Target { get; }
@@ -104,7 +103,7 @@ internal sealed class ClusterArchive : IDisposable
     /// <exception cref="IOException">The archive cannot be read.</exception>
     public ArchiveEnd EndOf(Lineage lineage, Timeline timeline)
     {
-        var parts = new ReadingParts(Target, _files, TimeProvider.System, static work => work(), static _ => { }, _cancellation);
+        var parts = new ReadingParts(Target, _files, _clock, static work => work(), static _ => { }, _cancellation);
         try
         {
             var before = new LogIndex(Math.Max(1, timeline.LastIndex.Value) - 1);

@@ -1,7 +1,9 @@
 using Etcd.Server.Archive;
+using Etcd.Server.Hosting;
 using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Io;
 using Etcd.Server.Peers;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Etcd.Server.Lifecycle.DisasterRecovery;
 
@@ -9,16 +11,15 @@ namespace Etcd.Server.Lifecycle.DisasterRecovery;
 /// <c>recover</c>: compares the members and the archive, and orders one member to continue from the newest data (docs/recovery.md). That order
 /// is its only change, so it may be interrupted at any time.
 /// </summary>
-internal sealed class RecoverCommand(RecoverOptions own, ServerOptions member, IFileSystem files, TextWriter output) : IDisposable
+internal sealed class RecoverCommand(RecoverOptions own, LifecycleParts parts, TextWriter output)
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
 
-    private readonly RecoveryCalls _calls = new(member);
-    private readonly TimeProvider _clock = TimeProvider.System;
+    private readonly TimeProvider _clock = parts.Clock;
 
     /// <summary>Returns the exit code.</summary>
-    public static async Task<int> RunAsync(IReadOnlyList<string> arguments, IReadOnlyDictionary<string, string> environment, IFileSystem files)
+    public static async Task<int> RunAsync(IReadOnlyList<string> arguments, IReadOnlyDictionary<string, string> environment)
     {
         if (arguments.Any(static a => a is "--help" or "-help" or "-h" or "--h"))
         {
@@ -29,8 +30,8 @@ internal sealed class RecoverCommand(RecoverOptions own, ServerOptions member, I
         try
         {
             (RecoverOptions own, ServerOptions member) = RecoverOptions.Parse(arguments, environment);
-            using var command = new RecoverCommand(own, member, files, Console.Out);
-            return await command.RunAsync() ? 0 : 1;
+            using var calls = new ReportCalls(member);
+            return await new RecoverCommand(own, calls.PartsWith(NullLogger.Instance), Console.Out).RunAsync() ? 0 : 1;
         }
         catch (Exception e) when (e is FlagException or IOException or UnauthorizedAccessException or System.Security.Cryptography.CryptographicException)
         {
@@ -39,17 +40,16 @@ internal sealed class RecoverCommand(RecoverOptions own, ServerOptions member, I
         }
     }
 
-    /// <inheritdoc/>
-    public void Dispose() => _calls.Dispose();
-
-    private async Task<bool> RunAsync()
+    /// <summary>Returns false if it has only shown its plan.</summary>
+    /// <exception cref="RecoveryException">It has refused or failed.</exception>
+    public async Task<bool> RunAsync()
     {
         Sighting[] members = await SurveyAsync();
         await output.WriteAsync(RecoveryText.Members(members));
         RecoveryPlan.RequireLost(members, own.Gone);
-        ArchiveEnd? archive = own.WithoutArchive || member.Archive.Name.Length == 0 ? null : await FindArchiveEndAsync(members);
-        var plan = RecoveryPlan.Of(members, archive, own.To, RecoveryOrder.NewMember());
-        if (own.WithoutArchive && member.Archive.Name.Length > 0)
+        ArchiveEnd? archive = own.WithoutArchive || parts.Options.Archive.Name.Length == 0 ? null : await FindArchiveEndAsync(members);
+        var plan = RecoveryPlan.Of(members, archive, own.To, RecoveryOrder.NewMember(parts));
+        if (own.WithoutArchive && parts.Options.Archive.Name.Length > 0)
             plan = plan with { Order = await StayAboveArchiveAsync(plan.Order) };
 
         await output.WriteAsync(RecoveryText.Plan(plan, members));
@@ -62,9 +62,10 @@ internal sealed class RecoverCommand(RecoverOptions own, ServerOptions member, I
 
         try
         {
-            await _calls.OrderAsync(plan.First, plan.Order, CancellationToken.None);
+            if (await parts.WithinAsync(Sighting.RecoveryTimeout, limit => parts.Reports.OrderAsync(plan.First.Urls[0], plan.Order, limit), CancellationToken.None) is { } refusal)
+                throw new RecoveryException($"{plan.First.Name} has refused: {refusal}");
         }
-        catch (PeerCallException)
+        catch (Exception e) when (e is PeerCallException or OperationCanceledException)
         {
             // The member closes its port as it stops. Its reports tell whether it has the order.
         }
@@ -81,21 +82,22 @@ internal sealed class RecoverCommand(RecoverOptions own, ServerOptions member, I
         long began = _clock.GetTimestamp();
         while (true)
         {
-            Sighting[] members = await _calls.SurveyAsync(CancellationToken.None);
-            if (members.All(static s => s.Report?.Condition != MemberCondition.Starting) || _clock.GetElapsedTime(began) > Patience)
+            Sighting[] members = await Sighting.OfAllAsync(parts, CancellationToken.None);
+            if (members.All(static s => s.Report?.Condition != MemberState.Starting) || _clock.GetElapsedTime(began) > Patience)
                 return members;
 
             await Task.Delay(Pause, _clock);
         }
     }
 
-    /// <summary>Clients may have seen the archive's revisions, even if its data is not wanted.</summary>
+    /// <summary>Clients may have seen the archive's revisions and terms, even if its data is not wanted.</summary>
     private async Task<RecoveryOrder> StayAboveArchiveAsync(RecoveryOrder order)
     {
         try
         {
-            using var archive = new ClusterArchive(member, files, CancellationToken.None);
-            return ClusterArchive.Above(archive.Own(archive.Lineages(), order.Cluster, order.Lineage), order);
+            using var archive = new ClusterArchive(parts, CancellationToken.None);
+            Lineage[] ours = archive.Own(archive.Lineages(), order.Cluster, order.Lineage);
+            return ClusterArchive.Above(ours, order) with { Term = ours.Select(l => archive.EndOf(l, l.Current).Term.Value).Append(order.Term).Max() };
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -110,7 +112,7 @@ internal sealed class RecoverCommand(RecoverOptions own, ServerOptions member, I
     {
         try
         {
-            using var archive = new ClusterArchive(member, files, CancellationToken.None);
+            using var archive = new ClusterArchive(parts, CancellationToken.None);
             MemberReport[] survivors = [.. RecoveryPlan.Survivors(members).Select(static s => s.Report!)];
             string? known = survivors.Select(static r => r.Lineage).FirstOrDefault(static lineage => lineage is not null);
             IReadOnlyList<Lineage> all = archive.Lineages();
@@ -122,7 +124,7 @@ internal sealed class RecoverCommand(RecoverOptions own, ServerOptions member, I
                 return null;
             }
 
-            TimeSpan quiet = ClusterArchive.QuietTime(member);
+            TimeSpan quiet = ClusterArchive.QuietTime(parts.Options);
             await output.WriteLineAsync($"The archive has {ClusterArchive.Describe(timeline)}, log index {timeline.LastIndex}.");
             if (ClusterArchive.DescribeUnrestorable(lineage) is { } unrestorable)
                 await output.WriteLineAsync($"Warning: {unrestorable}.");
@@ -153,7 +155,7 @@ internal sealed class RecoverCommand(RecoverOptions own, ServerOptions member, I
     {
         Lineage? theirs = ours.FirstOrDefault(l => l.Id.ToString() == known);
         if (known is not null && theirs is null)
-            throw new IOException($"{member.Archive.Name} lacks the lineage {known}, which the members have written");
+            throw new IOException($"{parts.Options.Archive.Name} lacks the lineage {known}, which the members have written");
 
         if (named is var (lineage, timeline))
         {
@@ -182,7 +184,7 @@ internal sealed class RecoverCommand(RecoverOptions own, ServerOptions member, I
     {
         for (long seen = _clock.GetTimestamp(); _clock.GetElapsedTime(seen) < Patience; await Task.Delay(Pause, _clock))
         {
-            switch ((await _calls.AskAsync(plan.First, CancellationToken.None)).Report)
+            switch ((await plan.First.AskAsync(parts, forRecovery: true, CancellationToken.None)).Report)
             {
                 case null:
                     continue;
@@ -192,7 +194,7 @@ internal sealed class RecoverCommand(RecoverOptions own, ServerOptions member, I
                     throw new RecoveryException($"{plan.First.Name} has a quorum again, through another recovery or because members have returned. This command has changed nothing");
                 case { Failure: { } failure }:
                     throw new RecoveryException($"the recovery has failed at {plan.First.Name}, and has changed nothing: {failure}");
-                case { Condition: not (MemberCondition.Recovering or MemberCondition.Starting) } report when report.Member == plan.First.Report!.Member:
+                case { Condition: not (MemberState.Recovering or MemberState.Starting) } report when report.Member == plan.First.Report!.Member:
                     throw new RecoveryException($"the recovery was interrupted at {plan.First.Name}, and has changed nothing. Run it again");
                 default:
                     seen = _clock.GetTimestamp();
@@ -206,11 +208,11 @@ internal sealed class RecoverCommand(RecoverOptions own, ServerOptions member, I
     private async Task WaitForOthersAsync(RecoveryPlan plan, Sighting[] members)
     {
         string[] missing = [.. members
-            .Where(s => s != plan.First && s.Report?.Condition is not (null or MemberCondition.Removed or MemberCondition.Diverged))
+            .Where(s => s != plan.First && s.Report?.Condition is not (null or MemberState.Removed or MemberState.Diverged))
             .Select(static s => s.Name)];
         for (long began = _clock.GetTimestamp(); missing.Length > 0 && _clock.GetElapsedTime(began) < Patience; await Task.Delay(Pause, _clock))
         {
-            IReadOnlyList<ReportedMember> now = (await _calls.AskAsync(plan.First, CancellationToken.None)).Report?.Members ?? [];
+            IReadOnlyList<ReportedMember> now = (await plan.First.AskAsync(parts, forRecovery: true, CancellationToken.None)).Report?.Members ?? [];
             string[] joined = [.. missing.Where(name => now.Any(m => m.Name == name && !m.IsLearner))];
             foreach (string name in joined)
                 await output.WriteLineAsync($"{name} has joined.");

@@ -25,11 +25,9 @@ internal sealed record RecoveredStart(long Restored, long Revision, int Leases);
 /// Replaces <c>DATA/member</c> with the folder of a one-member cluster. It is built in <c>member.recovering</c>, and renaming that to
 /// <c>member.recovered</c> commits it. Each start completes or deletes what a crash has left.
 /// </summary>
-internal sealed class RecoveredFolder(ServerOptions options, IFileSystem files)
+internal sealed class RecoveredFolder(LifecycleParts parts)
 {
-    private readonly string _member = new MemberSettings(options).Folders.Member;
-
-    public WalOptions Wal { private get; init; } = new();
+    private readonly string _member = parts.Folders.Member;
 
     private string Unfinished => _member + ".recovering";
 
@@ -41,52 +39,56 @@ internal sealed class RecoveredFolder(ServerOptions options, IFileSystem files)
     public string Begin()
     {
         DeleteUnfinished();
-        files.CreateDirectoryDurably(Unfinished);
+        parts.Files.CreateDirectoryDurably(Unfinished);
         return Path.GetFullPath(Source);
     }
 
     /// <summary>Turns the snapshot into a member's data.</summary>
     /// <param name="order">The order.</param>
-    /// <param name="margin">What to add to the highest known revision and index.</param>
-    public RecoveredStart Write(RecoveryOrder order, long margin)
+    /// <param name="margins">How often to add the margin to the highest known revision, index and term.</param>
+    public RecoveredStart Write(RecoveryOrder order, int margins)
     {
-        var self = new Member(new MemberId(order.Member), InitialCluster.Advertised(options), IsLearner: false, options.Name, ClientUrls: []);
-        var snapshots = new SnapshotDirectory(files, Path.Combine(Unfinished, "snap"));
+        long margin = margins * RecoveryOrder.Margin;
+        var self = new Member(new MemberId(order.Member), InitialCluster.Advertised(parts.Options), IsLearner: false, parts.Options.Name, ClientUrls: []);
+        var snapshots = new SnapshotDirectory(parts.Files, Path.Combine(Unfinished, "snap"));
         RecoveredStart start;
         Snapshot position;
-        using (IDataFile source = files.Open(Source, FileOpenMode.Read))
+        using (IDataFile source = parts.Files.Open(Source, FileOpenMode.Read))
         {
             var state = new RecoveredState(new BoltReader(new PrefixStream(source, SnapshotRestore.CheckHash(source, skip: false))));
             MemberId[] removed = [.. state.EverMembers.Union((order.Known ?? []).Select(static id => new MemberId(id))).Union(order.SurvivorIds())];
             // The index grows too, so that the archive and clients that remember one see a later point of the same log.
             position = new Snapshot(
                 new LogIndex(Math.Max(order.Index, state.Index.Value) + (ulong)margin),
-                new Term(Math.Max(order.Term, state.Term.Value) + 1),
+                new Term(Math.Max(order.Term, state.Term.Value)).EpochsLater(margins),
                 new ConfState([self.Id], []),
                 MembershipStore.Encode(new ClusterState.Snapshot([self], null, removed)));
             start = new RecoveredStart(state.Revision, Math.Max(order.Revision, state.Revision) + margin, state.Leases);
             snapshots.Create();
             snapshots.Save(position);
             var database = new BoltWriter(state.Buckets(self, removed, position, start.Revision));
-            DatabaseFile.Write(files, snapshots.DatabasePath(position.Index), database.Pieces(), withHash: false);
+            DatabaseFile.Write(parts.Files, snapshots.DatabasePath(position.Index), database.Pieces(), withHash: false);
         }
 
-        files.DeleteFile(Source);
-        using (var wal = WriteAheadLog.Create(files, Path.Combine(Unfinished, "wal"), new MemberMetadata(self.Id, order.Cluster).Encode(), Wal))
+        parts.Files.DeleteFile(Source);
+        using (var wal = WriteAheadLog.Create(parts.Files, Path.Combine(Unfinished, "wal"), new MemberMetadata(self.Id, order.Cluster).Encode(), parts.Wal))
         {
             wal.SaveSnapshotMarker(new WalSnapshotMark(position.Index, position.Term, position.Configuration));
             wal.Append(new HardState(position.Term, MemberId.None, position.Index), []);
             wal.Sync();
         }
 
-        var starts = new FirstStarts(files, Unfinished, syncs: true);
+        var starts = new StartRecords(parts.Files, Unfinished, syncs: true);
         starts.Begin(self.Id, self.Id.ToString());
         starts.Retire([.. order.SurvivorIds()]);
-        if (options.ForceNewCluster)
+        if (parts.Options.ForceNewCluster)
             starts.SpendForce();
 
+        if (order.IsAutomatic)
+            starts.NoteOrigin("auto_restore", parts.Clock);
+
         if (TimelineName.TryParse(order.Lineage ?? "", out TimelineName lineage))
-            new ArchiveBookmark(files, Unfinished, options.Archive.Name, isNewLog: true, CancellationToken.None).Save(lineage);
+            new ArchiveBookmark(parts.Files, Unfinished, parts.Options.Archive.Name, isNewLog: true, CancellationToken.None).Save(lineage);
 
         return start;
     }
@@ -94,26 +96,26 @@ internal sealed class RecoveredFolder(ServerOptions options, IFileSystem files)
     /// <summary>From here on, the next start uses the new data.</summary>
     public void Commit()
     {
-        files.SyncDirectory(Unfinished);
-        files.Rename(Unfinished, Committed);
-        files.SyncDirectory(options.EffectiveDataDir);
+        parts.Files.SyncDirectory(Unfinished);
+        parts.Files.Rename(Unfinished, Committed);
+        parts.Files.SyncDirectory(parts.Options.EffectiveDataDir);
     }
 
-    public void DeleteUnfinished() => files.DeleteTree(Unfinished);
+    public void DeleteUnfinished() => parts.Files.DeleteTree(Unfinished);
 
     /// <summary>Puts committed data in its place, and keeps the old. Call it before each start.</summary>
-    public void Complete(ILogger log)
+    public void Complete()
     {
         DeleteUnfinished();
-        if (!files.DirectoryExists(Committed))
+        if (!parts.Files.DirectoryExists(Committed))
             return;
 
-        if (WriteAheadLog.Exists(files, options.EffectiveWalDir))
-            RecoveryLog.SetAside(log, ClusterBootstrap.SetAside(options, files, ".before-recovery"));
+        if (parts.HasData)
+            RecoveryLog.SetAside(parts.Log, parts.SetAside(".before-recovery"));
         else
-            files.DeleteTree(_member);
+            parts.Files.DeleteTree(_member);
 
-        files.Rename(Committed, _member);
-        files.SyncDirectory(options.EffectiveDataDir);
+        parts.Files.Rename(Committed, _member);
+        parts.Files.SyncDirectory(parts.Options.EffectiveDataDir);
     }
 }

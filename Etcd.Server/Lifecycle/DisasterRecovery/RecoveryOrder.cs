@@ -40,8 +40,11 @@ internal sealed record RecoveryOrder(ulong Member, ulong Cluster)
     /// <summary>The IDs that any survivor knows, since the chosen state may not have them all.</summary>
     public IReadOnlyList<ulong>? Known { get; init; }
 
+    /// <summary>Whether --auto-restore has given it, and no operator.</summary>
+    public bool IsAutomatic { get; init; }
+
     /// <summary>An ID that no earlier member has, also if a clock is wrong.</summary>
-    public static ulong NewMember() => Membership.ClusterIds.ForMember([], System.Security.Cryptography.RandomNumberGenerator.GetHexString(32)).Value;
+    public static ulong NewMember(LifecycleParts parts) => Membership.ClusterIds.ForMember([], parts.NewName()).Value;
 
     /// <summary>The source, for logs.</summary>
     public string DescribeSource() => Timeline is null ? "this member's data" : $"timeline {Timeline} of the archive";

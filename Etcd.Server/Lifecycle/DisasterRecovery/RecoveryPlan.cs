@@ -10,8 +10,8 @@ internal sealed record RecoveryPlan(Sighting First, RecoveryOrder Order)
     /// <summary>The members that have the cluster's data, newest first. A member that another one knows to be removed has an earlier history.</summary>
     public static Sighting[] Survivors(IReadOnlyList<Sighting> members) =>
     [
-        .. members.Where(s => s.Report is { Condition: MemberCondition.Running or MemberCondition.RolledBack or MemberCondition.Diverged, Index: > 0 } report
-                && !members.Any(other => other.Report?.Removed?.Contains(report.Member) == true))
+        .. members.Where(s => s.Report is { Condition: MemberState.Running or MemberState.RolledBack or MemberState.Diverged, Index: > 0 } report
+                && !members.Any(other => other.Report?.HasRemoved(report.Member) == true))
             .OrderByDescending(static s => (s.Report!.Term, s.Report.Index)),
     ];
 
@@ -22,13 +22,13 @@ internal sealed record RecoveryPlan(Sighting First, RecoveryOrder Order)
     public static void RequireLost(IReadOnlyList<Sighting> members, IReadOnlyList<string> gone)
     {
         Refuse(members.Where(static s => s.Report?.HasQuorum == true), "the cluster has a quorum, and needs no recovery. It serves at {0}");
-        Refuse(members.Where(static s => s.Report?.Condition == MemberCondition.Recovering), "a recovery is running at {0}");
-        Refuse(members.Where(static s => s.Report?.Condition == MemberCondition.Starting), "{0}: still starting. Try again later");
+        Refuse(members.Where(static s => s.Report?.Condition == MemberState.Recovering), "a recovery is running at {0}");
+        Refuse(members.Where(static s => s.Report?.Condition == MemberState.Starting), "{0}: still starting. Try again later");
         Refuse(members.Where(static s => s.IsUnable), "{0}: cannot report its data. It needs this release and --auto-bootstrap; or stop it, and name it in --gone");
-        Sighting[] running = [.. members.Where(static s => s.Report?.Condition == MemberCondition.Running)];
+        Sighting[] running = [.. members.Where(static s => s.Report?.Condition == MemberState.Running)];
         foreach (Sighting member in running)
         {
-            ulong[] voters = [.. (member.Report!.Members ?? []).Where(static m => !m.IsLearner).Select(static m => m.Id)];
+            ulong[] voters = [.. member.Report!.Voters().Select(static m => m.Id)];
             Sighting[] present = [.. running.Where(s => voters.Contains(s.Report!.Member))];
             if (present.Length > voters.Length / 2)
                 Refuse(present, "a quorum responds: {0}. If it elects no leader, see these members' logs");
@@ -40,7 +40,7 @@ internal sealed record RecoveryPlan(Sighting First, RecoveryOrder Order)
         if (gone.FirstOrDefault(name => members.All(s => s.Name != name)) is { } unknown)
             throw new RecoveryException($"--gone: there is no member \"{unknown}\"");
 
-        Refuse(members.Where(s => gone.Contains(s.Name) && s.Report is { Condition: not MemberCondition.Empty }), "--gone: {0} responds with data. Stop it, or do not name it");
+        Refuse(members.Where(s => gone.Contains(s.Name) && s.Report is { Condition: not MemberState.Waiting }), "--gone: {0} responds with data. Stop it, or do not name it");
         if (Survivors(members) is var survivors && survivors.DistinctBy(static s => s.Report!.Cluster).Count() > 1)
             Refuse(survivors, "{0} belong to different clusters. Stop those of the wrong one, and name them in --gone");
     }
@@ -67,12 +67,15 @@ internal sealed record RecoveryPlan(Sighting First, RecoveryOrder Order)
     public static RecoveryPlan Of(IReadOnlyList<Sighting> members, ArchiveEnd? archive, long to, ulong newMember)
     {
         Sighting[] survivors = Survivors(members);
-        Sighting? newest = survivors.FirstOrDefault();
+        // Whatever a member has written since it was rolled back, the archive is newer. A removed member's data is the last resort.
+        Sighting? newest = archive is not null ? survivors.FirstOrDefault(static s => !s.Report!.IsBehindArchive)
+            : survivors.FirstOrDefault()
+                ?? members.Where(static s => s.Report is { Condition: MemberState.Removed, Index: > 0 }).MaxBy(static s => (s.Report!.Term, s.Report.Index));
         // Terms and indexes do not rank two histories.
-        if (archive is not null || survivors.Any(static s => s.Report!.Condition != MemberCondition.Diverged))
+        if (archive is not null || survivors.Any(static s => s.Report!.Condition != MemberState.Diverged))
         {
             Refuse(
-                survivors.Where(static s => s.Report!.Condition == MemberCondition.Diverged),
+                survivors.Where(static s => s.Report!.Condition == MemberState.Diverged),
                 "{0} has a different history from the other members, and perhaps from the archive. To keep its data, stop the other members that have data, "
                 + "and add --without-archive. To discard it, stop it and name it in --gone");
         }
@@ -84,7 +87,7 @@ internal sealed record RecoveryPlan(Sighting First, RecoveryOrder Order)
             throw new RecoveryException($"{newest.Name} may have more than revision {to}. Recover without --to, or with --without-archive; then go back with \"etcdctl restore\"");
 
         if (newest is null && archive is null)
-            throw new RecoveryException("no member has intact data, and there is no archive of this cluster to restore");
+            throw new RecoveryException("no member has intact data, and there is no archive of this cluster to restore. To start empty, delete all volumes");
 
         MemberReport[] reports = [.. members.Select(static s => s.Report).OfType<MemberReport>().Where(static r => r.Member != 0)];
         var order = new RecoveryOrder(newMember, newest?.Report!.Cluster ?? archive!.Timeline.Name.ClusterId)
@@ -93,14 +96,14 @@ internal sealed record RecoveryPlan(Sighting First, RecoveryOrder Order)
             Term = reports.Select(static r => r.Term).DefaultIfEmpty().Max(),
             Index = reports.Select(static r => r.Index).DefaultIfEmpty().Max(),
             Revision = reports.Select(static r => r.Revision).DefaultIfEmpty().Max(),
-            Survivors = [.. reports.Where(static r => r.Condition != MemberCondition.Removed).Select(static r => r.Member)],
+            Survivors = [.. reports.Where(static r => r.Condition != MemberState.Removed).Select(static r => r.Member)],
             Known = [.. reports.SelectMany(static r => (r.Members ?? []).Select(static m => m.Id).Concat(r.Removed ?? []).Append(r.Member)).Distinct()],
         };
         if (newest is not null && to == 0 && (archive is null || !IsNewer(archive, newest.Report!)))
             return new RecoveryPlan(newest, archive?.AsFloor(order) ?? order);
 
         // An empty volume has the most room.
-        Sighting first = members.Where(static s => s.Report is not null).MinBy(static s => s.Report!.Condition != MemberCondition.Empty)!;
+        Sighting first = members.Where(static s => s.Report is not null).MinBy(static s => s.Report!.Condition != MemberState.Waiting)!;
         return new RecoveryPlan(first, archive!.AsSource(order, to));
     }
 

@@ -11,9 +11,9 @@ using Microsoft.Extensions.Logging;
 namespace Etcd.Server.Lifecycle.DisasterRecovery;
 
 /// <summary>Carries out an order in a member that has stopped: builds the new data beside the old, checks once more, and switches.</summary>
-internal sealed class RecoveryRun(ServerOptions options, IFileSystem files, RecoveryOrder order, ILogger log)
+internal sealed class RecoveryRun(LifecycleParts parts, RecoveryOrder order)
 {
-    private readonly RecoveredFolder _folder = new(options, files);
+    private readonly RecoveredFolder _folder = new(parts);
 
     /// <summary>Returns once the next start will use the new data.</summary>
     /// <exception cref="IOException">The recovery is refused or has failed.</exception>
@@ -21,7 +21,7 @@ internal sealed class RecoveryRun(ServerOptions options, IFileSystem files, Reco
     public async Task<RecoveredStart> RunAsync(CancellationToken cancellation)
     {
         using ClusterArchive? archive = !order.UsesArchive ? null
-            : options.Archive.Name.Length > 0 ? new ClusterArchive(options, files, cancellation)
+            : parts.Options.Archive.Name.Length > 0 ? new ClusterArchive(parts, cancellation)
             : throw new RecoveryException("this member has no --archive");
         try
         {
@@ -51,19 +51,19 @@ internal sealed class RecoveryRun(ServerOptions options, IFileSystem files, Reco
         else
             SaveOwnData(snapshot);
 
-        return _folder.Write(order, (1 + earlier) * RecoveryOrder.Margin);
+        return _folder.Write(order, 1 + earlier);
     }
 
     /// <summary>Includes the entries that are not known to be committed: they may have been acknowledged.</summary>
     private void SaveOwnData(string snapshot)
     {
-        if (!WriteAheadLog.Exists(files, options.EffectiveWalDir))
+        if (!parts.HasData)
             throw new RecoveryException("this member no longer has data");
 
-        using var scratch = new ScratchState(files, snapshot, replaces: true, TimeProvider.System);
+        using var scratch = new ScratchState(parts.Files, snapshot, replaces: true, parts.Clock);
         CheckpointMark end = StateSalvage.Collect(
-            files,
-            new MemberSettings(options).Folders,
+            parts.Files,
+            parts.Folders,
             scratch.State,
             scratch.Store.NewImport,
             scratch.Maintain,
@@ -74,16 +74,15 @@ internal sealed class RecoveryRun(ServerOptions options, IFileSystem files, Reco
 
     private async Task RequireNoOtherClusterAsync(CancellationToken cancellation)
     {
-        using var calls = new RecoveryCalls(options);
-        foreach (Sighting other in (await calls.SurveyAsync(cancellation)).Where(s => s.Name != options.Name))
+        foreach (Sighting other in (await Sighting.OfAllAsync(parts, cancellation)).Where(s => s.Name != parts.Options.Name))
         {
             string? change = other.Report switch
             {
                 null => other.IsUnable ? "responds, but cannot report its data. It needs this release and --auto-bootstrap" : null,
                 { HasQuorum: true } => "has a quorum",
-                { Condition: MemberCondition.Recovering } => "is recovering too",
-                { Condition: MemberCondition.Empty or MemberCondition.Removed or MemberCondition.Damaged } => null,
-                { Condition: MemberCondition.Starting } => "is starting with data",
+                { Condition: MemberState.Recovering } => "is recovering too",
+                { Condition: MemberState.Waiting or MemberState.Removed or MemberState.Damaged } => null,
+                { Condition: MemberState.Starting } => "is starting with data",
                 var report => order.Survivors?.Contains(report.Member) == true && report.Index <= order.Index ? null : "has data that was not compared",
             };
             if (change is not null)
@@ -95,12 +94,12 @@ internal sealed class RecoveryRun(ServerOptions options, IFileSystem files, Reco
     {
         Lineage[] own = archive.Own(archive.Lineages(), order.Cluster, order.Lineage);
         Lineage lineage = own.FirstOrDefault(l => l.Id.ToString() == order.Lineage)
-            ?? throw new RecoveryException($"this member's archive {options.Archive.Name} does not have the lineage {order.Lineage}");
+            ?? throw new RecoveryException($"this member's archive {parts.Options.Archive.Name} does not have the lineage {order.Lineage}");
         if (own.Any(l => l.Newest.LastIndex.Value > order.Index))
             throw new RecoveryException("the archive has grown meanwhile, so a cluster is still running");
 
         if (order.Timeline is not null && ClusterArchive.DescribeUnrestorable(lineage) is { } unrestorable)
-            RecoveryLog.Unrestorable(log, unrestorable);
+            RecoveryLog.Unrestorable(parts.Log, unrestorable);
 
         try
         {
@@ -109,7 +108,7 @@ internal sealed class RecoveryRun(ServerOptions options, IFileSystem files, Reco
         catch (IOException e)
         {
             // A full or read-only archive must not keep the cluster down.
-            RecoveryLog.NotAnnounced(log, e.Message);
+            RecoveryLog.NotAnnounced(parts.Log, e.Message);
         }
     }
 }

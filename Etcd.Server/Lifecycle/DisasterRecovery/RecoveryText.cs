@@ -15,14 +15,20 @@ internal static class RecoveryText
     public static string Plan(RecoveryPlan plan, IReadOnlyList<Sighting> members)
     {
         RecoveryOrder order = plan.Order;
-        string[] lost = [.. members.Where(static s => s.Report?.Condition is null or MemberCondition.Empty or MemberCondition.Damaged).Select(static s => s.Name)];
+        string[] lost = [.. members.Where(static s => s.Report?.Condition is null or MemberState.Waiting or MemberState.Damaged).Select(static s => s.Name)];
         var text = new StringBuilder("\n");
         Line(order.To != 0 ? $"Source:  the archive, at revision {order.To}."
             : $"Source:  {(order.Timeline is null ? plan.First.Name : "the archive")}, which has the newest data.");
+        if (order.Timeline is null && plan.First.Report!.Condition == MemberState.Removed)
+            Line($"Warning: {plan.First.Name} was removed, and has nothing that the cluster has written since.");
+
         Line(order.To != 0 || lost.Length == 0 ? "Lost:    any later write." : $"Lost:    any later write, which can have reached only {string.Join(", ", lost)}.");
+        if (members.Any(static s => s.Report?.IsBehindArchive == true))
+            Line(order.UsesArchive ? "         Also any write that members have accepted since they were rolled back." : "         Also the later writes in the archive.");
+
         Line($"Changed: the revision rises by at least {RecoveryOrder.Margin}, history is compacted, and all leases are revoked with their keys.");
         Line("Members: all get new IDs. Those that respond rejoin, and keep their old data on their volumes.");
-        foreach (Sighting idle in members.Where(s => s != plan.First && s.Report?.Condition is null or MemberCondition.Diverged or MemberCondition.Removed))
+        foreach (Sighting idle in members.Where(s => s != plan.First && s.Report?.Condition is null or MemberState.Diverged or MemberState.Removed))
             Line($"         {idle.Name} is rejected with its old data. It joins when it starts with an empty volume.");
 
         return text.Append('\n').ToString();
@@ -34,17 +40,17 @@ internal static class RecoveryText
     {
         null => $"{(member.IsUnable ? "cannot report" : "no response")}: {member.Error}",
         { HasQuorum: true } report => $"serving at revision {report.Revision}",
-        { Condition: MemberCondition.Empty } => "no data",
-        { Condition: MemberCondition.Starting } => "starting",
-        { Condition: MemberCondition.Recovering } => "recovering",
-        { Condition: MemberCondition.Damaged } report => $"corrupt: {report.Damage}",
+        { Condition: MemberState.Waiting } => "no data",
+        { Condition: MemberState.Starting } => "starting",
+        { Condition: MemberState.Recovering } => "recovering",
+        { Condition: MemberState.Damaged } report => $"corrupt: {report.Damage}",
         var report => $"revision {report.Revision}{(report.Unapplied > 0 ? $" and {report.Unapplied} more log entries" : "")}, "
             + $"log index {report.Index}, term {report.Term}, member {new MemberId(report.Member)}"
             + report.Condition switch
             {
-                MemberCondition.RolledBack => ", rolled back",
-                MemberCondition.Diverged => ", diverged",
-                MemberCondition.Removed => ", removed",
+                MemberState.RolledBack => ", rolled back",
+                MemberState.Diverged => ", diverged",
+                MemberState.Removed => ", removed",
                 _ => "",
             },
     };

@@ -2,6 +2,7 @@ using Etcd.Server.Archive.Writing;
 using Etcd.Server.DataDirectory;
 using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Io;
+using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
 using Etcd.Server.Snapshots;
 using Etcd.Server.Storage.Disk;
@@ -13,9 +14,11 @@ namespace Etcd.Server.Lifecycle.DisasterRecovery;
 internal static class StoredLog
 {
     /// <summary>Completes a report.</summary>
-    public static MemberReport Describe(MemberReport report, ServerOptions options, IFileSystem files)
+    public static Task<MemberReport> DescribeAsync(MemberReport report, LifecycleParts parts, CancellationToken cancellation) =>
+        LongWork.RunAsync(() => Describe(report, parts.Options, parts.Files, parts.Folders), cancellation);
+
+    private static MemberReport Describe(MemberReport report, ServerOptions options, IFileSystem files, MemberFolders folders)
     {
-        MemberFolders folders = new MemberSettings(options).Folders;
         try
         {
             using var store = StoreFolder.Open(files, folders.Store);
@@ -41,7 +44,7 @@ internal static class StoredLog
         }
         catch (Exception e) when (e is IOException or InvalidDataException)
         {
-            return report with { Condition = MemberCondition.Damaged, Damage = e.Message };
+            return report with { Condition = MemberState.Damaged, Damage = e.Message };
         }
     }
 }

@@ -1,5 +1,6 @@
 using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Lifecycle.Bootstrap;
+using Etcd.Server.Primitives;
 using Microsoft.Extensions.Logging;
 
 namespace Etcd.Server.Lifecycle.Discovery;

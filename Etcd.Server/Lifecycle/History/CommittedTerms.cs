@@ -11,7 +11,10 @@ namespace Etcd.Server.Lifecycle.History;
 /// <param name="known">What an earlier process has saved, oldest first.</param>
 internal sealed class CommittedTerms(IEnumerable<TermSpan> known) : ICommittedTerms
 {
-    private const int SpansMax = 1024;
+    // An election per hour for seven years, in about 2 MB.
+    private const int SpansMax = 65_536;
+
+    private static readonly Comparer<TermSpan> ByTerm = Comparer<TermSpan>.Create(static (a, b) => a.Term.Value.CompareTo(b.Term.Value));
 
     private readonly List<TermSpan> _spans = [.. known];
     private readonly Dictionary<MemberId, LogIndex> _elsewhere = [];
@@ -21,7 +24,7 @@ internal sealed class CommittedTerms(IEnumerable<TermSpan> known) : ICommittedTe
     public TermSpan[] Newest(int count = SpansMax)
     {
         lock (_gate)
-            return [.. _spans.TakeLast(count)];
+            return [.. _spans.Skip(_spans.Count - count)];
     }
 
     /// <inheritdoc/>
@@ -37,13 +40,22 @@ internal sealed class CommittedTerms(IEnumerable<TermSpan> known) : ICommittedTe
         }
     }
 
-    /// <summary>Finds the earliest span of this member that rules out one of another member.</summary>
+    /// <summary>Finds a span of this member that rules out one of another member.</summary>
     public TermSpan? FindContradiction(IReadOnlyList<TermSpan> others)
     {
-        foreach (TermSpan own in Newest())
+        lock (_gate)
         {
-            if (others.Any(other => own.Contradicts(other)))
-                return own;
+            foreach (TermSpan other in others)
+            {
+                // Terms and indexes rise together, so the nearest terms decide.
+                int found = _spans.BinarySearch(other, ByTerm);
+                int near = found < 0 ? ~found : found;
+                for (int i = Math.Max(0, near - 1); i <= near + 1 && i < _spans.Count; i++)
+                {
+                    if (_spans[i].Contradicts(other))
+                        return _spans[i];
+                }
+            }
         }
 
         return null;
@@ -93,7 +105,7 @@ internal sealed class CommittedTerms(IEnumerable<TermSpan> known) : ICommittedTe
         if (entry.Term == last.Term)
         {
             // Founders write their first configuration changes themselves, and etcd encodes those differently.
-            bool isSecond = entry.Index == last.First.Next && entry.Type == EntryType.Normal;
+            bool isSecond = entry.Index == last.First.Next && (entry.Type == EntryType.Normal || entry.Term.Value > 1);
             _spans[^1] = last with { Last = entry.Index, Fingerprint = isSecond ? XxHash32.HashToUInt32(entry.Data.Span) : last.Fingerprint };
             return;
         }

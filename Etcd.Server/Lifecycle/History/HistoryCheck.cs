@@ -1,3 +1,4 @@
+using System.Text;
 using Etcd.Server.Lifecycle.Bootstrap;
 using Etcd.Server.Membership;
 using Etcd.Server.Peers;
@@ -7,13 +8,13 @@ using Microsoft.Extensions.Logging;
 
 namespace Etcd.Server.Lifecycle.History;
 
-/// <summary>Refuses peers whose committed entries contradict this member's. The side that is left without a quorum stops. Any thread.</summary>
+/// <summary>Refuses peers whose committed entries contradict this member's. Any thread.</summary>
 /// <param name="self">This member.</param>
 /// <param name="terms">What it has committed.</param>
 /// <param name="cluster">The members.</param>
-/// <param name="stop">Is called with each refusal once the remaining voters are no quorum.</param>
+/// <param name="report">Is called with each refusal.</param>
 /// <param name="log">The log.</param>
-internal sealed class HistoryCheck(MemberId self, CommittedTerms terms, ClusterState cluster, Action<Exception> stop, ILogger log) : IHistoryCheck
+internal sealed class HistoryCheck(MemberId self, CommittedTerms terms, ClusterState cluster, Action<Facts> report, ILogger log) : IHistoryCheck
 {
     // A peer that is further behind is judged by this member alone, and learns the result from the response.
     private const int SpansSent = 64;
@@ -41,10 +42,17 @@ internal sealed class HistoryCheck(MemberId self, CommittedTerms terms, ClusterS
     public bool AdmitsResponse(string header) => Judge(header, isResponse: true) ?? true;
 
     /// <inheritdoc/>
-    public Message WithSenderTerms(in Message message, string header) =>
-        message.Snapshot is { } snapshot && header.Split(';') is [_, var text, ..]
-            ? message with { Snapshot = snapshot with { SenderTerms = TermsFile.Parse(text) } }
-            : message;
+    public Message WithOwnTerms(in Message snapshot) => snapshot with { Context = Encoding.ASCII.GetBytes($"{self};{TermsFile.Format(terms.Newest())}") };
+
+    /// <inheritdoc/>
+    public bool AdmitsSnapshot(ref Message message, string header)
+    {
+        string sent = message.Context.IsEmpty ? header : Encoding.ASCII.GetString(message.Context.Span);
+        if (message.Snapshot is { } snapshot && sent.Split(';') is [_, var text, ..])
+            message = message with { Snapshot = snapshot with { SenderTerms = TermsFile.Parse(text) }, Context = default };
+
+        return Judge(sent, isResponse: false) ?? true;
+    }
 
     /// <inheritdoc/>
     public bool NeedsRequest(MessageType type)
@@ -62,7 +70,7 @@ internal sealed class HistoryCheck(MemberId self, CommittedTerms terms, ClusterS
     {
         Interlocked.Increment(ref _secondProcessRefusals);
         if (isProven)
-            stop(new ClusterStartException($"member {peer} is connected to another process with the ID {self}, at this member's peer URL. {CopyCheck.Advice}"));
+            report(new SecondProcessFacts(peer, self));
     }
 
     /// <returns>Null if the header is malformed, or its sender was removed: after --force-new-cluster it differs, but must learn of its removal.</returns>
@@ -92,16 +100,10 @@ internal sealed class HistoryCheck(MemberId self, CommittedTerms terms, ClusterS
             }
 
             if (_refused.Add(peer))
-                HistoryLog.OtherHistory(log, self.ToString(), peer.ToString());
+                LifecycleLog.OtherHistory(log, self.ToString(), peer.ToString());
 
-            MemberId[] voters = [.. now.Members.Where(static m => !m.IsLearner).Select(static m => m.Id)];
-            MemberId[] others = [.. voters.Where(_refused.Contains)];
-            if (others.Length > 0 && voters.Length - others.Length <= voters.Length / 2)
-            {
-                string where = contradicted is { } span ? $", in or after term {span.Term} (index {span.First})" : "";
-                stop(new WrongHistoryException(HistoryFault.Diverged, $"members {string.Join(", ", others)} have committed entries that differ from those of member {self}{where}"));
-            }
-
+            string where = contradicted is { } span ? $", in or after term {span.Term} (index {span.First})" : "";
+            report(new RefusalFacts(now.Voters(), _refused, $"have committed entries that differ from those of member {self}{where}"));
             return false;
         }
     }

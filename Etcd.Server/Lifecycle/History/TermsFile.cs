@@ -70,13 +70,12 @@ internal sealed class TermsFile(IFileSystem files, string folder, bool syncs)
     {
         lock (_gate)
         {
-            TermSpan[] spans = terms.Newest();
-            if (spans is not [.., var last] || _saved == (last.Term, last.Fingerprint))
+            if (terms.Newest(1) is not [var last] || _saved == (last.Term, last.Fingerprint))
                 return;
 
             try
             {
-                string line = Format(spans);
+                string line = Format(terms.Newest());
                 _files.Replace(FileName, FileName + ".tmp", Encoding.ASCII.GetBytes($"{line}\n{Checksum(line)}\n"));
                 _saved = (last.Term, last.Fingerprint);
             }

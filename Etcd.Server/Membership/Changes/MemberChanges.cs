@@ -61,8 +61,15 @@ internal sealed class MemberChanges(ChangeParts parts) : IMemberChanges
             return Task.FromException<IReadOnlyList<Member>>(refusal.ToException());
         }
 
-        return ChangeAsync(ConfChangeCommand.Remove(id), cancellation);
+        Task<IReadOnlyList<Member>> removal = ChangeAsync(ConfChangeCommand.Remove(id), cancellation);
+        if (id == parts.Self)
+            OwnRemoval = removal;
+
+        return removal;
     }
+
+    /// <summary>The last call that asked this member to remove itself.</summary>
+    public Task OwnRemoval { get; private set; } = Task.CompletedTask;
 
     /// <summary>
     /// <inheritdoc/> etcd accepts any text as a URL, and its members then stop because they cannot connect to it. This server rejects invalid URLs.

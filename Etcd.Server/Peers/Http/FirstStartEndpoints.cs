@@ -9,18 +9,6 @@ namespace Etcd.Server.Peers.Http;
 /// <summary>Endpoints of the peer port for members that have no data: at their first start, or because they have lost it.</summary>
 internal static class FirstStartEndpoints
 {
-    /// <summary>Answers all requests while this member has no data itself. To other members, it has not started.</summary>
-    public static Task ServeAsync(HttpContext http, Func<FirstStartQuestion, FirstStartAnswer> answer, Action<PeerAddress>? dialed)
-    {
-        if (http.Request.Path.Value == PeerPaths.FirstStart)
-            return AnswerAsync(http, answer);
-
-        if (PeerReply.Head(http.Request) is { Urls: { Length: > 0 } urls } head && PeerIdentity.TryParseId(head.From, out MemberId from))
-            dialed?.Invoke(new PeerAddress(from, urls.Split(',')));
-
-        return NotStartedAsync(http);
-    }
-
     public static Task NotStartedAsync(HttpContext http) => PeerReply.ErrorAsync(http, StatusCodes.Status503ServiceUnavailable, "the member has not started yet");
 
     /// <summary>Answers a member that asks whether it has taken part before.</summary>

@@ -25,13 +25,16 @@ internal static class PeerEndpoints
         app.Map(PeerPaths.Pipeline, http => Pipeline(http, transport));
         app.Map(PeerPaths.Streams + "{**rest}", http => Stream(http, transport));
         app.Map(PeerPaths.Snapshot, http => Snapshot(http, transport));
-        app.Map(PeerPaths.Probing, Probing);
+        app.Map(PeerPaths.Probing, http => Probing(http, transport));
         app.MapPeerServices(transport, services);
         app.MapFallback("{**path}", http => PeerReply.ErrorAsync(http, StatusCodes.Status404NotFound, "404 page not found"));
     }
 
-    private static Task Probing(HttpContext http)
+    private static Task Probing(HttpContext http, PeerTransport transport)
     {
+        if (!transport.IsStopped && http.Request.Headers.ContainsKey(PeerHeaders.Process))
+            http.Response.Headers[PeerHeaders.Process] = transport.Context?.Http.Process;
+
         string now = TimeProvider.System.GetUtcNow().ToString("yyyy-MM-ddTHH:mm:ss.fffffffZ", CultureInfo.InvariantCulture);
         return PeerReply.BytesAsync(http, "text/plain; charset=utf-8", System.Text.Encoding.UTF8.GetBytes($$"""{"OK":true,"Now":"{{now}}"}""" + "\n"));
     }
@@ -175,7 +178,12 @@ internal static class PeerEndpoints
 
         context.Metrics[message.From].CountReceived(taken);
         buffer.Take(taken);
-        message = context.Identity.History?.WithSenderTerms(message, http.Request.Headers[PeerHeaders.Terms].ToString()) ?? message;
+        if (context.Identity.History?.AdmitsSnapshot(ref message, http.Request.Headers[PeerHeaders.Terms].ToString()) == false)
+        {
+            await PeerReply.ErrorAsync(http, StatusCodes.Status412PreconditionFailed, PeerAdmission.HistoryMismatch);
+            return;
+        }
+
         await new SnapshotReceiver(context, transport.Snapshots).ReceiveAsync(http, message, taken, buffer);
     }
 
@@ -216,7 +224,7 @@ internal static class PeerEndpoints
         PeerRequestHead head = PeerReply.Head(http.Request);
         http.Response.Headers[PeerHeaders.Process] = context.Http.Process;
         PeerRefusal? found = PeerAdmission.CheckCluster(self, head)
-            ?? PeerReply.RefuseSecondProcess(http, transport, head)
+            ?? await PeerReply.RefuseSecondProcessAsync(http, transport, head)
             ?? PeerReply.CompareHistories(http, self);
         if (found is not { } refusal)
         {

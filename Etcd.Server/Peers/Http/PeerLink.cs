@@ -86,6 +86,15 @@ internal sealed class PeerLink : IAsyncDisposable
         ReportLost();
     }
 
+    /// <inheritdoc cref="PeerProber.AskProcessAsync"/>
+    public Task<string?> AskProcessAsync(CancellationToken cancellation) => _prober!.AskProcessAsync(cancellation);
+
+    public void CloseStreamsFrom(string process)
+    {
+        foreach (StreamReader reader in _readers.Where(reader => reader.Process == process))
+            reader.Close();
+    }
+
     /// <summary>Signals that messages were queued.</summary>
     public void Kick()
     {

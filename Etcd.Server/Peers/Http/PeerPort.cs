@@ -12,26 +12,15 @@ namespace Etcd.Server.Peers.Http;
 /// </summary>
 /// <param name="options">The listen URLs and the certificate.</param>
 /// <param name="logging">Creates the loggers.</param>
-/// <param name="recovery">Serves <see cref="PeerPaths.Recovery"/> whenever the port is open; null for nobody.</param>
-internal sealed class PeerPort(ServerOptions options, ILoggerFactory logging, RequestDelegate? recovery = null) : IFirstStartPort, IAsyncDisposable
+/// <param name="process">Sees each request first, and returns null unless it serves it.</param>
+internal sealed class PeerPort(ServerOptions options, ILoggerFactory logging, Func<HttpContext, Task?>? process = null) : IAsyncDisposable
 {
     private readonly WebApplication _server = PeerServer.Build(options, logging);
-    private readonly TaskCompletionSource _asking = TaskSource.New();
-    private RequestDelegate? _serve;
+    private volatile RequestDelegate _member = FirstStartEndpoints.NotStartedAsync;
     private bool _isOpen;
 
     /// <summary>Provides the addresses in use.</summary>
     public IServiceProvider Services => _server.Services;
-
-    /// <summary>Completes when a member without data begins to ask the others. With data, it never does.</summary>
-    public Task Asking => _asking.Task;
-
-    /// <inheritdoc/>
-    public async Task OpenAsync(Func<FirstStartQuestion, FirstStartAnswer> answer, Action<PeerAddress>? dialed, CancellationToken cancellation)
-    {
-        await OpenAsync(http => FirstStartEndpoints.ServeAsync(http, answer, dialed), cancellation);
-        _asking.TrySetResult();
-    }
 
     /// <summary>Serves a member that has started.</summary>
     /// <param name="transport">Receives the messages.</param>
@@ -42,25 +31,23 @@ internal sealed class PeerPort(ServerOptions options, ILoggerFactory logging, Re
         IApplicationBuilder member = ((IApplicationBuilder)_server).New();
         member.UseRouting();
         member.UseEndpoints(endpoints => endpoints.MapPeers(transport, services));
-        return OpenAsync(member.Build(), cancellation);
+        _member = member.Build();
+        return OpenAsync(cancellation);
     }
-
-    /// <summary>Opens the port without a member, which is idle or not yet open.</summary>
-    public Task OpenForRecoveryAsync() => recovery is null ? Task.CompletedTask : OpenAsync(FirstStartEndpoints.NotStartedAsync, CancellationToken.None);
 
     public Task StopAsync(CancellationToken cancellation) => _server.StopAsync(cancellation);
 
     /// <inheritdoc/>
     public ValueTask DisposeAsync() => _server.DisposeAsync();
 
-    private async Task OpenAsync(RequestDelegate serve, CancellationToken cancellation)
+    /// <summary>Opens the port, unless it is open.</summary>
+    public async Task OpenAsync(CancellationToken cancellation = default)
     {
-        Volatile.Write(ref _serve, serve);
         if (_isOpen)
             return;
 
         _isOpen = true;
-        _server.Run(http => recovery is not null && http.Request.Path.Value == PeerPaths.Recovery ? recovery(http) : Volatile.Read(ref _serve)!(http));
+        _server.Run(http => process?.Invoke(http) ?? _member(http));
         await _server.StartAsync(cancellation);
     }
 }

@@ -37,6 +37,24 @@ internal sealed class PeerProber(PeerContext context, PeerLink link)
         }
     }
 
+    /// <summary>The process that responds at the member's URL now; null if none does, or it does not name itself.</summary>
+    public async Task<string?> AskProcessAsync(CancellationToken cancellation)
+    {
+        try
+        {
+            using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+            limit.CancelAfter(context.Options.DialTimeout);
+            using HttpRequestMessage request = context.Http.NewRequest(HttpMethod.Get, link.Urls.Pick(), PeerPaths.Probing);
+            request.Headers.TryAddWithoutValidation(PeerHeaders.Process, context.Http.Process);
+            using HttpResponseMessage answer = await context.Http.Probes.SendAsync(request, limit.Token);
+            return answer.Headers.TryGetValues(PeerHeaders.Process, out IEnumerable<string>? names) ? names.First() : null;
+        }
+        catch (Exception e) when (e is HttpRequestException or IOException or OperationCanceledException or FormatException or ObjectDisposedException)
+        {
+            return null;
+        }
+    }
+
     private async Task ProbeAsync(CancellationToken stopping)
     {
         string url = link.Urls.Pick();

@@ -37,15 +37,25 @@ internal static class PeerReply
         return agrees ? null : new PeerRefusal(StatusCodes.Status412PreconditionFailed, PeerAdmission.HistoryMismatch);
     }
 
-    /// <summary>
-    /// Refuses a sender while this member receives from another process at that sender's peer URL. After a member's machine has failed, that
-    /// lasts until the old stream times out.
-    /// </summary>
-    public static PeerRefusal? RefuseSecondProcess(HttpContext http, PeerTransport transport, in PeerRequestHead head) =>
-        PeerIdentity.TryParseId(head.From, out MemberId from) && transport.Peer(from)?.ProcessAtUrl is { } process
-        && process != Text(http.Request, PeerHeaders.Process)
-            ? new PeerRefusal(StatusCodes.Status412PreconditionFailed, PeerAdmission.SecondProcess)
-            : null;
+    /// <summary>Refuses a sender while this member receives from another process at that sender's peer URL, unless the sender is there now.</summary>
+    public static async ValueTask<PeerRefusal?> RefuseSecondProcessAsync(HttpContext http, PeerTransport transport, PeerRequestHead head)
+    {
+        string sender = Text(http.Request, PeerHeaders.Process) ?? "";
+        if (!PeerIdentity.TryParseId(head.From, out MemberId from) || transport.Peer(from) is not { ProcessAtUrl: { } connected } link || connected == sender)
+            return null;
+
+        SenderProcess found = PeerAdmission.CheckProcess(sender, connected, await link.AskProcessAsync(http.RequestAborted));
+        if (found == SenderProcess.Restarted)
+        {
+            link.CloseStreamsFrom(connected);
+            return null;
+        }
+
+        if (found == SenderProcess.Second)
+            http.Response.Headers[PeerHeaders.LiveProcess] = connected;
+
+        return new PeerRefusal(StatusCodes.Status412PreconditionFailed, PeerAdmission.SecondProcess);
+    }
 
     /// <summary>Rejects a request with another method. Returns whether it was rejected.</summary>
     /// <param name="http">The request.</param>

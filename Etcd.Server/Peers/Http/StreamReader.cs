@@ -19,7 +19,6 @@ internal sealed class StreamReader(PeerContext context, PeerLink link, StreamKin
     private volatile TaskCompletionSource _reached = TaskSource.New();
     private volatile string? _process;
     private long _lastRead;
-    private long _secondSince;
 
     /// <summary>The process that serves the open stream, if it has named itself.</summary>
     public string? Process => _process;
@@ -51,16 +50,20 @@ internal sealed class StreamReader(PeerContext context, PeerLink link, StreamKin
     public void Tick()
     {
         if (context.IsOver(Volatile.Read(ref _lastRead), context.Options.ReadTimeout))
+            Close();
+    }
+
+    /// <summary>Ends the open stream. Another one is dialed.</summary>
+    public void Close()
+    {
+        Volatile.Write(ref _lastRead, 0);
+        try
         {
-            Volatile.Write(ref _lastRead, 0);
-            try
-            {
-                _reading?.Cancel();
-            }
-            catch (ObjectDisposedException)
-            {
-                // It has ended in the meantime.
-            }
+            _reading?.Cancel();
+        }
+        catch (ObjectDisposedException)
+        {
+            // It has ended in the meantime.
         }
     }
 
@@ -76,12 +79,11 @@ internal sealed class StreamReader(PeerContext context, PeerLink link, StreamKin
     {
         string url = link.Urls.Pick();
         string action = "dial";
-        (long secondSince, _secondSince) = (_secondSince, 0);
         using var reading = CancellationTokenSource.CreateLinkedTokenSource(stopping);
         try
         {
             reading.CancelAfter(context.Options.DialTimeout + context.Options.StreamTimeout);
-            using HttpResponseMessage answer = await DialAsync(url, secondSince, reading.Token);
+            using HttpResponseMessage answer = await DialAsync(url, reading.Token);
             reading.CancelAfter(Timeout.InfiniteTimeSpan);
             action = "read";
             _reading = reading;
@@ -123,7 +125,7 @@ internal sealed class StreamReader(PeerContext context, PeerLink link, StreamKin
     private void Lost(string reason) => PeerLog.StreamLost(
         context.Log, AttachedStream.Name(kind), context.Identity.Self.ToString(), link.Member.ToString(), reason);
 
-    private async Task<HttpResponseMessage> DialAsync(string url, long secondSince, CancellationToken cancellation)
+    private async Task<HttpResponseMessage> DialAsync(string url, CancellationToken cancellation)
     {
         string path = (kind == StreamKind.MsgApp ? PeerPaths.MsgAppStream : PeerPaths.MessageStream) + "/" + context.Identity.Self;
         using HttpRequestMessage request = context.Http.NewRequest(HttpMethod.Get, url, path, context.Identity);
@@ -131,7 +133,7 @@ internal sealed class StreamReader(PeerContext context, PeerLink link, StreamKin
         HttpResponseMessage answer = await context.Http.Streams.SendAsync(request, cancellation);
         try
         {
-            await CheckAsync(answer, secondSince, cancellation);
+            await CheckAsync(answer, cancellation);
             return answer;
         }
         catch
@@ -141,7 +143,7 @@ internal sealed class StreamReader(PeerContext context, PeerLink link, StreamKin
         }
     }
 
-    private async Task CheckAsync(HttpResponseMessage answer, long secondSince, CancellationToken cancellation)
+    private async Task CheckAsync(HttpResponseMessage answer, CancellationToken cancellation)
     {
         if (ServerVersion(answer) < OldestWithStreams)
             throw new HttpRequestException("unsupported stream type");
@@ -159,19 +161,12 @@ internal sealed class StreamReader(PeerContext context, PeerLink link, StreamKin
             case HttpStatusCode.PreconditionFailed:
                 string refusal = await PeerAnswers.RefusalAsync(context, link.Member, answer, cancellation);
                 if (refusal == PeerAdmission.SecondProcess)
-                    OnSecondProcess(secondSince);
+                    context.Identity.History?.OnSecondProcess(link.Member, isProven: answer.Headers.Contains(PeerHeaders.LiveProcess));
 
                 throw new HttpRequestException(refusal);
             default:
                 throw new HttpRequestException($"unhandled http status {(int)answer.StatusCode}");
         }
-    }
-
-    /// <summary>The peer's stream from this member's last process ends within its timeout. Refusals that last much longer prove a live one.</summary>
-    private void OnSecondProcess(long since)
-    {
-        _secondSince = since != 0 ? since : context.Clock.GetTimestamp();
-        context.Identity.History?.OnSecondProcess(link.Member, isProven: context.IsOver(since, 3 * context.Options.ReadTimeout));
     }
 
     private static Version ServerVersion(HttpResponseMessage answer) =>

@@ -1,4 +1,6 @@
 using Etcd.Protocol.Errors;
+using Etcd.Server.Io;
+using Etcd.Server.Lifecycle;
 using Etcd.Server.Lifecycle.Bootstrap;
 using Etcd.Server.Membership;
 using Etcd.Server.Membership.Changes;
@@ -18,7 +20,7 @@ namespace Etcd.Server.Peers.Services;
 /// <param name="starts">Remembers the members that have started.</param>
 /// <param name="recovered">The last entry that this member knew to be committed when it started.</param>
 internal sealed class MemberReplacement(
-    MemberNode node, ClusterState cluster, MemberChanges changes, IPeerTransport peers, FirstStarts starts, LogIndex recovered) : IDisposable
+    MemberNode node, ClusterState cluster, MemberChanges changes, IPeerTransport peers, StartRecords starts, LogIndex recovered) : IDisposable
 {
     private const string NoMajority = "of two members, the remaining one is not a majority";
 
@@ -72,6 +74,23 @@ internal sealed class MemberReplacement(
         catch (EtcdErrorException e)
         {
             throw new ReplacementException(IsLeftOfPair(request) ? NoMajority : e.Error.Text, isFinal: false);
+        }
+    }
+
+    /// <summary>
+    /// Retires the removed IDs if --initial-cluster lists only current members. A removed member cannot tell whether it was merely restarted
+    /// before being scaled away, or the deployment has grown again. Only in the second case has a peer been started with the shorter list.
+    /// </summary>
+    public void RetireUnlisted(IEnumerable<string> listed)
+    {
+        try
+        {
+            if (cluster.Current is var now && listed.All(name => now.Members.Any(m => m.Name == name)))
+                starts.Retire(now.Removed);
+        }
+        catch (FileSystemException)
+        {
+            // A full disk must not stop the start, and one member's record is enough.
         }
     }
 

@@ -1,4 +1,5 @@
 using Etcd.Protocol.Errors;
+using Etcd.Server.Lifecycle;
 using Etcd.Server.Lifecycle.Bootstrap;
 using Etcd.Server.Membership;
 using Etcd.Server.Node;
@@ -17,7 +18,7 @@ namespace Etcd.Server.Peers.Services;
 /// <param name="clock">The clock.</param>
 /// <param name="log">The log.</param>
 internal sealed class ReplacedMember(
-    MemberId self, MemberNode node, ClusterState cluster, IPeerCalls calls, FirstStarts starts, TimeSpan timeout, TimeProvider clock, ILogger log)
+    MemberId self, MemberNode node, ClusterState cluster, IPeerCalls calls, StartRecords starts, TimeSpan timeout, TimeProvider clock, ILogger log)
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
 

@@ -187,20 +187,16 @@ public sealed class RecoveryTests : IAsyncLifetime
         await _cluster.StopAsync(1);
 
         Array.ForEach([0, 2], i => _cluster.Launch(i));
-        int withdrawn = 0;
-        await _cluster[0].WaitUntilAsync("a withdrawal", () => new(HasWithdrawn(withdrawn = 0) || HasWithdrawn(withdrawn = 2)), Cancel);
-        // Its peer port reopens after that line.
-        await UntilMetricAsync(withdrawn, "etcd_server_state{state=\"diverged\"} 1");
+        await _cluster[0].WaitForLineAsync("was recovered without member", Cancel);
+        await _cluster[2].WaitForLineAsync("was recovered without member", Cancel);
+        await UntilMetricAsync(0, "etcd_server_state{state=\"removed\"} 1");
 
         // The operator keeps the old data after all. It must neither repeat revisions, nor withdraw again.
-        await _cluster.KillAsync(2 - withdrawn);
-        await RefusesAsync("has a different history", $"--gone=m1,m{2 - withdrawn}", "--yes");
-        await RecoversAsync($"--gone=m1,m{2 - withdrawn}", "--without-archive");
-        await _cluster[withdrawn].WaitForLineAsync("a new one begins", Cancel);
-        Assert.Equal((3, 0), (await _cluster.CountAsync(withdrawn, "early"), await _cluster.CountAsync(withdrawn, "recovered")));
-        Assert.Equal(6 + (2 * Margin), (await _cluster.StatusAsync(withdrawn)).Header.Revision);
-
-        bool HasWithdrawn(int member) => _cluster[member].Lines.Any(static line => line.Contains("was recovered without member", StringComparison.Ordinal));
+        await _cluster.KillAsync(2);
+        Assert.Contains("Warning: m0 was removed", (await RecoversAsync("--gone=m1,m2", "--without-archive")).Stdout, StringComparison.Ordinal);
+        await _cluster[0].WaitForLineAsync("a new one begins", Cancel);
+        Assert.Equal((3, 0), (await _cluster.CountAsync(0, "early"), await _cluster.CountAsync(0, "recovered")));
+        Assert.Equal(6 + (2 * Margin), (await _cluster.StatusAsync(0)).Header.Revision);
     }
 
     [Fact]

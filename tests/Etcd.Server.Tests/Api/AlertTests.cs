@@ -1,6 +1,7 @@
 using System.Text.RegularExpressions;
 using Etcd.Protocol.Etcdserverpb;
 using Etcd.Server.Api.Metrics;
+using Etcd.Server.Lifecycle;
 using Etcd.TestKit;
 
 namespace Etcd.Server.Tests.Api;

@@ -1,4 +1,6 @@
 using System.Reflection;
+using Etcd.Server.Lifecycle;
+using Etcd.Server.Lifecycle.Bootstrap;
 using Etcd.Server.Primitives;
 
 namespace Etcd.Server.Tests.Architecture;
@@ -56,10 +58,10 @@ public sealed class RoomTests
 
     /// <summary>The way in and out: these stand on the core, on each other, and on flags and listeners.</summary>
     private static readonly string[] Connections =
-        ["Diagnostics.Causes", "Tls", "Peers.Http", "Snapshots.Transfer", "Snapshots.OfflineRestore", "Archive.Reading", "Lifecycle.Bootstrap", "Lifecycle.Discovery", "Lifecycle.History"];
+        ["Diagnostics.Causes", "Tls", "Peers.Http", "Snapshots.Transfer", "Snapshots.OfflineRestore", "Archive.Reading"];
 
     /// <summary>What puts the others together.</summary>
-    private static readonly string[] Top = ["Hosting", "Hosting.Flags", "Hosting.Listeners", "Hosting.SocketThread", "Diagnostics", "Upkeep", "Peers.Services", "Lifecycle.DisasterRecovery"];
+    private static readonly string[] Top = ["Hosting", "Hosting.Flags", "Hosting.Listeners", "Hosting.SocketThread", "Diagnostics", "Upkeep", "Peers.Services", "Lifecycle"];
 
     private static readonly Dictionary<string, string[]> Arrows = new(
         [
@@ -70,6 +72,10 @@ public sealed class RoomTests
             .. Top.Select(r => KeyValuePair.Create(r, (string[])[.. Core.Keys, .. AroundTheNode, .. Connections, "Api", .. Top])),
         ],
         StringComparer.Ordinal);
+
+    /// <summary>The metrics name the state, and a restored member gets the ID that it would have as a founder.</summary>
+    private static readonly (string Room, Type Type)[] Exceptions =
+        [("Api", typeof(MemberState)), ("Snapshots.OfflineRestore", typeof(ClusterBootstrap)), ("Snapshots.OfflineRestore", typeof(ClusterStartException))];
 
     /// <summary>Rooms that may use protobuf messages; the others see values, bytes, the error table and the wire helpers.</summary>
     private static readonly string[] MayUseMessages =
@@ -97,7 +103,7 @@ public sealed class RoomTests
     {
         HashSet<string> allowed = [room, "Primitives", .. Arrows[room]];
         Assert.Empty(References(room)
-            .Where(r => RoomOf(r.To) is { } other && !allowed.Contains(other))
+            .Where(r => RoomOf(r.To) is { } other && !allowed.Contains(other) && !Exceptions.Contains((room, r.To)))
             .Select(r => $"{r.From} mentions {r.To}"));
     }
 

@@ -205,7 +205,7 @@ public sealed class ArchivePointTests
         ArchivePoint drill = _archive.Now;
         cluster[1].Stop();
         cluster[1].Disk = original;
-        cluster[1].Boot();
+        cluster[1].Boot(forced: true);
         cluster.Wait(3);
 
         _archive.Refusal(drill with { Lineage = cluster[1].Member.ArchiveWriter!.Lineage });

@@ -62,7 +62,7 @@ public sealed class ArchiveRedactionTests
         cluster[1].Stop();
         cluster[1].Disk = old;
         _archive.IsAway = true;
-        cluster[1].Boot();
+        cluster[1].Boot(forced: true);
         for (int i = 0; i < 5; i++)
             cluster.Write();
 

@@ -125,6 +125,7 @@ internal static class AccessTable
     [
         "/raft", "/raft/stream/", "/raft/snapshot", "/raft/probing", "/members", "/members/promote/", "/members/replacement/promote/",
         "/members/first-start", "/members/replacement", "/members/hashkv", "/members/state", "/members/prepared-state", "/members/recovery",
+        "/members/report",
         "/leases", "/leases/batch", "/leases/internal", "/version", "/downgrade/enabled",
     ];
 

@@ -8,6 +8,7 @@ using Etcd.Server.Api.Metrics;
 using Etcd.Server.Hosting;
 using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Hosting.Listeners;
+using Etcd.Server.Lifecycle;
 using Etcd.Server.Peers;
 using Etcd.Server.Primitives;
 using Etcd.Server.Tests.Clusters;
@@ -125,7 +126,7 @@ public sealed class AccessTests
         Caller[] callers = await CallersAsync(host, "simple");
         await using WebApplication metrics =
             ClientServer.BuildForMetrics(AnyPort with { ListenMetricsUrls = AnyPort.ListenClientUrls }, host.Host.Member, NullLoggerFactory.Instance)!;
-        await using WebApplication waiting = WaitingServer.Build(AnyPort, NullLoggerFactory.Instance, MemberState.Waiting);
+        await using WebApplication waiting = WaitingServer.Build(AnyPort, NullLoggerFactory.Instance, static () => MemberState.Waiting);
         await AssertServesAsync(metrics, MonitoringRoutes);
         AssertSame(MonitoringRoutes, RoutesOf(metrics.Services));
         await AssertServesAsync(waiting, ["/version", "/metrics", "/livez", "/livez/serializable_read"]);
@@ -163,7 +164,7 @@ public sealed class AccessTests
         RunningMember member = await cluster.StartAsync("m1");
         await member.Member.Serving.WaitAsync(Patience, Cancel);
         // The port serves that one before its routing.
-        AssertSame(PeerRoutes, [.. RoutesOf(member.Peers.Services), PeerPaths.Recovery]);
+        AssertSame(PeerRoutes, [.. RoutesOf(member.Peers.Services), PeerPaths.Recovery, PeerPaths.Report]);
 
         using var certificate = System.Security.Cryptography.X509Certificates.X509Certificate2.CreateFromPemFile(peer.File, peer.Key);
         bool hasReachedServer = false;

@@ -81,20 +81,25 @@ public sealed class AutoBootstrapTests : IAsyncDisposable
     {
         _listed = 2;
         await StartAsync("m1", "m2");
-        var removed = new RemovedMember(_cluster["m2"].Member.MemberId, _cluster["m2"].Member.ClusterId);
+        MemberId removed = _cluster["m2"].Member.MemberId;
         await _cluster["m1"].DoAsync("a removal", () => _cluster["m1"].Member is { Members.Count: 2 } m1
-            ? m1.Api.Changes.RemoveAsync(removed.Id, Cancel)
+            ? m1.Api.Changes.RemoveAsync(removed, Cancel)
             : Task.CompletedTask);
+        await LoggedAsync("stays idle");
         await _cluster.KillAsync("m2");
 
         await RestartFirstAsync(listed: 2);
-        Assert.False(await removed.TryResetAsync(_options["m2"], OsFileSystem.Instance, _log, Cancel));
+        _log.Collector.Clear();
+        using var giveUp = new CancellationTokenSource();
+        Task restarted = _cluster.StartAsync("m2", cancellation: giveUp.Token);
+        await LoggedAsync("stays idle");
+        await giveUp.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => restarted);
 
         await RestartFirstAsync(listed: 1);
         await RestartFirstAsync(listed: 2);
-        Assert.True(await removed.TryResetAsync(_options["m2"], OsFileSystem.Instance, _log, Cancel));
-        Assert.True(Directory.Exists(Path.Combine(_cluster.DataDir("m2"), "member.removed", "wal")));
         await StartAsync("m2");
+        Assert.True(Directory.Exists(Path.Combine(_cluster.DataDir("m2"), "member.removed", "wal")));
     }
 
     [Fact]

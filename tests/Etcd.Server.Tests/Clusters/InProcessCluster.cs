@@ -83,22 +83,13 @@ internal sealed class InProcessCluster : IAsyncDisposable
             StrictReconfigCheck = false,
             UnsafeNoFsync = true,
         });
-        var peers = new PeerPort(options, NullLoggerFactory.Instance);
-        EtcdMember member;
-        try
-        {
-            ClusterBootstrap bootstrap = await ClusterBootstrap.FindAsync(options, OsFileSystem.Instance, peers, Log, cancellation ?? Cancel);
-            member = MemberThreads.Open(options, OsFileSystem.Instance, Clock, Log, bootstrap);
-        }
-        catch
-        {
-            await peers.DisposeAsync();
-            throw;
-        }
-
-        member.Start();
-        await peers.ServeAsync((PeerTransport)member.Peers, member.PeerServices, Cancel);
-        var running = new RunningMember(name, member, peers);
+        var ports = new MemberPorts(options, NullLoggerFactory.Instance, Log) { IsEmbedded = true, Clock = Clock };
+        var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellation ?? Cancel);
+        Task process = Task.Run(() => ports.RunAsync(stop.Token), CancellationToken.None);
+        await await Task.WhenAny(ports.Started, process);
+        stop.Token.ThrowIfCancellationRequested();
+        Assert.True(ports.Started.IsCompleted, $"{name} has exited");
+        var running = new RunningMember(name, await ports.Started, ports.Peers!, process, stop);
         lock (Running)
             Running[name] = running;
 
@@ -149,7 +140,7 @@ internal sealed class InProcessCluster : IAsyncDisposable
 }
 
 /// <summary>A member that runs, and what clients ask of it.</summary>
-internal sealed record RunningMember(string Name, EtcdMember Member, PeerPort Peers) : IAsyncDisposable
+internal sealed record RunningMember(string Name, EtcdMember Member, PeerPort Peers, Task Process, CancellationTokenSource Stop) : IAsyncDisposable
 {
     public ClusterService Cluster => new(Member.Api);
 
@@ -237,8 +228,8 @@ internal sealed record RunningMember(string Name, EtcdMember Member, PeerPort Pe
 
     public async ValueTask DisposeAsync()
     {
-        Member.BeginStop();
-        await Member.DisposeAsync();
-        await Peers.DisposeAsync();
+        await Stop.CancelAsync();
+        await Process;
+        Stop.Dispose();
     }
 }

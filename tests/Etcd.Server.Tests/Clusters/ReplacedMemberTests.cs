@@ -1,4 +1,5 @@
 using Etcd.Server.Io.Os;
+using Etcd.Server.Lifecycle;
 using Etcd.Server.Lifecycle.Bootstrap;
 using Etcd.Server.Membership;
 using Etcd.Server.Peers.Services;
@@ -21,7 +22,7 @@ public sealed class ReplacedMemberTests
         var state = new ClusterState(leader.ClusterId);
         state.Put(leader.Members[0]);
         state.Put(leader.Members[0] with { Id = self, IsLearner = true });
-        var starts = new FirstStarts(OsFileSystem.Instance, cluster.DataDir("m2"), syncs: false);
+        var starts = new StartRecords(OsFileSystem.Instance, cluster.DataDir("m2"), syncs: false);
         starts.BeginReplacement(wasVoter: true);
         var learner = new ReplacedMember(
             self, leader.Node, state, new SilentOnce(state), starts, TimeSpan.FromMilliseconds(1), TimeProvider.System, NullLogger.Instance);

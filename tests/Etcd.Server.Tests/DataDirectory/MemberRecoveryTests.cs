@@ -141,15 +141,15 @@ public sealed class MemberRecoveryTests
         RecoveredMember forced = Open(Bootstrap(2), forceNewCluster: true);
         Assert.Equal(2, forced.Forced!.Unconfirmed);
         Assert.Equal([1UL, 3UL, 9UL], forced.Forced.Removed.Select(m => m.Value));
-        Assert.Equal(new HardState(new Term(5), new MemberId(1), new LogIndex(10)), forced.Log.HardState);
+        Assert.Equal(new HardState(new Term(1_000_000), MemberId.None, new LogIndex(10)), forced.Log.HardState);
         Assert.Equal([1UL, 2, 3, 4, 5, 6, 7, 8, 9, 10], forced.Log.Entries.Select(e => e.Index.Value));
         ConfChangeCommand[] removals = [.. forced.Log.Entries.Skip(7).Select(e => ConfChangeCommand.Decode(e.Data.Span))];
         Assert.Equal([1UL, 3UL, 9UL], removals.Select(c => c.Id.Value));
         Assert.All(removals, c => Assert.Equal(ConfChangeKind.Remove, c.Kind));
-        Assert.All(forced.Log.Entries.Skip(7), e => Assert.Equal(new Term(5), e.Term));
+        Assert.All(forced.Log.Entries.Skip(7), e => Assert.Equal(new Term(1_000_000), e.Term));
         forced.Dispose();
 
-        // It is durable, and to force once more changes nothing.
+        // It is durable, and to force once more adds no entry.
         RecoveredMember again = Open(Bootstrap(2));
         Assert.Null(again.Forced);
         Assert.Equal(forced.Log.HardState, again.Log.HardState);
@@ -166,17 +166,17 @@ public sealed class MemberRecoveryTests
     /// added must not be of the term before, or nobody can open the log again.
     /// </summary>
     [Fact]
-    public void A_forced_new_cluster_goes_on_in_the_term_of_the_last_entry()
+    public void A_forced_new_cluster_goes_on_above_the_term_of_the_last_entry()
     {
         RecoveredMember found = Open(Bootstrap(2, 1, 2, 3));
         found.Wal.Append(new HardState(new Term(5), new MemberId(1), new LogIndex(4)), [Entry(5, 4)]);
-        found.Wal.Append(null, [Entry(6, 5)]);
+        found.Wal.Append(null, [Entry(1_000_006, 5)]);
         found.Wal.Sync();
         found.Dispose();
 
         RecoveredMember forced = Open(Bootstrap(2), forceNewCluster: true);
-        Assert.Equal(new HardState(new Term(6), MemberId.None, new LogIndex(7)), forced.Log.HardState);
-        Assert.Equal([1UL, 1, 1, 5, 6, 6, 6], forced.Log.Entries.Select(e => e.Term.Value));
+        Assert.Equal(new HardState(new Term(2_000_000), MemberId.None, new LogIndex(7)), forced.Log.HardState);
+        Assert.Equal([1UL, 1, 1, 5, 1_000_006, 2_000_000, 2_000_000], forced.Log.Entries.Select(e => e.Term.Value));
         forced.Dispose();
         RecoveredMember again = Open(Bootstrap(2));
         Assert.Equal(forced.Log.HardState, again.Log.HardState);

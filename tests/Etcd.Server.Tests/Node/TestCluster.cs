@@ -294,7 +294,7 @@ internal sealed class TestMember(TestCluster cluster, MemberId id, MemberBootstr
 
     public IReadOnlyList<Etcd.Server.Peers.PeerAddress> Peers { get; private set; } = [];
 
-    public void Boot()
+    public void Boot(bool forced = false)
     {
         _lives++;
         if (_lives > 1)
@@ -304,7 +304,7 @@ internal sealed class TestMember(TestCluster cluster, MemberId id, MemberBootstr
         }
 
         var random = new Random(((int)Id.Value * 1000) + _lives);
-        var settings = new MemberSettings(new ServerOptions { QuotaBackendBytes = QuotaBytes, MaxWals = 1, ArchivePace = cluster.Pace })
+        var settings = new MemberSettings(new ServerOptions { QuotaBackendBytes = QuotaBytes, MaxWals = 1, ArchivePace = cluster.Pace, ForceNewCluster = forced })
         {
             ArchiveTarget = (self, _, _) => cluster.Archive?.Invoke(self),
             Folders = Folders,

@@ -27,9 +27,9 @@ public sealed class JoinSecretTests
         CancellationToken cancel = TestContext.Current.CancellationToken;
         var url = EtcdUrl.Parse($"https://127.0.0.1:{FreePorts.Take()}");
         var options = new ServerOptions { ListenPeerUrls = [url], InitialAdvertisePeerUrls = [url], JoinSecret = new Secret(server) };
-        await using var port = new PeerPort(options, NullLoggerFactory.Instance);
-        PeerAddress? dialer = null;
-        await port.OpenAsync(static _ => new FirstStartAnswer(IsEmpty: true, HasTakenPart: false), peer => dialer = peer, cancel);
+        string? dialer = null;
+        await using var port = new PeerPort(options, NullLoggerFactory.Instance, http => Task.FromResult(dialer = PeerReply.Head(http.Request).From));
+        await port.OpenAsync(cancel);
 
         // Without a secret, the client accepts any server, so that the refusal is the server's.
         options = options with { JoinSecret = client is null ? null : new Secret(client), PeersAreSelfSigned = client is null };
@@ -39,7 +39,7 @@ public sealed class JoinSecretTests
         Exception? failure = await Record.ExceptionAsync(async () => (await http.Requests.SendAsync(request, cancel)).Dispose());
 
         Assert.True(connects == failure is null, failure?.ToString());
-        Assert.Equal(connects, dialer?.Member == new MemberId(7));
+        Assert.Equal(connects, dialer == "7");
     }
 
     [Fact]

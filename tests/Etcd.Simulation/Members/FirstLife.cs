@@ -1,5 +1,6 @@
 using Etcd.Server.DataDirectory;
 using Etcd.Server.Io;
+using Etcd.Server.Lifecycle;
 using Etcd.Server.Lifecycle.Bootstrap;
 using Etcd.Server.Peers;
 using Etcd.Simulation.Engine;
@@ -13,7 +14,7 @@ namespace Etcd.Simulation.Members;
 /// </summary>
 internal sealed class FirstLife : SimProcess
 {
-    private readonly FirstStartParts _parts;
+    private readonly LifecycleParts _parts;
     private readonly ClusterBootstrap _planned;
     private readonly Scheduler _scheduler;
     private Exception? _failure;
@@ -26,14 +27,16 @@ internal sealed class FirstLife : SimProcess
     {
         _scheduler = cluster.Scheduler;
         _planned = new ClusterBootstrap(new MemberBootstrap(machine.FirstId, SimCluster.ClusterId, cluster.FirstMembers), cluster.KnownPeers(machine));
-        _parts = new FirstStartParts
+        _parts = new LifecycleParts(
+            new() { RejoinAfterDataLoss = cluster.Options.Rejoins },
+            machine.Disk,
+            new SimPeerCalls(this, cluster),
+            Reports: null!,
+            new ProcessClock(this, machine.Clock),
+            NullLogger.Instance)
         {
-            Calls = new SimPeerCalls(this, cluster),
-            Starts = new FirstStarts(machine.Disk, Path.GetDirectoryName(Life.StoreFolder)!, syncs: true),
-            NewStart = () => start,
-            Rejoins = cluster.Options.Rejoins,
-            Clock = new ProcessClock(this, machine.Clock),
-            Log = NullLogger.Instance,
+            Starts = new StartRecords(machine.Disk, Path.GetDirectoryName(Life.StoreFolder)!, syncs: true),
+            NewName = () => start,
         };
         Services = new FirstStartServices(question => _parts.Starts.Answer(question, isEmpty: true, isKnown: false));
     }

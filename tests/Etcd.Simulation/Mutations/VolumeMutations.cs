@@ -1,5 +1,10 @@
+using Etcd.Server.Hosting.Flags;
+using Etcd.Server.Lifecycle;
 using Etcd.Server.Lifecycle.Bootstrap;
+using Etcd.Server.Peers;
+using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
+using Etcd.Simulation.Engine;
 using Etcd.Simulation.Volumes;
 using Etcd.TestKit.Disk;
 
@@ -10,7 +15,11 @@ internal class VolumeMutation : Mutation
 {
     public virtual bool ComparesTerms => true;
 
-    public virtual bool ChecksForCopy => true;
+    public virtual Decision Decide(ServerOptions flags, Facts facts) => LifecycleRules.Decide(flags, facts);
+
+    public virtual SenderProcess CheckProcess(string sender, string connected, string? responding) => PeerAdmission.CheckProcess(sender, connected, responding);
+
+    public virtual bool ProvesCopy(bool isProven, long refusedFor) => isProven;
 
     public virtual void BeforeStart(SimDisk disk)
     {
@@ -20,13 +29,13 @@ internal class VolumeMutation : Mutation
     public virtual Message Receive(IRaft raft, Message message) => message;
 }
 
-/// <summary>A restart clears the proof against the member's data.</summary>
-internal sealed class ForgetProof : VolumeMutation
+/// <summary>A restart clears one kind of proof against the member's data.</summary>
+internal sealed class ForgetProof(HistoryFault fault) : VolumeMutation
 {
     public override void BeforeStart(SimDisk disk)
     {
-        if (disk.Unreadable is null)
-            new FirstStarts(disk, Host.MemberDirectory, syncs: true).Acquit();
+        if (disk.Unreadable is null && new StartRecords(disk, Host.MemberDirectory, syncs: true) is var records && records.Verdict?.Fault == fault)
+            records.Acquit();
     }
 }
 
@@ -53,7 +62,22 @@ internal sealed class AdmitAnyHistory : VolumeMutation
 /// <summary>A member starts without comparing its flags with its data.</summary>
 internal sealed class StartCopy : VolumeMutation
 {
-    public override bool ChecksForCopy => false;
+    public override Decision Decide(ServerOptions flags, Facts facts) => base.Decide(flags, facts is OpenFacts open ? open with { Move = null } : facts);
+}
+
+/// <summary>A sole founder does not compare its history with peers that its data does not know.</summary>
+internal sealed class IgnoreStrangers : VolumeMutation
+{
+    public override Decision Decide(ServerOptions flags, Facts facts) =>
+        base.Decide(flags, facts is OpenFacts { Own.Members.Count: 1 } open && new Term(open.Own.Term).Epoch == 0 ? open with { Peers = [] } : facts);
+}
+
+/// <summary>A member takes itself for a copy if a peer still receives from its last process after 15 s.</summary>
+internal sealed class TimeAsProof : VolumeMutation
+{
+    public override SenderProcess CheckProcess(string sender, string connected, string? responding) => SenderProcess.Unknown;
+
+    public override bool ProvesCopy(bool isProven, long refusedFor) => refusedFor > 15 * Scheduler.Second;
 }
 
 /// <summary>Files that the member cannot read pass for missing.</summary>

@@ -13,19 +13,17 @@ namespace Etcd.Simulation.Tests;
 /// </summary>
 public sealed class VolumeTests : IDisposable
 {
-    private readonly VolumeCluster _cluster = new(new SimRandom(1), trace: null, new VolumeMutation(), members: 3);
-    private readonly VolumePhase _phase;
+    private readonly VolumeCluster _cluster = new(new SimRandom(1), trace: null, new VolumeMutation(), members: 3) { IsCalm = true };
+    private readonly Deployment _deployment;
 
-    public VolumeTests() => _phase = new VolumePhase(_cluster);
+    public VolumeTests() => _deployment = new Deployment(_cluster);
 
     public void Dispose() => _cluster.Hosts.ForEach(static host => host.HoldDown());
 
     [Fact]
     public void Seeds_reach_every_fault_and_the_usual_outcomes()
     {
-        VolumePath[] rare =
-            [VolumePath.DivergedByLeader, VolumePath.HashesDiffered, VolumePath.NoQuorumLeft, VolumePath.MixedInGap, VolumePath.StrandedInGap];
-        HashSet<VolumePath> missing = [.. Enum.GetValues<VolumePath>().Except(rare)];
+        HashSet<VolumePath> missing = [.. Enum.GetValues<VolumePath>().Except([VolumePath.HashesDiffered])];
         for (ulong seed = 1; seed <= 200 && missing.Count > 0; seed++)
         {
             PathCounts<VolumePath> counts = new Simulator(seed).Run(onlyVolumes: true).Counts.Volumes;
@@ -39,6 +37,9 @@ public sealed class VolumeTests : IDisposable
     [InlineData("admit-any-history", "proof")]
     [InlineData("condemn-healthy", "innocent")]
     [InlineData("forget-proof", "proof kept")]
+    [InlineData("forget-removal", "proof kept")]
+    [InlineData("ignore-strangers", "split")]
+    [InlineData("time-as-proof", "innocent")]
     [InlineData("overlook-rollback", "proof")]
     [InlineData("start-copy", "copy")]
     [InlineData("unreadable-as-empty", "unreadable")]
@@ -46,53 +47,35 @@ public sealed class VolumeTests : IDisposable
         Assert.Equal(rule, SimulatorCommands.Find(mutation)?.Checker);
 
     [Fact]
-    public void A_proof_survives_a_crash_before_the_shutdown_ends()
-    {
-        _phase.Found();
-        Host follower = _cluster.Hosts.First(static host => !Leads(host));
-        RollBack(follower);
-        _cluster.Hosts.ForEach(static host => host.Start());
-        HostProcess process = follower.Process!;
-        process.CrashesAfterFailure = false;
-        _phase.RunUntil("verdict", () => process.Failure is WrongHistoryException);
-        _cluster.RunFor(ProofChecker.SaveTime);
-
-        follower.HoldDown();
-        follower.Start();
-
-        Assert.True(follower.Process!.IsWithdrawn);
-    }
-
-    [Fact]
     public void A_survivor_withdraws_although_its_stream_from_a_follower_is_older_than_the_divergence()
     {
-        _phase.Found();
+        _deployment.Found();
         Host survivor = _cluster.Hosts[0];
-        Host[] others = [.. _cluster.Hosts.Skip(1)];
+        Host[] others = _deployment.Hosts[1..];
         RollBack(others);
         survivor.HoldDown();
-        _cluster.Hosts.ForEach(static host => host.Start());
-        _phase.RunUntil("connections", () => _cluster.Hosts.TrueForAll(static host => host.Process!.Peers.ActivePeers == 2));
-        survivor.IsIsolated = true;
-        _phase.RunUntil("divergence", () => others.All(other => other.Facts.Log.Contradicts(survivor.Facts.Log)));
+        Array.ForEach(_deployment.Hosts, static host => host.Start());
+        _cluster.Require("connections", () => _deployment.Hosts.All(static host => host.Process!.Running!.Peers.ActivePeers == 2));
+        survivor.IsolateFor(60 * Scheduler.Second);
+        _cluster.Require("divergence", () => others.All(other => other.Facts.Log.Contradicts(survivor.Facts.Log)));
 
         Host leader = others.Single(Leads);
-        leader.Process!.Peers.CloseStreams(survivor);
-        survivor.Process!.Peers.CloseStreams(leader);
-        survivor.IsIsolated = false;
-        _phase.RunUntil("withdrawal", () => survivor.Process is { IsWithdrawn: true });
+        leader.Process!.Running!.Peers.CloseStreams(survivor);
+        survivor.Process!.Running!.Peers.CloseStreams(leader);
+        survivor.Reconnect();
+        _cluster.Require("withdrawal", () => survivor.Facts.Proof is not null);
 
-        Assert.All(others, static other => Assert.True(other.Process!.IsServing));
+        Assert.All(others, static other => Assert.NotNull(other.Process!.Serving));
     }
 
-    private static bool Leads(Host host) => host.Process!.Raft.Role == RaftRole.Leader;
+    private static bool Leads(Host host) => host.Process!.Running!.Raft.Role == RaftRole.Leader;
 
     /// <summary>Leaves the machines down, with volumes that lack a second of writes.</summary>
     private void RollBack(params Host[] hosts)
     {
         (SimDisk Disk, VolumeFacts Facts)[] images = Array.ConvertAll(hosts, static host => host.TakeImage());
-        _phase.Write(Scheduler.Second);
-        _cluster.HasRollback = true;
+        _deployment.Write(Scheduler.Second);
+        _cluster.HasMistake = true;
         foreach ((Host host, (SimDisk disk, VolumeFacts facts)) in hosts.Zip(images))
         {
             host.HoldDown();

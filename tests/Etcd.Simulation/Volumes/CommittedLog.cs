@@ -7,33 +7,32 @@ namespace Etcd.Simulation.Volumes;
 
 /// <summary>Every entry that a volume has committed, including those that it has compacted or never saw. Immutable.</summary>
 /// <param name="Entries">The term of each entry, and a hash of the log up to it.</param>
-/// <param name="Inherited">The entries up to here may have come in a snapshot, so the member need not know their terms.</param>
-internal sealed record CommittedLog(ImmutableList<(Term Term, ulong Hash)> Entries, int Inherited)
+/// <param name="Start">The index before the first entry, which only a recovery raises.</param>
+/// <param name="Recovery">The member at which that recovery ran.</param>
+internal sealed record CommittedLog(ImmutableList<(Term Term, ulong Hash)> Entries, ulong Start = 0, MemberId Recovery = default)
 {
-    public static CommittedLog Empty { get; } = new([], 0);
+    // A request carries the newest terms only.
+    private const int TermsSent = 64;
 
-    public int Count => Entries.Count;
+    public static CommittedLog Empty { get; } = new([]);
+
+    public ulong Last => Start + (ulong)Entries.Count;
 
     /// <summary>Adds the next entry; skips any other.</summary>
-    public CommittedLog With(Entry entry)
+    public CommittedLog With(Entry entry) => entry.Index.Value != Last + 1 ? this : this with
     {
-        if ((int)entry.Index.Value != Count + 1)
-            return this;
+        Entries = Entries.Add((entry.Term, Fnv.Of(entry.Data.Span, Fnv.Of(entry.Term.Value, Entries.IsEmpty ? Fnv.Start : Entries[^1].Hash)))),
+    };
 
-        ulong hash = Fnv.Of(entry.Data.Span, Fnv.Of(entry.Term.Value, Count == 0 ? Fnv.Start : Entries[^1].Hash));
-        return this with { Entries = Entries.Add((entry.Term, hash)) };
-    }
+    public CommittedLog Through(LogIndex index) => index.Value < Start ? Empty : this with { Entries = Entries.GetRange(0, (int)(Math.Min(Last, index.Value) - Start)) };
 
-    public CommittedLog Through(LogIndex index) => this with { Entries = Entries.GetRange(0, Math.Min(Count, (int)index.Value)) };
+    public Term TermAt(LogIndex index) => Entries[(int)(index.Value - Start) - 1].Term;
 
-    /// <summary>The log of a member that installs a snapshot of this one.</summary>
-    public CommittedLog AsSnapshot(LogIndex index) => Through(index) with { Inherited = (int)index.Value };
+    public bool Contradicts(CommittedLog other) => Recovery != other.Recovery
+        ? Last > 0 && other.Last > 0
+        : Math.Min(Entries.Count, other.Entries.Count) is > 0 and var both && Entries[both - 1].Hash != other.Entries[both - 1].Hash;
 
-    public bool Contradicts(CommittedLog other) => Math.Min(Count, other.Count) is > 0 and var both && DiffersAt(other, both);
-
-    /// <summary>Whether the logs part at an entry that both members have committed themselves, like the one before it.</summary>
-    public bool ProvablyContradicts(CommittedLog other) => Contradicts(other) && !DiffersAt(other, Math.Max(Inherited, other.Inherited) + 1);
-
-    private bool DiffersAt(CommittedLog other, int index) =>
-        index > Math.Min(Count, other.Count) || Entries[index - 1].Hash != other.Entries[index - 1].Hash;
+    /// <summary>Whether the terms in a request of the other log's member show that.</summary>
+    public bool ProvablyContradicts(CommittedLog other) =>
+        Recovery == other.Recovery && Contradicts(other) && other.Entries.DistinctBy(static e => e.Term).Count() <= TermsSent;
 }

@@ -1,4 +1,5 @@
 using Etcd.Server.Hosting.Flags;
+using Etcd.Server.Lifecycle;
 using Etcd.Simulation.Engine;
 using Etcd.TestKit.Disk;
 
@@ -10,18 +11,21 @@ internal sealed class Host(VolumeCluster cluster, string name, string url, Serve
     public const string DataDirectory = "/data";
     public const string MemberDirectory = DataDirectory + "/member";
 
+    private const long StreamTimeout = 5 * Scheduler.Second;
+
     private static readonly CrashKind[] CrashKinds = [CrashKind.NothingUnsynced, CrashKind.EverythingUnsynced, CrashKind.Torn];
 
     private bool _isHeldDown;
+    private (long Since, long Until) _isolation;
 
     public string Name => name;
 
     /// <summary>Where it can be reached, whatever its flags say.</summary>
     public string Url => url;
 
-    public ServerOptions Flags => flags;
+    public ServerOptions Flags { get; set; } = flags;
 
-    public bool HasOthersUrl => flags.InitialAdvertisePeerUrls[0].Text != url;
+    public bool HasOthersUrl => Flags.InitialAdvertisePeerUrls[0].Text != url;
 
     public SimDisk Disk { get; private set; } = new(new SimDiskOptions { Random = cluster.Random });
 
@@ -31,9 +35,13 @@ internal sealed class Host(VolumeCluster cluster, string name, string url, Serve
     public string? Unreadable { get; set; }
 
     /// <summary>Whether its packets are lost. Its streams stay open meanwhile.</summary>
-    public bool IsIsolated { get; set; }
+    public bool IsIsolated => cluster.Scheduler.Now < _isolation.Until;
 
-    public long LastArrival { get; set; }
+    /// <summary>How long the streams to it take to deliver.</summary>
+    public long Lag { get; set; }
+
+    /// <summary>What its processes last told the operator.</summary>
+    public string Advice { get; set; } = "";
 
     public HostProcess? Process { get; private set; }
 
@@ -74,6 +82,58 @@ internal sealed class Host(VolumeCluster cluster, string name, string url, Serve
         });
     }
 
+    /// <summary>Runs a command instead of a server.</summary>
+    public Task Run(Func<LifecycleParts, Task> command)
+    {
+        Task running = Task.CompletedTask;
+        Process = new HostProcess(cluster, this);
+        Process.Do(() => running = command(Process.Parts));
+        return running;
+    }
+
+    /// <summary>Cuts the power within the next operations of the disk.</summary>
+    public void CrashSoon(int operations)
+    {
+        if (Process is not null)
+            Disk.CrashAtOperation = Disk.Operations + cluster.Random.Next(1, operations);
+    }
+
+    /// <summary>Stops the process cleanly, and restarts it later.</summary>
+    public void Restart() => Process?.Stop();
+
+    /// <summary>Restarts it with an empty volume.</summary>
+    public void Wipe()
+    {
+        HoldDown();
+        Mount(new SimDisk(new SimDiskOptions { Random = cluster.Random }), new VolumeFacts());
+        Start();
+    }
+
+    public void TakeLead()
+    {
+        if (Process?.Serving is { } member)
+            Process.Do(() => member.Node.TransferLeadershipAsync(member.MemberId, TimeSpan.FromSeconds(1)));
+    }
+
+    public void IsolateFor(long duration)
+    {
+        Say("is isolated");
+        long now = cluster.Scheduler.Now;
+        _isolation = (IsIsolated ? _isolation.Since : now, Math.Max(_isolation.Until, now + duration));
+    }
+
+    /// <summary>Streams survive a short partition, so nobody compares terms after it.</summary>
+    public void Reconnect()
+    {
+        foreach (Host other in cluster.Hosts.Where(_ => IsIsolated && cluster.Scheduler.Now - _isolation.Since > StreamTimeout))
+        {
+            other.Process?.Running?.Peers.CloseStreams(this);
+            Process?.Running?.Peers.CloseStreams(other);
+        }
+
+        _isolation = default;
+    }
+
     /// <summary>Crashes, and stays down until <see cref="Start"/>.</summary>
     public void HoldDown()
     {
@@ -84,15 +144,15 @@ internal sealed class Host(VolumeCluster cluster, string name, string url, Serve
     /// <summary>Takes a crash-consistent snapshot of the volume.</summary>
     public (SimDisk Disk, VolumeFacts Facts) TakeImage()
     {
-        Say($"its volume is saved with {Facts.Log.Count} entries committed");
+        Say($"its volume is saved with {Facts.Log.Last} entries committed");
         return (Disk.Image(cluster.Random.Pick(CrashKinds)), Facts);
     }
 
     /// <summary>Replaces the volume of a machine that is down.</summary>
     public void Mount(SimDisk disk, VolumeFacts facts)
     {
-        Say($"gets a volume with {facts.Log.Count} entries committed, after {Facts.Log.Count}");
-        (Disk, Facts) = (disk, facts);
+        Say($"gets a volume with {facts.Log.Last} entries committed, after {Facts.Log.Last}");
+        (Disk, Facts, Advice) = (disk, facts, "");
     }
 
     public void Say(string what)

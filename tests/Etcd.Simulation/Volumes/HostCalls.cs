@@ -1,3 +1,5 @@
+using Etcd.Server.Lifecycle;
+using Etcd.Server.Lifecycle.DisasterRecovery;
 using Etcd.Server.Peers;
 using Etcd.Server.Primitives;
 using Etcd.Simulation.Members;
@@ -5,11 +7,16 @@ using Etcd.Simulation.Members;
 namespace Etcd.Simulation.Volumes;
 
 /// <summary>The requests of a <see cref="HostProcess"/> that carry no Raft messages.</summary>
-internal sealed class HostCalls(VolumeCluster cluster, HostProcess process) : ServiceCalls
+internal sealed class HostCalls(VolumeCluster cluster, HostProcess process) : ServiceCalls, IReportCalls
 {
+    public Task<MemberReport> ReportAsync(string url, bool forRecovery, CancellationToken cancellation) =>
+        AskAsync([url], other => ((HostProcess)other).Status.ReportAsync(forRecovery, CancellationToken.None), cancellation);
+
+    public Task<string?> OrderAsync(string url, RecoveryOrder order, CancellationToken cancellation) =>
+        AskAsync([url], other => ((HostProcess)other).Status.OrderAsync(order, CancellationToken.None), cancellation);
+
     protected override Task<T> AskAsync<T>(IReadOnlyList<string> urls, Func<IProcess, Task<T>> serve, CancellationToken cancellation)
     {
-        process.Checker.OnContact();
         TaskCompletionSource<T> answer = TaskSource.New<T>();
         void Break() => process.DoAfter(1, () => answer.TryFail(new PeerCallException("the connection is broken")));
 
@@ -21,10 +28,10 @@ internal sealed class HostCalls(VolumeCluster cluster, HostProcess process) : Se
                 return;
             }
 
-            other.WhenEnded.Add(Break);
+            other.WhenClosed.Add(Break);
             other.Do(() => cluster.Scheduler.Observe(AnswerAsync(other, serve, end => cluster.Carry(there, process.Host.Url, Break, _ =>
             {
-                other.WhenEnded.Remove(Break);
+                other.WhenClosed.Remove(Break);
                 process.Do(() => end(answer));
             }))));
         });

@@ -12,10 +12,8 @@ namespace Etcd.Simulation.Volumes;
 /// Stands for <c>Peers/Http</c>. A member dials each peer's URL, and receives on that stream. Snapshots, and messages without a stream, are
 /// posted. Each request and response has the headers of the product's checks; a message on an open stream has none.
 /// </summary>
-internal sealed class HostPeers(VolumeCluster cluster, HostProcess process, PeerIdentity self, Action onRemoved) : IPeerConnections
+internal sealed class HostPeers(VolumeCluster cluster, HostMember process, PeerIdentity self, Action onRemoved) : IPeerConnections
 {
-    private const long SecondProcessTime = 15 * Scheduler.Second;
-
     private readonly List<Link> _links = [];
     private readonly Dictionary<MemberId, string> _remotes = [];
     private IReadOnlyCollection<MemberId> _removed = [];
@@ -26,19 +24,22 @@ internal sealed class HostPeers(VolumeCluster cluster, HostProcess process, Peer
         Accepted,
         Refused,
         Removed,
+        OtherProcess,
         SecondProcess,
         NotListening,
     }
 
-    public IPeerCalls Calls => process.Calls;
+    public IPeerCalls Calls => process.Process.Parts.Calls;
 
     public PeerMetrics Metrics { get; } = new();
 
     public int ActivePeers => _links.Count(static link => link.IsOpen);
 
-    private Host Host => process.Host;
+    private Host Host => process.Process.Host;
 
-    private IPeerInbox Inbox => process.Member!.Node;
+    private IHistoryCheck History => self.History!;
+
+    private IPeerInbox Inbox => process.Member.Node;
 
     public void Start(IPeerInbox inbox)
     {
@@ -56,7 +57,7 @@ internal sealed class HostPeers(VolumeCluster cluster, HostProcess process, Peer
         foreach (PeerAddress peer in peers.Where(peer => peer.Member != self.Self && LinkTo(peer.Member) is null))
             _links.Add(new Link(peer.Member, peer.Urls[0]));
 
-        process.DoAfter(Scheduler.Microsecond, Dial);
+        cluster.Scheduler.After(Scheduler.Microsecond, () => process.Do(Dial));
     }
 
     /// <summary>Dials the peers from which no stream is open.</summary>
@@ -73,7 +74,7 @@ internal sealed class HostPeers(VolumeCluster cluster, HostProcess process, Peer
     }
 
     /// <summary>Closes the streams from a machine, as after a timeout.</summary>
-    public void CloseStreams(Host from) => _links.FindAll(link => link.Source?.Host == from).ForEach(static link => link.Source = null);
+    public void CloseStreams(Host from) => _links.FindAll(link => link.Source?.Process.Host == from).ForEach(static link => link.Open(null));
 
     public void Send(ReadOnlySpan<Message> messages)
     {
@@ -87,10 +88,10 @@ internal sealed class HostPeers(VolumeCluster cluster, HostProcess process, Peer
     public void SendSnapshot(in Message message, ISnapshotContent content)
     {
         (Message copy, CommittedLog log, byte[] state) = (SimNetwork.Copied(message), Host.Facts.Log, SimPeers.Written(content)!);
-        copy = self.History!.WithSenderTerms(copy, self.History.Header);
+        copy = History.WithOwnTerms(copy);
         Request(
             Observe(copy) ?? "",
-            other => other.Receive(copy, log, state),
+            other => other.History.AdmitsSnapshot(ref copy, header: "") && other.Receive(copy, log, state),
             (status, _) => Inbox.ReportSnapshot(copy.To, status == Status.Accepted));
     }
 
@@ -112,10 +113,11 @@ internal sealed class HostPeers(VolumeCluster cluster, HostProcess process, Peer
     private void Send(Message message, string url)
     {
         CommittedLog log = Host.Facts.Log;
-        if (!self.History!.NeedsRequest(message.Type)
-            && cluster.Hosts.Find(host => host.Url == url)?.Process is { Member: not null } to && to.Peers.LinkTo(self.Self)?.Source == process)
+        if (!History.NeedsRequest(message.Type) && MemberAt(url) is { } to && to.Peers.LinkTo(self.Self) is { } link && link.Source == process)
         {
-            cluster.Carry(Host, url, static () => { }, _ => to.Do(() => to.Peers.Receive(message, log, state: null)));
+            if (!Host.IsIsolated && !to.Process.Host.IsIsolated)
+                to.Peers.Stream(link, message, log);
+
             return;
         }
 
@@ -126,12 +128,40 @@ internal sealed class HostPeers(VolumeCluster cluster, HostProcess process, Peer
         });
     }
 
+    private HostMember? MemberAt(string url) => cluster.Hosts.Find(host => host.Url == url)?.Process?.Running is { IsRunning: true } member ? member : null;
+
+    /// <summary>A stream keeps its order, and stays open until it has delivered all that its process has sent.</summary>
+    private void Stream(Link link, Message message, CommittedLog log)
+    {
+        HostMember source = link.Source!;
+        long now = cluster.Scheduler.Now;
+        link.Pending.Enqueue((now + cluster.Latency(), message, log));
+        if (link.Pending.Count == 1)
+            DeliverNext();
+
+        void DeliverNext()
+        {
+            if (link.Source != source || !link.Pending.TryPeek(out (long Due, Message Message, CommittedLog Log) next))
+                return;
+
+            if (next.Due + Host.Lag > cluster.Scheduler.Now)
+            {
+                cluster.Scheduler.At(Math.Min(next.Due + Host.Lag, cluster.Scheduler.Now + (100 * Scheduler.Millisecond)), () => process.Do(DeliverNext));
+                return;
+            }
+
+            link.Pending.Dequeue();
+            cluster.Scheduler.After(0, () => process.Do(DeliverNext));
+            Receive(next.Message, next.Log, state: null);
+        }
+    }
+
     private bool Receive(Message message, CommittedLog senderLog, byte[]? state)
     {
         if (!Is(message.To) || _removed.Contains(message.From))
             return false;
 
-        if (process.Failure is null)
+        if (!process.Member.Failed.IsCompleted)
             process.Checker.OnMessage(message, senderLog, process.Raft);
 
         if (state is null)
@@ -152,17 +182,20 @@ internal sealed class HostPeers(VolumeCluster cluster, HostProcess process, Peer
     }
 
     /// <summary>Sends a request with the headers. The peer serves it if they pass its checks, and this member then checks the response's.</summary>
-    private void Request(string url, Func<HostPeers, bool> serve, Action<Status, HostProcess?> done)
+    private void Request(string url, Func<HostPeers, bool> serve, Action<Status, HostMember?> done)
     {
-        var request = new Greeting(process, self, self.Incarnations!.Header, self.History!.Header, Host.Facts.Log);
+        var request = new Greeting(process, self, self.Incarnations!.Header, History.Header, Host.Facts.Log);
         void Fail(Status status) => process.Do(() => done(status, null));
         void Lost() => Fail(Status.Refused);
 
         cluster.Carry(Host, url, Lost, there =>
         {
-            if (there.Process is not { Member: not null } other)
+            if (there.Process is { IsListening: true } listening)
+                listening.Status.OnDialed(new PeerAddress(self.Self, self.Urls));
+
+            if (MemberAt(url) is not { } other)
             {
-                Fail(Status.NotListening);
+                Fail(there.Process is { IsListening: true } ? Status.Refused : Status.NotListening);
                 return;
             }
 
@@ -175,8 +208,22 @@ internal sealed class HostPeers(VolumeCluster cluster, HostProcess process, Peer
     private (Status, Greeting?) Serve(Greeting request, Func<HostPeers, bool> serve)
     {
         MemberId from = request.Identity.Self;
+        if (request.Identity.ClusterId != self.ClusterId)
+            return (Status.Refused, null);
+
         if (LinkTo(from) is { IsOpen: true } link && link.Source != request.Sender)
-            return (Status.SecondProcess, null);
+        {
+            if (!link.Source!.IsRunning)
+                cluster.Count(VolumePath.LateStream);
+
+            // On a slow link, the probe may time out.
+            string? responding = Host.Lag > 0 && cluster.Random.Chance(0.9) ? null : MemberAt(link.Url)?.Name;
+            SenderProcess sender = cluster.Mutation.CheckProcess(request.Sender.Name, link.Source.Name, responding);
+            if (sender != SenderProcess.Restarted)
+                return (sender == SenderProcess.Second ? Status.SecondProcess : Status.OtherProcess, null);
+
+            link.Open(null);
+        }
 
         var response = new Greeting(process, self, self.Incarnations!.Header, Terms: null, Host.Facts.Log);
         if (!self.Incarnations.Admits(request.Incarnations))
@@ -184,7 +231,7 @@ internal sealed class HostPeers(VolumeCluster cluster, HostProcess process, Peer
 
         Observe(request);
         string? terms = null;
-        if (cluster.Mutation.ComparesTerms && !self.History!.AdmitsRequest(request.Terms!, out terms))
+        if (cluster.Mutation.ComparesTerms && !History.AdmitsRequest(request.Terms!, out terms))
             return (Status.Refused, response with { Terms = terms });
 
         if (_removed.Contains(from))
@@ -206,35 +253,38 @@ internal sealed class HostPeers(VolumeCluster cluster, HostProcess process, Peer
         if (response.Terms is not null)
         {
             Observe(response);
-            if (!self.History!.AdmitsResponse(response.Terms))
+            if (!History.AdmitsResponse(response.Terms))
                 return Status.Refused;
         }
 
         if (status == Status.Removed)
+        {
+            process.Checker.OnRemoved(process.Member.Applied);
             onRemoved();
+        }
 
         return status;
     }
 
     private void Observe(Greeting greeting) => process.Checker.OnGreeting(
-        greeting.Identity.Self, greeting.Log, process.Member!.Members.Where(static m => !m.IsLearner).Select(static m => m.Id).ToArray(),
-        process.Member.Applied);
+        greeting.Identity.Self, greeting.Log, process.Member.Cluster.Current.Voters(), process.Member.Applied);
 
-    private void OnDialed(Link link, Status status, HostProcess? other)
+    private void OnDialed(Link link, Status status, HostMember? other)
     {
         long now = cluster.Scheduler.Now;
         if (status == Status.NotListening && link.Source is not null)
             Inbox.ReportRefused(link.Member);
 
-        (link.Source, link.OpenSince) = (status == Status.Accepted ? other : null, now);
+        link.Open(status == Status.Accepted ? other : null);
+        link.OpenSince = now;
         link.NextDial = now + cluster.Random.LogUniform(50 * Scheduler.Millisecond, Scheduler.Second);
-        link.SecondSince = status == Status.SecondProcess ? link.SecondSince ?? now : null;
+        link.SecondSince = status is Status.SecondProcess or Status.OtherProcess ? link.SecondSince ?? now : null;
         if (link.SecondSince is not null)
-            self.History!.OnSecondProcess(link.Member, isProven: now - link.SecondSince > SecondProcessTime);
+            History.OnSecondProcess(link.Member, cluster.Mutation.ProvesCopy(status == Status.SecondProcess, now - link.SecondSince.Value));
     }
 
     /// <summary>The headers of a request or response. <paramref name="Log"/> is for the checker alone.</summary>
-    private sealed record Greeting(HostProcess Sender, PeerIdentity Identity, string Incarnations, string? Terms, CommittedLog Log);
+    private sealed record Greeting(HostMember Sender, PeerIdentity Identity, string Incarnations, string? Terms, CommittedLog Log);
 
     private sealed class Link(MemberId member, string url)
     {
@@ -243,14 +293,22 @@ internal sealed class HostPeers(VolumeCluster cluster, HostProcess process, Peer
         public string Url => url;
 
         /// <summary>The process that sends on the stream.</summary>
-        public HostProcess? Source { get; set; }
+        public HostMember? Source { get; private set; }
 
-        public bool IsOpen => Source is { IsAlive: true };
+        public Queue<(long Due, Message Message, CommittedLog Log)> Pending { get; } = [];
+
+        public bool IsOpen => Source is { IsRunning: true } || Pending.Count > 0;
 
         public long OpenSince { get; set; }
 
         public long NextDial { get; set; }
 
         public long? SecondSince { get; set; }
+
+        public void Open(HostMember? source)
+        {
+            Source = source;
+            Pending.Clear();
+        }
     }
 }

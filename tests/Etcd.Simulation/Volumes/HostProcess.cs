@@ -1,108 +1,87 @@
 using Etcd.Server;
-using Etcd.Server.Admission;
-using Etcd.Server.DataDirectory;
+using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Integrity;
 using Etcd.Server.Io;
+using Etcd.Server.Lifecycle;
 using Etcd.Server.Lifecycle.Bootstrap;
-using Etcd.Server.Node;
 using Etcd.Server.Peers;
 using Etcd.Server.Primitives;
-using Etcd.Server.Raft;
 using Etcd.Server.Wal;
 using Etcd.Simulation.Checkers;
 using Etcd.Simulation.Engine;
 using Etcd.Simulation.Members;
-using Etcd.Simulation.Mutations;
 using Etcd.TestKit.Disk;
 using Microsoft.Extensions.Logging;
-using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Etcd.Simulation.Volumes;
 
-/// <summary>
-/// One process on a <see cref="Host"/>. It calls the product's bootstrap and member in the order of <c>EtcdProgram</c>, but never shuts down
-/// cleanly: after its member has stopped, it crashes at some time within the program's shutdown.
-/// </summary>
+/// <summary>One process on a <see cref="Host"/>: the product's <see cref="MemberDriver"/>, with simulated ports, disk, clock and archive.</summary>
 #pragma warning disable CA1001 // A process that ends disposes of nothing.
-internal sealed class HostProcess : IProcess, IMemberHost, ICompletions, IFirstStartPort
+internal sealed class HostProcess : IProcess, IMemberPorts, ILogger
 #pragma warning restore CA1001
 {
-    private const long ShutdownTime = 800 * Scheduler.Millisecond;
-
     private readonly VolumeCluster _cluster;
-    private readonly ProcessClock _clock;
-    private readonly long[] _due = Array.ConvertAll(Enum.GetValues<MemberStep>(), static _ => long.MaxValue);
-    private Task _opening = Task.CompletedTask;
-    private EtcdMember? _opened;
-    private IPeerServices? _port;
+    private readonly CancellationTokenSource _stop = new();
+    private Task? _running;
+    private HostMember? _opened;
+    private MemberState _state;
 
     public HostProcess(VolumeCluster cluster, Host host)
     {
-        _cluster = cluster;
-        _clock = new ProcessClock(this, new SimClock(cluster.Scheduler));
-        Host = host;
-        Checker = new ProofChecker(cluster, host);
-        Calls = new HostCalls(cluster, this);
+        (_cluster, Host) = (cluster, host);
+        var calls = new HostCalls(cluster, this);
+        Parts = new LifecycleParts(host.Flags, host.Disk, calls, calls, new ProcessClock(this, new SimClock(cluster.Scheduler)), this)
+        {
+            Rules = cluster.Mutation.Decide,
+            NewName = () => $"{cluster.Random.NextBits():x}",
+            RunBeside = static work => work(),
+            OpenArchive = _ => new SimArchive(cluster.Archive, this),
+            Wal = new WalOptions { SegmentBytes = 8 * 1024, BufferBytes = 16 * 1024 },
+        };
+        Status = new ProcessStatus(Parts);
     }
 
     public Host Host { get; }
 
-    public ProofChecker Checker { get; }
+    public LifecycleParts Parts { get; }
 
-    public HostCalls Calls { get; }
+    public ProcessStatus Status { get; }
 
-    public HostPeers Peers { get; private set; } = null!;
-
-    public IRaft Raft { get; private set; } = null!;
-
-    /// <summary>Null until it has started.</summary>
-    public EtcdMember? Member { get; private set; }
+    /// <summary>The member that has the ports; null if none has.</summary>
+    public HostMember? Running { get; private set; }
 
     public bool IsAlive => Host.Process == this;
 
-    public bool IsListening => _port is not null;
+    public bool IsListening { get; private set; }
 
-    /// <summary>Whether the program would accept clients.</summary>
-    public bool IsServing => Member is { Serving.IsCompletedSuccessfully: true } && Failure is null;
+    /// <summary>The member, if clients are let through to it.</summary>
+    public EtcdMember? Serving => Running is { TakesClients: true, Member: { Serving.IsCompletedSuccessfully: true } member } ? member : null;
 
-    /// <summary>Whether it has found a saved proof, and stays idle.</summary>
-    public bool IsWithdrawn { get; private set; }
+    public bool IsWithdrawn => Status.State is MemberState.Removed or MemberState.RolledBack or MemberState.Diverged;
 
-    /// <summary>Whether it has withdrawn only until the others have a quorum.</summary>
-    public bool WaitsToRejoin { get; private set; }
+    /// <summary>Called when its peer port closes.</summary>
+    public List<Action> WhenClosed { get; } = [];
 
-    /// <summary>Why the member has stopped, or not started.</summary>
-    public Exception? Failure { get; private set; }
+    public IPeerServices Services => Running?.Member.PeerServices
+        ?? new FirstStartServices(Status.Answer ?? (static _ => throw Protocol.Errors.EtcdErrors.Stopped.ToException()));
 
-    /// <summary>False lets a test choose the time of the crash.</summary>
-    public bool CrashesAfterFailure { get; set; } = true;
+    public string Version => Flags.ClaimedVersion.Server;
 
-    /// <summary>Called when the process ends.</summary>
-    public List<Action> WhenEnded { get; } = [];
+    public ulong ClusterId => Running?.Member.ClusterId ?? 0;
 
-    public IPeerServices Services => _port!;
+    private ServerOptions Flags => Parts.Options;
 
-    public string Version => Host.Flags.ClaimedVersion.Server;
+    public void Start() => Do(() => _running = new MemberDriver(Parts, Status, this).RunAsync(_stop.Token));
 
-    public ulong ClusterId => Member?.ClusterId ?? 0;
-
-    IFileSystem IMemberHost.Files => Host.Disk;
-
-    TimeProvider IMemberHost.Clock => _clock;
-
-    ILogger IMemberHost.Log => NullLogger.Instance;
-
-    ICompletions IMemberHost.Completions => this;
-
-    private Scheduler Scheduler => _cluster.Scheduler;
-
-    public void Start() => Do(() => _opening = OpenAsync());
+    /// <summary>Sends SIGTERM.</summary>
+    public void Stop() => Do(_stop.Cancel);
 
     public void End()
     {
-        Checker.OnEnd();
-        WhenEnded.ForEach(static ended => ended());
-        _opened?.Abandon();
+        _opened?.End();
+        (_opened, Running, IsListening) = (null, null, false);
+        WhenClosed.ForEach(static closed => closed());
+        WhenClosed.Clear();
     }
 
     public void Do(Action work)
@@ -125,183 +104,111 @@ internal sealed class HostProcess : IProcess, IMemberHost, ICompletions, IFirstS
             SynchronizationContext.SetSynchronizationContext(outside);
         }
 
-        if (Host.Disk.HasCrashed)
-            Host.Crash();
-        else if (Failure is null)
+        if (!Host.Disk.HasCrashed)
             LookAfterStep();
+
+        if (Host.Disk.HasCrashed || _running is { IsCompleted: true })
+            Host.Crash();
     }
 
-    public void DoAfter(long delay, Action work) => Scheduler.After(delay, () => Do(work));
+    public void DoAfter(long delay, Action work) => _cluster.Scheduler.After(delay, () => Do(work));
 
-    Task IFirstStartPort.OpenAsync(Func<FirstStartQuestion, FirstStartAnswer> answer, Action<PeerAddress>? dialed, CancellationToken cancellation)
+    Task IMemberPorts.ListenAsync()
     {
-        Checker.OnContact();
-        _port = new FirstStartServices(answer);
+        IsListening = true;
         return Task.CompletedTask;
     }
 
-    IPeerConnections IMemberHost.Connect(PeerIdentity self, Action removed) => Peers = new HostPeers(_cluster, this, self, removed);
+    Task IMemberPorts.ServeIdleAsync() => Task.CompletedTask;
 
-    MemberParts IMemberHost.Observe(MemberParts parts, RecoveredMember recovered)
+    EtcdMember IMemberPorts.Open(ClusterBootstrap bootstrap) => (_opened = new HostMember(_cluster, this, bootstrap)).Member;
+
+    Task IMemberPorts.ServeAsync(EtcdMember member)
     {
-        Checker.OnRecovered(recovered.Id, recovered.Log);
-        Raft = new ObservedRaft((RaftNode)parts.Raft, Checker);
-        return parts with { Raft = Raft };
+        (Running, IsListening) = (_opened, true);
+        _opened!.Start();
+        return Task.CompletedTask;
     }
 
-    void IMemberHost.Start(EtcdMember member) => DoAfter(member.TickInterval.Ticks, () =>
+    Task IMemberPorts.CloseClientsAsync()
     {
-        member.Tick();
-        Peers.Dial();
-        ((IMemberHost)this).Start(member);
-    });
+        Running!.TakesClients = false;
+        Running.Checker.OnActing();
+        return Task.Delay(TimeSpan.FromTicks(_cluster.Random.LogUniform(Scheduler.Millisecond, 500 * Scheduler.Millisecond)), Parts.Clock);
+    }
 
-    void IMemberHost.Wake(MemberStep step) => WakeAfter(step, 0);
-
-    ValueTask IMemberHost.StopAsync() => ValueTask.CompletedTask;
-
-    void ICompletions.Post(IThreadPoolWorkItem work) => DoAfter(Scheduler.Microsecond, work.Execute);
-
-    private async Task OpenAsync()
+    Task IMemberPorts.CloseAsync()
     {
-        if (await FindAsync() is not { } bootstrap)
+        _opened!.LookAfterStep();
+        _opened.Checker.OnActing();
+        End();
+        return Task.CompletedTask;
+    }
+
+    IDisposable? ILogger.BeginScope<TState>(TState state) => null;
+
+    bool ILogger.IsEnabled(LogLevel logLevel) => logLevel >= LogLevel.Warning;
+
+    void ILogger.Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
+    {
+        if (Host.Disk.HasCrashed)
             return;
 
-        var settings = new MemberSettings(Host.Flags, MemoryBudget.Unlimited);
-        _opened = new EtcdMember(
-            settings with
-            {
-                Wal = new WalOptions { SegmentBytes = 8 * 1024, BufferBytes = 16 * 1024 },
-                Node = settings.Node with { PendingRequestSlots = 64, RememberedWrites = 1 },
-                Watches = settings.Watches with { RingEventsMax = 4 },
-                Raft = id => settings.Raft(id) with { Random = _cluster.Random.Next },
-            },
-            this,
-            bootstrap);
-        if (_cluster.Mutation.ChecksForCopy)
-            await _opened.RequireOriginalAsync(CancellationToken.None);
-
-        Checker.OnStart();
-        Host.Say($"runs as {_opened.MemberId} in term {Raft.Term}, last {Raft.LastIndex}, commit {Raft.Committed}");
-        (Member, _port) = (_opened, _opened.PeerServices);
-        Member.Start();
-        Array.ForEach(Enum.GetValues<MemberStep>(), step => WakeAfter(step, 0));
-    }
-
-    /// <returns>Null if the member stays withdrawn.</returns>
-    private async Task<ClusterBootstrap?> FindAsync()
-    {
-        try
-        {
-            return await ClusterBootstrap.FindAsync(
-                Host.Flags, Host.Disk, this, NullLogger.Instance, CancellationToken.None,
-                substitute: parts => parts with { Calls = Calls, Clock = _clock, NewStart = () => $"{_cluster.Random.NextBits():x}" });
-        }
-        catch (WrongHistoryException verdict)
-        {
-            Host.Say("stays withdrawn: " + verdict.Evidence);
-            Checker.OnSavedVerdict(verdict);
-            (IsWithdrawn, WaitsToRejoin) = (true, Host.Flags.AutoBootstrap && verdict.Fault == HistoryFault.RolledBack);
-            if (!WaitsToRejoin)
-                return null;
-        }
-
-        // RolledBackMember does the same with real connections and timers.
-        while (!await HaveOthersQuorumAsync())
-            await Task.Delay(TimeSpan.FromMilliseconds(500), _clock);
-
-        Host.Say("sets its data aside");
-        _cluster.Count(VolumePath.SetAside);
-        ClusterBootstrap.SetAside(Host.Flags, Host.Disk, ".rolled-back");
-        (Host.Facts, IsWithdrawn) = (new VolumeFacts(), false);
-        return await FindAsync();
-    }
-
-    private async Task<bool> HaveOthersQuorumAsync()
-    {
-        try
-        {
-            string other = _cluster.Random.Pick(_cluster.Hosts.FindAll(host => host != Host)).Url;
-            await Calls.ReplaceAsync([other], new ReplacementRequest(MemberId.None, [Host.Url], HasBegun: false, MemberId.None), default);
-            return true;
-        }
-        catch (Exception e) when (e is ReplacementException or PeerCallException)
-        {
-            return e is ReplacementException { IsFinal: true };
-        }
+        string line = string.Join("; ", ((IEnumerable<KeyValuePair<string, object?>>)state!).Reverse().Select(
+            static field => field.Value is IEnumerable<string> list ? string.Join(", ", list) : field.Value));
+        Host.Say("logs " + line);
+        if (eventId.Name is nameof(LifecycleLog.Withdrawn) or nameof(Server.Membership.MembershipLog.WaitsToFoundOrJoin))
+            Host.Advice = line;
+        else if (eventId.Name is nameof(LifecycleLog.SetAside) or nameof(LifecycleLog.RemovedSetAside))
+            _cluster.Count(VolumePath.SetAside);
+        else if (exception is not null)
+            Judge(exception);
     }
 
     private void LookAfterStep()
     {
-        if (Member is { Removed.IsCompleted: true })
-            _cluster.Fail(new SimulationFailure("innocent", $"{Host.Name} was removed, and has not asked for that"));
+        _opened?.LookAfterStep();
+        if (_running?.Exception?.GetBaseException() is { } failure)
+            Judge(failure);
 
-        Failure = (_opening.Exception ?? _opened?.Failed.Exception)?.GetBaseException();
-        if (Failure is null)
-        {
-            Checker.OnStillRunning();
-            return;
-        }
-
-        Host.Say("stops: " + Failure.Message);
-        Judge(Failure);
-        if (!CrashesAfterFailure)
+        if (_state == Status.State)
             return;
 
-        if (Failure is WrongHistoryException && _cluster.Random.Chance(0.2))
-            Host.Disk.CrashAtOperation = Host.Disk.Operations + _cluster.Random.Next(1, 6);
+        Host.Say($"is {_state = Status.State}");
+        if (_state == MemberState.Recovering)
+            _cluster.Count(Status.Order!.IsAutomatic ? VolumePath.Restored : Status.Order.Timeline is null ? VolumePath.RecoveredFromMember : VolumePath.RecoveredFromArchive);
 
-        DoAfter(_cluster.Random.LogUniform(Scheduler.Millisecond, ShutdownTime), Host.Crash);
+        if ((IsWithdrawn && !Host.Facts.IsCondemned) || (_state == MemberState.Recovering && !_cluster.HasMistake))
+            _cluster.Fail(new SimulationFailure("innocent", $"{Host.Name} is {_state} without reason"));
+
+        if (_state == MemberState.Waiting && Host.Facts is { Member.IsNone: false, IsCondemned: false })
+            _cluster.Fail(new SimulationFailure(Host.Unreadable is null ? "innocent" : "unreadable", $"{Host.Name} takes itself for empty"));
     }
 
+    /// <summary>The process is about to exit with an error.</summary>
     private void Judge(Exception failure)
     {
+        Host.Say("fails: " + (Host.Advice = failure.Message));
         switch (failure)
         {
-            case WrongHistoryException verdict:
-                Checker.OnVerdict(verdict);
-                break;
-            case ClusterStartException when Host.Facts.IsCopy:
+            case ClusterStartException when failure.Message.Contains(Advice.ForCopy, StringComparison.Ordinal):
                 _cluster.Count(VolumePath.CopyRefused);
+                if (!Host.Facts.IsCopy)
+                    _cluster.Fail(new SimulationFailure("innocent", $"{Host.Name} takes itself for a copy: {failure.Message}"));
+
                 break;
-            case FileSystemException { Error: FileSystemError.AccessDenied } when Host.Unreadable is not null:
+            case ClusterStartException when !Flags.AutoBootstrap && !Parts.HasData:
+            case NotSupportedException when Flags.ForceNewCluster:
+                break;
+            case FileSystemException { Error: FileSystemError.AccessDenied } when Host.Disk.Unreadable is not null:
                 _cluster.Count(VolumePath.StartDenied);
                 break;
-            case DataInconsistencyException when _cluster.Hosts.Exists(other => other.Facts.Log.Contradicts(Host.Facts.Log)):
+            case DataInconsistencyException when _cluster.HasMistake:
                 _cluster.Count(VolumePath.HashesDiffered);
                 break;
             default:
                 _cluster.Fail(new SimulationFailure("member failed", $"{Host.Name}: {failure.Message}", failure));
                 break;
-        }
-    }
-
-    /// <summary>The delay stands for the step's duration. Wake-ups until then are merged.</summary>
-    private void WakeAfter(MemberStep step, long least)
-    {
-        long longest = step is MemberStep.Log or MemberStep.Store ? 5 * Scheduler.Millisecond : Scheduler.Millisecond;
-        long due = Scheduler.Now + Math.Max(least, _cluster.Random.LogUniform(10 * Scheduler.Microsecond, longest));
-        if (Member is null || due >= _due[(int)step])
-            return;
-
-        _due[(int)step] = due;
-        DoAfter(due - Scheduler.Now, () =>
-        {
-            if (_due[(int)step] != due)
-                return;
-
-            _due[(int)step] = long.MaxValue;
-            if (Member.Run(step) is var next && next != Timeout.InfiniteTimeSpan)
-                WakeAfter(step, next.Ticks);
-        });
-    }
-
-    private sealed class ObservedRaft(RaftNode inner, ProofChecker checker) : WrappedRaft(inner)
-    {
-        public override void Ready(Ready into)
-        {
-            base.Ready(into);
-            checker.OnReady(into);
         }
     }
 }

@@ -1,3 +1,4 @@
+using Etcd.Server.DataDirectory;
 using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
 using Etcd.Simulation.Checkers;
@@ -6,23 +7,18 @@ using Etcd.Simulation.Engine;
 namespace Etcd.Simulation.Volumes;
 
 /// <summary>
-/// Watches one process. From the entries that members commit and the messages that reach this one, it computes what the process can know
-/// against its data. With proof the process must stop, and without a true reason it must not. It never reads the member's terms or headers.
+/// Watches one member. From the entries that members commit and the messages that reach this one, it computes what the member can know
+/// against its data. With proof the member must stop, and without a true reason it must not. It never reads the member's terms or headers.
 /// </summary>
 internal sealed class ProofChecker(VolumeCluster cluster, Host host)
 {
-    /// <summary>A proof must survive any crash that comes this long after it: enough for a wake-up and a few syncs.</summary>
-    public const long SaveTime = 20 * Scheduler.Millisecond;
-
-    // Peers with another history: all of them, and those for which both sides have the terms to show it.
-    private readonly HashSet<MemberId> _different = [];
+    // Peers whose terms show another history.
     private readonly HashSet<MemberId> _provablyDifferent = [];
 
     private readonly Dictionary<LogIndex, CommittedLog> _snapshots = [];
     private CommittedLog _leaderLog = CommittedLog.Empty;
     private LogIndex _recovered;
-    private VolumePath? _divergence;
-    private (string Text, long Since)? _proof;
+    private string? _proof;
 
     private VolumeFacts Facts
     {
@@ -30,17 +26,21 @@ internal sealed class ProofChecker(VolumeCluster cluster, Host host)
         set => host.Facts = value;
     }
 
-    /// <summary>The process opens its peer port, or sends a request.</summary>
-    public void OnContact()
+    public void OnRecovered(RecoveredMember recovered)
     {
-        if (host.Unreadable is { } directory)
-            Fail("unreadable", $"contacts others, although it cannot read {directory}");
-    }
+        (MemberId member, RecoveredLog log) = (recovered.Id, recovered.Log);
+        if (Facts.Member != member || recovered.IsNew)
+        {
+            // Only a recovery gives data to a new ID.
+            Facts = new VolumeFacts { Log = recovered.IsNew || log.Applied == default ? CommittedLog.Empty : new([], log.Applied.Value, member) };
+        }
 
-    public void OnRecovered(MemberId member, RecoveredLog log)
-    {
-        if (!Facts.Member.IsNone && Facts.Member != member)
-            Fail("same ID", $"starts as {member} on the data of {Facts.Member}");
+        if (recovered.Forced is not null)
+            cluster.Count(VolumePath.Forced);
+
+        // Both are documented ways to accept a loss.
+        if (recovered.Forced is not null || (host.Flags.Archive != cluster.Flags.Archive && Facts.Proof?.StartsWith("the archive", StringComparison.Ordinal) == true))
+            Facts = Facts with { Proof = null };
 
         // A power failure may have lost the latest commit index.
         _recovered = log.HardState.Commit > log.Applied ? log.HardState.Commit : log.Applied;
@@ -54,17 +54,11 @@ internal sealed class ProofChecker(VolumeCluster cluster, Host host)
     /// <summary>The member is about to dial its peers.</summary>
     public void OnStart()
     {
-        OnContact();
         if (Facts.Proof is { } proof)
             Fail("proof kept", $"starts again, although {proof}");
 
         if (Facts.IsCopy && !host.HasOthersUrl)
             Fail("copy", "starts on a copy, although its flags show that");
-
-        if (Facts.MayHaveProof)
-            cluster.Count(VolumePath.ProofLost);
-
-        Facts = Facts with { MayHaveProof = false };
     }
 
     public void OnReady(Ready ready)
@@ -74,11 +68,11 @@ internal sealed class ProofChecker(VolumeCluster cluster, Host host)
 
         CommittedLog log = ready.Snapshot is { } snapshot ? _snapshots[snapshot.Index] : Facts.Log;
         if (ready.Snapshot is not null && log.Contradicts(Facts.Log))
-            OnMixed(_leaderLog, "installs a snapshot");
+            Fail("no mixing", "installs a snapshot of another history");
 
         Facts = Facts with { Log = ready.CommittedEntries.Aggregate(log, static (l, e) => l.With(e)) };
-        if (!cluster.HasRollback && cluster.Hosts.Find(other => other.Facts.Log.Contradicts(Facts.Log)) is { } different)
-            Fail("one history", $"has committed other entries than {different.Name}, and no volume was rolled back");
+        if (!cluster.HasMistake && cluster.Hosts.Find(other => other.Facts.Log.Contradicts(Facts.Log)) is { } different)
+            Fail("one history", $"has committed other entries than {different.Name}, and the operator has made no mistake");
     }
 
     /// <summary>A peer's request or response arrives, which it sent when it had committed <paramref name="theirs"/>.</summary>
@@ -90,16 +84,11 @@ internal sealed class ProofChecker(VolumeCluster cluster, Host host)
             return;
         }
 
-        bool LeavesNoQuorum(HashSet<MemberId> refused) => 2 * voters.Count(voter => !refused.Contains(voter)) <= voters.Count;
-        _different.Add(peer);
-        if (LeavesNoQuorum(_different))
-            _divergence ??= VolumePath.DivergedByPeers;
-
         if (voters.Contains(peer) && Facts.Log.ProvablyContradicts(theirs))
         {
             _provablyDifferent.Add(peer);
             // Until the log is replayed, the voters may be outdated.
-            if (applied >= _recovered && LeavesNoQuorum(_provablyDifferent))
+            if (applied >= _recovered && 2 * voters.Count(voter => !_provablyDifferent.Contains(voter)) <= voters.Count)
                 Prove($"{string.Join(' ', voters.Where(_provablyDifferent.Contains))} have shown it other committed entries");
         }
     }
@@ -113,7 +102,7 @@ internal sealed class ProofChecker(VolumeCluster cluster, Host host)
         _leaderLog = theirs;
         if (message.Type == MessageType.Snap)
         {
-            _snapshots[message.Snapshot!.Index] = theirs.AsSnapshot(message.Snapshot.Index);
+            _snapshots[message.Snapshot!.Index] = theirs.Through(message.Snapshot.Index);
             return;
         }
 
@@ -129,12 +118,12 @@ internal sealed class ProofChecker(VolumeCluster cluster, Host host)
     public void OnSend(in Message message)
     {
         if (_proof is { } proof)
-            Fail("proof", $"sends {message.Type}, although {proof.Text}");
+            Fail("proof", $"sends {message.Type}, although {proof}");
 
         // The leader would count this member as a replica of its own history.
-        bool takesEntries = message is { Type: MessageType.AppResp, Reject: false } && (int)message.Index.Value > Facts.Log.Count;
+        bool takesEntries = message is { Type: MessageType.AppResp, Reject: false } && message.Index.Value > Facts.Log.Last;
         if (takesEntries && Facts.Log.Contradicts(_leaderLog))
-            OnMixed(_leaderLog, $"acknowledges entry {message.Index}");
+            Fail("no mixing", $"acknowledges entry {message.Index} of another history");
     }
 
     /// <summary>A peer has accepted a message or a stream from this process.</summary>
@@ -148,36 +137,38 @@ internal sealed class ProofChecker(VolumeCluster cluster, Host host)
     public void OnStillRunning()
     {
         if (_proof is { } proof)
-            Fail("proof", $"continues, although {proof.Text}");
+            Fail("proof", $"continues, although {proof}");
     }
 
     /// <summary>The running member has stopped because of its data.</summary>
     public void OnVerdict(WrongHistoryException verdict)
     {
-        VolumePath? reason = verdict.Fault == HistoryFault.Diverged ? _divergence : Facts.IsRolledBack ? VolumePath.RolledBackByLeader : null;
-        if (reason is null)
-            Fail("innocent", $"withdraws as {verdict.Fault} without reason: {verdict.Evidence}");
-        else
-            cluster.Count(reason.Value);
+        bool hasReason = verdict.Fault switch
+        {
+            HistoryFault.RolledBack => Facts.IsRolledBack,
+            HistoryFault.Removed when cluster.Removed.Contains(Facts.Member) => true,
+            _ => cluster.HasMistake,
+        };
+        if (!hasReason)
+            Fail("innocent", $"withdraws as {verdict.Fault} without reason: {verdict.Message}");
 
+        cluster.Count(Enum.Parse<VolumePath>($"{verdict.Fault}"));
         Facts = Facts with { IsCondemned = true };
-        Prove(verdict.Evidence);
+        Prove(verdict.Message);
     }
 
-    /// <summary>The process refuses to start because of a saved verdict.</summary>
-    public void OnSavedVerdict(WrongHistoryException verdict)
+    /// <summary>A peer says that the member was removed. Until the log is replayed, that may be a peer that a forced start has removed.</summary>
+    public void OnRemoved(LogIndex applied)
     {
-        if (!Facts.IsCondemned)
-            Fail("innocent", $"refuses to start without reason: {verdict.Evidence}");
-
-        cluster.Count(VolumePath.ProofKept);
-        Facts = Facts with { Proof = verdict.Evidence };
+        if (applied >= _recovered)
+            Prove("a peer has told it that it was removed");
     }
 
-    public void OnEnd()
+    /// <summary>The process closes a port, which others can see. No crash may lose its proof from here on.</summary>
+    public void OnActing()
     {
-        if (_proof is { } proof)
-            Facts = cluster.Scheduler.Now - proof.Since >= SaveTime ? Facts with { Proof = proof.Text } : Facts with { MayHaveProof = true };
+        if (Facts.IsCondemned && !host.Disk.HasCrashed)
+            Facts = Facts with { Proof = Facts.Proof ?? _proof };
     }
 
     private static bool HasUnappliedChange(IRaft raft)
@@ -194,11 +185,7 @@ internal sealed class ProofChecker(VolumeCluster cluster, Host host)
     /// <summary>The leader has this term at an index. It has all committed entries, so a committed one with another term is proof.</summary>
     private void CompareCommitted(LogIndex index, Term term, IRaft raft)
     {
-        if (term == default || index > raft.Committed || TermAt(index, raft) == term)
-            return;
-
-        _divergence = VolumePath.DivergedByLeader;
-        if ((int)index.Value > Facts.Log.Inherited)
+        if (term != default && index > raft.ForgottenIndex && index <= raft.Committed && TermAt(index, raft) != term)
             ProveByLeader($"the leader has shown it another entry at {index}", raft);
     }
 
@@ -206,7 +193,7 @@ internal sealed class ProofChecker(VolumeCluster cluster, Host host)
     private bool Lacks(LogIndex index, Term term, IRaft raft) => index > raft.LastIndex || (term != default && TermAt(index, raft) != term);
 
     private Term TermAt(LogIndex index, IRaft raft) =>
-        (int)index.Value <= Facts.Log.Count ? Facts.Log.Entries[(int)index.Value - 1].Term : raft.EntriesFrom(index)[0].Term;
+        index.Value <= Facts.Log.Last ? Facts.Log.TermAt(index) : raft.EntriesFrom(index)[0].Term;
 
     /// <summary>A change that is committed but not applied may remove the sender, whose word then counts for nothing.</summary>
     private void ProveByLeader(string text, IRaft raft)
@@ -215,16 +202,7 @@ internal sealed class ProofChecker(VolumeCluster cluster, Host host)
             Prove(text);
     }
 
-    private void Prove(string text) => _proof ??= (text, cluster.Scheduler.Now);
-
-    private void OnMixed(CommittedLog theirs, string what)
-    {
-        if (Facts.Log.ProvablyContradicts(theirs))
-            Fail("no mixing", $"{what} of another history");
-
-        host.Say($"{what} of another history");
-        cluster.HasMixed = true;
-    }
+    private void Prove(string text) => _proof ??= text;
 
     private void Fail(string rule, string what) => cluster.Fail(new SimulationFailure(rule, $"{host.Name} {what}"));
 }

@@ -17,9 +17,6 @@ internal sealed record VolumeFacts
     /// <summary>Whether a process has withdrawn from it with good reason.</summary>
     public bool IsCondemned { get; init; }
 
-    /// <summary>Whether it is open if the last process has saved its proof.</summary>
-    public bool MayHaveProof { get; init; }
-
     /// <summary>The proof that every later process must act on; null for none.</summary>
     public string? Proof { get; init; }
 }

@@ -1,47 +1,53 @@
-using Etcd.Protocol.Etcdserverpb;
-using Etcd.Server.Commands;
+using Etcd.Server.Archive;
+using Etcd.Server.Archive.Writing;
 using Etcd.Server.Primitives;
 using Etcd.Simulation.Checkers;
 using Etcd.Simulation.Engine;
 using Etcd.TestKit.Disk;
-using Google.Protobuf;
 
 namespace Etcd.Simulation.Volumes;
 
 /// <summary>
-/// Founds a cluster, writes to it, and rolls back, copies or locks a volume between crashes and elections. In the end, every member must
-/// accept writes or have withdrawn. <see cref="ProofChecker"/> watches each process meanwhile.
+/// Founds a cluster, and draws a sequence of an operator's actions between writes, crashes and partitions. The next action often begins before
+/// the last has taken effect. In the end, <see cref="Repairs"/> follows the members' advice.
 /// </summary>
 internal sealed class VolumePhase(VolumeCluster cluster)
 {
-    private const long SettlingTime = 60 * Scheduler.Second;
-    private const long StreamTimeout = 5 * Scheduler.Second;
     private const int CopyAddress = 101;
-
-    private static readonly VolumePath[] Faults =
-    [
-        VolumePath.OneRolledBack, VolumePath.OneRolledBack, VolumePath.OneRolledBack,
-        VolumePath.MajorityRolledBack, VolumePath.MajorityRolledBack, VolumePath.MajorityRolledBack, VolumePath.MajorityRolledBack,
-        VolumePath.MajorityRolledBack, VolumePath.MajorityRolledBack,
-        VolumePath.CopyWithOwnUrl, VolumePath.CopyWithOwnCluster, VolumePath.CopyWithSameFlags, VolumePath.Unreadable, VolumePath.Unreadable,
-    ];
 
     private static readonly string[] Directories =
         [Host.DataDirectory, Host.MemberDirectory, Host.MemberDirectory + "/wal", Host.MemberDirectory + "/snap", Host.MemberDirectory + "/store"];
 
     private readonly SimRandom _random = cluster.Random;
-    private readonly Host[] _hosts = [.. cluster.Hosts];
-    private int _writes;
+    private readonly Deployment _deployment = new(cluster);
+    private readonly List<Dictionary<Host, (SimDisk Disk, VolumeFacts Facts)>> _backups = [];
+
+    private Host[] Hosts => _deployment.Hosts;
 
     /// <exception cref="SimulationFailure">A rule was violated.</exception>
     public void Run()
     {
+        Action[] routine = [Grow, Shrink, Restart, RestartBehindSlowLink, WipeOne, Elect, MakeUnreadable, Copy];
+        Action[] mistakes = [Wipe, RollBack, RollBack, RollBackAll, RollBackGrowth, Force, Recover, Recover];
+        Action[] actions = _random.Chance(0.25) ? routine : [.. routine, .. mistakes, .. mistakes];
         try
         {
-            Found();
-            Churn(upToMs: 1000);
-            Inject(DrawFault());
-            Settle();
+            _deployment.Found();
+            for (int left = _random.Next(1, 5); left > 0; left--)
+            {
+                if (_backups.Count == 0 || _random.Chance(0.5))
+                    BackUp();
+
+                Churn(upToMs: 2000);
+                Action action = _random.Pick(actions);
+                cluster.Trace.Say("operator", action.Method.Name);
+                action();
+                Churn(upToMs: 5000);
+                if (left == 1 || _random.Chance(0.25))
+                    new Repairs(cluster, _deployment).Run();
+            }
+
+            _deployment.RequireAllWrites();
         }
         finally
         {
@@ -49,261 +55,219 @@ internal sealed class VolumePhase(VolumeCluster cluster)
         }
     }
 
-    public void Found()
+    private void BackUp() => _backups.Add(Hosts.ToDictionary(static host => host, host =>
     {
-        cluster.Trace.Say("", $"a cluster for volume faults is founded with{(_hosts[0].Flags.AutoBootstrap ? "" : "out")} --auto-bootstrap");
-        Array.ForEach(_hosts, static host => host.Start());
-        RunUntil("founding", () => Array.TrueForAll(_hosts, static host => host.Process is { IsServing: true }));
+        _deployment.Write(Duration(upToMs: 200));
+        return host.TakeImage();
+    }));
+
+    private void Grow()
+    {
+        Host[] old = Hosts;
+        if (_deployment.TryGrow(Math.Min(5, old.Length + _random.Pick([1, 2, 2]))))
+            RollOut(old);
     }
 
-    private VolumePath DrawFault()
+    private void Shrink()
     {
-        // Without --auto-bootstrap, --initial-cluster means nothing to a member with data.
-        VolumePath fault = _random.Pick(Faults);
-        return fault == VolumePath.CopyWithOwnCluster && !_hosts[0].Flags.AutoBootstrap ? VolumePath.CopyWithOwnUrl : fault;
+        if (Hosts.Length > 1 && _deployment.TryShrink(_random.Next(1, Hosts.Length)))
+            RollOut(Hosts);
     }
 
-    private void Inject(VolumePath fault)
+    /// <summary>Gives members the current list, and may stop halfway.</summary>
+    private void RollOut(Host[] hosts)
     {
-        Count(fault);
-        Host[] shuffled = [.. _hosts.OrderBy(_ => _random.Next())];
-        if (fault == VolumePath.OneRolledBack)
-            RollBack(shuffled[..1], away: []);
-        else if (fault == VolumePath.MajorityRolledBack)
-            RollBackMajority(shuffled);
-        else if (fault == VolumePath.Unreadable)
-            MakeUnreadable(shuffled[0]);
-        else
-            Copy(shuffled[0], fault);
-    }
-
-    private void RollBackMajority(Host[] hosts)
-    {
-        int count = _random.Next((hosts.Length / 2) + 1, hosts.Length);
-        RollBack(hosts[..count], away: _random.Chance(0.5) ? hosts[count..] : []);
-    }
-
-    /// <param name="victims">They return with earlier images, which need not be of the same time.</param>
-    /// <param name="away">The survivors that are down or isolated meanwhile, and return later.</param>
-    private void RollBack(Host[] victims, Host[] away)
-    {
-        List<(Host Host, SimDisk Disk, VolumeFacts Facts)> images = [];
-        foreach (Host victim in victims)
+        foreach (Host host in hosts.TakeWhile(_ => _random.Chance(0.8)))
         {
-            (SimDisk disk, VolumeFacts facts) = victim.TakeImage();
-            images.Add((victim, disk, facts with { IsRolledBack = true }));
-            Write(Duration(upToMs: 200));
+            _deployment.Write(Duration(upToMs: 3000));
+            _deployment.Update(host);
+        }
+    }
+
+    private void Restart() => Array.ForEach(Some(), host => (_random.Chance(0.5) ? host.Crash : (Action)host.Restart)());
+
+    /// <summary>What the last process has sent takes many seconds to reach one peer.</summary>
+    private void RestartBehindSlowLink()
+    {
+        Host slow = _random.Pick(Hosts);
+        slow.Lag = _random.NextInt64(25 * Scheduler.Second);
+        _deployment.Write(Scheduler.Second);
+        (_deployment.Leader ?? slow).Restart();
+        _deployment.Write(slow.Lag);
+        slow.Lag = 0;
+    }
+
+    /// <summary>A healthy cluster of three or more tolerates that.</summary>
+    private void WipeOne()
+    {
+        if (Hosts.Length > 2 && _deployment.BecomesHealthy())
+            _random.Pick(Hosts).Wipe();
+    }
+
+    /// <summary>One member misses more elections than a request has terms.</summary>
+    private void Elect()
+    {
+        Host absent = _random.Pick(Hosts);
+        absent.HoldDown();
+        for (int i = 0; i < 150 && Hosts.Length > 2; i++)
+        {
+            Hosts[i % Hosts.Length].TakeLead();
+            cluster.RunFor(50 * Scheduler.Millisecond);
         }
 
-        Churn(upToMs: 2500);
-        Array.ForEach(victims, static victim => victim.HoldDown());
-        bool staysUp = _random.Chance(0.4);
-        Array.ForEach(away, staysUp ? Isolate : static survivor => survivor.HoldDown());
-        cluster.HasRollback = true;
-        Write(Duration(upToMs: 3000));
-        foreach ((Host victim, SimDisk disk, VolumeFacts facts) in images)
-        {
-            victim.Mount(disk, facts);
-            victim.Start();
-            Write(Duration(upToMs: 200));
-        }
-
-        // The others may then diverge behind open streams, where only Raft's messages can show it.
-        if (away.Length == 0 && victims.Length > 1 && _random.Chance(0.7))
-            Array.ForEach([.. _hosts.Except(victims)], survivor => IsolateFor(survivor, _random.NextInt64(Scheduler.Second, StreamTimeout)));
-
-        Churn(upToMs: 5000, away);
-        foreach (Host survivor in away)
-        {
-            Reconnect(survivor);
-            survivor.Start();
-        }
-
-        Churn(upToMs: 1000);
+        absent.Start();
     }
 
-    private void MakeUnreadable(Host host)
+    private void MakeUnreadable()
     {
+        Host host = _random.Pick(Hosts);
+        if (host.Process?.Serving is null)
+            return;
+
         host.HoldDown();
         host.Unreadable = _random.Pick(Directories);
-        host.Say("cannot read " + host.Unreadable);
         host.Start();
-        Churn(upToMs: 3000, host);
+        Churn(upToMs: 3000);
         host.Unreadable = null;
     }
 
-    private void Copy(Host original, VolumePath kind)
+    /// <summary>The copy has its own peer URL, its own list too, or the original's flags. Only with its own list may the original be down.</summary>
+    private void Copy()
     {
+        if (Hosts.Length == 1 || !_deployment.BecomesHealthy())
+            return;
+
+        Host original = _random.Pick(Hosts);
+        string url = VolumeCluster.UrlAt(CopyAddress + Array.IndexOf(Hosts, original));
+        var copy = new Host(cluster, "copy", url, original.Flags);
         (SimDisk disk, VolumeFacts facts) = original.TakeImage();
-        Write(Duration(upToMs: 500));
+        if (_random.Chance(0.7))
+            copy.Flags = copy.Flags with { InitialAdvertisePeerUrls = [EtcdUrl.Parse(url)] };
 
-        // Only a copy in another deployment shows that by its flags alone. Otherwise the original must be there to tell them apart.
-        RunUntil("connections", () => Array.TrueForAll(_hosts, IsConnected));
-        if (kind == VolumePath.CopyWithOwnCluster && _random.Chance(0.5))
-            original.HoldDown();
-
-        string url = VolumeCluster.UrlAt(CopyAddress + Array.IndexOf(_hosts, original));
-        var copy = new Host(cluster, "copy", url, kind == VolumePath.CopyWithSameFlags ? original.Flags : original.Flags with
+        if (!copy.HasOthersUrl && copy.Flags.AutoBootstrap && _random.Chance(0.5))
         {
-            InitialAdvertisePeerUrls = [EtcdUrl.Parse(url)],
-            InitialCluster = kind == VolumePath.CopyWithOwnUrl
-                ? original.Flags.InitialCluster
-                : VolumeCluster.InitialClusterAt(CopyAddress, _hosts.Length),
-        });
+            copy.Flags = copy.Flags with { InitialCluster = VolumeCluster.InitialClusterAt(CopyAddress, Hosts.Length) };
+            original.HoldDown();
+        }
+
         cluster.Hosts.Add(copy);
         copy.Mount(disk, facts with { IsCopy = true });
         copy.Start();
-        HostProcess process = copy.Process!;
-        RunUntil("copy", () => process.Failure is not null);
-        if (process.Member is { Serving.IsCompletedSuccessfully: true })
-            throw new SimulationFailure("copy", "a copy has served clients before it stopped");
-
+        cluster.Require("copy", () => copy.Process?.Serving is null ? copy.Advice.Length > 0 : throw new SimulationFailure("copy", "a copy serves clients"));
         copy.HoldDown();
+        cluster.Hosts.Remove(copy);
         original.Start();
     }
 
-    private bool IsConnected(Host host) => !host.IsIsolated && host.Process is { IsServing: true } up && up.Peers.ActivePeers == _hosts.Length - 1;
+    private void Wipe() => WhileOthersAreAway(Some(), static hosts => Array.ForEach(hosts, static host => host.Wipe()));
+
+    private void RollBack() => WhileOthersAreAway(Some(), hosts => Mount(_random.Pick(_backups), hosts));
+
+    /// <summary>The old members get their volumes from before the cluster grew, where they are a quorum by themselves.</summary>
+    private void RollBackGrowth()
+    {
+        Host[] old = Hosts;
+        BackUp();
+        Grow();
+        _deployment.BecomesHealthy();
+        WhileOthersAreAway(old[..((old.Length / 2) + 1)], hosts => Mount(_backups[^1], hosts));
+    }
+
+    private void RollBackAll()
+    {
+        // Members learn their lineage within seconds, and writes are archived within one.
+        bool hasProof = cluster.Flags.Archive.Name.Length > 0 && _deployment.BecomesHealthy() && !cluster.HasMistake && cluster.RunUntil(
+            () => Hosts.All(static host => host.Process!.Serving!.ArchiveWriter!.Lineage is not null));
+        BackUp();
+        if (hasProof && _deployment.BecomesHealthy() && _deployment.Leader!.Facts.Log.Last is var last)
+        {
+            cluster.Require("archive", () => cluster.Archive.Keys.Any(name => PieceName.TryParse(Path.GetFileName(name), out PieceName piece) && piece.Last.Value >= last));
+        }
+
+        cluster.HasMistake = true;
+        Mount(_backups[^1], Hosts);
+        if (hasProof && cluster.RunUntil(() => _deployment.Ready().Length > 0, Repairs.ProofTime))
+            throw new SimulationFailure("archive", "rolled-back members have acknowledged a write, although the archive has later ones");
+    }
+
+    /// <summary>The flag may stay set until the next rollout.</summary>
+    private void Force() => WhileOthersAreAway([_random.Pick(Hosts)], hosts =>
+    {
+        hosts[0].Flags = hosts[0].Flags with { ForceNewCluster = true };
+        hosts[0].Restart();
+        Churn(upToMs: 9000);
+        hosts[0].Flags = hosts[0].Flags with { ForceNewCluster = cluster.Flags.AutoBootstrap && _random.Chance(0.3) };
+    });
+
+    /// <summary>The members that were given up return afterwards, and restart while the recovered ones are down.</summary>
+    private void Recover()
+    {
+        if (!cluster.Flags.AutoBootstrap)
+            return;
+
+        Host[] left = [.. Some().Take(Math.Max(1, Hosts.Length / 2))];
+        WhileOthersAreAway(left, _ =>
+        {
+            if (_random.Chance(0.3))
+                left[0].CrashSoon(operations: 150);
+
+            _deployment.Recover(
+                new() { Gone = [.. Hosts.Except(left).Select(static host => host.Name)], WithoutArchive = _random.Chance(0.3) },
+                interruptAfter: _random.NextInt64(40 * Scheduler.Second));
+        });
+        Churn(upToMs: 3000);
+        WhileOthersAreAway([.. Hosts.Except(left)], static returned => Array.ForEach(returned, static host => host.Restart()));
+    }
+
+    /// <summary>The others keep running, are down, or are cut off.</summary>
+    private void WhileOthersAreAway(Host[] victims, Action<Host[]> mistake)
+    {
+        cluster.HasMistake = true;
+        Host[] others = _random.Chance(0.3) ? [] : [.. Hosts.Except(victims)];
+        Array.ForEach(others, _random.Chance(0.4) ? static host => host.IsolateFor(1000 * Scheduler.Second) : static host => host.HoldDown());
+        mistake(victims);
+        Churn(upToMs: 6000);
+        foreach (Host other in others)
+        {
+            other.Reconnect();
+            other.Start();
+            _deployment.Write(Duration(upToMs: 2000));
+        }
+    }
+
+    private void Mount(Dictionary<Host, (SimDisk Disk, VolumeFacts Facts)> backup, Host[] hosts)
+    {
+        hosts = Array.FindAll(hosts, backup.ContainsKey);
+        Array.ForEach(hosts, static host => host.HoldDown());
+        foreach (Host host in hosts)
+        {
+            _deployment.Write(Duration(upToMs: 1000));
+            host.Mount(backup[host].Disk.Image(CrashKind.EverythingUnsynced), backup[host].Facts with { IsRolledBack = true });
+            host.Start();
+        }
+    }
 
     /// <summary>Writes for a while, with crashes, short partitions and leadership transfers. They give the history several terms.</summary>
-    private void Churn(long upToMs, params Host[] spared)
+    private void Churn(long upToMs)
     {
-        long duration = _random.NextInt64(upToMs * Scheduler.Millisecond);
-        Host[] targets = [.. _hosts.Except(spared)];
+        cluster.IsCalm = false;
+        long duration = 1 + _random.NextInt64(upToMs * Scheduler.Millisecond);
         for (int faults = _random.Next(3); faults > 0; faults--)
         {
-            Host target = _random.Pick(targets);
-            cluster.Scheduler.After(_random.NextInt64(duration), _random.Next(3) switch
+            Host target = _random.Pick(Hosts);
+            cluster.Scheduler.After(_random.NextInt64(duration), _random.Next(4) switch
             {
                 0 => target.Crash,
-                1 => () => IsolateFor(target, Duration(upToMs: 4000)),
-                _ => () => TakeLead(target),
+                1 => () => target.CrashSoon(operations: 60),
+                2 => () => target.IsolateFor(Duration(upToMs: 4000)),
+                _ => target.TakeLead,
             });
         }
 
-        Write(duration);
+        _deployment.Write(duration);
     }
 
-    private static void TakeLead(Host host)
-    {
-        if (host.Process is { IsServing: true, Member: { } member } process)
-            process.Do(() => member.Node.TransferLeadershipAsync(member.MemberId, TimeSpan.FromSeconds(1)));
-    }
-
-    private static void Isolate(Host host)
-    {
-        host.Say("is isolated");
-        host.IsIsolated = true;
-    }
-
-    /// <summary>Its streams survive, so nobody compares terms when it returns.</summary>
-    private void IsolateFor(Host host, long duration)
-    {
-        if (host.IsIsolated)
-            return;
-
-        Isolate(host);
-        cluster.Scheduler.After(duration, () => host.IsIsolated = false);
-    }
-
-    private void Reconnect(Host host)
-    {
-        host.Say("returns");
-        host.IsIsolated = false;
-        foreach (Host other in _hosts)
-        {
-            other.Process?.Peers?.CloseStreams(host);
-            host.Process?.Peers?.CloseStreams(other);
-        }
-    }
-
-    /// <summary>Waits until every member has committed a write or withdrawn, as far as a quorum and the members' records allow.</summary>
-    private void Settle()
-    {
-        long began = cluster.Scheduler.Now;
-        Dictionary<Host, (HostProcess? Process, Task? Response)> writes = [];
-        bool HasWritten(Host host)
-        {
-            (HostProcess? process, Task? response) = writes.GetValueOrDefault(host);
-            if (process != host.Process || response is null or { IsFaulted: true })
-                writes[host] = (host.Process, response = Put(host));
-
-            return response is { IsCompletedSuccessfully: true } && host.Process is { IsServing: true, Member.IsLearner: false };
-        }
-
-        bool IsSettled(Host host) => HasWritten(host)
-            || host.Process is { IsWithdrawn: true, WaitsToRejoin: false }
-            || (cluster.Scheduler.Now - began > 2 * StreamTimeout && IsStranded(host));
-
-        RunUntil("settles", () => !HasQuorum() || _hosts.Count(IsSettled) == _hosts.Length);
-        if (cluster.HasMixed)
-            Count(VolumePath.MixedInGap);
-        else if (!HasQuorum())
-            Count(VolumePath.NoQuorumLeft);
-        else if (_hosts.Any(host => !host.Process!.IsWithdrawn && !HasWritten(host)))
-            Count(VolumePath.StrandedInGap);
-        else if (cluster.HasRollback && cluster.Counts.Of(VolumePath.ProofKept) == 0)
-            Count(VolumePath.CaughtUp);
-    }
-
-    private void Count(VolumePath path)
-    {
-        cluster.Count(path);
-        cluster.Trace.Say("", $"{path}");
-    }
-
-    /// <summary>Whether a majority has another history, but too few of its members have the terms to show that.</summary>
-    private bool IsStranded(Host host) =>
-        2 * _hosts.Count(other => other.Facts.Log.Contradicts(host.Facts.Log)) > _hosts.Length
-        && 2 * _hosts.Count(other => other.Process is { Member: not null } && other.Facts.Log.ProvablyContradicts(host.Facts.Log)) < _hosts.Length;
-
-    /// <summary>Whether a majority has one history, and has not withdrawn.</summary>
-    private bool HasQuorum()
-    {
-        Host[] left = Array.FindAll(_hosts, static host => host.Process is not { IsWithdrawn: true });
-        return left.Any(one => 2 * left.Count(other => !other.Facts.Log.Contradicts(one.Facts.Log)) > _hosts.Length);
-    }
-
-    public void RunUntil(string rule, Func<bool> holds)
-    {
-        long began = cluster.Scheduler.Now;
-        while (!cluster.HasMixed && !holds())
-        {
-            if (cluster.Scheduler.Now - began > SettlingTime)
-                throw new SimulationFailure(rule, $"not within {SettlingTime / Scheduler.Second} s: {string.Join("; ", cluster.Hosts.Select(Describe))}");
-
-            cluster.RunFor(50 * Scheduler.Millisecond);
-        }
-    }
-
-    private static string Describe(Host host) => host.Name + host.Process switch
-    {
-        null => " down",
-        { IsWithdrawn: true } => " withdrawn",
-        { Member: null } => " starting",
-        { Raft: var raft } => $" {raft.Id} {raft.Role} of term {raft.Term}, last {raft.LastIndex}, commit {raft.Committed}",
-    };
+    private Host[] Some() => [.. Hosts.OrderBy(_ => _random.Next()).Take(_random.Next(1, Hosts.Length + 1))];
 
     private long Duration(long upToMs) => _random.LogUniform(upToMs * Scheduler.Millisecond / 100, upToMs * Scheduler.Millisecond);
-
-    public void Write(long duration)
-    {
-        long until = cluster.Scheduler.Now + duration;
-        while (!cluster.HasMixed && cluster.Scheduler.Now < until)
-        {
-            _ = Put(_random.Pick(_hosts));
-            cluster.RunFor(Math.Min(until - cluster.Scheduler.Now, Duration(upToMs: 600)));
-        }
-    }
-
-    /// <returns>Null if the member accepts no clients.</returns>
-    private Task? Put(Host host)
-    {
-        if (host.Process is not { IsServing: true, Member: { } member } process)
-            return null;
-
-        var put = new PutRequest { Key = ByteString.CopyFromUtf8($"k{++_writes % 4}"), Value = ByteString.CopyFromUtf8($"{_writes}") };
-        Task? response = null;
-        process.Do(() => response = member.Node.ProposeAsync(RaftCommand.Create(RaftCommandKind.Put, put.ToByteArray())));
-        return response;
-    }
 }

@@ -1,4 +1,5 @@
 using Etcd.Server.Api.Calls;
+using Etcd.Server.Hosting;
 using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Lifecycle.Bootstrap;
 using Etcd.Server.Membership;
@@ -137,8 +138,9 @@ public sealed class ClusterStartTests
         ServerOptions options = Parse(
             "--name", "c", "--initial-cluster-state", "existing", "--initial-advertise-peer-urls", "http://127.0.0.1:1",
             "--initial-cluster", $"a={members[0].PeerUrls[0]},b={members[1].PeerUrls[0]},c=http://127.0.0.1:1");
-        ClusterBootstrap bootstrap = await ClusterBootstrap.FindAsync(
-            options, new SimDisk(), new ClosedPort(), Microsoft.Extensions.Logging.Abstractions.NullLogger.Instance, TestContext.Current.CancellationToken);
+        using var calls = new ReportCalls(options);
+        (ClusterBootstrap bootstrap, _) = await ExistingCluster.JoinAsync(
+            calls.PartsWith(Microsoft.Extensions.Logging.Abstractions.NullLogger.Instance), TestContext.Current.CancellationToken);
         Assert.Equal((new MemberId(3), 7UL), (bootstrap.Self.Id, bootstrap.Self.ClusterId));
     }
 
@@ -178,10 +180,4 @@ public sealed class ClusterStartTests
         0xabc, [.. members.Select(m => new Member(new MemberId(m.Id), m.Urls, m.IsLearner, "", []))]);
 
     private static ServerOptions Parse(params string[] flags) => ServerFlags.Parse(flags, NoEnvironment).Options;
-
-    private sealed class ClosedPort : IFirstStartPort
-    {
-        public Task OpenAsync(Func<FirstStartQuestion, FirstStartAnswer> answer, Action<PeerAddress>? dialed, CancellationToken cancellation) =>
-            Task.CompletedTask;
-    }
 }

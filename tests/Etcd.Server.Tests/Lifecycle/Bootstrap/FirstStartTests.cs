@@ -1,3 +1,4 @@
+using Etcd.Server.Lifecycle;
 using Etcd.Server.Lifecycle.Bootstrap;
 using Etcd.Server.Membership;
 using Etcd.Server.Peers;
@@ -31,10 +32,10 @@ public sealed class FirstStartTests
     {
         for (int others = 1; others <= 8; others++)
         {
-            var rule = new FirstStartRule(others);
-            Assert.True(rule.Witnesses + 1 > (others + 1) / 2);
-            int mustAnswer = Enumerable.Range(0, others + 1).First(n => rule.Decide([.. Enumerable.Repeat(HasData, n)], begun: 0, mayBeNew: true) == FirstStartDecision.TakePart);
-            Assert.True(rule.Witnesses + mustAnswer > others, $"with {others} others, {mustAnswer} answers may miss all {rule.Witnesses} that know");
+            int witnesses = FirstStartCheck.Witnesses(others);
+            Assert.True(witnesses + 1 > (others + 1) / 2);
+            int mustAnswer = Enumerable.Range(0, others + 1).First(n => Decide(mayBeNew: true, [.. Enumerable.Repeat(HasData, n), .. new FirstStartAnswer?[others - n]]) == NextStep.Join);
+            Assert.True(witnesses + mustAnswer > others, $"with {others} others, {mustAnswer} answers may miss all {witnesses} that know");
             // Not more than the others need to go on without it.
             Assert.Equal((others / 2) + 1, mustAnswer);
         }
@@ -43,13 +44,13 @@ public sealed class FirstStartTests
     [Fact]
     public void A_majority_of_empty_members_may_begin_but_only_if_the_rest_is_given_up()
     {
-        Assert.Equal(FirstStartDecision.Wait, Decide(mayBeNew: true, null, null));
-        Assert.Equal(FirstStartDecision.Wait, Decide(mayBeNew: false, Empty, null));
-        Assert.Equal(FirstStartDecision.TakePart, Decide(mayBeNew: true, Empty, null));
-        Assert.Equal(FirstStartDecision.Wait, Decide(mayBeNew: true, HasData, null));
-        Assert.Equal(FirstStartDecision.TakePart, Decide(mayBeNew: true, Empty, HasData));
-        Assert.Equal(FirstStartDecision.Lost, Decide(mayBeNew: true, Empty, KnowsIt));
-        Assert.Equal(FirstStartDecision.Wait, Decide(mayBeNew: true, Empty, HasData, null, null));
+        Assert.Equal(NextStep.Wait, Decide(mayBeNew: true, null, null));
+        Assert.Equal(NextStep.Wait, Decide(mayBeNew: false, Empty, null));
+        Assert.Equal(NextStep.Found, Decide(mayBeNew: true, Empty, null));
+        Assert.Equal(NextStep.Wait, Decide(mayBeNew: true, HasData, null));
+        Assert.Equal(NextStep.Found, Decide(mayBeNew: true, Empty, HasData));
+        Assert.Equal(NextStep.Replace, Decide(mayBeNew: true, Empty, KnowsIt));
+        Assert.Equal(NextStep.Wait, Decide(mayBeNew: true, Empty, HasData, null, null));
     }
 
     /// <summary>
@@ -59,8 +60,8 @@ public sealed class FirstStartTests
     [Fact]
     public void Members_that_may_have_lost_their_data_are_no_witnesses()
     {
-        Assert.Equal(FirstStartDecision.Wait, Decide(mayBeNew: true, HasData, HasData, Empty, null));
-        Assert.Equal(FirstStartDecision.TakePart, Decide(mayBeNew: true, HasData, HasData, HasData, null));
+        Assert.Equal(NextStep.Wait, Decide(mayBeNew: true, HasData, HasData, Empty, null));
+        Assert.Equal(NextStep.Join, Decide(mayBeNew: true, HasData, HasData, HasData, null));
     }
 
     /// <summary>Otherwise an ordinary first start could hang.</summary>
@@ -72,7 +73,7 @@ public sealed class FirstStartTests
             for (int empty = 0; empty <= others; empty++)
             {
                 FirstStartAnswer?[] answers = [.. Enumerable.Repeat(Empty, empty), .. Enumerable.Repeat(HasData, others - empty)];
-                Assert.Equal(FirstStartDecision.TakePart, Decide(mayBeNew: true, answers));
+                Assert.Contains(Decide(mayBeNew: true, answers), (NextStep[])[NextStep.Found, NextStep.Join]);
             }
         }
     }
@@ -117,7 +118,7 @@ public sealed class FirstStartTests
     [Fact]
     public async Task A_member_that_told_of_its_start_counts_as_empty()
     {
-        new FirstStarts(_disk, "/member", syncs: true).Answer(new FirstStartQuestion(new MemberId(1), "first"), isEmpty: true, isKnown: false);
+        new StartRecords(_disk, "/member", syncs: true).Answer(new FirstStartQuestion(new MemberId(1), "first"), isEmpty: true, isKnown: false);
         Task<bool> asked = Check(HasData, null).MayTakePartAsync(Cancel);
         while (!asked.IsCompleted)
             _clock.Advance(TimeSpan.FromMilliseconds(10));
@@ -146,7 +147,7 @@ public sealed class FirstStartTests
     [Fact]
     public async Task A_start_that_was_cut_off_goes_on()
     {
-        new FirstStarts(_disk, "/member", syncs: true).Begin(new MemberId(9), "mine");
+        new StartRecords(_disk, "/member", syncs: true).Begin(new MemberId(9), "mine");
         SimDisk after = _disk.Crash(CrashKind.NothingUnsynced, new SimDiskOptions());
         Assert.True(await Check(after, HasData, null).MayTakePartAsync(Cancel));
     }
@@ -154,11 +155,11 @@ public sealed class FirstStartTests
     [Fact]
     public void A_start_is_remembered_and_another_one_of_the_same_member_is_a_loss()
     {
-        var starts = new FirstStarts(_disk, "/data/member", syncs: true);
+        var starts = new StartRecords(_disk, "/data/member", syncs: true);
         var member = new MemberId(0xabc);
         Assert.False(starts.Answer(new FirstStartQuestion(member, ""), isEmpty: true, isKnown: false).HasTakenPart);
         Assert.False(starts.Answer(new FirstStartQuestion(member, "one"), isEmpty: true, isKnown: false).HasTakenPart);
-        starts = new FirstStarts(_disk.Crash(CrashKind.NothingUnsynced, new SimDiskOptions()), "/data/member", syncs: true);
+        starts = new StartRecords(_disk.Crash(CrashKind.NothingUnsynced, new SimDiskOptions()), "/data/member", syncs: true);
         Assert.False(starts.Answer(new FirstStartQuestion(member, "one"), isEmpty: false, isKnown: false).HasTakenPart);
         Assert.True(starts.Answer(new FirstStartQuestion(member, "two"), isEmpty: false, isKnown: false).HasTakenPart);
         Assert.True(starts.Answer(new FirstStartQuestion(member, ""), isEmpty: false, isKnown: false).HasTakenPart);
@@ -166,20 +167,15 @@ public sealed class FirstStartTests
     }
 
     /// <summary>Null is a member that has not answered.</summary>
-    private static FirstStartDecision Decide(bool mayBeNew, params FirstStartAnswer?[] answers) =>
-        new FirstStartRule(answers.Length).Decide([.. answers.OfType<FirstStartAnswer>()], begun: 0, mayBeNew);
+    private static NextStep Decide(bool mayBeNew, params FirstStartAnswer?[] answers) =>
+        LifecycleRules.Decide(new(), new UnusedIdFacts(answers.Length, [.. answers.OfType<FirstStartAnswer>()], Begun: 0, mayBeNew)).Step;
 
     private FirstStartCheck Check(params FirstStartAnswer?[] answers) => Check(_disk, answers);
 
     private FirstStartCheck Check(SimDisk disk, params FirstStartAnswer?[] answers) => new(
-        new FirstStartParts
+        new LifecycleParts(new(), disk, new Others(answers), Reports: null!, _clock, _log.Factory.CreateLogger("first start"))
         {
-            Calls = new Others(answers),
-            Starts = new FirstStarts(disk, "/member", syncs: true),
-            NewStart = static () => "new",
-            Rejoins = false,
-            Clock = _clock,
-            Log = _log.Factory.CreateLogger("first start"),
+            Starts = new StartRecords(disk, "/member", syncs: true),
         },
         new MemberId(9),
         [.. answers.Select(static (_, i) => new Member(new MemberId((ulong)i + 1), [$"{i}"], IsLearner: false, "", []))],

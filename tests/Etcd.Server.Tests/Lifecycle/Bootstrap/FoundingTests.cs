@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Io.Os;
+using Etcd.Server.Lifecycle;
 using Etcd.Server.Lifecycle.Bootstrap;
 using Etcd.Server.Peers;
 using Etcd.Server.Primitives;
@@ -48,7 +49,7 @@ public sealed class FoundingTests
     {
         await using var network = new Network();
         Node a = network.Start("a");
-        a.Dialed!(new PeerAddress(new MemberId(4), [Url("d")]));
+        a.Status.OnDialed(new PeerAddress(new MemberId(4), [Url("d")]));
         Node[] nodes = [a, network.Start("b"), network.Start("c")];
         await WaitAsync(nodes);
 
@@ -121,7 +122,7 @@ public sealed class FoundingTests
         }
     }
 
-    private sealed class Node(Network network, ServerOptions options, int crashAt) : UnreachablePeers, IFirstStartPort
+    private sealed class Node(Network network, ServerOptions options, int crashAt) : UnreachablePeers
     {
         private int _questions;
 
@@ -129,22 +130,16 @@ public sealed class FoundingTests
 
         public Task<ClusterBootstrap> Result { get; set; } = null!;
 
-        public Action<PeerAddress>? Dialed { get; private set; }
+        public ProcessStatus Status { get; private set; } = null!;
 
         public async Task<ClusterBootstrap> RunAsync(string directory, CancellationToken end)
         {
-            var parts = new FirstStartParts
-            {
-                Calls = this,
-                Starts = new FirstStarts(OsFileSystem.Instance, directory, syncs: false),
-                NewStart = static () => Guid.NewGuid().ToString("N"),
-                Rejoins = false,
-                Clock = TimeProvider.System,
-                Log = NullLogger.Instance,
-            };
+            var parts = new LifecycleParts(
+                options with { DataDir = directory, UnsafeNoFsync = true }, OsFileSystem.Instance, this, Reports: null!, TimeProvider.System, NullLogger.Instance);
+            Status = new ProcessStatus(parts);
             try
             {
-                ClusterBootstrap founded = await new AutoBootstrap(parts, options).RunAsync(this, end);
+                ClusterBootstrap founded = await new AutoBootstrap(parts, Status).RunAsync(ListenAsync, end);
                 Func<FirstStartQuestion, FirstStartAnswer> empty = network.Answers[Url(options.Name)];
                 network.Answers[Url(options.Name)] = question => empty(question) with { IsEmpty = false };
                 return founded with { Starts = parts.Starts };
@@ -158,9 +153,9 @@ public sealed class FoundingTests
             }
         }
 
-        public Task OpenAsync(Func<FirstStartQuestion, FirstStartAnswer> answer, Action<PeerAddress>? dialed, CancellationToken cancellation)
+        private Task ListenAsync()
         {
-            (network.Answers[Url(options.Name)], Dialed) = (answer, dialed);
+            network.Answers[Url(options.Name)] = Status.Answer!;
             return Task.CompletedTask;
         }
 

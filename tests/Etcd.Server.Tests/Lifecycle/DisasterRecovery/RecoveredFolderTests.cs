@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using Etcd.Server.DataDirectory;
 using Etcd.Server.Hosting.Flags;
+using Etcd.Server.Lifecycle;
 using Etcd.Server.Lifecycle.Bootstrap;
 using Etcd.Server.Lifecycle.DisasterRecovery;
 using Etcd.Server.Membership;
@@ -44,12 +45,12 @@ public sealed class RecoveredFolderTests
             {
                 MemberRecovery.Open(disk, Folders, new MemberBootstrap(Old, 7, [new Member(Old, ["https://a:1"], IsLearner: false, "a", [])]), Small).Dispose();
                 hadData = true;
-                var folder = new RecoveredFolder(Options, disk) { Wal = Small };
+                RecoveredFolder folder = FolderOn(disk);
                 disk.Place(folder.Begin(), [.. snapshot, .. SHA256.HashData(snapshot)]);
-                folder.Write(Order, RecoveryOrder.Margin);
+                folder.Write(Order, margins: 1);
                 folder.Commit();
                 isCommitted = true;
-                folder.Complete(NullLogger.Instance);
+                folder.Complete();
                 isDone = true;
             }
             catch (SimulatedCrashException)
@@ -66,7 +67,7 @@ public sealed class RecoveredFolderTests
 
     private static MemberId Start(SimDisk disk, bool isCommitted)
     {
-        new RecoveredFolder(Options, disk).Complete(NullLogger.Instance);
+        FolderOn(disk).Complete();
         using RecoveredMember member = MemberRecovery.Open(disk, Folders, new MemberBootstrap(new MemberId(3), 7, []), Small);
         Assert.False(member.IsNew || (isCommitted && member.Id == Old));
         Assert.Equal(member.Id == Old ? ["member"] : ["member", "member.before-recovery"], disk.List("/data"));
@@ -74,9 +75,12 @@ public sealed class RecoveredFolderTests
         {
             Assert.True(member.Log.Applied.Value >= RecoveryOrder.Margin);
             Assert.True(disk.FileExists(member.Snapshots.DatabasePath(member.Log.Applied)));
-            Assert.True(new FirstStarts(disk, Folders.Member, syncs: true).IsRetired(new MemberId(5)));
+            Assert.True(new StartRecords(disk, Folders.Member, syncs: true).IsRetired(new MemberId(5)));
         }
 
         return member.Id;
     }
+
+    private static RecoveredFolder FolderOn(SimDisk disk) =>
+        new(new LifecycleParts(Options, disk, Calls: null!, Reports: null!, TimeProvider.System, NullLogger.Instance) { Wal = Small });
 }

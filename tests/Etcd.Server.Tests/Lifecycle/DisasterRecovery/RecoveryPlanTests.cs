@@ -1,4 +1,5 @@
 using Etcd.Server.Archive;
+using Etcd.Server.Lifecycle;
 using Etcd.Server.Lifecycle.DisasterRecovery;
 using Etcd.Server.Primitives;
 
@@ -39,10 +40,19 @@ public sealed class RecoveryPlanTests
     }
 
     [Fact]
+    public void The_archive_wins_over_a_longer_log_that_it_has_refuted()
+    {
+        Sighting behind = Running(1, 3, 90);
+        behind = behind with { Report = behind.Report! with { Condition = MemberState.RolledBack, IsBehindArchive = true } };
+
+        Assert.NotNull(RecoveryPlan.Of([behind], Archive(2, 60), to: 0, newMember: 9).Order.Timeline);
+    }
+
+    [Fact]
     public void Damaged_data_is_no_source()
     {
         Sighting damaged = Running(1, 2, 60);
-        damaged = damaged with { Report = damaged.Report! with { Condition = MemberCondition.Damaged } };
+        damaged = damaged with { Report = damaged.Report! with { Condition = MemberState.Damaged } };
 
         Assert.Equal("m2", RecoveryPlan.Of([damaged, Running(2, 2, 50)], null, to: 0, newMember: 9).First.Name);
         Refuses("no member has intact data", () => RecoveryPlan.Of([damaged, Empty(2)], null, to: 0, newMember: 9));
@@ -76,7 +86,7 @@ public sealed class RecoveryPlanTests
     public void A_diverged_member_is_never_ranked_against_the_other_history()
     {
         Sighting diverged = Running(1, 2, 60);
-        diverged = diverged with { Report = diverged.Report! with { Condition = MemberCondition.Diverged } };
+        diverged = diverged with { Report = diverged.Report! with { Condition = MemberState.Diverged } };
 
         Refuses("m1 has a different history", () => RecoveryPlan.Of([diverged, Empty(2)], Archive(3, 50), to: 0, newMember: 9));
         Refuses("m1 has a different history", () => RecoveryPlan.Of([diverged, Running(2, 3, 50)], null, to: 0, newMember: 9));
@@ -87,11 +97,11 @@ public sealed class RecoveryPlanTests
 
     private static Sighting Silent(int id) => new($"m{id}", [], null);
 
-    private static Sighting Empty(int id) => Silent(id) with { Report = new MemberReport(MemberCondition.Empty) };
+    private static Sighting Empty(int id) => Silent(id) with { Report = new MemberReport(MemberState.Waiting) };
 
     private static Sighting Running(int id, ulong term, ulong index, ulong[]? removed = null) => Silent(id) with
     {
-        Report = new MemberReport(MemberCondition.Running) { Member = (ulong)id, Cluster = 7, Term = term, Index = index, Members = Five, Removed = removed },
+        Report = new MemberReport(MemberState.Running) { Member = (ulong)id, Cluster = 7, Term = term, Index = index, Members = Five, Removed = removed },
     };
 
     private static ArchiveEnd Archive(ulong term, ulong index)

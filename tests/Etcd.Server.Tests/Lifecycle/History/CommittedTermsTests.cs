@@ -40,13 +40,15 @@ public sealed class CommittedTermsTests : IDisposable
         Assert.True(survivor.FindContradiction(restored.Newest()) is not null && restored.FindContradiction(survivor.Newest()) is not null);
     });
 
-    [Fact]
-    public void A_snapshot_leaves_the_record_that_its_entries_would_have_whatever_header_arrives_last()
+    [Theory]
+    [InlineData(60, true)]
+    [InlineData(10_000, false)]
+    public void A_snapshot_leaves_the_record_that_its_entries_would_have_whatever_header_arrives_last(int entries, bool sendsOnlyHeader)
     {
         for (int seed = 0; seed < 100; seed++)
         {
             var random = new Random(seed);
-            Entry[] log = Continue([], random, 60);
+            Entry[] log = Continue([], random, entries);
             int had = random.Next(0, 30);
             int sent = random.Next(had + 1, log.Length);
             (CommittedTerms leader, CommittedTerms follower) = (new([]), new([]));
@@ -57,7 +59,9 @@ public sealed class CommittedTermsTests : IDisposable
             follower.Add(log.AsSpan(0, had));
 
             Assert.True(receiver.AdmitsRequest(sender.Header, out _));
-            Message message = receiver.WithSenderTerms(new Message { Type = MessageType.Snap, Snapshot = Recovered(log, sent, sent).Snapshot }, sender.Header);
+            var message = new Message { Type = MessageType.Snap, Snapshot = Recovered(log, sent, sent).Snapshot };
+            message = sendsOnlyHeader ? message : sender.WithOwnTerms(message);
+            Assert.True(receiver.AdmitsSnapshot(ref message, sender.Header));
             Assert.True(receiver.AdmitsRequest(delayed, out _));
             follower.AddSnapshot(message.Snapshot!);
             follower.Add(log.AsSpan(sent));
@@ -66,7 +70,7 @@ public sealed class CommittedTermsTests : IDisposable
         }
 
         static HistoryCheck CheckOf(ulong id, CommittedTerms terms) =>
-            new(new MemberId(id), terms, new ClusterState(clusterId: 1), static e => Assert.Fail(e.Message), NullLogger.Instance);
+            new(new MemberId(id), terms, new ClusterState(clusterId: 1), static facts => Assert.Fail($"{facts}"), NullLogger.Instance);
     }
 
     [Fact]

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text;
 using Etcd.Server.Io;
 using Etcd.Server.Peers;
@@ -5,16 +6,16 @@ using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
 using Etcd.Server.Storage.Disk;
 
-namespace Etcd.Server.Lifecycle.Bootstrap;
+namespace Etcd.Server.Lifecycle;
 
 /// <summary>
-/// Remembers durably which members have started for the first time, so that one that comes back without its data is recognized even if it was lost
-/// before the log knew of the member (docs/internals/storage-format.md, STARTS). Any thread.
+/// What a member must remember besides its log (docs/internals/storage-format.md, STARTS): the first starts of its peers, so that it recognizes
+/// one that returns without its data, and how it may start itself. Any thread.
 /// </summary>
 /// <param name="files">The file system.</param>
 /// <param name="folder">The member's folder; created with the first record.</param>
 /// <param name="syncs">Whether records survive a crash of the machine.</param>
-internal sealed class FirstStarts(IFileSystem files, string folder, bool syncs)
+internal sealed class StartRecords(IFileSystem files, string folder, bool syncs)
 {
     private const string FileName = "STARTS";
     private const string TemporaryName = "STARTS.tmp";
@@ -24,6 +25,7 @@ internal sealed class FirstStarts(IFileSystem files, string folder, bool syncs)
     private const string RetiredPrefix = "retired-";
     private const string Forced = "forced";
     private const string History = "history";
+    private const string OriginKey = "origin";
     private const string Voter = "voter";
     private const string Learner = "learner";
 
@@ -41,8 +43,11 @@ internal sealed class FirstStarts(IFileSystem files, string folder, bool syncs)
     public bool HasSpentForce => Value(Forced) is not null;
 
     /// <summary>Why this member's data must not be served; usually null.</summary>
-    public WrongHistoryException? WrongHistory =>
-        Value(History)?.Split(' ', 2) is [var name, var evidence] && Enum.TryParse(name, out HistoryFault fault) ? new(fault, evidence) : null;
+    public Verdict? Verdict => Value(History) is { } text ? Verdict.Parse(text) : null;
+
+    /// <summary>How and when the cluster began, if its operator may not have expected that; usually null.</summary>
+    public (string Kind, long Second)? Origin =>
+        Value(OriginKey)?.Split(' ') is [var kind, var time] && long.TryParse(time, CultureInfo.InvariantCulture, out long second) ? (kind, second) : null;
 
     /// <summary>The member whose first start has begun here, and that has not taken part yet; usually none.</summary>
     public MemberId PendingMember => Value(Own)?.Split(' ') is [var id, _] && PeerIdentity.TryParseId(id, out MemberId member) ? member : MemberId.None;
@@ -99,13 +104,21 @@ internal sealed class FirstStarts(IFileSystem files, string folder, bool syncs)
 
     public void RenewForce() => UnlessDiskIsFull(() => Forget(Forced));
 
-    /// <summary>Records proof against this member's data. It may not come again: a new leader does not know what was acknowledged to the last.</summary>
-    public void Condemn(WrongHistoryException proof) => Change(records => records[History] = $"{proof.Fault} {proof.Evidence}");
+    public void NoteOrigin(string kind, TimeProvider clock) => Change(records => records[OriginKey] = $"{kind} {clock.GetUtcNow().ToUnixTimeSeconds()}");
+
+    /// <summary>Call it after the member's folder was replaced.</summary>
+    public void Reload()
+    {
+        lock (_gate)
+            _records = null;
+    }
+
+    public void Condemn(Verdict verdict) => Change(records => records[History] = verdict.Format());
 
     /// <summary>An operator has chosen this member's data.</summary>
     public void Acquit() => Forget(History);
 
-    /// <summary>Records that the deployment has dropped these removed members; see <see cref="RemovedMember"/>.</summary>
+    /// <summary>Records that these removed members may join again under new IDs.</summary>
     /// <exception cref="FileSystemException">They could not be recorded.</exception>
     public void Retire(IReadOnlyList<MemberId> removed)
     {

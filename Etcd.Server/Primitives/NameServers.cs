@@ -1,7 +1,7 @@
 using System.Net;
 using DnsClient;
 
-namespace Etcd.Server.Lifecycle.Discovery;
+namespace Etcd.Server.Primitives;
 
 /// <summary>The DNS servers configured on this machine.</summary>
 internal static class NameServers

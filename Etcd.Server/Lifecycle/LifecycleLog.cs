@@ -1,10 +1,16 @@
 using Microsoft.Extensions.Logging;
 
-namespace Etcd.Server.Lifecycle.History;
+namespace Etcd.Server.Lifecycle;
 
-/// <summary>Log lines about copied and rolled-back data, and about forced starts.</summary>
-internal static partial class HistoryLog
+/// <summary>Log lines about the decisions of <see cref="LifecycleRules"/>.</summary>
+internal static partial class LifecycleLog
 {
+    [LoggerMessage(1163, LogLevel.Warning, "this member was removed and stays idle; to add it again, restart it without its data")]
+    public static partial void StaysRemoved(ILogger log, string removedMemberId, string dataDir);
+
+    [LoggerMessage(1164, LogLevel.Warning, "this removed member may join again; moved its old data aside")]
+    public static partial void RemovedSetAside(ILogger log, string removedMemberId, string path);
+
     [LoggerMessage(1170, LogLevel.Error, "refused a peer that has committed other entries; keep the data directories of both")]
     public static partial void OtherHistory(ILogger log, string localMemberId, string remotePeerId);
 
@@ -22,4 +28,10 @@ internal static partial class HistoryLog
 
     [LoggerMessage(1175, LogLevel.Warning, "--initial-advertise-peer-urls is not where the cluster dials this member; if it has moved, run etcdctl member update")]
     public static partial void OtherUrls(ILogger log, string localMemberId, IEnumerable<string> advertisedPeerUrls, IEnumerable<string> memberPeerUrls);
+
+    [LoggerMessage(1176, LogLevel.Error, "failed to save the verdict against this member's data; retrying. Do not restart it: it would serve that data again")]
+    public static partial void VerdictNotSaved(ILogger log, string error);
+
+    [LoggerMessage(1177, LogLevel.Warning, "the archive has data of other clusters only; starting empty despite --auto-restore")]
+    public static partial void ForeignArchive(ILogger log, string advice);
 }

@@ -1,28 +1,7 @@
 using System.Text.Json;
+using Etcd.Server.Lifecycle;
 
 namespace Etcd.Server.Api.Metrics;
-
-/// <summary>What a member's process is doing. The labels of <c>etcd_server_state</c> are these names in snake case.</summary>
-internal enum MemberState
-{
-    /// <summary>It takes part in its cluster, with or without a leader.</summary>
-    Running,
-
-    /// <summary>It has no data, and waits to found or join a cluster.</summary>
-    Waiting,
-
-    /// <summary>It builds a new cluster from its data or from the archive.</summary>
-    Recovering,
-
-    /// <summary>Its ID was removed or replaced.</summary>
-    Removed,
-
-    /// <summary>It lacks entries that it has acknowledged.</summary>
-    RolledBack,
-
-    /// <summary>It has committed entries that a quorum lacks.</summary>
-    Diverged,
-}
 
 /// <summary>The figures that a process has with or without a running member.</summary>
 internal static class MemberStateFigures
@@ -34,7 +13,8 @@ internal static class MemberStateFigures
         FigureType.Gauge,
         "etcd_server_state",
         "1 for what this member's process is doing, 0 for the other states.",
-        () => Enum.GetValues<MemberState>().Select(state => new Sample(state == current ? 1 : 0, ("state", LabelOf(state)))));
+        () => Enum.GetValues<MemberState>().Where(static state => state < MemberState.Starting).Select(
+            state => new Sample(state == (current < MemberState.Starting ? current : MemberState.Waiting) ? 1 : 0, ("state", LabelOf(state)))));
 
     /// <summary>The figures of a process whose member is not running.</summary>
     public static IEnumerable<Figure> Idle(MemberState state) => state is MemberState.RolledBack or MemberState.Diverged

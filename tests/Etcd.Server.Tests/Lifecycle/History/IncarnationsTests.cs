@@ -1,11 +1,12 @@
-using Etcd.Server.Lifecycle.Bootstrap;
+using Etcd.Server.Lifecycle;
+using Etcd.Server.Lifecycle.History;
 using Etcd.Server.Membership;
 using Etcd.Server.Peers;
 using Etcd.Server.Primitives;
 using Etcd.TestKit.Disk;
 using Microsoft.Extensions.Logging.Abstractions;
 
-namespace Etcd.Server.Tests.Lifecycle.Bootstrap;
+namespace Etcd.Server.Tests.Lifecycle.History;
 
 /// <summary>Goal: exactly the peers with another history are refused. Method: member 1 of three gets headers, with restarts in between.</summary>
 public sealed class IncarnationsTests
@@ -13,7 +14,7 @@ public sealed class IncarnationsTests
     private readonly SimDisk _disk = new();
     private bool _isStopped;
 
-    private FirstStarts Starts => new(_disk, "/member", syncs: true);
+    private StartRecords Starts => new(_disk, "/member", syncs: true);
 
     [Theory]
     [InlineData("2=a", "2=a,3=b", true)]
@@ -67,6 +68,6 @@ public sealed class IncarnationsTests
     {
         var cluster = new ClusterState(7);
         cluster.Replace([.. Enumerable.Range(1, 3).Select(i => new Member(new MemberId((ulong)i), [], false, "", []))], [.. removed], null, null);
-        return new Incarnations(new MemberId(1), Starts, cluster, [new MemberId(5)], _ => _isStopped = true, NullLogger.Instance);
+        return new Incarnations(new MemberId(1), Starts, cluster, [new MemberId(5)], facts => _isStopped = LifecycleRules.Decide(new(), facts).Step == NextStep.Withdraw, NullLogger.Instance);
     }
 }

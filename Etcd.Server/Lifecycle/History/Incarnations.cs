@@ -5,7 +5,7 @@ using Etcd.Server.Peers;
 using Etcd.Server.Primitives;
 using Microsoft.Extensions.Logging;
 
-namespace Etcd.Server.Lifecycle.Bootstrap;
+namespace Etcd.Server.Lifecycle.History;
 
 /// <summary>
 /// Refuses peers of another cluster with the same IDs, whose terms and indexes raft would mistake for its own (docs/internals/raft.md, A late
@@ -19,10 +19,10 @@ internal sealed class Incarnations : IIncarnations
     private const int NameLengthMax = 64;
 
     private readonly MemberId _self;
-    private readonly FirstStarts _starts;
+    private readonly StartRecords _starts;
     private readonly ClusterState _cluster;
     private readonly IReadOnlyList<MemberId> _joined;
-    private readonly Action<ClusterStartException> _stop;
+    private readonly Action<RefusalFacts> _report;
     private readonly ILogger _logger;
     private readonly ConcurrentDictionary<MemberId, string> _known;
     private readonly HashSet<MemberId> _refused = [];
@@ -34,17 +34,17 @@ internal sealed class Incarnations : IIncarnations
     /// <param name="starts">Stores the incarnations.</param>
     /// <param name="cluster">The members.</param>
     /// <param name="joined">The members that this one has just joined, which its log may not have yet.</param>
-    /// <param name="stop">Is called with each refusal once the remaining voters are no quorum.</param>
+    /// <param name="report">Is called with each refusal.</param>
     /// <param name="logger">The logger.</param>
     public Incarnations(
-        MemberId self, FirstStarts starts, ClusterState cluster, IReadOnlyList<MemberId> joined, Action<ClusterStartException> stop,
+        MemberId self, StartRecords starts, ClusterState cluster, IReadOnlyList<MemberId> joined, Action<RefusalFacts> report,
         ILogger logger)
     {
         _self = self;
         _starts = starts;
         _cluster = cluster;
         _joined = joined;
-        _stop = stop;
+        _report = report;
         _logger = logger;
         _known = new(starts.Incarnations().Where(static known => IsValid(known.Value)));
         _known.TryAdd(self, Unnamed);
@@ -121,16 +121,8 @@ internal sealed class Incarnations : IIncarnations
         if (_refused.Add(peer))
             MembershipLog.OtherIncarnation(_logger, _self.ToString(), peer.ToString(), recreated.ToString());
 
-        MemberId[] voters = [.. _cluster.Current.Members.Where(static m => !m.IsLearner).Select(static m => m.Id)];
-        MemberId[] others = [.. voters.Where(_refused.Contains)];
-        if (others.Length == 0 || voters.Length - others.Length > voters.Length / 2)
-            return;
-
-        _stop(new ClusterStartException(
-            $"members {string.Join(", ", others)} belong to another cluster with the same IDs, because the data directory of member {recreated} "
-            + $"was lost or replaced. This member ({_self}) has taken nothing from them, and may have the last copy of its data: back it up. "
-            + "To continue with its data, stop all other members, start this one once with --force-new-cluster, and add the others again "
-            + "with empty data directories. To continue with their data, remove this member there, and add it again with an empty one"));
+        _report(new RefusalFacts(
+            _cluster.Current.Voters(), _refused, $"belong to another cluster with the same IDs, because the data directory of member {recreated} was lost or replaced"));
     }
 
     private void SaveNews()

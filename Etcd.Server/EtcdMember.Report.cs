@@ -1,0 +1,120 @@
+using Etcd.Protocol.Errors;
+using Etcd.Server.Alarms;
+using Etcd.Server.Commands;
+using Etcd.Server.Lifecycle;
+using Etcd.Server.Lifecycle.Bootstrap;
+using Etcd.Server.Lifecycle.DisasterRecovery;
+using Etcd.Server.Lifecycle.History;
+using Etcd.Server.Membership;
+using Etcd.Server.Primitives;
+using Etcd.Server.Raft;
+
+namespace Etcd.Server;
+
+/// <content>What a member tells the lifecycle of itself, and how it obeys its decisions.</content>
+internal sealed partial class EtcdMember
+{
+    private const int ElectionTimeoutsToProveQuorum = 2;
+    private const int TermsCompared = 4096;
+
+    /// <summary>The member as of the end of its log, before its start.</summary>
+    public MemberReport Stored { get; }
+
+    /// <summary>Until then, the membership may still have voters that --force-new-cluster has removed.</summary>
+    private bool HasReplayed => _node.Applied >= _recovered.Log.HardState.Commit;
+
+    /// <summary>Stops the member at once if it must withdraw. Any thread; never blocks.</summary>
+    /// <returns>Whether it may continue.</returns>
+    public bool ContinuesAfter(Decision decision)
+    {
+        if (decision.Step == NextStep.Withdraw)
+            _node.Fail(decision.Fault is { } fault ? new WrongHistoryException(fault, decision.Reason) : new ClusterStartException(decision.Reason));
+
+        return decision.Step != NextStep.Withdraw;
+    }
+
+    /// <summary>As <see cref="Describe"/>, and finds out whether there is a quorum.</summary>
+    public async Task<MemberReport> ReportAsync(CancellationToken cancellation)
+    {
+        bool hasQuorum = (HasReplayed || _node.IsDamaged) && !_node.Leader.IsNone && await HasQuorumAsync(cancellation);
+        return Describe() with { HasQuorum = hasQuorum };
+    }
+
+    /// <summary>Reports the members, the terms, and the applied index with its revision.</summary>
+    public MemberReport Describe()
+    {
+        if (Failure is not null || (!HasReplayed && !_node.IsDamaged))
+            return new MemberReport(MemberState.Starting);
+
+        string? damage = _node.IsDamaged ? "its store waits for a repair"
+            : _machine.Alarms.Contains(new RaisedAlarm(MemberId, AlarmKind.Corrupt)) ? "it has a CORRUPT alarm"
+            : null;
+        ClusterState.Snapshot cluster = _cluster.Current;
+        return Report(damage is null ? MemberState.Running : MemberState.Damaged, cluster.Members, cluster.Removed) with
+        {
+            Term = _node.Term.Value,
+            Index = _node.Applied.Value,
+            Revision = Revision,
+            Damage = damage,
+        };
+    }
+
+    private MemberReport DescribeEnd(RecoveredLog log)
+    {
+        var members = _cluster.Current.Members.ToDictionary(static m => m.Id);
+        List<MemberId> removed = [.. _cluster.Current.Removed];
+        foreach (ConfChangeCommand change in log.Entries.Where(static e => e.Type == EntryType.ConfChange).Select(static e => ConfChangeCommand.Decode(e.Data.Span)))
+        {
+            Member? known = members.GetValueOrDefault(change.Id);
+            if (change.Kind == ConfChangeKind.Remove && members.Remove(change.Id))
+                removed.Add(change.Id);
+            else if (known is not null)
+                members[change.Id] = change.IsPromotion ? known with { IsLearner = false } : known with { PeerUrls = (change.Member ?? known).PeerUrls };
+            else if (change is { IsPromotion: false, AddsMember: true, Member: { } added })
+                members[change.Id] = added with { IsLearner = change.Kind == ConfChangeKind.AddLearner };
+        }
+
+        return Report(MemberState.Starting, members.Values, removed) with
+        {
+            Term = log.HardState.Term.Value,
+            Index = Math.Max(log.Applied.Value, log.Entries is [.., var last] ? last.Index.Value : 0),
+        };
+    }
+
+    private MemberReport Report(MemberState state, IEnumerable<Member> members, IEnumerable<MemberId> removed) => new(state)
+    {
+        Member = MemberId.Value,
+        Cluster = ClusterId,
+        Members = [.. members.Select(static m => new ReportedMember(m.Id.Value, m.Name, m.PeerUrls, m.IsLearner))],
+        Removed = [.. removed.Select(static id => id.Value)],
+        Terms = TermsFile.Format(_terms.Newest(TermsCompared)),
+    };
+
+    private void Judge(Facts facts)
+    {
+        if (HasReplayed)
+            ContinuesAfter(LifecycleRules.Decide(_options, facts));
+    }
+
+    private void OnRemovedByPeer()
+    {
+        // The member may still have a quorum of others that do not know. Only the caller who has removed it is still owed a response.
+        if ((HasReplayed || _node.IsDamaged) && _removed.TrySetResult() && _changes.OwnRemoval.IsCompleted)
+            _node.Stop();
+    }
+
+    private async Task<bool> HasQuorumAsync(CancellationToken cancellation)
+    {
+        using var limit = new CancellationTokenSource(TimeSpan.FromMilliseconds(ElectionTimeoutsToProveQuorum * _options.ElectionMilliseconds), _clock);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellation);
+        try
+        {
+            await _node.ConfirmLeaderAsync(either.Token);
+            return true;
+        }
+        catch (Exception e) when (e is EtcdErrorException or OperationCanceledException)
+        {
+            return false;
+        }
+    }
+}

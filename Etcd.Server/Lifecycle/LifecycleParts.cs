@@ -1,0 +1,57 @@
+using System.Security.Cryptography;
+using Etcd.Server.Archive;
+using Etcd.Server.DataDirectory;
+using Etcd.Server.Hosting.Flags;
+using Etcd.Server.Io;
+using Etcd.Server.Peers;
+using Etcd.Server.Wal;
+using Microsoft.Extensions.Logging;
+
+namespace Etcd.Server.Lifecycle;
+
+/// <summary>All that the lifecycle uses of the outside world, except its ports. The simulator replaces each of these.</summary>
+internal sealed record LifecycleParts(ServerOptions Options, IFileSystem Files, IPeerCalls Calls, IReportCalls Reports, TimeProvider Clock, ILogger Log)
+{
+    public MemberFolders Folders { get; } = new MemberSettings(Options).Folders;
+
+    public StartRecords Starts { get; init; } = new(Files, new MemberSettings(Options).Folders.Member, !Options.UnsafeNoFsync);
+
+    /// <summary>The simulator's mutations change the rules.</summary>
+    public Func<ServerOptions, Facts, Decision> Rules { get; init; } = LifecycleRules.Decide;
+
+#pragma warning disable RS0030 // These are what is injected.
+    /// <summary>Makes a unique text of letters and digits.</summary>
+    public Func<string> NewName { get; init; } = static () => RandomNumberGenerator.GetHexString(16, lowercase: true);
+
+    /// <summary>Runs work that a blocked caller waits for.</summary>
+    public Action<Action> RunBeside { get; init; } = static work => Task.Run(work);
+#pragma warning restore RS0030
+
+    public Func<CancellationToken, IArchiveTarget> OpenArchive { get; init; } = cancellation => Options.Archive.Open(Files, "recovery", cancellation);
+
+    /// <summary>For the log of a recovered cluster.</summary>
+    public WalOptions Wal { get; init; } = new();
+
+    public bool HasData => WriteAheadLog.Exists(Files, Options.EffectiveWalDir);
+
+    public Decision Decide(Facts facts) => Rules(Options, facts);
+
+    /// <summary>Runs a call with a time limit.</summary>
+    public async Task<T> WithinAsync<T>(TimeSpan timeout, Func<CancellationToken, Task<T>> call, CancellationToken cancellation)
+    {
+        using var limit = new CancellationTokenSource(timeout, Clock);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellation);
+        return await call(either.Token);
+    }
+
+    /// <summary>Renames the folder of a stopped member, and replaces an earlier one with that suffix.</summary>
+    /// <returns>The new path.</returns>
+    public string SetAside(string suffix)
+    {
+        WriteAheadLog.RequireFree(Files, Options.EffectiveWalDir);
+        Files.DeleteTree(Folders.Member + suffix);
+        Files.Rename(Folders.Member, Folders.Member + suffix);
+        Files.SyncDirectory(Path.GetDirectoryName(Folders.Member)!);
+        return Folders.Member + suffix;
+    }
+}

@@ -1,0 +1,299 @@
+using Etcd.Server.Hosting;
+using Etcd.Server.Hosting.Flags;
+using Etcd.Server.Lifecycle.Bootstrap;
+using Etcd.Server.Lifecycle.DisasterRecovery;
+using Etcd.Server.Primitives;
+using Etcd.Server.Raft;
+
+namespace Etcd.Server.Lifecycle;
+
+/// <summary>
+/// Carries out the decisions of <see cref="LifecycleRules"/>, in the server, Etcd.Testing and the simulator. Every change of state is written
+/// to the data directory, and the next <i>life</i> starts from there, just as a new process would. Under --auto-bootstrap the process outlives
+/// its member, because an orchestrator would only restart a process that exits.
+/// </summary>
+internal sealed class MemberDriver(LifecycleParts parts, ProcessStatus status, IMemberPorts ports)
+{
+    // Requests that are still pending after this wait for something remote: a quorum, or a leader that may never come.
+    private static readonly TimeSpan AnswerTimeout = TimeSpan.FromMilliseconds(300);
+    private static readonly TimeSpan ForcedPause = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(500);
+
+    // A verdict that the disk has not taken yet.
+    private Verdict? _unsaved;
+    private bool _hasRun;
+
+    /// <summary>Whether a leader that is told to stop transfers its leadership first.</summary>
+    public bool HandsOver { get; init; } = true;
+
+    private ServerOptions Options => parts.Options;
+
+    /// <summary>Returns the exit code. Throws if the member cannot start.</summary>
+    public async Task<int> RunAsync(CancellationToken stop)
+    {
+        while (!stop.IsCancellationRequested)
+        {
+            using var life = CancellationTokenSource.CreateLinkedTokenSource(stop, status.Ordered);
+            try
+            {
+                status.Show(MemberState.Starting);
+                if (status.Order is { } order)
+                    await RecoverAsync(order, stop);
+                else if (await LiveAsync(life.Token) is { } exitCode)
+                    return exitCode;
+            }
+            catch (OperationCanceledException) when (life.IsCancellationRequested)
+            {
+                // A stop ends the loop, and an order begins its next round.
+            }
+        }
+
+        return 0;
+    }
+
+    /// <returns>The exit code; null to start again from what the data directory holds.</returns>
+    private async Task<int?> LiveAsync(CancellationToken end)
+    {
+        new RecoveredFolder(parts).Complete();
+        parts.Starts.Reload();
+        var survey = new PeerSurvey(parts, status, end);
+        if (!parts.HasData)
+        {
+            status.Show(MemberState.Waiting);
+            status.Forget(status.Dialers);
+            return await RunMemberAsync(await StayLiveAsync(ClusterBootstrap.FindAsync(parts, status, ports.ListenAsync, end)), survey, end);
+        }
+
+        // A member that replays a long log must not look dead to an operator who recovers the cluster.
+        var stored = new StoredFacts(_unsaved ?? parts.Starts.Verdict, parts.Starts.HasSpentForce);
+        if (Options.AutoBootstrap)
+            await ports.ListenAsync();
+
+        Decision decision = await StayLiveAsync(DecideOnDataAsync(stored, survey, end));
+        if (decision.Step == NextStep.Withdraw)
+            return await WithdrawAsync(stored.Verdict!, survey, end);
+
+        return await RunMemberAsync(ClusterBootstrap.ForMemberWithData(Options) with { IsForceRefused = !decision.Forces }, survey, end);
+    }
+
+    private async Task<Decision> DecideOnDataAsync(StoredFacts stored, PeerSurvey survey, CancellationToken end)
+    {
+        // The flag must not overrule what the process has learned since it started.
+        ServerOptions flags = _hasRun ? Options with { ForceNewCluster = false } : Options;
+        Decision decision;
+        while ((decision = parts.Rules(flags, stored)).Step == NextStep.Wait)
+        {
+            status.Show(MemberState.Starting, PeerSurvey.AnswerAsForced);
+            await Task.Delay(ForcedPause, parts.Clock, end);
+            stored = await survey.BeforeForcingAsync(stored);
+        }
+
+        if (!Options.ForceNewCluster)
+        {
+            parts.Starts.RenewForce();
+        }
+        else if (flags.ForceNewCluster && !decision.Forces)
+        {
+            LifecycleLog.ForceRefused(parts.Log, decision.Reason);
+            parts.Starts.SpendForce();
+        }
+
+        return decision;
+    }
+
+    /// <summary>
+    /// To clients and systemd, a member that has asked its peers for some time has started, as one without a quorum has. Otherwise nobody could
+    /// start the members of a new cluster one after the other.
+    /// </summary>
+    private async Task<T> StayLiveAsync<T>(Task<T> asking)
+    {
+        await asking.WaitAtMostAsync(Options.WaitClusterReadyTimeout, parts.Clock, CancellationToken.None);
+        while (!asking.IsCompleted && status.Answer is null)
+            await asking.WaitAtMostAsync(Pause, parts.Clock, CancellationToken.None);
+
+        if (!asking.IsCompleted)
+            await ports.ServeIdleAsync();
+
+        return await asking;
+    }
+
+    private async Task<int?> RunMemberAsync(ClusterBootstrap bootstrap, PeerSurvey survey, CancellationToken end)
+    {
+        end.ThrowIfCancellationRequested();
+        status.Show(MemberState.Starting, status.Answer);
+        EtcdMember member = ports.Open(bootstrap with { Starts = parts.Starts });
+        _hasRun = true;
+        try
+        {
+            // An operator has overruled the verdict, if there was one. A forced start is durable by now.
+            parts.Starts.Acquit();
+            OpenFacts facts = await survey.BeforeStartAsync(member.Stored);
+            if (member.ContinuesAfter(parts.Decide(facts)))
+            {
+                if (facts.Move is { IsConfirmed: false } move)
+                    LifecycleLog.OtherUrls(parts.Log, member.MemberId.ToString(), InitialCluster.Advertised(Options), move.From);
+
+                end.ThrowIfCancellationRequested();
+                await ServeAsync(member, end);
+            }
+        }
+        finally
+        {
+            SaveVerdict(member);
+            await member.DisposeAsync();
+            // Proof may also arrive while the member stops.
+            SaveVerdict(member);
+            await ports.CloseAsync();
+        }
+
+        switch (member.Failure)
+        {
+            case null or WrongHistoryException:
+                HostingLog.Closed(parts.Log, Options.Name, Options.EffectiveDataDir);
+                return null;
+            case ClusterStartException refusal:
+                HostingLog.FailedToStart(parts.Log, refusal);
+                return 1;
+            case var failure:
+                HostingLog.MemberFailed(parts.Log, failure);
+                return 1;
+        }
+    }
+
+    private async Task ServeAsync(EtcdMember member, CancellationToken end)
+    {
+        await ports.ServeAsync(member);
+        status.Show(member);
+        using var watching = new CancellationTokenSource();
+        Task watch = WatchPeersAsync(member, watching.Token);
+        await member.Ended.WaitAtMostAsync(Timeout.InfiniteTimeSpan, parts.Clock, end);
+        SaveVerdict(member);
+        watching.CancelInline();
+
+        member.BeginStop();
+        // New calls are refused from here on. Pending ones may need the new leader.
+        Task closing = ports.CloseClientsAsync();
+        if (HandsOver && member.Failure is null)
+            await member.HandOverAsync();
+
+        await closing.WaitAtMostAsync(AnswerTimeout, parts.Clock, CancellationToken.None);
+        member.EndRequests();
+        await closing;
+        await watch;
+    }
+
+    private async Task WatchPeersAsync(EtcdMember member, CancellationToken end)
+    {
+        var survey = new PeerSurvey(parts, status, end);
+        try
+        {
+            do
+                await Task.Delay(2 * Pause, parts.Clock, end);
+            while (await survey.WhileRunningAsync(member) is not { } facts || member.ContinuesAfter(parts.Decide(facts)));
+        }
+        catch (OperationCanceledException)
+        {
+            // The member has ended.
+        }
+    }
+
+    private void SaveVerdict(EtcdMember member)
+    {
+        if (member.Failure is not WrongHistoryException proof || parts.Starts.Verdict is not null)
+            return;
+
+        _unsaved = new Verdict(proof.Fault, proof.Message, member.MemberId, member.ClusterId, Verdict.ArchiveOf(Options));
+        TrySaveVerdict();
+    }
+
+    /// <returns>Why it is not saved; null if it is.</returns>
+    private string? TrySaveVerdict()
+    {
+        try
+        {
+            if (_unsaved is not null)
+                parts.Starts.Condemn(_unsaved);
+
+            _unsaved = null;
+            return null;
+        }
+        catch (IOException e)
+        {
+            return e.Message;
+        }
+    }
+
+    private async Task<int?> WithdrawAsync(Verdict verdict, PeerSurvey survey, CancellationToken end)
+    {
+        status.Show(verdict);
+        bool isRemoved = verdict.Fault == HistoryFault.Removed;
+        if (Options.AutoBootstrap || _unsaved is not null)
+            await ports.ServeIdleAsync();
+
+        if (isRemoved)
+            HostingLog.ServerError(parts.Log, EtcdMember.RemovedText);
+
+        LifecycleLog.Withdrawn(parts.Log, Options.EffectiveDataDir, Advice.For(Options, verdict));
+        // After an exit, the next process would serve the data again.
+        for (string? logged = null; TrySaveVerdict() is { } error; await Task.Delay(Pause, parts.Clock, end))
+        {
+            if (error != logged)
+                LifecycleLog.VerdictNotSaved(parts.Log, logged = error);
+        }
+
+        Decision decision = parts.Decide(new WithdrawnFacts(verdict));
+        while (decision.Step == NextStep.Wait)
+        {
+            (IReadOnlyList<string> logged, decision) = (decision.Obstacles, parts.Decide(await survey.WhileWithdrawnAsync(verdict)));
+            if (decision.Step != NextStep.Wait)
+                break;
+
+            if (!decision.Obstacles.SequenceEqual(logged))
+                LifecycleLog.WaitsForQuorum(parts.Log, decision.Obstacles);
+
+            await Task.Delay(Pause, parts.Clock, end);
+        }
+
+        end.ThrowIfCancellationRequested();
+        switch (decision.Step, isRemoved, Options.AutoBootstrap)
+        {
+            case (NextStep.Replace, true, _):
+                LifecycleLog.RemovedSetAside(parts.Log, verdict.Member.ToString(), parts.SetAside(".removed"));
+                return null;
+            case (NextStep.Replace, false, _):
+                LifecycleLog.SetAside(parts.Log, parts.SetAside(".rolled-back"));
+                return null;
+            case (_, true, false):
+                HostingLog.DataMustBeRemoved(parts.Log);
+                return 0;
+            case (_, false, false):
+                return 1;
+            default:
+                if (isRemoved)
+                    LifecycleLog.StaysRemoved(parts.Log, verdict.Member.ToString(), Options.EffectiveDataDir);
+
+                await Task.Delay(Timeout.InfiniteTimeSpan, parts.Clock, end);
+                return null;
+        }
+    }
+
+    /// <summary>After a failure, the data directory is as before.</summary>
+    private async Task RecoverAsync(RecoveryOrder order, CancellationToken stop)
+    {
+        await ports.ListenAsync();
+        await ports.ServeIdleAsync();
+        RecoveryLog.Recovering(parts.Log, order.DescribeSource());
+        try
+        {
+            RecoveredStart start = await new RecoveryRun(parts, order).RunAsync(stop);
+            RecoveryLog.Recovered(parts.Log, order.DescribeSource(), start.Restored, start.Revision, start.Leases, new MemberId(order.Member).ToString());
+            _unsaved = null;
+            status.EndRecovery(failure: null);
+        }
+        catch (Exception e) when (e is IOException or InvalidDataException or UnauthorizedAccessException or InsufficientMemoryException)
+        {
+            RecoveryLog.Failed(parts.Log, order.DescribeSource(), e.Message);
+            status.EndRecovery(e.Message);
+        }
+    }
+}

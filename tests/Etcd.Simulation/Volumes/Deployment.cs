@@ -1,0 +1,181 @@
+using System.Text;
+using Etcd.Protocol.Etcdserverpb;
+using Etcd.Server;
+using Etcd.Server.Commands;
+using Etcd.Server.Hosting.Flags;
+using Etcd.Server.Lifecycle.DisasterRecovery;
+using Etcd.Server.Storage;
+using Etcd.Simulation.Checkers;
+using Etcd.Simulation.Engine;
+using Google.Protobuf;
+using Member = Etcd.Server.Membership.Member;
+
+namespace Etcd.Simulation.Volumes;
+
+/// <summary>The machines that should be members, and the commands that an operator and a client have for them.</summary>
+internal sealed class Deployment(VolumeCluster cluster)
+{
+    private readonly List<Task> _writes = [];
+    private int _size = cluster.FirstSize;
+
+    public Host[] Hosts => [.. cluster.Hosts.Take(_size)];
+
+    public Host? Leader => cluster.Hosts.Find(static host => host.Process?.Serving is { } member && member.Leader == member.MemberId);
+
+    public void Found()
+    {
+        cluster.Trace.Say("operator", $"founds {_size} members: auto-bootstrap {cluster.Flags.AutoBootstrap}, archive \"{cluster.Flags.Archive.Name}\"");
+        Array.ForEach(Hosts, static host => host.Start());
+        cluster.Require("founding", () => Hosts.All(static host => host.Process?.Serving is not null));
+    }
+
+    public void Write(long duration)
+    {
+        for (long until = cluster.Scheduler.Now + duration; cluster.Scheduler.Now < until;)
+        {
+            _ = Put(cluster.Random.Pick(Hosts));
+            cluster.RunFor(Math.Min(until - cluster.Scheduler.Now, cluster.Random.LogUniform(20 * Scheduler.Millisecond, 1500 * Scheduler.Millisecond)));
+        }
+    }
+
+    /// <summary>The voters that acknowledge a write now.</summary>
+    public Host[] Ready()
+    {
+        (Host Host, Task? Response)[] puts = Array.ConvertAll(Hosts, host => (host, Put(host)));
+        cluster.RunFor(700 * Scheduler.Millisecond);
+        return [.. puts.Where(static p => p.Response is { IsCompletedSuccessfully: true } && p.Host.Process?.Serving is { IsLearner: false }).Select(static p => p.Host)];
+    }
+
+    /// <summary>Ends all faults, and waits until the machines are the voters of one cluster, and all acknowledge writes.</summary>
+    public bool BecomesHealthy()
+    {
+        cluster.Calm();
+        return cluster.RunUntil(() => Hosts.All(IsConnected) && Ready().Length == _size && Hosts.All(IsConnected), Repairs.ProofTime);
+
+        bool IsConnected(Host host) => host.Process?.Serving is { } member && member.Members.Count == _size && member.Peers.ActivePeers == _size - 1;
+    }
+
+    /// <summary>Only a mistake may lose an acknowledged write.</summary>
+    public void RequireAllWrites()
+    {
+        if (cluster.HasMistake)
+            return;
+
+        cluster.Count(VolumePath.Faultless);
+        foreach ((int key, _) in _writes.Index().Where(static write => write.Item.IsCompletedSuccessfully))
+        {
+            var found = new RangeResult();
+            Hosts[key % _size].Process!.Serving!.Store.Range(new RangeQuery { Key = Encoding.UTF8.GetBytes($"{key}") }, found);
+            if (found.Kvs.Length == 0)
+                throw new SimulationFailure("lost write", $"{Hosts[key % _size].Name} lacks write {key}");
+        }
+    }
+
+    /// <summary>Restarts a member with the deployment's flags, if it has others.</summary>
+    public void Update(Host host)
+    {
+        string list = cluster.Flags.AutoBootstrap ? VolumeCluster.InitialClusterAt(1, _size) : host.Flags.InitialCluster;
+        if (host.Flags.InitialCluster != list || host.Process?.Parts.Options.ForceNewCluster == true)
+            host.Restart();
+
+        host.Flags = host.Flags with { InitialCluster = list, ForceNewCluster = false };
+        host.Start();
+    }
+
+    /// <summary>Machines that were members before return with their old volumes.</summary>
+    public bool TryGrow(int size)
+    {
+        if (!cluster.Flags.AutoBootstrap && !BecomesHealthy())
+            return false;
+
+        Host[] added = [.. cluster.Hosts[_size..size]];
+        _size = size;
+        Array.ForEach(added, cluster.Flags.AutoBootstrap ? Update : host => AddAgain(host, Hosts[0]));
+        cluster.Count(VolumePath.Grown);
+        return true;
+    }
+
+    public bool TryShrink(int size)
+    {
+        if (!BecomesHealthy())
+            return false;
+
+        Host[] leaving = Hosts[size..];
+        Hosts[0].TakeLead();
+        Write(500 * Scheduler.Millisecond);
+        Remove(Hosts[0], member => leaving.Any(host => host.Url == member.PeerUrls[0]));
+        Write(cluster.Random.NextInt64(2 * Scheduler.Second));
+        Array.ForEach(leaving, static host => host.HoldDown());
+        _size = size;
+        cluster.Count(VolumePath.Shrunk);
+        return true;
+    }
+
+    /// <summary><c>etcdctl member remove</c>, with retries.</summary>
+    public void Remove(Host through, Func<Member, bool> leaves) => cluster.RunUntil(() =>
+    {
+        if (through.Process?.Serving?.Members.FirstOrDefault(leaves) is not { } member)
+            return true;
+
+        cluster.Removed.Add(member.Id);
+        Call(through, serving => serving.Api.Changes.RemoveAsync(member.Id, CancellationToken.None));
+        return false;
+    });
+
+    /// <summary>Replaces a member by hand, as one must without --auto-bootstrap.</summary>
+    public void AddAgain(Host host, Host through)
+    {
+        host.HoldDown();
+        Remove(through, member => member.PeerUrls[0] == host.Url);
+        Call(through, serving => serving.Api.Changes.AddAsync([host.Url], isLearner: false, CancellationToken.None));
+        IEnumerable<Host> members = cluster.Hosts.Where(h => h == host || through.Process?.Serving?.Members.Any(m => m.PeerUrls[0] == h.Url) == true);
+        host.Flags = host.Flags with
+        {
+            InitialCluster = string.Join(',', members.Select(static h => $"{h.Name}={h.Url}")),
+            InitialClusterState = InitialClusterState.Existing,
+        };
+        host.Wipe();
+        cluster.RunUntil(() => host.Process?.Serving is not null, Repairs.ProofTime);
+    }
+
+    /// <summary>Runs <c>recover --yes</c> on a machine of its own.</summary>
+    /// <returns>Its error; empty for none.</returns>
+    public string Recover(RecoverOptions options, long interruptAfter = 200 * Scheduler.Second)
+    {
+        var terminal = new Host(cluster, "recover", VolumeCluster.UrlAt(200), Hosts[0].Flags);
+        using var output = new StringWriter();
+        cluster.Hosts.Add(terminal);
+        Task command = terminal.Run(parts => new RecoverCommand(options with { IsConfirmed = true }, parts, output).RunAsync());
+        cluster.RunUntil(() => command.IsCompleted, interruptAfter);
+        Exception? error = command.Exception?.InnerException;
+        terminal.Say($"prints:\n{output}{error?.Message}");
+        terminal.HoldDown();
+        cluster.Hosts.Remove(terminal);
+        return error is null or RecoveryException ? error?.Message ?? "" : throw new SimulationFailure("recover", error.Message, error);
+    }
+
+    private static Task? Send(Host host, Func<EtcdMember, Task> call)
+    {
+        Task? response = null;
+        if (host.Process is { Serving: { } member } process)
+            process.Do(() => response = call(member));
+
+        return response;
+    }
+
+    private void Call(Host host, Func<EtcdMember, Task> call)
+    {
+        Task? response = Send(host, call);
+        cluster.RunUntil(() => response?.IsCompleted != false, Repairs.ProofTime);
+    }
+
+    private Task? Put(Host host)
+    {
+        var put = new PutRequest { Key = ByteString.CopyFromUtf8($"{_writes.Count}") };
+        Task? response = Send(host, member => member.Node.ProposeAsync(RaftCommand.Create(RaftCommandKind.Put, put.ToByteArray())));
+        if (response is not null)
+            _writes.Add(response);
+
+        return response;
+    }
+}

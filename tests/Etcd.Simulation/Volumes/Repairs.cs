@@ -1,0 +1,116 @@
+using Etcd.Server.Hosting.Flags;
+using Etcd.Server.Lifecycle.DisasterRecovery;
+using Etcd.Simulation.Checkers;
+using Etcd.Simulation.Engine;
+
+namespace Etcd.Simulation.Volumes;
+
+/// <summary>
+/// An operator who ends all faults, and then only does what the members' logs, <c>recover</c> and <c>diagnose</c> say, until the cluster is
+/// healthy. The first two are read as text. Of <c>diagnose</c>, the advice for a lost quorum and for a member that is down is modeled.
+/// </summary>
+internal sealed class Repairs(VolumeCluster cluster, Deployment deployment)
+{
+    /// <summary>The bound in docs/lifecycle.md, with a restart and an election before it.</summary>
+    public const long ProofTime = 15 * Scheduler.Second;
+
+    private const int RoundsMax = 8;
+
+    private Host[] Hosts => deployment.Hosts;
+
+    public void Run()
+    {
+        cluster.Trace.Say("operator", "repairs");
+        Array.ForEach(Hosts, deployment.Update);
+        for (int round = 0; !deployment.BecomesHealthy(); round++)
+        {
+            cluster.Trace.Say("operator", cluster.Describe());
+            Host[] ready = deployment.Ready();
+            if (ready.FirstOrDefault(one => ready.Any(other => Knows(one, other) && one.Facts.Log.Contradicts(other.Facts.Log))) is { } split)
+                throw new SimulationFailure("split", $"{split.Name} and a peer with another history both acknowledge writes: {cluster.Describe()}");
+
+            if (round == RoundsMax || (ready.Length == 0 && !cluster.HasMistake))
+                throw new SimulationFailure("advice", $"has not led to a healthy cluster: {cluster.Describe()}");
+
+            if (ready.Length > 0)
+                Rejoin(ready[0], [.. Hosts.Where(host => !ready.Contains(host) || host.Facts.Log.Contradicts(ready[0].Facts.Log))]);
+            else if (cluster.Flags.AutoBootstrap)
+                Recover();
+            else
+                Force();
+        }
+    }
+
+    private static bool Says(string text, string words) => text.Contains(words, StringComparison.Ordinal);
+
+    /// <summary>Without --auto-bootstrap, the list means nothing to a member with data, and each start with new IDs or by force is deliberate.</summary>
+    private bool Knows(Host one, Host other) => cluster.Flags.AutoBootstrap
+        || (one.Process!.Serving!.Members.Any(m => m.Id == other.Facts.Member) && one.Facts.Log.Entries.Intersect(other.Facts.Log.Entries).Count() > cluster.FirstSize + 1);
+
+    private void Rejoin(Host serving, Host[] others)
+    {
+        deployment.Remove(serving, member => Hosts.All(host => host.Url != member.PeerUrls[0]));
+        if (cluster.Flags.AutoBootstrap)
+        {
+            foreach (Host host in others.Where(static host => host.Process is { IsWithdrawn: true } && Says(host.Advice, "restart this one with an empty data directory")))
+                host.Wipe();
+
+            return;
+        }
+
+        Array.ForEach(others, static host => host.HoldDown());
+        deployment.Remove(serving, member => others.Any(host => host.Url == member.PeerUrls[0]));
+        Array.ForEach(others, host => deployment.AddAgain(host, serving));
+    }
+
+    private void Recover()
+    {
+        var options = new RecoverOptions { WithoutArchive = Hosts.Any(static host => Says(host.Advice, "to accept their loss")) && cluster.Random.Chance(0.5) };
+        for (int attempt = 0; attempt < RoundsMax && deployment.Recover(options) is { Length: > 0 } error; attempt++)
+        {
+            if (Says(error, "then add --gone "))
+                options = options with { Gone = error.Split(' ')[^1].Split(',') };
+            else if (Says(error, "To discard it, stop it") || Says(error, "Stop those of the wrong one"))
+                Hosts.First(host => error.StartsWith(host.Name, StringComparison.Ordinal)).HoldDown();
+            else if (Says(error, "Choose one:"))
+                options = options with { Timeline = error.Split("--timeline ")[^1].Split(')')[0] };
+            else if (Says(error, "delete their volumes") || Says(error, "delete all volumes"))
+                Array.ForEach(Hosts, static host => host.Wipe());
+            else if (Says(error, "Start at least one"))
+                Hosts[0].Wipe();
+            else if (Says(error, "add --without-archive"))
+                options = options with { WithoutArchive = true, Timeline = "" };
+            else
+                break;
+        }
+
+        Array.ForEach(Hosts, static host => host.Start());
+    }
+
+    private void Force()
+    {
+        Array.ForEach(Hosts, static host => host.HoldDown());
+        if (Hosts.All(static host => Says(host.Advice, "give all members another --archive")))
+        {
+            cluster.Hosts.ForEach(static host => host.Flags = host.Flags with { Archive = new(host.Flags.Archive.Name + "+", "") });
+            Array.ForEach(Hosts, static host => host.Advice = "");
+            Array.ForEach(Hosts, static host => host.Start());
+            return;
+        }
+
+        foreach (Host newest in Hosts.Where(static host => host.Facts.Log.Last > 0).OrderByDescending(static host => host.Facts.Log.Last))
+        {
+            newest.Flags = newest.Flags with { ForceNewCluster = true };
+            newest.Start();
+            newest.Flags = newest.Flags with { ForceNewCluster = false };
+            if (newest.Process is not null)
+                return;
+
+            newest.HoldDown();
+        }
+
+        // No data is left.
+        Hosts[0].Flags = Hosts[0].Flags with { InitialCluster = VolumeCluster.InitialClusterAt(1, 1), InitialClusterState = InitialClusterState.New };
+        Hosts[0].Wipe();
+    }
+}

@@ -1,0 +1,34 @@
+using Etcd.Server.Archive;
+
+namespace Etcd.Simulation.Volumes;
+
+/// <summary>One process's access to the cluster's object store. An isolated machine cannot reach it.</summary>
+internal sealed class SimArchive(Dictionary<string, byte[]> objects, HostProcess process) : IArchiveTarget
+{
+    private readonly string _root = process.Parts.Options.Archive.Name + "/";
+
+    private Dictionary<string, byte[]> Objects =>
+        process.Host.IsIsolated || process.Host.Disk.HasCrashed ? throw new IOException("the archive does not respond") : objects;
+
+    public IReadOnlyList<string> List(string folder)
+    {
+        string prefix = _root + folder;
+        return
+        [
+            .. Objects.Keys.Where(name => name.StartsWith(prefix, StringComparison.Ordinal))
+                .Select(name => name[prefix.Length..(name.IndexOf('/', prefix.Length) is >= 0 and var slash ? slash + 1 : name.Length)])
+                .Distinct()
+                .Order(StringComparer.Ordinal),
+        ];
+    }
+
+    public byte[]? Read(string name) => Objects.GetValueOrDefault(_root + name);
+
+    public void Write(string name, ReadOnlyMemory<byte> content) => Objects[_root + name] = content.ToArray();
+
+    public void Delete(string name) => Objects.Remove(_root + name);
+
+    public void Dispose()
+    {
+    }
+}
