@@ -101,7 +101,6 @@ internal sealed class ScratchState : IDisposable
     /// <inheritdoc/>
     public void Dispose()
     {
-        _store.CloseFiles();
         _store.Dispose();
         _files.DeleteTree(_folder);
         _file.Dispose();

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using Etcd.Protocol.Errors;
 using Etcd.Server.Io;
 
 namespace Etcd.Server.Storage.Disk;
@@ -125,6 +126,7 @@ internal sealed class StoreFile
 
     /// <summary>Fills the buffer.</summary>
     /// <exception cref="StoreException">The file is too short, or the disk cannot read it.</exception>
+    /// <exception cref="EtcdErrorException">The file is closed.</exception>
     public void ReadExactly(Span<byte> buffer, long offset)
     {
         int read;
@@ -137,13 +139,28 @@ internal sealed class StoreFile
             // An unreadable sector is as lost as one with wrong bytes.
             throw new StoreException(StoreError.Corrupt, "store: " + e.Message, Path, offset);
         }
+        catch (ObjectDisposedException)
+        {
+            // A reader has outlasted its member. That must not count as corruption.
+            throw EtcdErrors.Stopped.ToException();
+        }
 
         if (read != buffer.Length)
             throw new StoreException(StoreError.Corrupt, "store: the file ends too early", Path, offset);
     }
 
     /// <inheritdoc cref="IDataFile.TryReadCached"/>
-    public bool TryReadCached(Span<byte> buffer, long offset) => _file.TryReadCached(buffer, offset);
+    public bool TryReadCached(Span<byte> buffer, long offset)
+    {
+        try
+        {
+            return _file.TryReadCached(buffer, offset);
+        }
+        catch (ObjectDisposedException)
+        {
+            return false;
+        }
+    }
 
     /// <summary>
     /// Checks the head of the file. Another version there is damage: the manifest, which was read first, has the version of the whole folder.
@@ -166,7 +183,7 @@ internal sealed class StoreFile
     /// <summary>Ends a <see cref="Pin"/>. Any thread.</summary>
     public void Unpin() => Interlocked.Decrement(ref _pins);
 
-    /// <summary>Closes the file. It must have no readers left.</summary>
+    /// <summary>Closes the file. Later reads fail.</summary>
     public void Close()
     {
         IsClosed = true;

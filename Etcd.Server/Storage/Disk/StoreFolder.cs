@@ -108,18 +108,14 @@ internal sealed class StoreFolder : IDisposable
         }
     }
 
-    /// <summary>Releases the folder.</summary>
+    /// <summary>Releases the folder and closes its files, even pinned ones: Windows renames no directory that has an open file.</summary>
     public void Dispose()
-    {
-        _lock?.Dispose();
-        _lock = null;
-    }
-
-    /// <summary>Closes the segment files, which <see cref="Dispose"/> leaves to late readers. The store must have none.</summary>
-    public void CloseFiles()
     {
         lock (_opened)
             _opened.ForEach(static file => file.Close());
+
+        _lock?.Dispose();
+        _lock = null;
     }
 
     /// <summary>Writes down a loss for the next start, if the disk allows it. Any thread.</summary>

@@ -6,6 +6,7 @@ using Etcd.Server.Hosting;
 using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Hosting.Listeners;
 using Etcd.Server.Hosting.SocketThread;
+using Etcd.Server.Io;
 using Etcd.Server.Io.Os;
 using Etcd.Server.Primitives;
 using Etcd.TestKit.Network;
@@ -53,12 +54,13 @@ internal sealed class ApiHost : IAsyncDisposable
         TimeProvider? clock = null,
         ILogger? log = null,
         ILoggerFactory? serverLog = null,
-        SocketThreadLoad? load = null)
+        SocketThreadLoad? load = null,
+        IFileSystem? files = null)
     {
         DirectoryInfo folder = Directory.CreateTempSubdirectory("etcd-api-");
         var options = new ServerOptions { DataDir = folder.FullName, ListenClientUrls = [EtcdUrl.Parse("http://127.0.0.1:0")], UnsafeNoFsync = true };
         options = configure?.Invoke(options) ?? options;
-        EtcdMember member = MemberThreads.Open(options, OsFileSystem.Instance, clock ?? TimeProvider.System, log ?? NullLogger.Instance);
+        EtcdMember member = MemberThreads.Open(options, files ?? OsFileSystem.Instance, clock ?? TimeProvider.System, log ?? NullLogger.Instance);
         WebApplication server = ClientServer.Build(options, member, serverLog ?? NullLoggerFactory.Instance, load);
         await server.StartAsync(Cancel);
         member.Start();
