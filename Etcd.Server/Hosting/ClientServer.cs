@@ -162,6 +162,12 @@ internal static class ClientServer
         {
             await started.WaitAsync(http.RequestAborted);
         }
+        catch (EtcdErrorException) when (CallAnswer.IsCall(http.Request))
+        {
+            // An aborted stream is Internal to gRPC clients, which retry only Unavailable.
+            await CallAnswer.EndAsync(http, EtcdErrors.Stopped.ToStatus());
+            return;
+        }
         catch (EtcdErrorException)
         {
             // The member stopped before it had started: drop the connection, as if nothing listened.
