@@ -19,6 +19,10 @@ internal sealed partial class MemberFigures
             "1 for each member that this member is connected to, itself included; 0 for the others.",
             () => api.Status.Members.Select(m => new Sample(IsConnected(m) ? 1 : 0, ("member_id", m.Id.ToString()), ("member_name", m.Name))))
             .As("etcd.server.cluster.member_connected", "1"),
+        Gauge(
+            "etcd_server_origin_timestamp_seconds",
+            "When this member restored its cluster automatically, or founded it empty beside other clusters' archived data, in Unix time.",
+            () => _metrics.Origin is { } origin ? [new Sample(origin.Second, ("origin", origin.Kind))] : []),
     ];
 
     /// <summary>The others cannot see that a member is stalled, so it leaves itself out. The lowest value in a cluster counts.</summary>

@@ -71,6 +71,12 @@ internal sealed record MemberMetrics
     /// <summary>Returns the earliest expiry in each certificate file.</summary>
     public Func<IEnumerable<(string Flag, double UnixSeconds)>> CertificateExpiry { get; init; } = static () => [];
 
+    /// <summary>
+    /// How and when, in Unix time, this member began its cluster: <c>auto_restore</c> or <c>empty_beside_archive</c>; null in all other cases.
+    /// Set it before the metrics are served.
+    /// </summary>
+    public (string Kind, long Second)? Origin { get; set; }
+
     /// <summary>Damage to the store, and repairs.</summary>
     public IntegrityMetrics Integrity { get; } = new();
 
