@@ -22,6 +22,10 @@ internal sealed partial class EtcdMember
         if (_settings.ArchiveTarget(MemberId, _host.Files, _archiveAbandoned.Token) is not { } target)
             return null;
 
+        var bookmark = new ArchiveBookmark(_host.Files, _settings.Folders.Member, _options.Archive.Name, _recovered.IsNew, _archiveAbandoned.Token);
+        if (_recovered.Forced is not null)
+            bookmark.Overrule();
+
         var switched = new SwitchedStates(_clock);
         _machine.AfterSwitch = switched.Add;
         return new ArchiveWriter(new ArchiveParts
@@ -34,15 +38,13 @@ internal sealed partial class EtcdMember
             Store = Store,
             Owner = new MemberMetadata(MemberId, ClusterId),
             Founders = _options.AutoBootstrap ? [.. ClusterBootstrap.Listed(_options).Select(static m => m.Id)] : [],
-            IsForced = _recovered.Forced is not null,
             HasReplayed = () => HasReplayed,
             Terms = () => _terms.Newest(TermsCompared),
             Knows = id => _cluster.Current.Find(id) is not null || _cluster.Current.Removed.Contains(id),
             Others = () => Members.Where(m => m.Id != MemberId).Select(m => (m.Id, _peers.ActiveFor(m.Id))),
             Files = _host.Files,
             LogFolder = _recovered.Wal.Directory,
-            Bookmark = new ArchiveBookmark(
-                _host.Files, _settings.Folders.Member, _options.Archive.Name, _recovered.IsNew, _archiveAbandoned.Token),
+            Bookmark = bookmark,
             Export = ExportAsync,
             Hashes = _upkeep.Hashes,
             Clock = _clock,

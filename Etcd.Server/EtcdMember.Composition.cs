@@ -62,7 +62,10 @@ internal sealed partial class EtcdMember
         _starts = bootstrap.Starts ?? new StartRecords(host.Files, settings.Folders.Member, !_options.UnsafeNoFsync);
         _starts.TakePart();
         if (recovered.Forced is not null)
+        {
+            _starts.Acquit();
             _starts.SpendForce();
+        }
 
         NameNewHistory(bootstrap.Self);
         _termsFile = new TermsFile(host.Files, settings.Folders.Member, !_options.UnsafeNoFsync);
@@ -144,6 +147,7 @@ internal sealed partial class EtcdMember
             Peers = _peers.Metrics,
             Grpc = new GrpcMetrics(_options.Metrics == MetricsDetail.Extensive) { SlowCall = _options.WarningUnaryRequestDuration, Slow = _slow.Called },
             HidesCallers = _options.HidesCallers,
+            Origin = _starts.Origin,
             CommandLine = _options.CommandLine,
             SlowRead = _options.WarningApplyDuration,
             PendingProposals = () => _node.PendingProposals,

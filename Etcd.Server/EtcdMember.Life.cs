@@ -420,7 +420,8 @@ internal sealed partial class EtcdMember
         }
         catch (Exception e) when (e is not (EtcdErrorException or OperationCanceledException))
         {
-            // The data differ.
+            // The data differ, unless a stop has interrupted the comparison.
+            _stopping.Token.ThrowIfCancellationRequested();
             _node.Fail(e);
             throw EtcdErrors.Stopped.ToException();
         }

@@ -34,9 +34,11 @@ internal sealed partial class EtcdMember
     }
 
     /// <summary>As <see cref="Describe"/>, and finds out whether there is a quorum.</summary>
-    public async Task<MemberReport> ReportAsync(CancellationToken cancellation)
+    /// <param name="catchesUp">Whether a quorum counts only if this member has applied all that it has committed.</param>
+    /// <param name="cancellation">Cancels the wait.</param>
+    public async Task<MemberReport> ReportAsync(bool catchesUp, CancellationToken cancellation)
     {
-        bool hasQuorum = (HasReplayed || _node.IsDamaged) && !_node.Leader.IsNone && await HasQuorumAsync(cancellation);
+        bool hasQuorum = (HasReplayed || _node.IsDamaged) && !_node.Leader.IsNone && await HasQuorumAsync(catchesUp, cancellation);
         return Describe() with { HasQuorum = hasQuorum };
     }
 
@@ -103,13 +105,16 @@ internal sealed partial class EtcdMember
             _node.Stop();
     }
 
-    private async Task<bool> HasQuorumAsync(CancellationToken cancellation)
+    private async Task<bool> HasQuorumAsync(bool catchesUp, CancellationToken cancellation)
     {
         using var limit = new CancellationTokenSource(TimeSpan.FromMilliseconds(ElectionTimeoutsToProveQuorum * _options.ElectionMilliseconds), _clock);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellation);
         try
         {
             await _node.ConfirmLeaderAsync(either.Token);
+            if (catchesUp)
+                await _node.LinearizeAsync(either.Token);
+
             return true;
         }
         catch (Exception e) when (e is EtcdErrorException or OperationCanceledException)

@@ -155,9 +155,7 @@ internal static class EtcdProgram
         var ports = new MemberPorts(options, logging, log);
         CancellationToken token = stopping.Token;
         Task<int> running = Task.Run(() => ports.RunAsync(token));
-        if (await Task.WhenAny(running, stop.Task) == running)
-            return await running;
-
+        await Task.WhenAny(running, stop.Task);
         ServiceManager.Notify(ServiceState.Stopping, log);
         await stopping.CancelAsync();
         // Opening or recovering a large directory takes long. To exit meanwhile is the same to it as a kill: the next start begins again.

@@ -13,8 +13,11 @@ internal static class StatusEndpoints
     /// <returns>Null if the request is for the member.</returns>
     public static Task? TryServe(HttpContext http, ProcessStatus status, bool recovers)
     {
-        if (PeerReply.Head(http.Request) is { Urls: { Length: > 0 } urls } head && PeerIdentity.TryParseId(head.From, out MemberId from))
-            status.OnDialed(new PeerAddress(from, urls.Split(',')));
+        if (PeerReply.Head(http.Request) is { Urls: { Length: > 0 } urls } head
+            && PeerIdentity.TryParseId(head.From, out MemberId from) && PeerIdentity.TryParseId(head.ClusterId, out MemberId cluster))
+        {
+            status.OnDialed(new PeerAddress(from, urls.Split(',')), cluster.Value);
+        }
 
         return http.Request.Path.Value switch
         {

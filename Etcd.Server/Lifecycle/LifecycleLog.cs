@@ -30,8 +30,11 @@ internal static partial class LifecycleLog
     public static partial void OtherUrls(ILogger log, string localMemberId, IEnumerable<string> advertisedPeerUrls, IEnumerable<string> memberPeerUrls);
 
     [LoggerMessage(1176, LogLevel.Error, "failed to save the verdict against this member's data; retrying. Do not restart it: it would serve that data again")]
-    public static partial void VerdictNotSaved(ILogger log, string error);
+    public static partial void VerdictNotSaved(ILogger log, string verdict, string error);
 
     [LoggerMessage(1177, LogLevel.Warning, "the archive has data of other clusters only; starting empty despite --auto-restore")]
     public static partial void ForeignArchive(ILogger log, string advice);
+
+    [LoggerMessage(1178, LogLevel.Warning, "failed to compare this member's history with a peer's")]
+    public static partial void SurveyFailed(ILogger log, Exception error);
 }

@@ -130,14 +130,14 @@ internal static class LifecycleRules
         foreach (Sighting seen in facts.Peers)
         {
             // A copy that became a cluster of its own has the same cluster ID. Only --auto-bootstrap keeps the list up to date.
-            bool isListed = flags.AutoBootstrap && UrlComparison.Overlap(seen.Urls, ListedUrls(flags));
-            if (seen.Report is not { } peer || !(isListed || peer.HasMemberAt(InitialCluster.Advertised(flags))))
+            bool isPeer = own.HasMemberAt(seen.Urls) || (flags.AutoBootstrap && UrlComparison.Overlap(seen.Urls, ListedUrls(flags)));
+            if (seen.Report is not { } peer || !(isPeer || peer.HasMemberAt(InitialCluster.Advertised(flags))))
                 continue;
 
             string who = $"member {peer.Member:x} at {seen.Urls[0]}";
-            switch (Histories.Compare(own, peer, flags.AutoBootstrap))
+            switch (Histories.Compare(own, peer))
             {
-                case Kinship.Successor when isListed:
+                case Kinship.Successor when isPeer:
                     return Withdraw(HistoryFault.Removed, $"{who} has continued this cluster without member {own.Member:x}, after a recovery or a forced start");
                 case Kinship.Remover:
                     return Withdraw(HistoryFault.Removed, $"{who} knows that member {own.Member:x} was removed");
@@ -171,7 +171,8 @@ internal static class LifecycleRules
         // Diverged data may be the newest, so only an operator gives it up.
         HistoryFault.Diverged => new(NextStep.Withdraw),
         // A removed member that went on asking would return when the others are restarted with the shorter list.
-        HistoryFault.Removed when facts.IsRetired == false || !InitialCluster.Of(flags).Members.ContainsKey(flags.Name) => new(NextStep.Withdraw),
+        HistoryFault.Removed when facts.IsRetired == false || InitialCluster.Of(flags).Members.Count == 1
+            || !InitialCluster.Of(flags).Members.ContainsKey(flags.Name) => new(NextStep.Withdraw),
         _ => new(facts.IsRetired == true ? NextStep.Replace : NextStep.Wait),
     };
 

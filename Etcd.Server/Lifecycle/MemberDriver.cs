@@ -2,6 +2,7 @@ using Etcd.Server.Hosting;
 using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Lifecycle.Bootstrap;
 using Etcd.Server.Lifecycle.DisasterRecovery;
+using Etcd.Server.Peers;
 using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
 
@@ -22,6 +23,7 @@ internal sealed class MemberDriver(LifecycleParts parts, ProcessStatus status, I
     // A verdict that the disk has not taken yet.
     private Verdict? _unsaved;
     private bool _hasRun;
+    private bool _hasNotedFailure;
 
     /// <summary>Whether a leader that is told to stop transfers its leadership first.</summary>
     public bool HandsOver { get; init; } = true;
@@ -42,13 +44,13 @@ internal sealed class MemberDriver(LifecycleParts parts, ProcessStatus status, I
                 else if (await LiveAsync(life.Token) is { } exitCode)
                     return exitCode;
             }
-            catch (OperationCanceledException) when (life.IsCancellationRequested)
+            catch (Exception e) when (e is OperationCanceledException or PeerCallException && life.IsCancellationRequested)
             {
                 // A stop ends the loop, and an order begins its next round.
             }
         }
 
-        return 0;
+        return _unsaved is null ? 0 : 1;
     }
 
     /// <returns>The exit code; null to start again from what the data directory holds.</returns>
@@ -122,10 +124,10 @@ internal sealed class MemberDriver(LifecycleParts parts, ProcessStatus status, I
         end.ThrowIfCancellationRequested();
         status.Show(MemberState.Starting, status.Answer);
         EtcdMember member = ports.Open(bootstrap with { Starts = parts.Starts });
-        _hasRun = true;
+        (_hasRun, _hasNotedFailure) = (true, false);
         try
         {
-            // An operator has overruled the verdict, if there was one. A forced start is durable by now.
+            // An operator has overruled the verdict, if there was one.
             parts.Starts.Acquit();
             OpenFacts facts = await survey.BeforeStartAsync(member.Stored);
             if (member.ContinuesAfter(parts.Decide(facts)))
@@ -139,25 +141,18 @@ internal sealed class MemberDriver(LifecycleParts parts, ProcessStatus status, I
         }
         finally
         {
-            SaveVerdict(member);
+            NoteFailure(member);
             await member.DisposeAsync();
-            // Proof may also arrive while the member stops.
-            SaveVerdict(member);
+            // The member may also fail while it stops.
+            NoteFailure(member);
             await ports.CloseAsync();
         }
 
-        switch (member.Failure)
-        {
-            case null or WrongHistoryException:
-                HostingLog.Closed(parts.Log, Options.Name, Options.EffectiveDataDir);
-                return null;
-            case ClusterStartException refusal:
-                HostingLog.FailedToStart(parts.Log, refusal);
-                return 1;
-            case var failure:
-                HostingLog.MemberFailed(parts.Log, failure);
-                return 1;
-        }
+        if (member.Failure is not (null or WrongHistoryException))
+            return 1;
+
+        HostingLog.Closed(parts.Log, Options.Name, Options.EffectiveDataDir);
+        return null;
     }
 
     private async Task ServeAsync(EtcdMember member, CancellationToken end)
@@ -167,7 +162,7 @@ internal sealed class MemberDriver(LifecycleParts parts, ProcessStatus status, I
         using var watching = new CancellationTokenSource();
         Task watch = WatchPeersAsync(member, watching.Token);
         await member.Ended.WaitAtMostAsync(Timeout.InfiniteTimeSpan, parts.Clock, end);
-        SaveVerdict(member);
+        NoteFailure(member);
         watching.CancelInline();
 
         member.BeginStop();
@@ -185,25 +180,45 @@ internal sealed class MemberDriver(LifecycleParts parts, ProcessStatus status, I
     private async Task WatchPeersAsync(EtcdMember member, CancellationToken end)
     {
         var survey = new PeerSurvey(parts, status, end);
-        try
+        while (!end.IsCancellationRequested)
         {
-            do
+            try
+            {
                 await Task.Delay(2 * Pause, parts.Clock, end);
-            while (await survey.WhileRunningAsync(member) is not { } facts || member.ContinuesAfter(parts.Decide(facts)));
-        }
-        catch (OperationCanceledException)
-        {
-            // The member has ended.
+                if (await survey.WhileRunningAsync(member) is { } facts && !member.ContinuesAfter(parts.Decide(facts)))
+                    return;
+            }
+            catch (Exception e)
+            {
+                // A malformed report must stop neither the member nor the watch.
+                if (!end.IsCancellationRequested)
+                    LifecycleLog.SurveyFailed(parts.Log, e);
+            }
         }
     }
 
-    private void SaveVerdict(EtcdMember member)
+    /// <summary>Stores a verdict or logs an error, once, before a bad disk can hang the shutdown.</summary>
+    private void NoteFailure(EtcdMember member)
     {
-        if (member.Failure is not WrongHistoryException proof || parts.Starts.Verdict is not null)
+        if (_hasNotedFailure || member.Failure is not { } failure)
             return;
 
-        _unsaved = new Verdict(proof.Fault, proof.Message, member.MemberId, member.ClusterId, Verdict.ArchiveOf(Options));
-        TrySaveVerdict();
+        _hasNotedFailure = true;
+        switch (failure)
+        {
+            case WrongHistoryException proof:
+                _unsaved = new Verdict(proof.Fault, proof.Message, member.MemberId, member.ClusterId, Verdict.ArchiveOf(Options));
+                if (TrySaveVerdict() is { } error)
+                    LifecycleLog.VerdictNotSaved(parts.Log, proof.Message, error);
+
+                break;
+            case ClusterStartException:
+                HostingLog.FailedToStart(parts.Log, failure);
+                break;
+            default:
+                HostingLog.MemberFailed(parts.Log, failure);
+                break;
+        }
     }
 
     /// <returns>Why it is not saved; null if it is.</returns>
@@ -226,6 +241,7 @@ internal sealed class MemberDriver(LifecycleParts parts, ProcessStatus status, I
     private async Task<int?> WithdrawAsync(Verdict verdict, PeerSurvey survey, CancellationToken end)
     {
         status.Show(verdict);
+        status.Forget(status.Dialers);
         bool isRemoved = verdict.Fault == HistoryFault.Removed;
         if (Options.AutoBootstrap || _unsaved is not null)
             await ports.ServeIdleAsync();
@@ -235,11 +251,8 @@ internal sealed class MemberDriver(LifecycleParts parts, ProcessStatus status, I
 
         LifecycleLog.Withdrawn(parts.Log, Options.EffectiveDataDir, Advice.For(Options, verdict));
         // After an exit, the next process would serve the data again.
-        for (string? logged = null; TrySaveVerdict() is { } error; await Task.Delay(Pause, parts.Clock, end))
-        {
-            if (error != logged)
-                LifecycleLog.VerdictNotSaved(parts.Log, logged = error);
-        }
+        while (TrySaveVerdict() is not null)
+            await Task.Delay(Pause, parts.Clock, end);
 
         Decision decision = parts.Decide(new WithdrawnFacts(verdict));
         while (decision.Step == NextStep.Wait)

@@ -58,7 +58,8 @@ internal sealed class PeerSurvey(LifecycleParts parts, ProcessStatus status, Can
     {
         Member[] dialers = status.Dialers;
         status.Forget(dialers);
-        Sighting[] peers = await SightAsync((parts.Options.AutoBootstrap ? status.Listed : []).Concat(dialers).DistinctBy(static m => m.PeerUrls[0]).Where(
+        Member[] known = [.. member.Members.Where(m => m.Id != member.MemberId), .. parts.Options.AutoBootstrap ? status.Listed : [], .. dialers];
+        Sighting[] peers = await SightAsync(known.DistinctBy(static m => string.Join(',', m.PeerUrls)).Where(
             peer => !member.Members.Any(m => UrlComparison.Overlap(m.PeerUrls, peer.PeerUrls) && member.Peers.ActiveFor(m.Id) is not null)));
         return peers.Length > 0 ? new OpenFacts(member.Describe(), peers) : null;
     }

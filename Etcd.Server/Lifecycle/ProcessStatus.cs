@@ -62,9 +62,11 @@ internal sealed class ProcessStatus(LifecycleParts parts)
 
     public void Show(Verdict verdict) => _shown = new(verdict.State, Verdict: verdict);
 
-    public void OnDialed(PeerAddress peer)
+    public void OnDialed(PeerAddress peer, ulong cluster)
     {
-        if (_dialers.Count < DialersMax)
+        // Another cluster may still dial this URL.
+        ulong own = _shown.Member?.ClusterId ?? _shown.Verdict?.Cluster ?? cluster;
+        if (cluster == own && _dialers.Count < DialersMax)
             _dialers[peer.Member] = new Member(peer.Member, peer.Urls, IsLearner: false, peer.Urls[0], ClientUrls: []);
     }
 
@@ -83,7 +85,7 @@ internal sealed class ProcessStatus(LifecycleParts parts)
             return new MemberReport(MemberState.Recovering);
 
         Shown shown = _shown;
-        MemberReport report = shown.Member is { } member ? await member.ReportAsync(cancellation)
+        MemberReport report = shown.Member is { } member ? await member.ReportAsync(catchesUp: !forRecovery, cancellation)
             : new(shown.State) { IsBehindArchive = shown.Verdict?.Fault == HistoryFault.BehindArchive };
         if (forRecovery && report is { HasQuorum: false, Condition: not (MemberState.Waiting or MemberState.Starting) })
             report = await StoredLog.DescribeAsync(report, parts, cancellation);
@@ -94,7 +96,7 @@ internal sealed class ProcessStatus(LifecycleParts parts)
     /// <returns>Why the order is refused; null if it is accepted.</returns>
     public async Task<string?> OrderAsync(RecoveryOrder order, CancellationToken cancellation)
     {
-        MemberReport report = await ReportAsync(forRecovery: false, cancellation);
+        MemberReport report = await ReportAsync(forRecovery: true, cancellation);
         if (report.HasQuorum || report.Condition == MemberState.Starting)
             return report.HasQuorum ? "it has a quorum" : "it is starting";
 

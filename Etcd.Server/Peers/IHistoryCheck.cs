@@ -28,6 +28,10 @@ internal interface IHistoryCheck
     /// <param name="header">The header of its own request, which has all that release 0.2.0 sends.</param>
     bool AdmitsSnapshot(ref Message message, string header);
 
+    /// <summary>Whether to believe a peer that says that this member was removed.</summary>
+    /// <param name="incarnations">The peer's <see cref="PeerHeaders.Incarnations"/>, which name it.</param>
+    bool BelievesRemoval(string incarnations);
+
     /// <summary>Whether to send a message as a request, which compares the terms again, even if a stream is open.</summary>
     bool NeedsRequest(MessageType type);
 

@@ -45,6 +45,9 @@ internal sealed class ArchiveBookmark
     /// <summary>What the member last saw at the archive's place.</summary>
     public ArchiveRoot Root { get; private set; }
 
+    /// <summary>See <see cref="Overrule"/>.</summary>
+    public bool IsOverruled { get; private set; }
+
     public void Save(ArchiveRoot root)
     {
         Root = root;
@@ -53,14 +56,21 @@ internal sealed class ArchiveBookmark
 
     public void Save(TimelineName lineage)
     {
-        _lineage = lineage.ToString();
+        (_lineage, IsOverruled) = (lineage.ToString(), false);
+        Save();
+    }
+
+    /// <summary>An operator has chosen the member's data. Until that is in a lineage, the old one is no proof against it, even after a restart.</summary>
+    public void Overrule()
+    {
+        IsOverruled = true;
         Save();
     }
 
     private void Save()
     {
         _closed.ThrowIfCancellationRequested();
-        string content = $"{_lineage}\n{Root}\n{_place}";
+        string content = $"{(IsOverruled ? "" : _lineage)}\n{Root}\n{_place}";
         if (content == _saved)
             return;
 

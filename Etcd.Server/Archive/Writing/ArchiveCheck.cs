@@ -22,7 +22,7 @@ internal sealed class ArchiveCheck(ArchiveParts parts, ArchiveView view)
         Timeline? successor = lineage.Timelines.LastOrDefault(timeline => timeline.LastIndex > parts.Node.Applied
             && !parts.Knows(timeline.Name.Member)
             && lineage.Timelines.Any(earlier => earlier.Tags.Contains(TagNames.Recovery(timeline.Name.Member))));
-        if (successor is null || parts.IsForced)
+        if (successor is null || parts.Bookmark.IsOverruled)
             return false;
 
         parts.Node.Fail(new WrongHistoryException(
@@ -33,11 +33,12 @@ internal sealed class ArchiveCheck(ArchiveParts parts, ArchiveView view)
     /// <summary>Returns true once the archive is known to have no proof. With proof, it stops the member.</summary>
     public bool TryPass()
     {
-        if (parts.IsForced || parts.Bookmark.Lineage is not { } id)
+        if (parts.Bookmark.IsOverruled || parts.Bookmark.Lineage is not { } id)
             return true;
 
         _listed ??= [.. view.Lineages(createsRoot: false).Where(static l => l.WasRestorable)];
-        if (_listed.FirstOrDefault(l => l.Id == id) is not { } own)
+        // After a conflict, the entries may be a copy's.
+        if (_listed.FirstOrDefault(l => l.Id == id) is not { Current.Conflict: null } own)
             return true;
 
         if (!parts.HasReplayed() || parts.Node.Failed.IsCompleted || StopsForSuccessor(parts, own))
@@ -54,9 +55,9 @@ internal sealed class ArchiveCheck(ArchiveParts parts, ArchiveView view)
         if (_compared == (newest.Term, newest.Fingerprint, isConfirmed))
             return false;
 
-        // The cluster may have left the lineage for a later one while this member was down.
+        // The cluster may have left the lineage to a copy, which this member need not have noticed yet.
         Timeline end = own.Current;
-        bool?[] fits = [.. _listed.Select(static l => l.Current).Where(t => t.LastSecond >= end.LastSecond).Select(t => Fits(t, terms, applied))];
+        bool?[] fits = [.. _listed.Where(l => l.Id == id || (l.IsFork && l.Id.Began > id.Began)).Select(l => Fits(l.Current, terms, applied))];
         _compared = (newest.Term, newest.Fingerprint, isConfirmed);
         if (fits.Contains(true))
             return true;
@@ -75,12 +76,7 @@ internal sealed class ArchiveCheck(ArchiveParts parts, ArchiveView view)
     /// <returns>Whether the timeline has nothing against the member; null if it is longer than the member's log.</returns>
     private bool? Fits(Timeline timeline, TermSpan[] terms, LogIndex applied)
     {
-        Entry? last = EntryAt(timeline, timeline.LastIndex);
-        // After a conflict, the entries may be a copy's. In a later epoch, an operator has chosen the member's data.
-        if (timeline.Conflict is not null || last?.Term.Epoch < parts.Node.Term.Epoch)
-            return true;
-
-        if (last is { } entry && terms.LastOrDefault(span => span.First < entry.Index) is { First.Value: > 0 } shared)
+        if (EntryAt(timeline, timeline.LastIndex) is { } entry && terms.LastOrDefault(span => span.First < entry.Index) is { First.Value: > 0 } shared)
         {
             // Both histories may have continued with the same term, at the same index.
             bool differs = EntryAt(timeline, shared.First.Next) is { } second

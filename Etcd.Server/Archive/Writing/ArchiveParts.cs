@@ -34,9 +34,6 @@ internal sealed record ArchiveParts
     /// <summary>Whether an ID is or was that of a member of this cluster.</summary>
     public required Func<MemberId, bool> Knows { get; init; }
 
-    /// <summary>Whether an operator has chosen the member's data with --force-new-cluster.</summary>
-    public required bool IsForced { get; init; }
-
     /// <summary>Whether the member has applied all that it had committed before its start.</summary>
     public required Func<bool> HasReplayed { get; init; }
 

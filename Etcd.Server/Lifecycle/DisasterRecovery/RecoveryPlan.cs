@@ -1,3 +1,4 @@
+using Etcd.Server.Lifecycle.History;
 using Etcd.Server.Primitives;
 
 namespace Etcd.Server.Lifecycle.DisasterRecovery;
@@ -26,12 +27,12 @@ internal sealed record RecoveryPlan(Sighting First, RecoveryOrder Order)
         Refuse(members.Where(static s => s.Report?.Condition == MemberState.Starting), "{0}: still starting. Try again later");
         Refuse(members.Where(static s => s.IsUnable), "{0}: cannot report its data. It needs this release and --auto-bootstrap; or stop it, and name it in --gone");
         Sighting[] running = [.. members.Where(static s => s.Report?.Condition == MemberState.Running)];
-        foreach (Sighting member in running)
+        // Only the newest log can win an election, and an older one may have an outdated list of voters.
+        if (running.MaxBy(static s => (s.Report!.Term, s.Report.Index))?.Report is { } newest)
         {
-            ulong[] voters = [.. member.Report!.Voters().Select(static m => m.Id)];
-            Sighting[] present = [.. running.Where(s => voters.Contains(s.Report!.Member))];
-            if (present.Length > voters.Length / 2)
-                Refuse(present, "a quorum responds: {0}. If it elects no leader, see these members' logs");
+            Sighting[] present = [.. running.Where(s => newest.Voters().Any(m => m.Id == s.Report!.Member) && !Histories.Contradict(newest, s.Report!))];
+            if (present.Length > newest.Voters().Length / 2)
+                Refuse(present, "a quorum responds: {0}. If it elects no leader, see these members' logs. To recover anyway, stop all but one, and name them in --gone");
         }
 
         if (members.All(static s => s.Report is null))
@@ -75,7 +76,7 @@ internal sealed record RecoveryPlan(Sighting First, RecoveryOrder Order)
         if (archive is not null || survivors.Any(static s => s.Report!.Condition != MemberState.Diverged))
         {
             Refuse(
-                survivors.Where(static s => s.Report!.Condition == MemberState.Diverged),
+                survivors.Where(s => s.Report!.Condition == MemberState.Diverged || (newest is not null && Histories.Contradict(newest.Report!, s.Report))),
                 "{0} has a different history from the other members, and perhaps from the archive. To keep its data, stop the other members that have data, "
                 + "and add --without-archive. To discard it, stop it and name it in --gone");
         }

@@ -21,30 +21,34 @@ internal enum Kinship
     /// <summary>They have parted.</summary>
     Rival,
 
-    /// <summary>They have parted, and the peer's has more changes of the members. At most one of two rivals is the newer.</summary>
+    /// <summary>They have parted, and the peer's has a later epoch, or more changes of the members. At most one of two rivals is the newer.</summary>
     NewerRival,
 }
 
 /// <summary>Compares the reports of two members (docs/internals/raft.md, Two quorums). Pure.</summary>
 internal static class Histories
 {
-    /// <param name="own">The member.</param>
-    /// <param name="peer">The peer.</param>
-    /// <param name="foundsUnasked">Whether the member may have founded its cluster only because nobody responded.</param>
-    public static Kinship Compare(MemberReport own, MemberReport peer, bool foundsUnasked)
+    public static Kinship Compare(MemberReport own, MemberReport peer)
     {
-        List<TermSpan> ours = TermsFile.Parse(own.Terms ?? ""), theirs = TermsFile.Parse(peer.Terms ?? "");
-        // A member that is still catching up with its own addition knows too little.
-        if (peer.Cluster != own.Cluster || peer.Member == own.Member || !own.HasMember(own.Member) || !peer.HasMember(peer.Member) || theirs is not [.., var newest])
+        List<TermSpan> ours = TermsOf(own), theirs = TermsOf(peer);
+        if (peer.Cluster != own.Cluster || peer.Member == own.Member || !peer.HasMember(peer.Member) || theirs is not [.., var newest])
             return Kinship.None;
 
-        ulong epoch = new Term(own.Term).Epoch;
-        if (newest.Term.Epoch != epoch)
-            return newest.Term.Epoch > epoch && !peer.HasMember(own.Member) ? Kinship.Successor : Kinship.None;
+        // A member that has not caught up with its own addition has nothing to compare. A peer with a quorum has applied that addition.
+        if (!own.HasMember(own.Member))
+            return peer.HasQuorum && !peer.HasMember(own.Member) ? Kinship.Remover : Kinship.None;
 
-        // A cluster that was restored from a snapshot has the old IDs, but no entry in common, and none at index 1.
-        bool isRelated = epoch > 0 || (foundsUnasked && ours is [{ First.Value: 1 }, ..])
-            || ours.Where(static span => span.Fingerprint != 0).IntersectBy(theirs.Select(Beginning), Beginning).Any();
+        ulong epoch = new Term(own.Term).Epoch;
+        bool isChosenLater = newest.Term.Epoch > epoch;
+        if (isChosenLater && !peer.HasMember(own.Member))
+            return peer.HasQuorum || !BeginsWithRestore(ours) ? Kinship.Successor : Kinship.None;
+
+        if (newest.Term.Epoch < epoch)
+            return Kinship.None;
+
+        // Without an entry in common, the member may have been restored, or the peer may be left over from an earlier cluster with the same IDs.
+        bool isRelated = ours.Where(static span => span.Fingerprint != 0).IntersectBy(theirs.Select(Beginning), Beginning).Any()
+            || (peer.HasQuorum && (epoch > 0 || ours is [{ First.Value: 1 }, ..]));
         if (!isRelated)
             return Kinship.None;
 
@@ -54,10 +58,21 @@ internal static class Histories
 
         // Of two members of one history, the later one knows the earlier.
         bool areStrangers = !peer.HasMember(own.Member) && !own.HasMember(peer.Member);
-        return !areStrangers && new CommittedTerms(ours).FindContradiction(theirs) is null ? Kinship.Same
-            : RankOf(peer).CompareTo(RankOf(own)) > 0 ? Kinship.NewerRival
+        return !areStrangers && !Contradict(own, peer) ? Kinship.Same
+            : isChosenLater || RankOf(peer).CompareTo(RankOf(own)) > 0 ? Kinship.NewerRival
             : Kinship.Rival;
     }
+
+    public static bool Contradict(MemberReport one, MemberReport other) =>
+        new CommittedTerms(TermsOf(one)).FindContradiction(TermsOf(other)) is not null;
+
+    /// <summary>
+    /// Whether a record of terms may be that of a cluster that was restored from a snapshot. Such a log lacks its first entries, one for each
+    /// member. It has the founders' IDs again, which a member of the earlier cluster may know as removed.
+    /// </summary>
+    public static bool BeginsWithRestore(IReadOnlyList<TermSpan> terms) => terms is [] or [{ First.Value: > 1 and <= 10 }, ..];
+
+    private static List<TermSpan> TermsOf(MemberReport report) => TermsFile.Parse(report.Terms ?? "");
 
     private static TermSpan Beginning(TermSpan span) => span with { Last = default };
 

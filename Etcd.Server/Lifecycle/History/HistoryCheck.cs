@@ -55,6 +55,10 @@ internal sealed class HistoryCheck(MemberId self, CommittedTerms terms, ClusterS
     }
 
     /// <inheritdoc/>
+    public bool BelievesRemoval(string incarnations) => !PeerIdentity.TryParseId(incarnations.Split('=')[0], out MemberId peer)
+        || cluster.Current.Find(self) is null || cluster.Current.Find(peer) is not null || !Histories.BeginsWithRestore(terms.Newest());
+
+    /// <inheritdoc/>
     public bool NeedsRequest(MessageType type)
     {
         if (type is not (MessageType.PreVote or MessageType.Vote))

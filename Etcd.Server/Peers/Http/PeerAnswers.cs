@@ -77,6 +77,16 @@ internal static class PeerAnswers
             throw new HttpRequestException(PeerAdmission.HistoryMismatch);
     }
 
+    /// <summary>Acts on a response that says that this member was removed, and returns the request's error.</summary>
+    public static HttpRequestException OnRemoved(PeerContext context, HttpResponseMessage answer)
+    {
+        if (answer.Headers.TryGetValues(PeerHeaders.Incarnations, out IEnumerable<string>? values) && context.Identity.History?.BelievesRemoval(values.First()) == false)
+            return new HttpRequestException(PeerAdmission.IncarnationMismatch);
+
+        context.Options.OnRemoved();
+        return new HttpRequestException(EtcdMember.RemovedText);
+    }
+
     private static bool IsTaken(HttpResponseMessage answer) => answer.StatusCode == HttpStatusCode.NoContent;
 
     /// <summary>Reads a short text, without the line break that Go appends to errors.</summary>
@@ -111,8 +121,7 @@ internal static class PeerAnswers
                 return new HttpRequestException(Refusal(context, member, answer, text));
             // The other text with this status means that a different member has this URL, which is no reason to stop.
             case HttpStatusCode.Forbidden when from == context.Identity.Self && text.Contains("removed member", StringComparison.Ordinal):
-                context.Options.OnRemoved();
-                return new HttpRequestException(EtcdMember.RemovedText);
+                return OnRemoved(context, answer);
             case HttpStatusCode.Forbidden:
                 return new HttpRequestException(text);
             default:

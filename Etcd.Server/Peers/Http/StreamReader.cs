@@ -154,8 +154,7 @@ internal sealed class StreamReader(PeerContext context, PeerLink link, StreamKin
             case HttpStatusCode.OK:
                 return;
             case HttpStatusCode.Gone:
-                context.Options.OnRemoved();
-                throw new HttpRequestException(EtcdMember.RemovedText);
+                throw PeerAnswers.OnRemoved(context, answer);
             case HttpStatusCode.NotFound:
                 throw new HttpRequestException($"peer {link.Member} failed to find local node {context.Identity.Self}");
             case HttpStatusCode.PreconditionFailed:

@@ -200,6 +200,34 @@ public sealed class RecoveryTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_recovered_member_that_is_left_over_does_not_stop_members_that_were_restored_from_a_snapshot()
+    {
+        string backup = Archive + ".db";
+        await _cluster.StopAsync(0, 1);
+        await UtlAsync("snapshot", "save", backup, "--data-dir", _cluster.Volume(0), "--uncommitted=include");
+        _cluster.DeleteVolumes(0, 1);
+        await UntilMetricAsync(2, "etcd_server_has_leader 0");
+        await RecoversAsync("--gone=m0,m1", "--without-archive");
+        await _cluster.StartAsync(0, 1);
+        await _cluster.KillAsync(0, 1);
+        _cluster.DeleteVolumes(0, 1);
+
+        string list = string.Join(',', Deployment.All.Select(i => $"m{i}={_cluster.PeerUrl(i)}"));
+        await Task.WhenAll(Deployment.All[..2].Select(i => UtlAsync(
+            "snapshot", "restore", backup, $"--data-dir={_cluster.Volume(i)}", $"--name=m{i}", $"--initial-cluster={list}",
+            $"--initial-advertise-peer-urls={_cluster.PeerUrl(i)}")));
+        await _cluster.StartAsync(0, 1);
+        await _cluster[2].WaitForLineAsync("removed", Cancel);
+        await _cluster.KillAsync(2);
+        _cluster.DeleteVolumes(2);
+        await _cluster.StartAsync(2);
+
+        Assert.Equal(3, await _cluster.CountAsync(2, "early"));
+
+        static async Task UtlAsync(params string[] words) => Assert.Equal(0, (await CtlProgram.Own.RunUtlAsync(words, Cancel)).ExitCode);
+    }
+
+    [Fact]
     public async Task A_damaged_end_fails_without_a_change_and_an_earlier_revision_is_restored()
     {
         await LoseAllAndDamageEndAsync();

@@ -19,22 +19,33 @@ public sealed class LifecycleRulesTests
     [InlineData(RolledBack, true, "Diverged")]
     [InlineData(RolledBack, false, "Diverged")]
     [InlineData(Refounded, true, "Diverged")]
-    [InlineData(Refounded, false, "")]
+    [InlineData(Refounded, false, "Diverged")]
     [InlineData(Restored, true, "")]
     [InlineData(Forced, true, "")]
     public void A_sole_voter_gives_way_to_its_grown_cluster_unless_an_operator_has_chosen_its_data(string terms, bool isAuto, string fault) =>
         Assert.Equal(fault, Judge(Flags(isAuto), Report(1, terms, 1), Report(2, Continued, 1, 2, 3)));
 
     [Fact]
+    public void A_sole_voter_gives_way_to_the_cluster_that_was_forced_from_its_later_data() =>
+        Assert.Equal("Diverged", Judge(Flags(true), Report(1, RolledBack, 1), Report(2, Forced, 1, 2, 3)));
+
+    [Theory]
+    [InlineData(Restored, Forced)]
+    [InlineData(Refounded, Continued)]
+    public void A_member_that_is_left_over_from_an_earlier_cluster_stops_nobody(string terms, string earlier) => Assert.Empty(
+        Judge(Flags(true), Report(1, terms, 1, 2, 3), Report(4, earlier, 4, 5, 6) with { Removed = [1, 2, 3], HasQuorum = false }, address: 3));
+
+    [Fact]
     public void The_grown_cluster_does_not_give_way_too() =>
         Assert.Empty(Judge(Flags(true), Report(1, Continued, 1, 2, 3), Report(2, RolledBack, 2)));
 
     [Theory]
-    [InlineData(2, true, "Removed")]
-    [InlineData(2, false, "")]
+    [InlineData(2, false, "Removed")]
+    [InlineData(3, true, "Removed")]
+    [InlineData(3, false, "")]
     [InlineData(9, true, "")]
-    public void A_forced_copy_counts_only_at_a_listed_url_with_auto_bootstrap(int address, bool isAuto, string fault) =>
-        Assert.Equal(fault, Judge(Flags(isAuto), Report(1, Continued, 1, 2, 3), Report(2, Forced, 2) with { Removed = [1, 3] }, address));
+    public void A_forced_copy_counts_only_at_the_url_of_a_member_or_at_a_listed_one_with_auto_bootstrap(int address, bool isAuto, string fault) =>
+        Assert.Equal(fault, Judge(Flags(isAuto), Report(1, Continued, 1, 2), Report(2, Forced, 2) with { Removed = [1] }, address));
 
     [Fact]
     public void A_member_that_has_only_missed_the_growth_of_its_cluster_resumes() =>

@@ -191,7 +191,7 @@ internal sealed class HostPeers(VolumeCluster cluster, HostMember process, PeerI
         cluster.Carry(Host, url, Lost, there =>
         {
             if (there.Process is { IsListening: true } listening)
-                listening.Status.OnDialed(new PeerAddress(self.Self, self.Urls));
+                listening.Status.OnDialed(new PeerAddress(self.Self, self.Urls), self.ClusterId);
 
             if (MemberAt(url) is not { } other)
             {
@@ -260,7 +260,8 @@ internal sealed class HostPeers(VolumeCluster cluster, HostMember process, PeerI
         if (status == Status.Removed)
         {
             process.Checker.OnRemoved(process.Member.Applied);
-            onRemoved();
+            if (History.BelievesRemoval(response.Incarnations))
+                onRemoved();
         }
 
         return status;

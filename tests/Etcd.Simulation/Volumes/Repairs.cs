@@ -43,9 +43,8 @@ internal sealed class Repairs(VolumeCluster cluster, Deployment deployment)
 
     private static bool Says(string text, string words) => text.Contains(words, StringComparison.Ordinal);
 
-    /// <summary>Without --auto-bootstrap, the list means nothing to a member with data, and each start with new IDs or by force is deliberate.</summary>
-    private bool Knows(Host one, Host other) => cluster.Flags.AutoBootstrap
-        || (one.Process!.Serving!.Members.Any(m => m.Id == other.Facts.Member) && one.Facts.Log.Entries.Intersect(other.Facts.Log.Entries).Count() > cluster.FirstSize + 1);
+    /// <summary>Without --auto-bootstrap, the list means nothing to a member with data.</summary>
+    private bool Knows(Host one, Host other) => cluster.Flags.AutoBootstrap || one.Process!.Serving!.Members.Any(m => m.PeerUrls[0] == other.Url);
 
     private void Rejoin(Host serving, Host[] others)
     {
@@ -72,6 +71,8 @@ internal sealed class Repairs(VolumeCluster cluster, Deployment deployment)
                 options = options with { Gone = error.Split(' ')[^1].Split(',') };
             else if (Says(error, "To discard it, stop it") || Says(error, "Stop those of the wrong one"))
                 Hosts.First(host => error.StartsWith(host.Name, StringComparison.Ordinal)).HoldDown();
+            else if (Says(error, "stop all but one"))
+                Array.ForEach([.. Hosts.Where(host => Says(error, host.Name)).Skip(1)], static host => host.HoldDown());
             else if (Says(error, "Choose one:"))
                 options = options with { Timeline = error.Split("--timeline ")[^1].Split(')')[0] };
             else if (Says(error, "delete their volumes") || Says(error, "delete all volumes"))

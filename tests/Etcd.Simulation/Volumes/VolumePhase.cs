@@ -29,11 +29,11 @@ internal sealed class VolumePhase(VolumeCluster cluster)
     {
         Action[] routine = [Grow, Shrink, Restart, RestartBehindSlowLink, WipeOne, Elect, MakeUnreadable, Copy];
         Action[] mistakes = [Wipe, RollBack, RollBack, RollBackAll, RollBackGrowth, Force, Recover, Recover];
-        Action[] actions = _random.Chance(0.25) ? routine : [.. routine, .. mistakes, .. mistakes];
+        Action[] actions = _random.Chance(0.2) ? routine : [.. routine, Grow, Grow, .. mistakes, .. mistakes];
         try
         {
             _deployment.Found();
-            for (int left = _random.Next(1, 5); left > 0; left--)
+            for (int left = _random.Next(2, 7); left > 0; left--)
             {
                 if (_backups.Count == 0 || _random.Chance(0.5))
                     BackUp();
@@ -97,11 +97,15 @@ internal sealed class VolumePhase(VolumeCluster cluster)
         slow.Lag = 0;
     }
 
-    /// <summary>A healthy cluster of three or more tolerates that.</summary>
+    /// <summary>A healthy cluster of three or more tolerates that, unless the member still lists only itself.</summary>
     private void WipeOne()
     {
-        if (Hosts.Length > 2 && _deployment.BecomesHealthy())
-            _random.Pick(Hosts).Wipe();
+        if (Hosts.Length <= 2 || !_deployment.BecomesHealthy())
+            return;
+
+        Host host = _random.Pick(Hosts);
+        cluster.HasMistake |= host.Flags.InitialCluster == VolumeCluster.InitialClusterAt(1, 1);
+        host.Wipe();
     }
 
     /// <summary>One member misses more elections than a request has terms.</summary>

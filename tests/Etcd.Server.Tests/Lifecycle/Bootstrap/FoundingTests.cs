@@ -49,7 +49,7 @@ public sealed class FoundingTests
     {
         await using var network = new Network();
         Node a = network.Start("a");
-        a.Status.OnDialed(new PeerAddress(new MemberId(4), [Url("d")]));
+        a.Status.OnDialed(new PeerAddress(new MemberId(4), [Url("d")]), cluster: 7);
         Node[] nodes = [a, network.Start("b"), network.Start("c")];
         await WaitAsync(nodes);
 
