@@ -4,7 +4,7 @@ replicas: 3
 image:
   # Build deploy/Dockerfile, and push it to your registry.
   repository: etcd-dotnet
-  # Defaults to the chart's appVersion. May end in @sha256:DIGEST.
+  # Defaults to the chart's appVersion. May end in @sha256:DIGEST. Keep the quotes: YAML reads 2.0 as 2.
   tag: ""
   pullPolicy: IfNotPresent
   # Names of Secrets.

@@ -2,9 +2,9 @@
 {{- define "etcd.member" -}}
 {{- $members := dict "matchLabels" (include "etcd.selector" . | fromYaml) | toJson -}}
 metadata:
-  labels: {{ merge (include "etcd.selector" . | fromYaml) .Values.podLabels | toJson }}
+  labels: {{ merge (include "etcd.selector" . | fromYaml) .Values.podLabels | include "etcd.strings" }}
   {{- with .Values.podAnnotations }}
-  annotations: {{ toJson . }}
+  annotations: {{ include "etcd.strings" . }}
   {{- end }}
 spec:
   {{- include "etcd.pod" . | nindent 2 }}
@@ -29,7 +29,7 @@ spec:
         {{- include "etcd.env" . | nindent 8 }}
       {{- with .Values.archive.s3.existingSecret }}
       envFrom:
-        - secretRef: {name: {{ quote . }}}
+        - secretRef: {name: {{ include "etcd.strings" . }}}
       {{- end }}
       ports:
         - {name: client, containerPort: 2379}
@@ -66,7 +66,7 @@ spec:
     {{- include "etcd.tlsVolume" (list . "peer") | nindent 4 }}
     {{- with .Values.archive.existingClaim }}
     - name: archive
-      persistentVolumeClaim: {claimName: {{ quote . }}}
+      persistentVolumeClaim: {claimName: {{ include "etcd.strings" . }}}
     {{- end }}
     {{- range .Values.extraVolumes }}
     - {{ toJson . }}

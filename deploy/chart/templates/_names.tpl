@@ -35,15 +35,15 @@ http{{ if include "etcd.tlsSecret" (list . "client") }}s{{ end }}
 {{/* (list ROOT PORT): the Secret with the certificate of the "client" or "peer" port; empty if it has none. */}}
 {{- define "etcd.tlsSecret" -}}
 {{- $tls := get (first .).Values.tls (last .) }}
-{{- if $tls.issuerRef }}{{ include "etcd.name" (first .) }}-{{ last . }}-tls{{ else }}{{ $tls.existingSecret | default "" }}{{ end }}
+{{- if $tls.issuerRef }}{{ include "etcd.name" (first .) }}-{{ last . }}-tls{{ else }}{{ include "etcd.text" $tls.existingSecret }}{{ end }}
 {{- end }}
 
 {{- define "etcd.rootSecret" -}}
-{{ .Values.auth.existingSecret | default (print (include "etcd.name" .) "-root") }}
+{{ include "etcd.text" .Values.auth.existingSecret | default (print (include "etcd.name" .) "-root") }}
 {{- end }}
 
 {{- define "etcd.joinSecret" -}}
-{{ .Values.join.existingSecret | default (print (include "etcd.name" .) "-join") }}
+{{ include "etcd.text" .Values.join.existingSecret | default (print (include "etcd.name" .) "-join") }}
 {{- end }}
 
 {{- define "etcd.selector" -}}

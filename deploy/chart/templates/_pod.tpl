@@ -6,21 +6,27 @@ automountServiceAccountToken: false
 # A Service named etcd would add ETCD_* variables, which the server reads as flags.
 enableServiceLinks: false
 securityContext: {{ toJson .Values.podSecurityContext }}
-{{- range $key, $value := pick .Values "nodeSelector" "tolerations" "priorityClassName" }}
+{{- range $key, $value := pick .Values "nodeSelector" "priorityClassName" }}
 {{- if $value }}
-{{ $key }}: {{ toJson $value }}
+{{ $key }}: {{ include "etcd.strings" $value }}
 {{- end }}
+{{- end }}
+{{- with .Values.tolerations }}
+tolerations:
+  {{- range . }}
+  - {{ include "etcd.withStringValue" . }}
+  {{- end }}
 {{- end }}
 {{- with .Values.image.pullSecrets }}
 imagePullSecrets:
   {{- range . }}
-  - name: {{ quote . }}
+  - name: {{ include "etcd.strings" . }}
   {{- end }}
 {{- end }}
 {{- end }}
 
 {{- define "etcd.container" -}}
-image: {{ print .Values.image.repository ":" (.Values.image.tag | default .Chart.AppVersion) | quote }}
+image: {{ print .Values.image.repository ":" (include "etcd.text" .Values.image.tag | default .Chart.AppVersion) | quote }}
 imagePullPolicy: {{ .Values.image.pullPolicy }}
 resources: {{ toJson .Values.resources }}
 terminationMessagePolicy: FallbackToLogsOnError

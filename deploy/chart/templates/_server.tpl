@@ -13,7 +13,7 @@
 - --quota-backend-bytes={{ int64 .Values.quotaBackendBytes }}
 {{- with .Values.autoCompaction }}
 - --auto-compaction-mode={{ .mode }}
-- --auto-compaction-retention={{ kindIs "string" .retention | ternary .retention (int64 .retention) }}
+- --auto-compaction-retention={{ include "etcd.text" .retention }}
 {{- end }}
 {{- if include "etcd.tlsSecret" (list . "client") }}
 - --cert-file=/etc/etcd/client/tls.crt
@@ -51,7 +51,7 @@
 {{- $limits := list }}
 {{- range $user, $own := .Values.userLimits }}
 {{- range $name, $value := $own }}
-{{- $text := kindIs "string" $value | ternary $value (int64 $value) }}
+{{- $text := include "etcd.text" $value }}
 {{- $limits = append $limits (printf "%s:%s=%v" (urlquery $user | replace "+" "%20" | replace "%2A" "*") (kebabcase $name) $text) }}
 {{- end }}
 {{- end }}
@@ -92,12 +92,12 @@
 {{- include "etcd.fairShares" . }}
 {{- with .Values.archive.s3.region }}
 - name: AWS_REGION
-  value: {{ quote . }}
+  value: {{ include "etcd.strings" . }}
 {{- end }}
 - name: ETCDCTL_ENDPOINTS
   value: {{ include "etcd.clientUrl" . | replace "POD" "$(POD_NAME)" }}
 {{- include "etcd.credentials" . }}
 {{- range .Values.extraEnv }}
-- {{ toJson . }}
+- {{ include "etcd.withStringValue" . }}
 {{- end }}
 {{- end }}

@@ -9,7 +9,7 @@ metadata:
   {{- include "etcd.metadata" $ | nindent 2 }}
 spec:
   secretName: {{ include "etcd.tlsSecret" (list $ $port) }}
-  issuerRef: {{ toJson $tls.issuerRef }}
+  issuerRef: {{ include "etcd.strings" $tls.issuerRef }}
   privateKey: {algorithm: ECDSA, size: 256, rotationPolicy: Always}
   usages: [digital signature, server auth, client auth]
   # No common name: with client certificate authentication, it would count as a user.
@@ -25,7 +25,7 @@ spec:
     # For "kubectl port-forward".
     - localhost
     {{- range $tls.extraDnsNames }}
-    - {{ quote . }}
+    - {{ include "etcd.strings" . }}
     {{- end }}
     {{- end }}
 {{- end }}

@@ -12,7 +12,7 @@ kind: PodMonitor
 metadata:
   name: {{ include "etcd.name" . }}
   {{- include "etcd.metadata" . | nindent 2 }}
-    {{- with .Values.monitoring.labels }}{{ toYaml . | nindent 4 }}{{ end }}
+    {{- with .Values.monitoring.labels }}{{ include "etcd.strings" . | fromJson | toYaml | nindent 4 }}{{ end }}
 spec:
   selector:
     matchLabels:
@@ -28,7 +28,7 @@ kind: PrometheusRule
 metadata:
   name: {{ include "etcd.name" . }}
   {{- include "etcd.metadata" . | nindent 2 }}
-    {{- with .Values.monitoring.labels }}{{ toYaml . | nindent 4 }}{{ end }}
+    {{- with .Values.monitoring.labels }}{{ include "etcd.strings" . | fromJson | toYaml | nindent 4 }}{{ end }}
 spec:
   {{- toYaml $alerts | nindent 2 }}
 {{- end }}

@@ -15,8 +15,8 @@ spec:
     - ports: [{port: 2380, protocol: TCP}]
       from: {{ toJson (list $members) }}
     - ports: [{port: 2379, protocol: TCP}]
-      from: {{ toJson (concat (list $members $shrinkJob) ($policy.clients | default $namespace)) }}
+      from: {{ include "etcd.strings" (concat (list $members $shrinkJob) ($policy.clients | default $namespace)) }}
     # Probes come from the pod's node, which no policy blocks.
     - ports: [{port: 2381, protocol: TCP}]
-      from: {{ toJson (concat (list $members) ($policy.metrics | default (list (dict "namespaceSelector" dict)))) }}
+      from: {{ include "etcd.strings" (concat (list $members) ($policy.metrics | default (list (dict "namespaceSelector" dict)))) }}
 {{- end }}

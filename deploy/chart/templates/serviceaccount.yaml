@@ -4,5 +4,5 @@ metadata:
   name: {{ include "etcd.name" . }}
   {{- include "etcd.metadata" . | nindent 2 }}
   {{- with .Values.serviceAccount.annotations }}
-  annotations: {{ toJson . }}
+  annotations: {{ include "etcd.strings" . }}
   {{- end }}

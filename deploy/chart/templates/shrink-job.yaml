@@ -14,7 +14,7 @@ spec:
   activeDeadlineSeconds: 240
   template:
     metadata:
-      labels: {{ merge (include "etcd.shrinkLabels" . | fromYaml) .Values.podLabels | toJson }}
+      labels: {{ merge (include "etcd.shrinkLabels" . | fromYaml) .Values.podLabels | include "etcd.strings" }}
     spec:
       {{- include "etcd.pod" . | nindent 6 }}
       restartPolicy: Never

@@ -32,7 +32,7 @@ spec:
       spec:
         accessModes: [ReadWriteOnce]
         {{- with .Values.persistence.storageClass }}
-        storageClassName: {{ quote . }}
+        storageClassName: {{ include "etcd.strings" . }}
         {{- end }}
         resources:
           requests:
