@@ -132,10 +132,11 @@ podSecurityContext:
 serviceAccount:
   annotations: {}
 
+# Also for the job that shrinks the cluster. A sidecar that they inject must be a native one, or that job never completes.
 podAnnotations: {}
 podLabels: {}
 
-# Further server flags, such as --election-timeout=2000.
+# For the members only: further server flags, such as --election-timeout=2000, variables and volumes.
 extraArgs: []
 extraEnv: []
 extraVolumes: []

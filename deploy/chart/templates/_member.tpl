@@ -2,10 +2,7 @@
 {{- define "etcd.member" -}}
 {{- $members := dict "matchLabels" (include "etcd.selector" . | fromYaml) | toJson -}}
 metadata:
-  labels: {{ merge (include "etcd.selector" . | fromYaml) .Values.podLabels | include "etcd.strings" }}
-  {{- with .Values.podAnnotations }}
-  annotations: {{ include "etcd.strings" . }}
-  {{- end }}
+  {{- include "etcd.podMetadata" (list . "etcd.selector") | nindent 2 }}
 spec:
   {{- include "etcd.pod" . | nindent 2 }}
   affinity:

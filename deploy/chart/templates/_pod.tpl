@@ -1,5 +1,14 @@
 {{/* What the members' pods share with the shrink job's. */}}
 
+{{/* (list ROOT TEMPLATE): the template gives the pod's own labels. */}}
+{{- define "etcd.podMetadata" -}}
+{{- $root := first . -}}
+labels: {{ merge (include (last .) $root | fromYaml) $root.Values.podLabels | include "etcd.strings" }}
+{{- with $root.Values.podAnnotations }}
+annotations: {{ include "etcd.strings" . }}
+{{- end }}
+{{- end }}
+
 {{- define "etcd.pod" -}}
 serviceAccountName: {{ include "etcd.name" . }}
 automountServiceAccountToken: false

@@ -14,12 +14,13 @@ spec:
   activeDeadlineSeconds: 240
   template:
     metadata:
-      labels: {{ merge (include "etcd.shrinkLabels" . | fromYaml) .Values.podLabels | include "etcd.strings" }}
+      {{- include "etcd.podMetadata" (list . "etcd.shrinkLabels") | nindent 6 }}
     spec:
       {{- include "etcd.pod" . | nindent 6 }}
       restartPolicy: Never
       containers:
-        - name: shrink
+        # Named like the members' container, because annotations such as AppArmor's refer to it.
+        - name: etcd
           {{- include "etcd.container" . | nindent 10 }}
           command: [/usr/local/bin/etcdctl]
           args: [member, shrink, --keep, {{ include "etcd.eachMember" (list . "POD") | quote }}]
