@@ -27,22 +27,44 @@ kubectl -n {{ .Release.Namespace }} patch statefulset {{ include "etcd.name" . }
 kubectl -n {{ .Release.Namespace }} patch statefulset {{ include "etcd.name" . }} -p '{"spec":{"updateStrategy":null}}'
 {{- end }}
 
+{{/* (list ROOT COUNT): the command that waits for that many ready pods. Waiting for a pod by name fails until it is recreated. */}}
+{{- define "etcd.waitForReady" -}}
+kubectl -n {{ (first .).Release.Namespace }} wait statefulset {{ include "etcd.name" (first .) }} --for 'jsonpath={.status.availableReplicas}={{ last . }}'
+{{- end }}
+
+{{- define "etcd.podChecksum" -}}
+{{ include "etcd.member" . | fromYaml | toJson | sha256sum }}
+{{- end }}
+
+{{/* Not empty if this release changes the pod template of the live StatefulSet. */}}
+{{- define "etcd.changesPods" -}}
+{{- with include "etcd.live" . | fromJson }}
+{{- if ne (dig "metadata" "annotations" "etcd-dotnet/pod-checksum" "" .) (include "etcd.podChecksum" $) }}true{{ end }}
+{{- end }}
+{{- end }}
+
+{{/* Not empty if the update may stop at the last pod, which cannot become ready without a quorum. */}}
+{{- define "etcd.mayStall" -}}
+{{- $status := include "etcd.live" . | fromJson | dig "status" dict }}
+{{- if and (gt (int .Values.replicas) 1) $status.replicas (not $status.readyReplicas) }}
+{{- if or (include "etcd.changesPods" .) (lt (int $status.updatedReplicas) (int $status.replicas)) }}true{{ end }}
+{{- end }}
+{{- end }}
+
 {{/* Not empty if the rolling update is paused. */}}
 {{- define "etcd.isPaused" -}}
 {{ if include "etcd.live" . | fromJson | dig "spec" "updateStrategy" "type" "" | eq "OnDelete" }}true{{ end }}
 {{- end }}
 
-{{/* (list ROOT CHECKSUM): fails if rolling out the pod template with this checksum would cost the quorum. */}}
+{{/* Fails if rolling out the pod template would cost the quorum. */}}
 {{- define "etcd.requireSpareMember" -}}
-{{- $root := first . }}
-{{- $live := include "etcd.live" $root | fromJson }}
-{{- $generation := dig "metadata" "generation" 0 $live | int }}
-{{- $restarts := and $live (ne (dig "metadata" "annotations" "etcd-dotnet/pod-checksum" "" $live) (last .)) (not (include "etcd.isPaused" $root)) }}
-{{- if and $restarts (ne (include "etcd.forcedGeneration" $root | int) $generation) }}
-{{- $pods := include "etcd.eachMember" (list $root "POD") | splitList "," }}
+{{- $generation := include "etcd.live" $ | fromJson | dig "metadata" "generation" 0 | int }}
+{{- $restarts := and (include "etcd.changesPods" $) (not (include "etcd.isPaused" $)) }}
+{{- if and $restarts (ne (include "etcd.forcedGeneration" $ | int) $generation) }}
+{{- $pods := include "etcd.eachMember" (list $ "POD") | splitList "," }}
 {{- $sick := $pods }}
 {{- range $name := $pods }}
-{{- $pod := lookup "v1" "Pod" $root.Release.Namespace $name }}
+{{- $pod := lookup "v1" "Pod" $.Release.Namespace $name }}
 {{- range dig "status" "conditions" list $pod }}
 {{- if and (eq .type "Ready") (eq .status "True") (not $pod.metadata.deletionTimestamp) }}
 {{- $sick = without $sick $name }}
@@ -55,11 +77,11 @@ kubectl -n {{ .Release.Namespace }} patch statefulset {{ include "etcd.name" . }
 {{- fail (join "\n" (list
   (printf "Not ready: %s. This upgrade would restart %s first, and the cluster would lose its quorum. Nothing was changed." $names (last $pods))
   "Repair what is not ready, and upgrade again. If this upgrade is the repair, apply it to those pods first:"
-  (print "  " (include "etcd.pause" $root))
+  (print "  " (include "etcd.pause" $))
   "  (repeat this upgrade)"
-  (printf "  kubectl -n %s delete pod %s" $root.Release.Namespace $names)
-  (printf "  kubectl -n %s wait pod %s --for condition=Ready --timeout 10m &&" $root.Release.Namespace $names)
-  (print "  " (include "etcd.resume" $root))
+  (printf "  kubectl -n %s delete pod %s --ignore-not-found" $.Release.Namespace $names)
+  (print "  " (include "etcd.waitForReady" (list $ (len $pods))) " --timeout 10m &&")
+  (print "  " (include "etcd.resume" $))
   (printf "To accept an outage instead, add: --set upgrade.force=%d" $generation))) }}
 {{- end }}
 {{- end }}

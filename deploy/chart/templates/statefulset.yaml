@@ -1,13 +1,11 @@
-{{- $pod := include "etcd.member" . }}
-{{- $checksum := fromYaml $pod | toJson | sha256sum }}
-{{- include "etcd.requireSpareMember" (list . $checksum) -}}
+{{- include "etcd.requireSpareMember" . -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: {{ include "etcd.name" . }}
   {{- include "etcd.metadata" . | nindent 2 }}
   annotations:
-    etcd-dotnet/pod-checksum: {{ quote $checksum }}
+    etcd-dotnet/pod-checksum: {{ include "etcd.podChecksum" . | quote }}
     {{- /* For the admission policy. When Helm shrinks the cluster, its hook has removed the surplus members. */}}
     {{- if include "etcd.isShrinking" . }}
     etcd-dotnet/force: {{ (include "etcd.live" . | fromJson).metadata.generation | int | quote }}
@@ -23,7 +21,7 @@ spec:
     matchLabels:
       {{- include "etcd.selector" . | nindent 6 }}
   template:
-    {{- $pod | nindent 4 }}
+    {{- include "etcd.member" . | nindent 4 }}
   volumeClaimTemplates:
     - apiVersion: v1
       kind: PersistentVolumeClaim
