@@ -25,23 +25,38 @@ spec:
     - {name: isScale, expression: "object.kind == 'Scale'"}
     - {name: before, expression: "oldObject.?spec.?replicas.orValue(0)"}
     - {name: after, expression: "object.?spec.?replicas.orValue(0)"}
+    # Zero replicas stop the whole cluster, and leave its members as they are.
+    - {name: shrinks, expression: "0 < variables.after && variables.after < variables.before"}
     - {name: ready, expression: "oldObject.?status.?readyReplicas.orValue(0)"}
+    - {name: generation, expression: "string(oldObject.metadata.generation)"}
+    # Helm writes "force", and would overwrite or conflict with a change by hand. So "allow" is for kubectl, and is never rendered.
     - name: isForced
       expression: >-
-        !variables.isScale && object.metadata.?annotations[?'etcd-dotnet/force'].orValue('') == string(oldObject.metadata.generation)
+        !variables.isScale && ['force', 'allow'].exists(key, object.metadata.?annotations[?'etcd-dotnet/' + key].orValue('') == variables.generation)
     - name: restarts
       expression: >-
         !variables.isScale && object.spec.updateStrategy.type == 'RollingUpdate' && (object.spec.template != oldObject.spec.template
         || oldObject.spec.updateStrategy.type == 'OnDelete' && oldObject.status.?updatedReplicas.orValue(0) < variables.after)
+    # The controller has replaced the last pod and no other, so it waits for that one. Replacing it again costs no ready member.
+    - name: isLastSick
+      expression: >-
+        oldObject.spec.updateStrategy.type == 'RollingUpdate' && oldObject.spec.updateStrategy.?rollingUpdate.?partition.orValue(0) == 0
+        && oldObject.status.?observedGeneration.orValue(0) == oldObject.metadata.generation && variables.after == variables.before
+        && oldObject.status.?updatedReplicas.orValue(0) == 1 && oldObject.status.?currentReplicas.orValue(0) == variables.before - 1
+    # Helm records a refused rollback as a revision. The next one would count from it, and Helm 3 would also compute its patch from it.
     - name: override
       expression: >-
-        variables.isScale ? '' : ' To skip this check once, set the value upgrade.force=' + string(oldObject.metadata.generation)
-        + ' ; before a rollback, run {{ $kubectl }} annotate statefulset {{ $name }} --overwrite etcd-dotnet/force=' + string(oldObject.metadata.generation)
+        ' To skip this check once, set the value upgrade.force=' + variables.generation + ' ; for a rollback or kubectl, run'
+        + ' {{ $kubectl }} annotate statefulset {{ $name }} --overwrite etcd-dotnet/allow=' + variables.generation
+        + ' ; then repeat the change. If it was a Helm rollback, first undo this attempt:'
+        + ' helm -n {{ .Release.Namespace }} rollback {{ .Release.Name }}'
   validations:
-    # A removed member is not ready. Zero replicas stop the whole cluster, and leave its members as they are.
-    - expression: >-
-        variables.isForced || variables.after >= variables.before || variables.after == 0
-        || !variables.isScale && variables.ready <= variables.after
+    - expression: "!variables.isScale || !variables.shrinks"
+      message: >-
+        The surplus pods would remain voters. Set the value replicas and upgrade the chart instead.
+        If Helm reports a conflict, add --force-conflicts
+    # A removed member is not ready.
+    - expression: variables.isScale || !variables.shrinks || variables.isForced || variables.ready <= variables.after
       messageExpression: >-
         'The surplus pods would remain voters. Remove them first: {{ $kubectl }} exec {{ $name }}-0 -- etcdctl member shrink --keep '
         + [0, 1, 2, 3, 4, 5, 6].filter(i, i < variables.after).map(i, '{{ $name }}-' + string(i)).join(',')
@@ -49,7 +64,7 @@ spec:
     # New pods come first and hold the update back. Without a quorum no pod is ready, so an upgrade that repairs the whole cluster passes.
     - expression: >-
         variables.isForced || !variables.restarts || variables.after > variables.before
-        || variables.ready >= variables.after || variables.ready != variables.after / 2 + 1
+        || variables.ready >= variables.after || variables.ready != variables.after / 2 + 1 || variables.isLastSick
       messageExpression: >-
         'Only ' + string(variables.ready) + ' of ' + string(variables.after) + ' members are ready, so restarting one would cost the quorum. '
         + {{ printf "Repair the others first. If this change is the repair: run %s ; apply the change; delete the pods that are not ready; once they are ready, run %s ;" (include "etcd.pause" .) (include "etcd.resume" .) | quote }}
