@@ -96,6 +96,28 @@ start_kubernetes() {
 
 quietly() { kubectl "$@" >/dev/null; }
 
+deploy() { helm upgrade --install etcd deploy/chart --reuse-values "$@" >"$work/notes"; }
+
+uids() { kubectl get pods "$@" -o 'jsonpath={.items[*].metadata.uid}'; }
+
+# refused PATTERN COMMAND...: keeps the refusal for "advice".
+refused() {
+  ! "${@:2}" &>"$work/refusal" || fail "succeeded: ${*:2}"
+  grep -qE -- "$1" "$work/refusal" || fail "expected '$1' from ${*:2}: $(<"$work/refusal")"
+}
+
+# advice PATTERN: the part of the last refusal that matches.
+advice() { grep -m 1 -oP -- "$1" "$work/refusal" | head -n 1; }
+
+follow() {
+  local command
+  command=$(advice "$1") || fail "no advice matches $1: $(<"$work/refusal")"
+  bash -c "$command" >/dev/null
+}
+
+# The API server loads a policy shortly after its creation.
+is_enforced() { [[ $(kubectl scale statefulset etcd --replicas 1 --dry-run=server 2>&1) == *'would remain voters'* ]]; }
+
 is_rolled_out() {
   kubectl get statefulset etcd -o json | jq -e --argjson n "$1" '
     .metadata.generation == .status.observedGeneration and all(.status | .replicas, .readyReplicas, .updatedReplicas; . == $n)'
