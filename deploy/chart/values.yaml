@@ -4,7 +4,7 @@ replicas: 3
 image:
   # Build deploy/Dockerfile, and push it to your registry.
   repository: etcd-dotnet
-  # Defaults to the chart's appVersion. May end in @sha256:DIGEST.
+  # Defaults to the chart's appVersion. May end in @sha256:DIGEST. Keep the quotes: YAML reads 2.0 as 2.
   tag: ""
   pullPolicy: IfNotPresent
   # Names of Secrets.
@@ -132,10 +132,11 @@ podSecurityContext:
 serviceAccount:
   annotations: {}
 
+# Also for the job that shrinks the cluster. A sidecar that they inject must be a native one, or that job never completes.
 podAnnotations: {}
 podLabels: {}
 
-# Further server flags, such as --election-timeout=2000.
+# For the members only: further server flags, such as --election-timeout=2000, variables and volumes.
 extraArgs: []
 extraEnv: []
 extraVolumes: []

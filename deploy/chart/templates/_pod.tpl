@@ -1,26 +1,41 @@
 {{/* What the members' pods share with the shrink job's. */}}
 
+{{/* (list ROOT TEMPLATE): the template gives the pod's own labels. */}}
+{{- define "etcd.podMetadata" -}}
+{{- $root := first . -}}
+labels: {{ merge (include (last .) $root | fromYaml) $root.Values.podLabels | include "etcd.strings" }}
+{{- with $root.Values.podAnnotations }}
+annotations: {{ include "etcd.strings" . }}
+{{- end }}
+{{- end }}
+
 {{- define "etcd.pod" -}}
 serviceAccountName: {{ include "etcd.name" . }}
 automountServiceAccountToken: false
 # A Service named etcd would add ETCD_* variables, which the server reads as flags.
 enableServiceLinks: false
 securityContext: {{ toJson .Values.podSecurityContext }}
-{{- range $key, $value := pick .Values "nodeSelector" "tolerations" "priorityClassName" }}
+{{- range $key, $value := pick .Values "nodeSelector" "priorityClassName" }}
 {{- if $value }}
-{{ $key }}: {{ toJson $value }}
+{{ $key }}: {{ include "etcd.strings" $value }}
 {{- end }}
+{{- end }}
+{{- with .Values.tolerations }}
+tolerations:
+  {{- range . }}
+  - {{ include "etcd.withStringValue" . }}
+  {{- end }}
 {{- end }}
 {{- with .Values.image.pullSecrets }}
 imagePullSecrets:
   {{- range . }}
-  - name: {{ quote . }}
+  - name: {{ include "etcd.strings" . }}
   {{- end }}
 {{- end }}
 {{- end }}
 
 {{- define "etcd.container" -}}
-image: {{ print .Values.image.repository ":" (.Values.image.tag | default .Chart.AppVersion) | quote }}
+image: {{ print .Values.image.repository ":" (include "etcd.text" .Values.image.tag | default .Chart.AppVersion) | quote }}
 imagePullPolicy: {{ .Values.image.pullPolicy }}
 resources: {{ toJson .Values.resources }}
 terminationMessagePolicy: FallbackToLogsOnError
