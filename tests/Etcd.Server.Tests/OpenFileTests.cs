@@ -67,6 +67,34 @@ public sealed class OpenFileTests
         export.Dispose();
     }
 
+    [Fact]
+    public async Task An_archive_that_hangs_does_not_keep_the_log_open()
+    {
+        using var folder = new TempFolder();
+        TaskCompletionSource hangs = new(TaskCreationOptions.RunContinuationsAsynchronously), ends = new();
+        ((KeptFiles)_files).Touching = path =>
+        {
+            if (!path.Contains(".wal.gz", StringComparison.Ordinal))
+                return;
+
+            hangs.TrySetResult();
+            ends.Task.Wait();
+            throw new IOException("the mount is gone");
+        };
+        await using (ApiHost host = await StartArchivingAsync(folder.File("archive"), stopTimeout: TimeSpan.FromMilliseconds(1)))
+        {
+            await UntilAsync(async () =>
+            {
+                await new KV.KVClient(host.Channel).PutAsync(new() { Key = ByteString.CopyFromUtf8("k") }, cancellationToken: Cancel);
+                return hangs.Task.IsCompleted;
+            });
+        }
+
+        string[] open = [.. OpenPaths];
+        ends.SetResult();
+        Assert.Empty(open);
+    }
+
     private Task<ApiHost> StartArchivingAsync(string archive, TimeSpan stopTimeout) => ApiHost.StartAsync(
         options => options with { Archive = new ArchivePlace(archive, ""), ArchivePace = new() { StopTimeout = stopTimeout } }, files: _files);
 
@@ -90,8 +118,11 @@ public sealed class OpenFileTests
     {
         internal ConcurrentQueue<IDataFile> Opened { get; } = [];
 
+        internal Action<string>? Touching { get; set; }
+
         protected override object? Invoke(MethodInfo? targetMethod, object?[]? args)
         {
+            Touching?.Invoke((string)args![0]!);
             object? result = targetMethod!.Invoke(OsFileSystem.Instance, BindingFlags.DoNotWrapExceptions, null, args, null);
             if (result is IDataFile file)
                 Opened.Enqueue(file);

@@ -15,6 +15,9 @@ internal sealed class LogCopy : IDisposable
 
     private readonly ArchiveParts _parts;
     private readonly LogTail _tail;
+
+    // A thread that hangs in the archive must not keep the log of a stopped member open.
+    private readonly CancellationTokenRegistration _abandonment;
     private readonly MemoryStream _piece = new();
     private readonly List<(PieceName Name, byte[] Content)> _recent = [];
     private readonly Queue<PieceName> _obsolete = [];
@@ -31,6 +34,7 @@ internal sealed class LogCopy : IDisposable
     {
         (_parts, Timeline, _begins, _revision, _second) = (parts, timeline, first.Index, first.Revision, first.Second);
         _tail = new LogTail(parts.Files, parts.LogFolder, first.Index);
+        _abandonment = parts.Abandoned.Register(_tail.Dispose);
     }
 
     /// <summary>Continues a timeline (<see cref="OwnLineage.CanContinue"/>). A gap in its log is left to the audit.</summary>
@@ -39,6 +43,7 @@ internal sealed class LogCopy : IDisposable
         PieceName end = timeline.Pieces.MaxBy(static p => p.Last.Value);
         (_parts, Timeline, _begins, _revision, _second) = (parts, timeline.Name, timeline.States[0].Index, end.Revision, end.Second);
         _tail = new LogTail(parts.Files, parts.LogFolder, end.Last.Next);
+        _abandonment = parts.Abandoned.Register(_tail.Dispose);
     }
 
     public TimelineName Timeline { get; }
@@ -201,5 +206,9 @@ internal sealed class LogCopy : IDisposable
     }
 
     /// <inheritdoc/>
-    public void Dispose() => _tail.Dispose();
+    public void Dispose()
+    {
+        _abandonment.Dispose();
+        _tail.Dispose();
+    }
 }
