@@ -22,15 +22,7 @@ public sealed class DataFindingTests
         await using var cluster = new DiagnosedCluster(
             3, "--feature-gates=InitialCorruptCheck=false", "--corrupt-check-time=0s", "--compact-hash-check-time=500ms", "--strict-reconfig-check=false");
         string[] snapshots = await Task.WhenAll(SnapshotAsync("right"), SnapshotAsync("wrong"));
-        await Task.WhenAll(cluster.Members.Select(async member =>
-        {
-            string[] restore =
-            [
-                "snapshot", "restore", snapshots[member == cluster[2] ? 1 : 0], "--data-dir", member.Volume, "--name", member.Place.Name, member.Flags[0],
-                "--initial-advertise-peer-urls", member.Place.PeerUrl,
-            ];
-            Assert.Equal(0, (await CapturedProcess.RunAsync(ServerProgram.Ours.Executable, restore, cancellation: Cancel)).ExitCode);
-        }));
+        await RestoreAsync(cluster, snapshots[0], snapshots[0], snapshots[1]);
         await Task.WhenAll(cluster[0].LaunchAsync(), cluster[2].LaunchAsync());
         cluster.Ask(0);
         Assert.Contains("Start the others", (await cluster.UntilAsync("diverged", "member-down", "no-failure-tolerance")).Advice("diverged"), StringComparison.Ordinal);
@@ -60,6 +52,32 @@ public sealed class DataFindingTests
             await source.RunAsync("snapshot", "save", cluster.Folder.File(value));
             return cluster.Folder.File(value);
         }
+    }
+
+    [Theory]
+    [Trait("Category", "CI")]
+    [InlineData("put k later", "is at revision 4, but etcd-0 at 3")]
+    [InlineData("compact --physical 2", "is compacted to revision 2, but etcd-0 to 0")]
+    public async Task Members_from_an_earlier_and_a_later_snapshot_are_found_and_restored_again(string change, string difference)
+    {
+        await using var cluster = new DiagnosedCluster(3, "--corrupt-check-time=0s");
+        (string earlier, string later) = (cluster.Folder.File("earlier"), cluster.Folder.File("later"));
+        await using (var source = new DiagnosedCluster(1))
+        {
+            await source.StartAsync();
+            await source.FollowAsync("etcdctl put k 1", "etcdctl put k 2");
+            await source.RunAsync("snapshot", "save", earlier);
+            await source.RunAsync(change.Split(' '));
+            await source.RunAsync("snapshot", "save", later);
+        }
+
+        await RestoreAsync(cluster, earlier, later, later);
+        await cluster.LaunchAsync();
+        Assert.Contains(difference, (await cluster.UntilAsync("diverged")).Summary("diverged"), StringComparison.Ordinal);
+
+        await Task.WhenAll(cluster.Members.Select(static m => m.WipeAsync()));
+        await RestoreAsync(cluster, later, later, later);
+        await cluster.StartAsync();
     }
 
     [Fact]
@@ -158,6 +176,16 @@ public sealed class DataFindingTests
             return host;
         }
     }
+
+    private static Task RestoreAsync(DiagnosedCluster cluster, params string[] snapshots) => Task.WhenAll(cluster.Members.Select(async (member, i) =>
+    {
+        string[] restore =
+        [
+            "snapshot", "restore", snapshots[i], "--data-dir", member.Volume, "--name", member.Place.Name, member.Flags[0],
+            "--initial-advertise-peer-urls", member.Place.PeerUrl,
+        ];
+        Assert.Equal(0, (await CapturedProcess.RunAsync(ServerProgram.Ours.Executable, restore, cancellation: Cancel)).ExitCode);
+    }));
 
     private static DiagnosedMember Archiving(DiagnosedMember member, FakeS3 bucket)
     {

@@ -91,7 +91,7 @@ public sealed class MemberFindingTests
 
         await cluster[2].LaunchAsync();
         cluster.Ask(2);
-        await cluster.UntilAsync("member-waiting");
+        Assert.Equal(["etcd recover"], (await cluster.UntilAsync("member-waiting")).Commands("member-waiting"));
         await cluster[0].LaunchAsync();
         await cluster[1].LaunchAsync();
         cluster.Endpoints = null;
@@ -103,7 +103,9 @@ public sealed class MemberFindingTests
         await cluster[2].DisposeAsync();
         Deployment.Copy(cluster[2].Volume + ".saved", cluster[2].Volume);
         await cluster[2].LaunchAsync();
-        await cluster.UntilAsync("member-removed", "no-failure-tolerance");
+        Report removed = await cluster.UntilAsync("member-removed", "no-failure-tolerance");
+        Assert.Contains("delete its volume", removed.Advice("member-removed"), StringComparison.Ordinal);
+        await RequireRecoveryAdviceAsync("member-removed");
         await ReplaceAsync();
 
         // Two members are rolled back, and go on without the third one's last write.
@@ -118,8 +120,19 @@ public sealed class MemberFindingTests
         cluster.Ask(0);
         await PutAsync("other");
         await cluster[2].LaunchAsync();
-        await cluster.UntilAsync("no-failure-tolerance", "wrong-history");
+        Assert.Empty((await cluster.UntilAsync("no-failure-tolerance", "wrong-history")).Commands("wrong-history"));
+        await RequireRecoveryAdviceAsync("wrong-history");
         await ReplaceAsync();
+
+        // Asked alone, the idle member may have the last copy.
+        async Task RequireRecoveryAdviceAsync(string code)
+        {
+            cluster.Ask(2);
+            Report report = await cluster.UntilAsync(code);
+            Assert.Equal("etcd recover", report.Commands(code)[0]);
+            Assert.DoesNotContain("delete", report.Advice(code), StringComparison.OrdinalIgnoreCase);
+            cluster.Endpoints = null;
+        }
 
         async Task ReplaceAsync()
         {
@@ -174,6 +187,8 @@ public sealed class MemberFindingTests
         await cluster.StartAsync();
         await using EtcdClient client = cluster.Connect();
         await using var load = new Repetition(16, TimeSpan.FromMilliseconds(5), async stop => await client.Kv.PutAsync("k", "v", cancellationToken: stop));
+        await using var compactions = new Repetition(1, TimeSpan.FromMilliseconds(20), async stop =>
+            await client.Kv.CompactAsync((await client.Kv.PutAsync("k", "v", cancellationToken: stop)).Revision, cancellationToken: stop));
 
         foreach (string member in (await cluster.RunAsync("member", "list")).Split('\n', StringSplitOptions.RemoveEmptyEntries))
         {

@@ -34,6 +34,8 @@ internal sealed class InProcessMember : IAsyncDisposable
     /// <summary>The URL for clients.</summary>
     public string Url { get; private set; }
 
+    public EtcdMember Member => _member!;
+
     /// <summary>Starts a member and waits until it serves requests.</summary>
     /// <param name="url">The listen URL; with port 0, it picks a port and keeps it across restarts.</param>
     /// <param name="configure">Modifies its options.</param>

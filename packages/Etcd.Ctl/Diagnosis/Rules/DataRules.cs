@@ -11,6 +11,10 @@ internal static class DataRules
     private const double ArchiveLagSecondsMax = 15;
     private const double RestorableAgeSecondsMax = 300;
 
+    private const string CopyFirst = "Copy the data directories first: each side may have writes that the other lacks.";
+
+    private static readonly TimeSpan OriginNotice = TimeSpan.FromHours(24);
+
     public static IEnumerable<Finding> OfIntegrity(ClusterFacts facts)
     {
         foreach (ulong member in facts.Running.SelectMany(static e => e.Last.Alarms).Where(static a => a.Type == "CORRUPT").Select(static a => a.Member).Distinct())
@@ -26,21 +30,36 @@ internal static class DataRules
                 new Step("Then disarm the alarm:", "etcdctl alarm disarm"));
         }
 
-        foreach (IGrouping<(long, long), EndpointFacts> comparable in facts.Running.Where(static e => e.Hash is not null)
-            .GroupBy(static e => (e.Hash!.HashRevision, e.Hash.CompactRevision)))
-        {
-            string[][] sides = [.. comparable.GroupBy(static e => e.Hash!.Hash, facts.NameOf).Select(static g => g.ToArray()).OrderByDescending(static g => g.Length)];
-            if (sides.Length == 1)
-                continue;
+        // Hashes come first, because they can name a majority.
+        if (OfHashes(facts).Concat(OfBounds(facts)).FirstOrDefault() is { } diverged)
+            yield return diverged;
+    }
 
-            yield return Finding.Error(
-                "diverged",
-                $"The members have different data at revision {comparable.Key.Item1}: {string.Join(" against ", sides.Select(static side => string.Join(", ", side)))}.",
-                "Copy the data directories first: each side may have writes that the other lacks.",
-                2 * sides[0].Length > facts.Voters
-                    ? $"Then replace {string.Join(", ", sides.Skip(1).SelectMany(static side => side))}: docs/members.md#replace-a-member"
-                    : comparable.Count() < facts.Voters ? "Not all voters were compared. Start the others, and diagnose again before you replace any."
-                    : "No side has a majority, so choose which data to keep: docs/members.md#keep-the-data-of-one-member");
+    public static IEnumerable<Finding> OfOrigin(ClusterFacts facts)
+    {
+        const string Ends = "This warning ends after 24 hours.";
+        if (RecentOrigin(facts, "auto_restore") is { } restored)
+        {
+            yield return Finding.Warning(
+                "auto-restored",
+                $"The cluster restored itself from its archive at {restored:u}. The last writes before that may be lost, and all leases were revoked.",
+                "Find out why all volumes were empty, and check the applications' last writes: docs/recovery.md",
+                Ends);
+        }
+
+        if (RecentOrigin(facts, "empty_beside_archive") is { } founded)
+        {
+            yield return Finding.Warning(
+                "empty-beside-archive",
+                $"The cluster started empty at {founded:u}, because its archive had data of other clusters only.",
+                "If it is a new cluster that shares the archive, do nothing.",
+                new Step(
+                    "If its namespace, peer URLs or token have changed, find the old cluster's last timeline and revision. ARCHIVE is the members' --archive:",
+                    "etcdutl archive list ARCHIVE -w table"),
+                new Step(
+                    "Then replace this cluster's keys with the old ones. That restores no users, roles or leased keys:",
+                    "etcdctl restore --archive ARCHIVE --timeline TIMELINE --to REVISION"),
+                Ends);
         }
     }
 
@@ -82,6 +101,50 @@ internal static class DataRules
             : Finding.Error("settings-failing", $"The options of {instances} fail with the current settings.", fix))
             with
         { Quote = service.First().Reason ?? service.First().Problem };
+
+    private static IEnumerable<Finding> OfHashes(ClusterFacts facts)
+    {
+        foreach (IGrouping<(long, long), EndpointFacts> comparable in facts.Running.Where(static e => e.Hash is not null)
+            .GroupBy(static e => (e.Hash!.HashRevision, e.Hash.CompactRevision)))
+        {
+            string[][] sides = [.. comparable.GroupBy(static e => e.Hash!.Hash, facts.NameOf).Select(static g => g.ToArray()).OrderByDescending(static g => g.Length)];
+            if (sides.Length == 1)
+                continue;
+
+            yield return Finding.Error(
+                "diverged",
+                $"The members have different data at revision {comparable.Key.Item1}: {string.Join(" against ", sides.Select(static side => string.Join(", ", side)))}.",
+                CopyFirst,
+                2 * sides[0].Length > facts.Voters
+                    ? $"Then replace {string.Join(", ", sides.Skip(1).SelectMany(static side => side))}: docs/members.md#replace-a-member"
+                    : comparable.Count() < facts.Voters ? "Not all voters were compared. Start the others, and diagnose again before you replace any."
+                    : "No side has a majority, so choose which data to keep: docs/members.md#keep-the-data-of-one-member");
+        }
+    }
+
+    /// <summary>
+    /// A linearizable read sees all that an earlier one saw. So in one history neither bound ever falls, however busy the cluster is. Status
+    /// cannot tell that, because it does not read the revision and the applied index together.
+    /// </summary>
+    private static IEnumerable<Finding> OfBounds(ClusterFacts facts) =>
+        from pair in facts.Bounds.Zip(facts.Bounds.Skip(1))
+        let one = pair.First
+        let next = pair.Second
+        let difference = next.Revision < one.Revision ? $"is at revision {one.Revision}, but {facts.NameOf(next.Member)} at {next.Revision}"
+            : next.Compacted < one.Compacted ? $"is compacted to revision {one.Compacted}, but {facts.NameOf(next.Member)} to {next.Compacted}"
+            : null
+        where difference is not null
+        select Finding.Error(
+            "diverged",
+            $"After the same log entries, {facts.NameOf(one.Member)} {difference}. They may have been restored from different snapshots.",
+            CopyFirst,
+            "Then stop all members, and restore all of them from the same snapshot: docs/backup.md#snapshots",
+            "Or, to keep the writes since, choose one member's data: docs/members.md#keep-the-data-of-one-member");
+
+    private static DateTimeOffset? RecentOrigin(ClusterFacts facts, string kind) => facts.Running
+        .SelectMany(static e => e.Last.Metrics?["etcd_server_origin_timestamp_seconds"] ?? [])
+        .Where(s => s["origin"] == kind && Math.Abs(facts.Time.ToUnixTimeSeconds() - s.Value) < OriginNotice.TotalSeconds)
+        .Max(static s => (DateTimeOffset?)DateTimeOffset.FromUnixTimeSeconds((long)s.Value));
 
     private static IEnumerable<string> FoldersOf(IEnumerable<EtcdInstanceReport> reports) =>
         reports.SelectMany(static r => r.Layers).Select(static layer => layer[..(layer.LastIndexOf('/') + 1)]).Where(static f => f.Length > 0).Distinct();

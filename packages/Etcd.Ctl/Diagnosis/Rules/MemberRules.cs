@@ -75,7 +75,7 @@ internal static class MemberRules
 
     public static IEnumerable<Finding> OfMembers(ClusterFacts facts) =>
     [
-        .. facts.Endpoints.Where(static e => e.Last.IdleState is not null).Select(e => Idle(facts.NameOf(e), e.Last.IdleState!)),
+        .. facts.Endpoints.Where(static e => e.Last.IdleState is not null).Select(e => Idle(facts.NameOf(e), e.Last.IdleState!, facts.HasLeader)),
         .. facts.HasLeader ? Down(facts) : [],
         .. Learners(facts).Select(id => Finding.Warning(
             "learner",
@@ -88,17 +88,36 @@ internal static class MemberRules
             "Check the network and the peer certificates between them. They log the cause as 'peer became inactive'.")),
     ];
 
-    private static Finding Idle(string name, string state) => state switch
+    private static Finding Idle(string name, string state, bool isServed) => state switch
     {
         "removed" => Finding.Warning(
-            "member-removed", $"{name} has the data of a member that was removed.", "To make it a member again, stop it, delete its volume, and start it. Otherwise stop it for good."),
+            "member-removed",
+            $"{name} has the data of a member that was removed.",
+            isServed ? ["To make it a member again, stop it, delete its volume, and start it. Otherwise stop it for good."] : Recovery()),
         "rolled_back" or "diverged" => Finding.Error(
             "wrong-history",
             $"{name} does not serve, because its history differs from the cluster's ({state}).",
-            "Keep its volume, which may have the newest data. Its log says what to do: docs/volumes.md"),
+            isServed ? ["Keep its volume, which may have the newest data. Its log says what to do: docs/volumes.md"] :
+            [
+                .. Recovery(),
+                new(
+                    state == "diverged"
+                        ? "To keep this member's data instead, and lose the other history's writes, stop the members that have that history, and run:"
+                        : "That gets later writes back from the archive. To accept their loss instead:",
+                    "etcd recover --without-archive"),
+            ]),
         _ => Finding.Warning(
-            "member-waiting", $"{name} has not founded or joined a cluster yet ({state}).", "Start the other members. If they run, its log says what it waits for."),
+            "member-waiting",
+            $"{name} has not founded or joined a cluster yet ({state}).",
+            ["Its log says what it waits for.", .. isServed || state == "recovering" ? [] : Recovery()]),
     };
+
+    // An idle member lists no others, so the cluster may well serve at endpoints that were not given.
+    private static Step[] Recovery() =>
+    [
+        "No member that responds serves, so keep all volumes. Start the other members, and diagnose again with all endpoints.",
+        new("If a cluster with --auto-bootstrap has served before and still does not, run this at a member. It only acts with --yes:", "etcd recover"),
+    ];
 
     private static IEnumerable<ulong> Learners(ClusterFacts facts) => facts.Members.Count > 0
         ? facts.Members.Where(m => m.IsLearner && facts.IsUp(m)).Select(static m => m.ID)

@@ -24,6 +24,12 @@ internal sealed record EndpointFacts(Observation First, bool IsGiven)
     public ManagedUsersResponse? ManagedUsers { get; set; }
 }
 
+/// <summary>Where a member's history ended and began after a linearizable read.</summary>
+/// <param name="Member">The member.</param>
+/// <param name="Revision">Its revision.</param>
+/// <param name="Compacted">The revision of its last compaction; zero for none, null if unknown.</param>
+internal sealed record HistoryBounds(ulong Member, long Revision, long? Compacted);
+
 /// <summary>All that a survey has found out. The rules draw their conclusions from this alone.</summary>
 internal sealed class ClusterFacts
 {
@@ -36,6 +42,9 @@ internal sealed class ClusterFacts
 
     /// <summary>The highest commit index at the beginning.</summary>
     public required ulong Committed { get; init; }
+
+    /// <summary>Read from one member after the other, and then from the first again.</summary>
+    public List<HistoryBounds> Bounds { get; } = [];
 
     public IReadOnlyList<EtcdInstanceReport> Instances { get; set; } = [];
 

@@ -5,6 +5,7 @@ using Etcd.Protocol.Errors;
 using Etcd.Protocol.Etcdserverpb;
 using Etcd.Protocol.Historypb;
 using Etcd.Protocol.Usagepb;
+using Google.Protobuf;
 using Grpc.Core;
 
 namespace Etcd.Ctl.Diagnosis.Survey;
@@ -51,6 +52,7 @@ internal sealed class ClusterSurvey(SurveyClients clients, EtcdClientOptions opt
         await ReadCallersAsync(facts, cancellation);
         facts.Gaps.AddRange((await Task.WhenAll(serving.Select(e => AskForUsersAsync(e, cancellation)))).OfType<string>().Distinct());
         await HashAsync(facts, cancellation);
+        await ReadBoundsAsync(facts, [.. serving.Where(static e => e.CommitFailure is null)], cancellation);
         await ReadInstancesAsync(facts, serving.Where(static e => e.CommitFailure is null).MaxBy(static e => e.IsGiven), cancellation);
         foreach (EndpointFacts endpoint in facts.Running.Where(static e => e.Last.Metrics is null))
             facts.Gaps.Add($"the disk, memory, history and archive of {facts.NameOf(endpoint)}, because /metrics failed: {endpoint.Last.MetricsFailure}");
@@ -247,6 +249,29 @@ internal sealed class ClusterSurvey(SurveyClients clients, EtcdClientOptions opt
             HashKVResponse hash = await MaintenanceAt(endpoint).HashKVAsync(new HashKVRequest(), cancellationToken: cancellation);
             hash.HashRevision = hash.Header.Revision;
             return hash;
+        }
+    }
+
+    private async Task ReadBoundsAsync(ClusterFacts facts, EndpointFacts[] members, CancellationToken cancellation)
+    {
+        if (members.Length < 2)
+            return;
+
+        var read = new RangeRequest { Key = ByteString.CopyFromUtf8("health"), CountOnly = true };
+        try
+        {
+            foreach (string endpoint in members.Append(members[0]).Select(static e => e.Last.Endpoint))
+            {
+                var kv = new KV.KVClient(clients[endpoint].CreateCallInvoker(endpoint));
+                ResponseHeader header = (await kv.RangeAsync(read, cancellationToken: cancellation)).Header;
+                (MetricsPage? page, _, _) = await MetricsReader.ReadAsync(endpoint, options, cancellation);
+                double? compacted = Observation.IdIn(page) == header.MemberId ? page?.Value("etcd_debugging_mvcc_compact_revision") : null;
+                facts.Bounds.Add(new(header.MemberId, header.Revision, compacted < 0 ? 0 : (long?)compacted));
+            }
+        }
+        catch (EtcdException e)
+        {
+            facts.Gaps.Add($"whether the members have the same revisions: {e.Message}");
         }
     }
 
