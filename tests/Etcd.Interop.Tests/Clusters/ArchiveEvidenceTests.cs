@@ -1,0 +1,120 @@
+using Etcd.Interop.Tests.Diagnosis;
+using Etcd.TestKit.Processes;
+
+namespace Etcd.Interop.Tests.Clusters;
+
+/// <summary>
+/// Goal: a cluster that has less data than its archive never looks healthy, and the remedies work. Method: processes, whose volumes an
+/// operator restores or deletes all together.
+/// </summary>
+[Collection(ClustersInTurn.Recoveries)]
+[Trait("Category", "CI")]
+public sealed class ArchiveEvidenceTests : IAsyncDisposable
+{
+    private const int LateKeys = 20;
+
+    private readonly Deployment _cluster = new();
+
+    public ArchiveEvidenceTests() => _cluster.Flags = ["--auto-bootstrap", "--auto-restore", Archive];
+
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    private string Archive => $"--archive={_cluster.Volume(0)}.archive";
+
+    public ValueTask DisposeAsync() => _cluster.DisposeAsync();
+
+    [Theory]
+    [InlineData("etcd recover", LateKeys)]
+    [InlineData("etcd recover --without-archive", 0)]
+    public async Task Members_that_were_all_rolled_back_withdraw_until_they_are_recovered(string remedy, int lateKeys)
+    {
+        await RollBackAsync(Deployment.All);
+
+        Array.ForEach(Deployment.All, i => _cluster.Launch(i));
+        await _cluster.RequireWithdrawalAsync("rolled_back", Deployment.All);
+        Assert.Contains(remedy, (await _cluster.DiagnoseAsync()).Commands("wrong-history"));
+        await _cluster.RequireRecoveryAsync(remedy.Split(' ')[2..]);
+
+        await _cluster.UntilReadyAsync(Deployment.All);
+        await _cluster.UntilMetricAsync(0, "etcd_cluster_voters 3");
+        foreach (int i in Deployment.All)
+            Assert.Equal((3, lateKeys), (await _cluster.CountAsync(i, "early"), await _cluster.CountAsync(i, "late")));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_rolled_back_sole_member_exits_until_it_is_forced_or_has_another_archive(bool isForced)
+    {
+        _cluster.Flags = [$"--initial-cluster=m0={_cluster.PeerUrl(0)}", Archive];
+        await RollBackAsync(0);
+
+        CapturedProcess refusing = _cluster.Launch(0);
+        await refusing.WaitUntilAsync("its exit", async () =>
+        {
+            await _cluster.RequireNoWriteAsync(0);
+            return refusing.HasExited;
+        }, Cancel);
+        Assert.Equal(1, (await refusing.WaitForExitAsync(Cancel)).ExitCode);
+        await _cluster.KillAsync(0);
+
+        _cluster.Launch(0, isForced ? "--force-new-cluster" : Archive + "2");
+        await _cluster.PutAsync(0, "other", 1);
+        await _cluster.StopAsync(0);
+
+        // The loss stays accepted without --force-new-cluster.
+        _cluster.Launch(0, isForced ? Archive : Archive + "2");
+        Assert.Equal((3, 0, 1), (await _cluster.CountAsync(0, "early"), await _cluster.CountAsync(0, "late"), await _cluster.CountAsync(0, "other")));
+    }
+
+    [Fact]
+    public async Task An_empty_cluster_beside_the_archive_of_another_is_reported()
+    {
+        await ArchiveAndStopAsync(Deployment.All);
+        await using var moved = new Deployment { Flags = _cluster.Flags };
+
+        await moved.StartAsync(Deployment.All);
+
+        Assert.Equal(0, await moved.CountAsync(0, "early"));
+        Assert.Contains("empty-beside-archive", (await moved.DiagnoseAsync()).Codes);
+        Assert.Contains(
+            Deployment.All.SelectMany(i => moved[i].Lines),
+            static line => line.Contains("the archive has data of other clusters only", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task An_automatic_restore_is_reported()
+    {
+        await ArchiveAndStopAsync(Deployment.All);
+        _cluster.DeleteVolumes(Deployment.All);
+
+        await _cluster.StartAsync(Deployment.All);
+
+        Assert.Equal(3, await _cluster.CountAsync(0, "early"));
+        Report report = await _cluster.DiagnoseAsync();
+        Assert.Contains("auto-restored", report.Codes);
+        Assert.DoesNotContain("empty-beside-archive", report.Codes);
+    }
+
+    private async Task ArchiveAndStopAsync(params int[] members)
+    {
+        await _cluster.StartAsync(members);
+        await _cluster.PutAsync(0, "early", 3);
+        // Members that stop within their first second have not seen their lineage yet.
+        foreach (string bookmark in members.Select(i => Path.Combine(_cluster.Volume(i), "member", "archive")))
+            await _cluster.WaitUntilAsync(bookmark, () => new(File.Exists(bookmark) && File.ReadAllText(bookmark) is [not '\n', ..]));
+
+        await _cluster.StopAsync(members);
+    }
+
+    /// <summary>Leaves the members down, and the late keys only in the archive: members that stop cleanly archive their last writes.</summary>
+    private async Task RollBackAsync(params int[] members)
+    {
+        await ArchiveAndStopAsync(members);
+        _cluster.SaveVolumes(members);
+        await _cluster.StartAsync(members);
+        await _cluster.PutAsync(0, "late", LateKeys);
+        await _cluster.StopAsync(members);
+        _cluster.RestoreVolumes(members);
+    }
+}

@@ -1,0 +1,56 @@
+using Etcd.Interop.Tests.Comparison;
+using Etcd.Interop.Tests.Diagnosis;
+using Etcd.Protocol.Etcdserverpb;
+using Etcd.TestKit.Processes;
+using Google.Protobuf;
+using Grpc.Core;
+using Grpc.Net.Client;
+
+namespace Etcd.Interop.Tests.Clusters;
+
+/// <summary>What clients and operators see of a deployment whose members may not serve.</summary>
+internal static class DeploymentChecks
+{
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    public static Task UntilMetricAsync(this Deployment cluster, int member, string line) =>
+        cluster[member].WaitUntilAsync(line, () => cluster.HasMetricAsync(member, line), Cancel);
+
+    public static Task UntilStateAsync(this Deployment cluster, int member, string state) => cluster.UntilMetricAsync(member, LineOf(state));
+
+    /// <summary>Writes through members until they are idle in a state, and once more. Fails if a write is acknowledged.</summary>
+    public static Task RequireWithdrawalAsync(this Deployment cluster, string state, params int[] members) => Task.WhenAll(members.Select(async i =>
+    {
+        await cluster[i].WaitUntilAsync(state, async () =>
+        {
+            bool isIdle = await cluster.HasMetricAsync(i, LineOf(state));
+            await cluster.RequireNoWriteAsync(i);
+            return isIdle;
+        }, Cancel);
+        Assert.Null(await cluster.PageAsync(i, "readyz"));
+    }));
+
+    public static async Task RequireNoWriteAsync(this Deployment cluster, int member)
+    {
+        using var channel = GrpcChannel.ForAddress(cluster.ClientUrl(member));
+        var put = new PutRequest { Key = ByteString.CopyFromUtf8("refused") };
+        Exception? failure = await Record.ExceptionAsync(async () => await new KV.KVClient(channel).PutAsync(put, cancellationToken: Cancel));
+        Assert.True(failure is RpcException, failure?.ToString() ?? $"m{member} acknowledged a write");
+    }
+
+    public static async Task RequireRecoveryAsync(this Deployment cluster, params string[] flags)
+    {
+        // On a busy machine a member may respond too late. The command then refuses, and changes nothing.
+        CommandResult result = null!;
+        await UntilAsync(
+            async () => (result = await cluster.RecoverAsync([.. flags, "--yes"])).ExitCode == 0, "a recovery", () => result.ToString());
+    }
+
+    public static async Task<Report> DiagnoseAsync(this Deployment cluster) => new(await CtlProgram.Own.RunAsync(
+        [$"--endpoints={string.Join(',', Deployment.All.Select(cluster.ClientUrl))}", "diagnose", "-w", "json"], "", Cancel));
+
+    private static string LineOf(string state) => $"etcd_server_state{{state=\"{state}\"}} 1";
+
+    private static async ValueTask<bool> HasMetricAsync(this Deployment cluster, int member, string line) =>
+        (await cluster.PageAsync(member, "metrics"))?.Split('\n').Contains(line) == true;
+}
