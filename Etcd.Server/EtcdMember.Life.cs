@@ -4,7 +4,6 @@ using Etcd.Server.Api.Provisioning;
 using Etcd.Server.DataDirectory;
 using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Leadership;
-using Etcd.Server.Lifecycle;
 using Etcd.Server.Lifecycle.Bootstrap;
 using Etcd.Server.Membership;
 using Etcd.Server.Node;

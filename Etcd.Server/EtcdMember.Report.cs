@@ -3,7 +3,6 @@ using Etcd.Server.Alarms;
 using Etcd.Server.Commands;
 using Etcd.Server.Lifecycle;
 using Etcd.Server.Lifecycle.Bootstrap;
-using Etcd.Server.Lifecycle.DisasterRecovery;
 using Etcd.Server.Lifecycle.History;
 using Etcd.Server.Membership;
 using Etcd.Server.Primitives;

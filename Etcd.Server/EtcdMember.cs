@@ -15,7 +15,6 @@ using Etcd.Server.Leadership;
 using Etcd.Server.Lease;
 using Etcd.Server.Lease.Renewals;
 using Etcd.Server.Lifecycle;
-using Etcd.Server.Lifecycle.Bootstrap;
 using Etcd.Server.Lifecycle.History;
 using Etcd.Server.LiveRestore;
 using Etcd.Server.Membership;

@@ -1,11 +1,7 @@
 using Etcd.Server;
 using Etcd.Server.Hosting;
 using Etcd.Server.Hosting.Flags;
-using Etcd.Server.Io.Os;
-using Etcd.Server.Lifecycle.Bootstrap;
-using Etcd.Server.Peers.Http;
 using Etcd.Testing.Faults;
-using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.Logging;
 
 namespace Etcd.Testing;

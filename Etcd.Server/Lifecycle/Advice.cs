@@ -62,8 +62,8 @@ internal static class Advice
     }
 
     public static string ForForeignArchive(ServerOptions flags, ArchiveFinding archive) =>
-        $"A cluster finds its data by its peer URLs and --initial-cluster-token. If those have changed, get the keys back with "
-        + $"\"etcdctl restore --archive {flags.Archive.Name} --timeline TIMELINE\". The newest data is {archive.Detail}";
+        "A cluster finds its data by its peer URLs and --initial-cluster-token. If those have changed, get the keys back with "
+        + $"\"etcdctl restore --archive {flags.Archive.Name} --timeline TIMELINE --to REVISION\". The newest data is {archive.Detail}";
 
     private static string Recover(string flags = "") => $"run \"{ProgramName.Server} recover{flags}\"";
 }

@@ -3,7 +3,6 @@ using System.Text;
 using Etcd.Server.Io;
 using Etcd.Server.Peers;
 using Etcd.Server.Primitives;
-using Etcd.Server.Raft;
 using Etcd.Server.Storage.Disk;
 
 namespace Etcd.Server.Lifecycle;

@@ -4,7 +4,6 @@ using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
 using DnsClient;
 using Etcd.Server.Diagnostics.Causes;
-using Etcd.Server.Lifecycle.Discovery;
 using Etcd.Server.Primitives;
 using Etcd.Server.Tls.Trust;
 

@@ -1,6 +1,5 @@
 using Etcd.Protocol.Errors;
 using Etcd.Server.Primitives;
-using Etcd.Server.Raft;
 using Etcd.Server.Snapshots.State;
 using Etcd.Server.Wal;
 

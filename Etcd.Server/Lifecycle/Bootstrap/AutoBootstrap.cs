@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Lifecycle.DisasterRecovery;
 using Etcd.Server.Membership;

@@ -1,16 +1,10 @@
-using System.Security.Cryptography;
 using Etcd.Server.DataDirectory;
 using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Io;
 using Etcd.Server.Lifecycle.Discovery;
-using Etcd.Server.Lifecycle.History;
 using Etcd.Server.Membership;
 using Etcd.Server.Peers;
-using Etcd.Server.Peers.Http;
 using Etcd.Server.Primitives;
-using Etcd.Server.Raft;
-using Etcd.Server.Tls;
-using Etcd.Server.Wal;
 using Microsoft.Extensions.Logging;
 
 namespace Etcd.Server.Lifecycle.Bootstrap;

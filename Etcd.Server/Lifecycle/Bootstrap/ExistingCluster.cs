@@ -3,7 +3,6 @@ using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Membership;
 using Etcd.Server.Peers;
 using Etcd.Server.Primitives;
-using Microsoft.Extensions.Logging;
 
 namespace Etcd.Server.Lifecycle.Bootstrap;
 

@@ -1,7 +1,6 @@
 using Etcd.Server.Archive;
 using Etcd.Server.Hosting;
 using Etcd.Server.Hosting.Flags;
-using Etcd.Server.Io;
 using Etcd.Server.Peers;
 using Microsoft.Extensions.Logging.Abstractions;
 

@@ -3,7 +3,6 @@ using Etcd.Server.Archive.Writing;
 using Etcd.Server.Bolt;
 using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Io;
-using Etcd.Server.Lifecycle.Bootstrap;
 using Etcd.Server.Membership;
 using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
@@ -11,7 +10,6 @@ using Etcd.Server.Snapshots;
 using Etcd.Server.Snapshots.OfflineRestore;
 using Etcd.Server.Snapshots.State;
 using Etcd.Server.Wal;
-using Microsoft.Extensions.Logging;
 
 namespace Etcd.Server.Lifecycle.DisasterRecovery;
 

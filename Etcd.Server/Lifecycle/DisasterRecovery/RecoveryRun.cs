@@ -1,12 +1,8 @@
 using Etcd.Server.Archive;
 using Etcd.Server.Archive.Reading;
-using Etcd.Server.Hosting.Flags;
-using Etcd.Server.Io;
 using Etcd.Server.Primitives;
 using Etcd.Server.Snapshots.OfflineRestore;
 using Etcd.Server.Storage.Disk;
-using Etcd.Server.Wal;
-using Microsoft.Extensions.Logging;
 
 namespace Etcd.Server.Lifecycle.DisasterRecovery;
 

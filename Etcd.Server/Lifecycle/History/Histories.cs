@@ -54,7 +54,7 @@ internal static class Histories
 
         bool isRemoved = peer.HasRemoved(own.Member);
         if (isRemoved != own.HasRemoved(peer.Member))
-            return isRemoved ? Kinship.Remover : Kinship.None;
+            return isRemoved ? Kinship.Remover : Contradict(own, peer) ? Kinship.Rival : Kinship.None;
 
         // Of two members of one history, the later one knows the earlier.
         bool areStrangers = !peer.HasMember(own.Member) && !own.HasMember(peer.Member);

@@ -1,5 +1,4 @@
 using System.Text;
-using Etcd.Server.Lifecycle.Bootstrap;
 using Etcd.Server.Membership;
 using Etcd.Server.Peers;
 using Etcd.Server.Primitives;

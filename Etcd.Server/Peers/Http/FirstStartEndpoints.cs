@@ -1,7 +1,6 @@
 using System.Text.Json;
 using Etcd.Protocol.Errors;
 using Etcd.Server.Io;
-using Etcd.Server.Primitives;
 using Microsoft.AspNetCore.Http;
 
 namespace Etcd.Server.Peers.Http;

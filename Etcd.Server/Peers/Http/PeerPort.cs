@@ -1,5 +1,4 @@
 using Etcd.Server.Hosting.Flags;
-using Etcd.Server.Primitives;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;

@@ -1,7 +1,6 @@
 using Etcd.Protocol.Errors;
 using Etcd.Server.Io;
 using Etcd.Server.Lifecycle;
-using Etcd.Server.Lifecycle.Bootstrap;
 using Etcd.Server.Membership;
 using Etcd.Server.Membership.Changes;
 using Etcd.Server.Node;

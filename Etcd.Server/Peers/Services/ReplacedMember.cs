@@ -1,6 +1,5 @@
 using Etcd.Protocol.Errors;
 using Etcd.Server.Lifecycle;
-using Etcd.Server.Lifecycle.Bootstrap;
 using Etcd.Server.Membership;
 using Etcd.Server.Node;
 using Etcd.Server.Primitives;

@@ -3,7 +3,7 @@ using DnsClient.Protocol;
 using Etcd.CommandLine;
 using Etcd.CommandLine.Commands;
 using Etcd.CommandLine.Output;
-using Etcd.Server.Lifecycle.Discovery;
+using Etcd.Server.Primitives;
 
 namespace Etcd.Ctl.Connection;
 

@@ -1,4 +1,5 @@
 using Etcd.Client;
+using Etcd.Interop.Tests.Comparison;
 using Etcd.Protocol.Etcdserverpb;
 using Etcd.TestKit.Processes;
 

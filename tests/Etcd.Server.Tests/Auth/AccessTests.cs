@@ -4,7 +4,6 @@ using System.Text.RegularExpressions;
 using Etcd.Protocol.Errors;
 using Etcd.Protocol.Etcdserverpb;
 using Etcd.Server.Api.Gateway;
-using Etcd.Server.Api.Metrics;
 using Etcd.Server.Hosting;
 using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Hosting.Listeners;

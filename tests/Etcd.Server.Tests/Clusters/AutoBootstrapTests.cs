@@ -1,6 +1,5 @@
 using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Io.Os;
-using Etcd.Server.Lifecycle.Bootstrap;
 using Etcd.Server.Primitives;
 using Etcd.Server.Tls;
 using Etcd.Server.Wal;

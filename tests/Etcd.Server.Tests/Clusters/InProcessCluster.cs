@@ -5,8 +5,6 @@ using Etcd.Server.Api.Cluster;
 using Etcd.Server.Commands;
 using Etcd.Server.Hosting;
 using Etcd.Server.Hosting.Flags;
-using Etcd.Server.Io.Os;
-using Etcd.Server.Lifecycle.Bootstrap;
 using Etcd.Server.Peers.Http;
 using Etcd.Server.Primitives;
 using Etcd.TestKit.Processes;

@@ -1,6 +1,5 @@
 using Etcd.Server.Io.Os;
 using Etcd.Server.Lifecycle;
-using Etcd.Server.Lifecycle.Bootstrap;
 using Etcd.Server.Membership;
 using Etcd.Server.Peers.Services;
 using Etcd.Server.Primitives;

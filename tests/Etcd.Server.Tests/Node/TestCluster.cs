@@ -294,7 +294,9 @@ internal sealed class TestMember(TestCluster cluster, MemberId id, MemberBootstr
 
     public IReadOnlyList<Etcd.Server.Peers.PeerAddress> Peers { get; private set; } = [];
 
-    public void Boot(bool forced = false)
+    public void Boot() => Boot(forced: false);
+
+    public void Boot(bool forced)
     {
         _lives++;
         if (_lives > 1)
@@ -336,7 +338,7 @@ internal sealed class TestMember(TestCluster cluster, MemberId id, MemberBootstr
     /// <summary>How often the member has logged a text.</summary>
     public int Told(string text) => _host.Logged.GetSnapshot().Count(r => r.Message.Contains(text, StringComparison.Ordinal));
 
-    /// <summary>The power fails; <see cref="Boot"/> starts it again on what is left.</summary>
+    /// <summary>The power fails; <see cref="Boot()"/> starts it again on what is left.</summary>
     public void Crash(CrashKind kind = CrashKind.NothingUnsynced)
     {
         IsUp = false;

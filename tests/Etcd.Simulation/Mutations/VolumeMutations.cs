@@ -1,6 +1,5 @@
 using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Lifecycle;
-using Etcd.Server.Lifecycle.Bootstrap;
 using Etcd.Server.Peers;
 using Etcd.Server.Primitives;
 using Etcd.Server.Raft;

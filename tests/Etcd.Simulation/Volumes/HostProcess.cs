@@ -5,7 +5,6 @@ using Etcd.Server.Io;
 using Etcd.Server.Lifecycle;
 using Etcd.Server.Lifecycle.Bootstrap;
 using Etcd.Server.Peers;
-using Etcd.Server.Primitives;
 using Etcd.Server.Wal;
 using Etcd.Simulation.Checkers;
 using Etcd.Simulation.Engine;

@@ -2,7 +2,6 @@ using Etcd.Server.DataDirectory;
 using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
 using Etcd.Simulation.Checkers;
-using Etcd.Simulation.Engine;
 
 namespace Etcd.Simulation.Volumes;
 

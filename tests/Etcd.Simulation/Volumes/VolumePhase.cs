@@ -1,5 +1,4 @@
 using Etcd.Server.Archive;
-using Etcd.Server.Archive.Writing;
 using Etcd.Server.Primitives;
 using Etcd.Simulation.Checkers;
 using Etcd.Simulation.Engine;

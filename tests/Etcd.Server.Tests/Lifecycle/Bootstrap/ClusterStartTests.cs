@@ -7,7 +7,6 @@ using Etcd.Server.Membership.Versions;
 using Etcd.Server.Peers;
 using Etcd.Server.Primitives;
 using Etcd.Server.Tests.Peers;
-using Etcd.TestKit.Disk;
 using Microsoft.Extensions.Primitives;
 
 namespace Etcd.Server.Tests.Lifecycle.Bootstrap;

@@ -2,7 +2,6 @@ using System.Security.Cryptography;
 using Etcd.Server.DataDirectory;
 using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Lifecycle;
-using Etcd.Server.Lifecycle.Bootstrap;
 using Etcd.Server.Lifecycle.DisasterRecovery;
 using Etcd.Server.Membership;
 using Etcd.Server.Primitives;

@@ -3,6 +3,7 @@ using Etcd.Server.DataDirectory;
 using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Lifecycle.Bootstrap;
 using Etcd.Server.Lifecycle.Discovery;
+using Etcd.Server.Primitives;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Etcd.Server.Tests.Lifecycle.Discovery;
