@@ -9,13 +9,23 @@ namespace Etcd.Server;
 internal sealed partial class EtcdMember
 {
     // A slow archive delays a start by this much. Its proof still stops the member later.
-    private static readonly TimeSpan ArchiveCheckTimeout = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan ArchiveCheckTimeout = TimeSpan.FromSeconds(10);
 
     // Never disposed: a thread that the stop gave up on may still use its token.
     private readonly CancellationTokenSource _archiveAbandoned = new();
 
+    private Task? _archiveWait;
+
     /// <inheritdoc/>
-    public bool AwaitsArchive => _archive is { Checked.IsCompleted: false } && !Serving.IsCompletedSuccessfully;
+    public bool AwaitsArchive => _archive is { Checked.IsCompleted: false } && _archiveWait is not { IsCompletedSuccessfully: true };
+
+    /// <summary>The check may need a leader, so its time begins once there is one.</summary>
+    private async Task WaitForArchiveAsync(ArchiveWriter archive, CancellationToken stopping)
+    {
+        await _started.Task;
+        await archive.Checked.WaitAtMostAsync(ArchiveCheckTimeout, _clock, stopping);
+        stopping.ThrowIfCancellationRequested();
+    }
 
     private ArchiveWriter? OpenArchive()
     {

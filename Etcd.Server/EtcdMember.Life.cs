@@ -306,6 +306,8 @@ internal sealed partial class EtcdMember
         try
         {
             CancellationToken stopping = _stopping.Token;
+            _archiveWait = _archive is null ? null : WaitForArchiveAsync(_archive, stopping);
+            _ = _archiveWait?.MayFailLate();
             await _started.Task.WaitAtMostAsync(_options.WaitClusterReadyTimeout, _clock, stopping);
             // A member without a quorum serves what it has, but not while its peers take it for a copy.
             for (int refusals = 0; !_started.Task.IsCompleted && refusals != _history.SecondProcessRefusals;)
@@ -327,8 +329,8 @@ internal sealed partial class EtcdMember
                 await _started.Task;
             }
 
-            if (_archive is not null && _started.Task.IsCompleted)
-                await _archive.Checked.WaitAtMostAsync(ArchiveCheckTimeout, _clock, stopping);
+            if (_archiveWait is not null && _started.Task.IsCompleted)
+                await _archiveWait;
 
             stopping.ThrowIfCancellationRequested();
             await EnableAuthAsync(stopping);

@@ -84,8 +84,9 @@ internal static class LifecycleRules
         if (flags.ForceNewCluster && refusal is null)
             return flags.AutoBootstrap && !facts.HasListened ? new(NextStep.Wait) : Resume with { Forces = true };
 
-        // An operator who changes the archive has given up its writes.
-        bool holds = facts.Verdict is { } verdict && (verdict.Fault != HistoryFault.BehindArchive || verdict.Archive == Verdict.ArchiveOf(flags));
+        // An operator who changes the archive has given up its writes. One who leaves out the flag may have forgotten it.
+        bool holds = facts.Verdict is { } verdict
+            && (verdict.Fault != HistoryFault.BehindArchive || flags.Archive.Name.Length == 0 || verdict.Archive == Verdict.ArchiveOf(flags));
         return new(holds ? NextStep.Withdraw : NextStep.Resume, refusal ?? "");
     }
 

@@ -69,6 +69,10 @@ internal static class GuardedCalls
 
     private static Task<ApplyOutcome> ProposeAs(AuthInfo who, ApiContext api, RaftCommand command, ServerCallContext call)
     {
+        // A member that has started without a quorum already has clients.
+        if (api.Status.AwaitsArchive)
+            return Task.FromException<ApplyOutcome>((api.Status.Leader.IsNone ? EtcdErrors.NoLeader : EtcdErrors.MemberStalled).ToException());
+
         command.Identify(who);
         command.Cancellation = call.CancellationToken;
         command.Call = call.Memory();

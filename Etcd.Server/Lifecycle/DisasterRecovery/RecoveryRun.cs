@@ -26,7 +26,10 @@ internal sealed class RecoveryRun(LifecycleParts parts, RecoveryOrder order)
             // Building may have taken minutes.
             await RequireNoOtherClusterAsync(cancellation);
             if (archive is not null)
-                await LongWork.RunAsync(() => Announce(archive), cancellation);
+                await LongWork.RunAsync(() => RequireUnchanged(archive), cancellation);
+
+            if (order.Lineage is not null && parts.Options.Archive.Name.Length > 0)
+                await LongWork.RunAsync(() => Announce(cancellation), cancellation);
 
             _folder.Commit();
             return start;
@@ -86,7 +89,7 @@ internal sealed class RecoveryRun(LifecycleParts parts, RecoveryOrder order)
         }
     }
 
-    private void Announce(ClusterArchive archive)
+    private void RequireUnchanged(ClusterArchive archive)
     {
         Lineage[] own = archive.Own(archive.Lineages(), order.Cluster, order.Lineage);
         Lineage lineage = own.FirstOrDefault(l => l.Id.ToString() == order.Lineage)
@@ -96,12 +99,18 @@ internal sealed class RecoveryRun(LifecycleParts parts, RecoveryOrder order)
 
         if (order.Timeline is not null && ClusterArchive.DescribeUnrestorable(lineage) is { } unrestorable)
             RecoveryLog.Unrestorable(parts.Log, unrestorable);
+    }
 
+    /// <summary>Tells the old members that the cluster continues without them, even if it takes no data from the archive.</summary>
+    private void Announce(CancellationToken cancellation)
+    {
         try
         {
-            archive.Target.Write($"{lineage.Current.Name}/{TagNames.Recovery(new MemberId(order.Member))}", default);
+            using var archive = new ClusterArchive(parts, cancellation);
+            if (archive.Lineages().FirstOrDefault(l => l.Id.ToString() == order.Lineage) is { WasRestorable: true } lineage)
+                archive.Target.Write($"{lineage.Current.Name}/{TagNames.Recovery(new MemberId(order.Member))}", default);
         }
-        catch (IOException e)
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             // A full or read-only archive must not keep the cluster down.
             RecoveryLog.NotAnnounced(parts.Log, e.Message);

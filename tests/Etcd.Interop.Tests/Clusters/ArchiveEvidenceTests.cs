@@ -30,15 +30,29 @@ public sealed class ArchiveEvidenceTests : IAsyncDisposable
     {
         await RollBackAsync(Deployment.All);
 
-        Array.ForEach(Deployment.All, i => _cluster.Launch(i));
+        // They open their ports before they have a leader, as members do that start one after the other.
+        Array.ForEach(Deployment.All, i => _cluster.Launch(i, "--wait-cluster-ready-timeout=100ms"));
         await _cluster.RequireWithdrawalAsync("rolled_back", Deployment.All);
         Assert.Contains(remedy, (await _cluster.DiagnoseAsync()).Commands("wrong-history"));
+        string archive = Archive.Split('=', 2)[1];
+        Directory.Move(archive, archive + ".unmounted");
+        await _cluster.WaitUntilAsync("a refusal", async () => $"{await _cluster.RecoverAsync("--yes")}".Contains("it is empty or not mounted", StringComparison.Ordinal));
+        Directory.Move(archive + ".unmounted", archive);
         await _cluster.RequireRecoveryAsync(remedy.Split(' ')[2..]);
 
         await _cluster.UntilReadyAsync(Deployment.All);
         await _cluster.UntilMetricAsync(0, "etcd_cluster_voters 3");
         foreach (int i in Deployment.All)
             Assert.Equal((3, lateKeys), (await _cluster.CountAsync(i, "early"), await _cluster.CountAsync(i, "late")));
+
+        await _cluster.PutAsync(0, "recovered", 1);
+        await _cluster.WaitUntilAsync("the recovered cluster's full copy", () => new(
+            Directory.GetDirectories(archive).Order(StringComparer.Ordinal).ToArray() is [_, .., var newest]
+            && Directory.Exists($"{newest}/state") && Directory.GetFiles($"{newest}/state", "*.json").Length > 0));
+        await _cluster.StopAsync(Deployment.All);
+        _cluster.RestoreVolumes(1);
+        _cluster.Launch(1);
+        await _cluster.RequireWithdrawalAsync("removed", 1);
     }
 
     [Theory]

@@ -53,6 +53,7 @@ public sealed class LifecycleRulesTests
 
     [Theory]
     [InlineData("BehindArchive", "/archive/", "Withdraw")]
+    [InlineData("BehindArchive", "", "Withdraw")]
     [InlineData("BehindArchive", "/other", "Resume")]
     [InlineData("Diverged", "/other", "Withdraw")]
     public void Another_archive_lifts_only_the_verdict_of_the_last(string fault, string archive, string step)
