@@ -1,3 +1,4 @@
+using Etcd.Server.Archive;
 using Etcd.Server.Archive.Writing;
 using Etcd.Server.Lifecycle.Bootstrap;
 using Etcd.Server.Primitives;
@@ -29,12 +30,17 @@ internal sealed partial class EtcdMember
 
     private ArchiveWriter? OpenArchive()
     {
-        if (_settings.ArchiveTarget(MemberId, _host.Files, _archiveAbandoned.Token) is not { } target)
+        IArchiveTarget? target = _settings.ArchiveTarget(MemberId, _host.Files, _archiveAbandoned.Token);
+        if (target is null && _recovered.Forced is null)
             return null;
 
+        // A forced start may leave out --archive, and the next start have it again.
         var bookmark = new ArchiveBookmark(_host.Files, _settings.Folders.Member, _options.Archive.Name, _recovered.IsNew, _archiveAbandoned.Token);
-        if (_recovered.Forced is not null)
+        if (_recovered.Forced is not null && (target is not null || bookmark.Lineage is not null))
             bookmark.Overrule();
+
+        if (target is null)
+            return null;
 
         var switched = new SwitchedStates(_clock);
         _machine.AfterSwitch = switched.Add;

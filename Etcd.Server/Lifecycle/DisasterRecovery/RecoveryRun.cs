@@ -29,7 +29,7 @@ internal sealed class RecoveryRun(LifecycleParts parts, RecoveryOrder order)
                 await LongWork.RunAsync(() => RequireUnchanged(archive), cancellation);
 
             if (order.Lineage is not null && parts.Options.Archive.Name.Length > 0)
-                await LongWork.RunAsync(() => Announce(cancellation), cancellation);
+                await AnnounceAsync(cancellation);
 
             _folder.Commit();
             return start;
@@ -102,6 +102,17 @@ internal sealed class RecoveryRun(LifecycleParts parts, RecoveryOrder order)
     }
 
     /// <summary>Tells the old members that the cluster continues without them, even if it takes no data from the archive.</summary>
+    private async Task AnnounceAsync(CancellationToken cancellation)
+    {
+        Task announcing = LongWork.RunAsync(() => Announce(cancellation), cancellation).MayFailLate();
+        await announcing.WaitAtMostAsync(order.UsesArchive ? Timeout.InfiniteTimeSpan : Sighting.RecoveryTimeout, parts.Clock, cancellation);
+        cancellation.ThrowIfCancellationRequested();
+        if (announcing.IsCompleted)
+            await announcing;
+        else
+            RecoveryLog.NotAnnounced(parts.Log, "the archive does not respond");
+    }
+
     private void Announce(CancellationToken cancellation)
     {
         try

@@ -56,9 +56,10 @@ public sealed class ArchiveEvidenceTests : IAsyncDisposable
     }
 
     [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public async Task A_rolled_back_sole_member_exits_until_it_is_forced_or_has_another_archive(bool isForced)
+    [InlineData("--force-new-cluster")]
+    [InlineData("--force-new-cluster --archive=")]
+    [InlineData(null)]
+    public async Task A_rolled_back_sole_member_exits_until_it_is_forced_or_has_another_archive(string? force)
     {
         _cluster.Flags = [$"--initial-cluster=m0={_cluster.PeerUrl(0)}", Archive];
         await RollBackAsync(0);
@@ -72,12 +73,12 @@ public sealed class ArchiveEvidenceTests : IAsyncDisposable
         Assert.Equal(1, (await refusing.WaitForExitAsync(Cancel)).ExitCode);
         await _cluster.KillAsync(0);
 
-        _cluster.Launch(0, isForced ? "--force-new-cluster" : Archive + "2");
+        _cluster.Launch(0, force?.Split(' ') ?? [Archive + "2"]);
         await _cluster.PutAsync(0, "other", 1);
         await _cluster.StopAsync(0);
 
         // The loss stays accepted without --force-new-cluster.
-        _cluster.Launch(0, isForced ? Archive : Archive + "2");
+        _cluster.Launch(0, force is null ? Archive + "2" : Archive);
         Assert.Equal((3, 0, 1), (await _cluster.CountAsync(0, "early"), await _cluster.CountAsync(0, "late"), await _cluster.CountAsync(0, "other")));
     }
 
