@@ -119,9 +119,6 @@ internal sealed class RecoverCommand(RecoverOptions own, LifecycleParts parts, T
             Lineage[] ours = Ours(all);
             if (Choose(ours, named, survivors.Length > 0, known) is not var (lineage, timeline))
             {
-                if (known is not null && all.Count == 0)
-                    throw new IOException($"it is empty or not mounted, but the members have archived the lineage {known}");
-
                 await output.WriteLineAsync("The archive has nothing of this cluster.");
                 return null;
             }

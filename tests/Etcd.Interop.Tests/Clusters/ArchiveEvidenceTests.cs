@@ -36,7 +36,7 @@ public sealed class ArchiveEvidenceTests : IAsyncDisposable
         Assert.Contains(remedy, (await _cluster.DiagnoseAsync()).Commands("wrong-history"));
         string archive = Archive.Split('=', 2)[1];
         Directory.Move(archive, archive + ".unmounted");
-        await _cluster.WaitUntilAsync("a refusal", async () => $"{await _cluster.RecoverAsync("--yes")}".Contains("it is empty or not mounted", StringComparison.Ordinal));
+        await _cluster.WaitUntilAsync("a refusal", async () => $"{await _cluster.RecoverAsync("--yes")}".Contains("lacks the lineage", StringComparison.Ordinal));
         Directory.Move(archive + ".unmounted", archive);
         await _cluster.RequireRecoveryAsync(remedy.Split(' ')[2..]);
 
