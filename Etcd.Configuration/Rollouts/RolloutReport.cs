@@ -36,6 +36,15 @@ internal sealed record RolloutReport(string Provider)
     /// <summary>Why it refuses the candidate.</summary>
     public string? Reason { get; init; }
 
+    /// <summary>Whether the candidate changes no value that the application sees, for example because all its keys are overridden here.</summary>
+    public bool IsUnaffected { get; init; }
+
+    /// <summary>
+    /// The candidate's keys that this provider selects, but that are not in effect; null if it does not say, as in release 0.2.0. Until the
+    /// candidate runs, only the overridden ones. A report is bounded: if there are too many, the empty key stands for all that are not named.
+    /// </summary>
+    public IReadOnlyDictionary<string, EtcdSettingEffect>? Untried { get; init; }
+
     /// <summary>Counts the samples of a canary or control. Each is newer than the state beside it.</summary>
     public long Sample { get; init; }
 

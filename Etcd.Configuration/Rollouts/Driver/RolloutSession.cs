@@ -6,7 +6,10 @@ using Etcd.Protocol.Errors;
 namespace Etcd.Configuration.Rollouts.Driver;
 
 /// <summary>The rollout must end without a commit.</summary>
-internal sealed class RolloutFailedException(string reason) : Exception(reason);
+internal sealed class RolloutFailedException(string reason, EtcdSettingsFailure failure = EtcdSettingsFailure.Other) : Exception(reason)
+{
+    public EtcdSettingsFailure Failure { get; } = failure;
+}
 
 /// <summary>
 /// A driver's keys in etcd. All but the record are on its lease, and each write requires its status to exist. So a driver that was aborted,

@@ -1,0 +1,29 @@
+namespace Etcd.Configuration;
+
+/// <summary>Why a change, a check or a rollout has failed, for programs.</summary>
+public enum EtcdSettingsFailure
+{
+    /// <summary>None of the other reasons.</summary>
+    Other,
+
+    /// <summary>Another rollout is in progress.</summary>
+    Busy,
+
+    /// <summary>An instance's validation has rejected the change.</summary>
+    Rejected,
+
+    /// <summary>A permission is missing.</summary>
+    Denied,
+
+    /// <summary>The canaries became worse, or stopped reporting.</summary>
+    Unhealthy,
+
+    /// <summary>A stage had too few calls, or new failures that it could not attribute.</summary>
+    Inconclusive,
+
+    /// <summary>No stage could try a key, and the options require that.</summary>
+    Untried,
+
+    /// <summary>Someone has changed the same settings.</summary>
+    Conflict,
+}
