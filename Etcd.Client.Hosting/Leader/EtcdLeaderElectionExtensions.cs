@@ -1,4 +1,5 @@
 using Etcd.Client.Hosting;
+using Etcd.Protocol.Hosting;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -44,7 +45,8 @@ public static class EtcdLeaderElectionExtensions
             provider.GetRequiredService<IServiceScopeFactory>(),
             provider.GetKeyedServices<LeaderServiceFactory>(name),
             provider.GetService<TimeProvider>() ?? TimeProvider.System,
-            provider.GetRequiredService<ILoggerFactory>().CreateLogger("Etcd.Client.Hosting")));
+            provider.GetRequiredService<ILoggerFactory>().CreateLogger("Etcd.Client.Hosting"),
+            provider.GetService<IWorkObserver>()));
         return new EtcdLeaderElectionBuilder(services, name);
     }
 }

@@ -1,3 +1,4 @@
+using Etcd.Protocol.Hosting;
 using Etcd.Protocol.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -11,7 +12,7 @@ namespace Etcd.Client.Hosting;
 /// unless one exceeds its stop timeout or the leader's key is deleted, which gives no notice.
 /// </summary>
 internal sealed class LeaderElectionService(
-    LeaderElectionState state, IServiceScopeFactory scopes, IEnumerable<LeaderServiceFactory> factories, TimeProvider time, ILogger log)
+    LeaderElectionState state, IServiceScopeFactory scopes, IEnumerable<LeaderServiceFactory> factories, TimeProvider time, ILogger log, IWorkObserver? observer)
     : BackgroundService
 {
     private static readonly TimeSpan TimerPrecision = TimeSpan.FromMilliseconds(1);
@@ -21,6 +22,8 @@ internal sealed class LeaderElectionService(
 
     private readonly CandidacyLog _candidacy = new(state.Name, log);
 
+    private readonly string _title = $"the election '{state.Name}'";
+
     private EtcdLeaseId _lastLease;
 
     private EtcdLeaderElectionOptions Options => state.Options;
@@ -29,6 +32,7 @@ internal sealed class LeaderElectionService(
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
+        observer?.OnRunning(_title, 0);
         while (!stoppingToken.IsCancellationRequested && !state.ApplicationStopping.IsCancellationRequested)
         {
             if (await CampaignAsync(stoppingToken).ConfigureAwait(false))
@@ -92,12 +96,16 @@ internal sealed class LeaderElectionService(
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(stopping, leadership.LostToken);
         using var term = new LeaderTerm(state, leadership, scopes.CreateAsyncScope(), time, log, ending.Token);
         var watching = Task.WhenAll(EndInTimeAsync(leadership, ending), RenewAsync(session, ending));
+        observer?.OnRunning(_title, 1);
         try
         {
-            return await term.RunAsync(factories).ConfigureAwait(false);
+            bool succeeded = await term.RunAsync(factories).ConfigureAwait(false);
+            observer?.OnResult(_title, succeeded);
+            return succeeded;
         }
         finally
         {
+            observer?.OnRunning(_title, -1);
             state.Leadership = null;
             Task cancelling = ending.CancelAsync();
             // Not on the cancelling thread, which has yet to tell the services.

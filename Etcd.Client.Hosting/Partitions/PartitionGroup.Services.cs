@@ -25,8 +25,11 @@ internal sealed partial class PartitionGroup
         {
             long started = Time.GetTimestamp();
             Exception? error;
+            CountRunning(1);
             using (failure is null ? null : Time.CreateTimer(f => work.ClearFailure((string?)f), failure, shownFor, Timeout.InfiniteTimeSpan))
                 error = await RunOnceAsync(type, work, partition).ConfigureAwait(false);
+            CountRunning(-1);
+            CountResult(error is null);
             if (error is null)
                 return;
 

@@ -69,6 +69,8 @@ internal sealed partial class Schedule
             _ => EtcdRunResult.Failed,
         };
 
+        if (result != EtcdRunResult.Interrupted)
+            CountResult(result == EtcdRunResult.Succeeded);
         TimeSpan duration = Time.GetElapsedTime(started);
         lock (Gate)
             _runs[work.Key] = run with { Result = result, Ended = Time.GetUtcNow(), Error = result == EtcdRunResult.Failed ? error!.GetType().FullName : null };

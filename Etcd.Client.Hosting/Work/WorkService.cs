@@ -1,4 +1,5 @@
 using System.Diagnostics.Metrics;
+using Etcd.Protocol.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
@@ -17,6 +18,7 @@ internal abstract partial class WorkService : BackgroundService, IHealthCheck
     private const int PlansPerTimeToLive = 12;
 
     private readonly string _title;
+    private readonly IWorkObserver? _observer;
     private readonly EtcdRange _range;
     private readonly CancellationToken _applicationStopping;
     private readonly Dictionary<EtcdKey, Work> _works = [];
@@ -40,6 +42,8 @@ internal abstract partial class WorkService : BackgroundService, IHealthCheck
         Scopes = services.GetRequiredService<IServiceScopeFactory>();
         Time = services.GetService<TimeProvider>() ?? TimeProvider.System;
         Log = services.GetRequiredService<ILoggerFactory>().CreateLogger("Etcd.Client.Hosting");
+        _observer = services.GetService<IWorkObserver>();
+        CountRunning(0);
     }
 
     public EtcdWorkOptions Options { get; }
@@ -120,6 +124,10 @@ internal abstract partial class WorkService : BackgroundService, IHealthCheck
             work.Stop();
         return work;
     }
+
+    protected void CountRunning(int change) => _observer?.OnRunning(_title, change);
+
+    protected void CountResult(bool succeeded) => _observer?.OnResult(_title, succeeded);
 
     protected EtcdOp PutLeased(EtcdKey key, EtcdValue value) => EtcdOp.Put(key, value, new EtcdPutOptions { Lease = Lease });
 

@@ -55,6 +55,9 @@ internal sealed class StatusReporter : IAsyncDisposable
 
     public string ProviderId { get; } = Guid.NewGuid().ToString("N")[..8];
 
+    /// <summary>Asked at the end: whether to leave the report until its lease expires.</summary>
+    public Func<bool>? KeepsReport { private get; set; }
+
     /// <summary>Queues a status.</summary>
     /// <param name="revision">The revision in use.</param>
     /// <param name="newestRevision">The newest revision that the provider has seen.</param>
@@ -121,9 +124,9 @@ internal sealed class StatusReporter : IAsyncDisposable
         }
         finally
         {
-            if (session is not null)
+            session?.Orphan();
+            if (session is not null && KeepsReport?.Invoke() != true)
             {
-                session.Orphan();
                 using var limit = new CancellationTokenSource(RevokeTimeout, _source.TimeProvider.ForRetries);
                 await _client.Leases.RevokeAsync(session.LeaseId, null, limit.Token).ConfigureAwait(false);
             }

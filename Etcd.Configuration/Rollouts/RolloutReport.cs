@@ -56,6 +56,18 @@ internal sealed record RolloutReport(string Provider)
 
     public IReadOnlyDictionary<string, SignalReport> Signals { get; init; } = ReadOnlyDictionary<string, SignalReport>.Empty;
 
+    /// <summary>Further signals, which a command of release 0.2.0 would take for traffic; null from that release.</summary>
+    public IReadOnlyDictionary<string, SignalReport>? Details { get; init; }
+
+    /// <summary>For each signal that had steady traffic before a canary got the candidate, its calls per second.</summary>
+    public IReadOnlyDictionary<string, CallRate>? Rates { get; init; }
+
+    /// <summary>The host's elections, schedules and partitions, and whether each runs here; null without a host, and from release 0.2.0.</summary>
+    public IReadOnlyDictionary<string, bool>? Work { get; init; }
+
+    /// <summary>Whether its host is shutting down, and not because of a failure.</summary>
+    public bool IsStopping { get; init; }
+
     public static RolloutReport Of(string provider) => new(provider) { Process = ThisProcess };
 }
 
@@ -63,9 +75,17 @@ internal sealed record RolloutReport(string Provider)
 /// <param name="Candidate">The calls with the candidate.</param>
 internal readonly record struct SignalReport(Calls Current, Calls Candidate);
 
+internal readonly record struct CallRate(double Before, double Now);
+
 /// <summary>A number of calls, and how many of them failed.</summary>
 internal readonly record struct Calls(long Total, long Failed)
 {
+    // The G statistic for p of about 0.00005: the test is repeated every second.
+    private const double Significance = 15;
+
+    // Successes that a small reference is assumed to have had.
+    private const int ReferenceMin = 20;
+
     [JsonIgnore]
     public double FailureRate => Total == 0 ? 0 : (double)Failed / Total;
 
@@ -74,6 +94,20 @@ internal readonly record struct Calls(long Total, long Failed)
     public static Calls operator -(Calls a, Calls b) => new(a.Total - b.Total, a.Failed - b.Failed);
 
     public static Calls Sum(IEnumerable<Calls> all) => all.Aggregate(default(Calls), static (sum, calls) => sum + calls);
+
+    /// <summary>Whether the failure rate is a multiple of another, plus an excess. Near 100%, a ratio is out of reach; there the successes must halve.</summary>
+    public bool Exceeds(double usual, double ratio, double excess) => FailureRate >= Math.Min(ratio * usual, (1 + usual) / 2) + excess;
+
+    /// <summary>Whether the failure rates differ by more than chance explains.</summary>
+    public bool DiffersFrom(Calls reference)
+    {
+        reference = reference with { Total = Math.Max(reference.Total, ReferenceMin) };
+        return 2 * (LogLikelihood(this) + LogLikelihood(reference) - LogLikelihood(this + reference)) >= Significance;
+
+        static double LogLikelihood(Calls calls) => Term(calls.Failed, calls.Total) + Term(calls.Total - calls.Failed, calls.Total);
+
+        static double Term(long count, long total) => count <= 0 || count >= total ? 0 : count * Math.Log((double)count / total);
+    }
 
     public override string ToString() => $"{Failed} of {Total}";
 }

@@ -85,7 +85,7 @@ internal sealed class OptionsValidation
             return;
         registrations.AddSingleton(services => new OptionsValidation(services, registrations));
         registrations.TryAddSingleton<EtcdRolloutSignals>();
-        registrations.AddSingleton(static services => new HostHealth(services, services.GetRequiredService<EtcdRolloutSignals>()));
+        HostHealth.AddTo(registrations);
         registrations.Insert(0, ServiceDescriptor.Singleton(typeof(IConfigureOptions<>), typeof(BeforeBinding<>)));
     }
 

@@ -12,8 +12,23 @@ public sealed record EtcdRolloutOptions
     /// <summary>How long the instances may take to validate the candidate; 30 seconds by default.</summary>
     public TimeSpan CheckTimeout { get; init; } = TimeSpan.FromSeconds(30);
 
+    /// <summary>How many calls the canaries of each service must have in each stage; none by default. A stage with fewer is inconclusive.</summary>
+    public int CallsMin { get; init => field = value >= 0 ? value : throw new ArgumentOutOfRangeException(nameof(CallsMin), value, "It must not be negative."); }
+
+    /// <summary>
+    /// What the change is meant to cause, and is therefore not judged: <c>errors</c>, <c>4xx</c>, <c>3xx</c>, <c>latency</c>, <c>traffic</c>,
+    /// <c>outgoing</c>, <c>work</c>, or the name of one of the application's <see cref="EtcdRolloutSignals"/>.
+    /// </summary>
+    public IReadOnlyList<string> ExpectedEffects { get; init => field = [.. value ?? throw new ArgumentNullException(nameof(ExpectedEffects))]; } = [];
+
+    /// <summary>Whether to abort instead of warning if no stage could try a key, for example because it is read only at startup.</summary>
+    public bool RequiresAllKeysTried { get; init; }
+
     /// <summary>Called about twice a second, and once with the end. If it throws, the rollout is aborted.</summary>
     public Action<EtcdRolloutProgress>? OnProgress { get; init; }
+
+    /// <summary>How long a stage may be in doubt. It outlasts a spike or a failover.</summary>
+    internal TimeSpan DoubtTimeout { get; init; } = TimeSpan.FromSeconds(30);
 
     /// <summary>How often canaries report, unless there are hundreds.</summary>
     internal TimeSpan Interval { get; init; } = TimeSpan.FromSeconds(1);

@@ -1,5 +1,3 @@
-using Etcd.Configuration.Rollouts.Instance;
-
 namespace Etcd.Configuration.Rollouts.Driver;
 
 /// <summary>A process that reads a changed key, through one provider or several.</summary>
@@ -28,12 +26,27 @@ internal sealed class FleetInstance(string rollout, IReadOnlyList<EtcdInstanceRe
         : EtcdRolloutRole.Current;
 
     /// <summary>The providers of one process report the same health, so one speaks for it.</summary>
-    public RolloutReport? Health => Parts.Where(part => part.Id == rollout).MinBy(static part => part.State != CandidateState.Running);
+    public RolloutReport? Health => field ??= Parts.Where(part => part.Id == rollout).MinBy(static part => part.State != CandidateState.Running);
 
     public bool WasUnhealthy => Health?.WasUnhealthy == true || reports.Any(static r => (r.Reason ?? r.Problem) is not null);
 
     public Calls Calls => Calls.Sum(
-        Health?.Signals.Where(static s => s.Key != HostHealth.SlowHttp).Select(s => Role == EtcdRolloutRole.Canary ? s.Value.Candidate : s.Value.Current) ?? []);
+        Health?.Signals.Where(static s => s.Key != SignalNames.SlowHttp).Select(s => Role == EtcdRolloutRole.Canary ? s.Value.Candidate : s.Value.Current) ?? []);
+
+    /// <summary>Whether the candidate changes a value that it sees.</summary>
+    public bool IsAffected => Parts.Any(static part => !part.IsUnaffected);
+
+    /// <summary>Whether it runs release 0.2.0, which reports only 5xx, requests that hang, its own signals and health checks.</summary>
+    public bool IsOlder => Health is { Details: null };
+
+    public bool IsStopping => Parts.Any(static part => part.IsStopping);
+
+    /// <summary>What a key of the candidate does here, through the provider where it does most. The instance must read the key.</summary>
+    public EtcdSettingEffect EffectOf(string key) => reports.Where(report => report.Reads(key))
+        .Select(report => report.Rollout?.Untried is { } untried
+            ? untried.GetValueOrDefault(key, untried.GetValueOrDefault("", EtcdSettingEffect.InEffect))
+            : EtcdSettingEffect.Unknown)
+        .MinBy(static effect => effect == EtcdSettingEffect.Overridden);
 
     public bool Reads(string key) => reports.Any(report => report.Reads(key));
 

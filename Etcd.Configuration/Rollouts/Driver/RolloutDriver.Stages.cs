@@ -6,15 +6,12 @@ namespace Etcd.Configuration.Rollouts.Driver;
 /// <summary>The check and the stages.</summary>
 internal sealed partial class RolloutDriver
 {
-    // Enough for a comparison. Each one runs its health checks and writes a report per interval.
-    private const int ControlsMax = 20;
-
     // With more canaries the interval grows, which bounds the load on etcd.
     private const int ReportsPerInterval = 250;
+    private const int UntriedShown = 20;
 
-    // The chosen providers: the name of each one's instance, its latest sample, and how long the driver has polled without a newer one.
-    private readonly Dictionary<string, (string Instance, long Sample, TimeSpan Silence)> _canaries = [];
-    private HashSet<string> _controls = [];
+    private readonly Canaries _canaries = new();
+    private Dictionary<string, RolloutReport>? _baselines;
     private (EtcdRolloutProgress? Progress, Candidate? Candidate) _published;
     private Candidate? _template;
 
@@ -22,10 +19,10 @@ internal sealed partial class RolloutDriver
 
     private TimeSpan Patience => options.Patience + (2 * (Interval - options.Interval));
 
-    private IEnumerable<FleetInstance> Chosen => _fleet.Where(i => i.Providers.Any(_canaries.ContainsKey));
+    private IEnumerable<FleetInstance> Chosen => _fleet.Where(_canaries.Has);
 
     private Candidate Template() =>
-        _template ??= new(_progress.Id, "", []) { Canaries = [.. _canaries.Keys], Controls = [.. _controls], Interval = Interval, Patience = Patience };
+        _template ??= new(_progress.Id, "", []) { Canaries = _canaries.Providers, Controls = [.. _canaries.Controls], Interval = Interval, Patience = Patience };
 
     private async Task CheckAsync(CancellationToken cancellation)
     {
@@ -34,7 +31,7 @@ internal sealed partial class RolloutDriver
         {
             // Reports of a rollout that has just ended take a moment to clear.
             if (waited > options.Patience / 2 && pending.Where(static i => i.IsInAnotherRollout).ToArray() is [_, ..] busy)
-                throw new RolloutFailedException($"Another rollout is in progress on {Names(busy)}. An instance takes part in one at a time.");
+                throw new RolloutFailedException($"Another rollout is in progress on {Names(busy)}. An instance takes part in one at a time.", EtcdSettingsFailure.Busy);
             if (waited > options.CheckTimeout)
                 throw new RolloutFailedException($"{Names(pending)} did not validate the candidate within {options.CheckTimeout.TotalSeconds:0.#} s.");
             waited += await PollAsync(cancellation).ConfigureAwait(false);
@@ -47,80 +44,131 @@ internal sealed partial class RolloutDriver
 
     private async Task RunStageAsync(int stage, CancellationToken cancellation)
     {
+        if (_baselines is null)
+            WarnOfUnknownEffects();
+        _baselines ??= Participants.SelectMany(static i => i.Parts).DistinctBy(static part => part.Provider).ToDictionary(static part => part.Provider);
         string name = $"Stage {stage} of {options.Stages.Count} ({options.Stages[stage - 1]})";
-        var judges = Participants.GroupBy(static i => i.Service)
-            .ToDictionary(static service => service.Key, static service => new StageJudge(service.Key, service.Where(static i => i.Role == EtcdRolloutRole.Canary)));
-        if (Choose(options.Stages[stage - 1]) is not [_, ..] added)
+        if (Choose(stage, replaces: false) is [_, ..] added)
+        {
+            _progress = _progress with { Phase = EtcdRolloutPhase.Baking, Stage = stage, BakesUntil = null };
+            Say($"{name}: {Chosen.Count()} of {Instances(Participants.Count(static i => i.IsAffected))} run the candidate. New: {Names(added)}.");
+            Dictionary<string, StageJudge> judges = await BakeAsync(stage, cancellation).ConfigureAwait(false);
+            WarnOfWeakEvidence(stage, judges);
+            Say($"{name} {(IsPromoted(stage) ? "was promoted" : "passed")}: {Calls.Sum(judges.Values.Select(static judge => judge.Calls))} calls failed in this stage.");
+        }
+        else
         {
             Say($"{name} adds no instance, and is skipped.");
-            return;
         }
 
-        _progress = _progress with { Phase = EtcdRolloutPhase.Baking, Stage = stage, BakesUntil = null };
-        Say($"{name}: {Chosen.Count()} of {Instances(Participants.Count())} run the candidate. New: {Names(added)}.");
-        while (Chosen.Any(static i => i.Role != EtcdRolloutRole.Canary))
-            await PollAndJudgeAsync().ConfigureAwait(false);
+        if (stage == options.Stages.Count || _promotion == RolloutKeys.PromoteAll)
+            NameUntried();
+    }
 
-        _progress = _progress with { BakesUntil = clock.GetUtcNow() + options.Bake };
-        long start = clock.GetTimestamp();
-        while (clock.GetElapsedTime(start) < options.Bake && !IsPromoted())
-            await PollAndJudgeAsync().ConfigureAwait(false);
+    private bool IsPromoted(int stage) => _promotion == RolloutKeys.PromoteAll || _promotion == $"{stage}";
 
-        // A canary that has just crashed still has its report. The next sample may have been on its way, but not the one after it.
-        var seen = _canaries.ToDictionary(static c => c.Key, static c => c.Value.Sample);
-        for (TimeSpan waited = default; _canaries.Any(c => c.Value.Sample < seen[c.Key] + 2) || (judges.Values.Any(static j => j.IsInDoubt) && waited < Patience);)
-            waited += await PollAndJudgeAsync().ConfigureAwait(false);
+    private FleetInstance[] Choose(int stage, bool replaces)
+    {
+        FleetInstance[] added = _canaries.Choose(Participants, options.Stages[stage - 1], replaces);
+        _template = added.Length > 0 ? null : _template;
+        return added;
+    }
 
-        if (judges.Values.Select(static judge => judge.Conclude()).FirstOrDefault(static reason => reason is not null) is { } failure)
-            throw new RolloutFailedException(failure);
-        foreach (string service in judges.Where(static judge => judge.Value.Calls.Total == 0).Select(static judge => judge.Key))
-            Say($"Warning: {service} saw no traffic in stage {stage}, so only its health checks count.");
-        foreach ((string service, StageJudge judge) in judges.Where(static judge => judge.Value.Calls.FailureRate >= 0.5))
-            Say($"Warning: {judge.Calls} calls of {service} failed in stage {stage}. That is not significantly worse than without the candidate.");
-        Say($"{name} {(IsPromoted() ? "was promoted" : "passed")}: {Calls.Sum(judges.Values.Select(static judge => judge.Calls))} calls failed in this stage.");
-
-        bool IsPromoted() => _promotion == RolloutKeys.PromoteAll || _promotion == $"{stage}";
-
-        async Task<TimeSpan> PollAndJudgeAsync()
+    /// <summary>Returns once the stage has passed.</summary>
+    private async Task<Dictionary<string, StageJudge>> BakeAsync(int stage, CancellationToken cancellation)
+    {
+        Dictionary<string, StageJudge> judges = [];
+        Dictionary<string, long>? seen = null;
+        long? start = null;
+        bool hasSaidDoubt = false;
+        for (TimeSpan observed = default; ;)
         {
+            foreach (IGrouping<string, FleetInstance> service in Chosen.GroupBy(static i => i.Service).Where(service => !judges.ContainsKey(service.Key)))
+                judges[service.Key] = new StageJudge(service.Key, service.Where(static i => i.Role == EtcdRolloutRole.Canary), _baselines!, options);
+
             TimeSpan waited = await PollAsync(cancellation).ConfigureAwait(false);
+            observed += waited;
+            if (ReplaceStopped(stage, waited))
+                (start, seen, _progress) = (null, null, _progress with { BakesUntil = null });
+            if (start is null && Chosen.All(static i => i.Role == EtcdRolloutRole.Canary))
+                (start, _progress) = (clock.GetTimestamp(), _progress with { BakesUntil = clock.GetUtcNow() + options.Bake });
+            if (start is { } began && (clock.GetElapsedTime(began) >= options.Bake || IsPromoted(stage)))
+                seen ??= _canaries.Samples;
+
+            // A canary that has just crashed still has its report. The next sample may have been on its way, but not the one after it.
+            bool hasBaked = seen is not null && _canaries.Samples.All(c => c.Value >= seen[c.Key] + 2);
             foreach ((string service, StageJudge judge) in judges)
             {
                 FleetInstance[] canaries = [.. Chosen.Where(i => i.Service == service && i.Role == EtcdRolloutRole.Canary)];
-                FleetInstance[] controls = [.. _fleet.Where(i => i.Service == service && i.Role == EtcdRolloutRole.Current && i.Providers.Any(_controls.Contains))];
-                if (judge.Observe(canaries, controls) is { } reason)
-                    throw new RolloutFailedException(reason);
+                FleetInstance[] controls =
+                    [.. _fleet.Where(i => i.Service == service && i is { Role: EtcdRolloutRole.Current, IsStopping: false } && i.Providers.Any(_canaries.Controls.Contains))];
+                judge.Observe(observed, canaries, controls, hasBaked);
             }
 
-            return waited;
+            if (!hasBaked)
+                continue;
+            if (judges.Values.Select(static judge => judge.Doubt).FirstOrDefault(static doubt => doubt is not null) is not { } open)
+                return judges;
+            if (!hasSaidDoubt)
+                Say($"Stage {stage} is inconclusive, and waits for up to {options.DoubtTimeout.TotalSeconds:0} s. {open.Text}");
+            hasSaidDoubt = true;
         }
     }
 
-    /// <summary>Adds canaries up to a stage's size. Healthy instances with traffic go first, because only they can show a difference.</summary>
-    private FleetInstance[] Choose(EtcdRolloutStage stage)
+    /// <returns>Whether there are new canaries, for which the bake begins again.</returns>
+    private bool ReplaceStopped(int stage, TimeSpan waited)
     {
-        List<FleetInstance> added = [];
-        HashSet<string> controls = [];
-        foreach (IGrouping<string, FleetInstance> service in Participants.GroupBy(static i => i.Service))
+        if (_canaries.Update(_fleet, waited, Patience) is not [_, ..] stopped)
+            return false;
+
+        FleetInstance[] added = Choose(stage, replaces: true);
+        if (stopped.Find(gone => Chosen.All(i => i.Service != gone.Service)) is { } last)
+            throw new RolloutFailedException($"{last} stopped while it ran the candidate, and no other instance can take its place.", EtcdSettingsFailure.Inconclusive);
+        Say($"{Names(stopped)} shut down.{(added.Length == 0 ? "" : $" The stage begins again with {Names(added)}.")}");
+        return added.Length > 0;
+    }
+
+    private void WarnOfUnknownEffects()
+    {
+        IEnumerable<string> known = Signal.Effects.Concat(Participants.SelectMany(static i => i.Parts).SelectMany(static part => part.Signals.Keys));
+        foreach (string effect in options.ExpectedEffects.Except(known, StringComparer.OrdinalIgnoreCase))
+            Say($"Warning: no instance reports a signal '{effect}'. The other effects are {string.Join(", ", Signal.Effects)}.");
+        if (options.ExpectedEffects.Count > 0)
+            Say($"Expected, and not judged: {string.Join(", ", options.ExpectedEffects)}.");
+    }
+
+    private void WarnOfWeakEvidence(int stage, Dictionary<string, StageJudge> judges)
+    {
+        foreach ((string service, StageJudge judge) in judges)
         {
-            FleetInstance[] free = [.. service.Where(static i => i.Role == EtcdRolloutRole.Current).OrderBy(static i => (i.WasUnhealthy, i.Calls.Total == 0))];
-            int missing = Math.Max(0, stage.SizeFor(service.Count()) - service.Count(static i => i.Role == EtcdRolloutRole.Canary));
-            added.AddRange(free.Take(missing));
-            controls.UnionWith(free.Skip(missing).Take(ControlsMax).SelectMany(static i => i.Providers));
+            if (judge.Calls.Total == 0)
+                Say($"Warning: {service} saw no traffic in stage {stage}, so only its health checks count.");
+            else if (judge.Calls.FailureRate >= 0.5)
+                Say($"Warning: {judge.Calls} calls of {service} failed in stage {stage}. That is expected, or not significantly worse than before.");
+            if (judge.LacksReference)
+                Say($"Warning: {service} had too few requests without the candidate to compare latency, 4xx and redirects.");
         }
 
-        if (added.Count == 0)
-            return [];
+        if (Chosen.Where(static i => i.IsOlder).ToArray() is [_, ..] older)
+            Say($"Warning: release 0.2.0 on {Names(older)} reports only 5xx, requests that hang, its own signals and health checks.");
+    }
 
-        foreach ((FleetInstance instance, RolloutReport part) in added.SelectMany(static i => i.Parts, static (i, part) => (i, part)))
-            _canaries[part.Provider] = (instance.ToString(), part.Sample, default);
-        (_controls, _template) = (controls, null);
-        return [.. added];
+    private void NameUntried()
+    {
+        if (Untried.Work(Participants).ToArray() is [_, ..] work)
+            Say($"Warning: no canary has run {string.Join(", ", work)}.");
+        if (Untried.Keys(_progress.Keys, [.. Participants]).ToArray() is not [_, ..] keys)
+            return;
+
+        string names = string.Join(", ", keys.Take(UntriedShown)) + (keys.Length > UntriedShown ? $" and {keys.Length - UntriedShown} more" : "");
+        if (options.RequiresAllKeysTried)
+            throw new RolloutFailedException($"No stage could try {names}.", EtcdSettingsFailure.Untried);
+        Say($"Warning: no stage could try {names}.");
     }
 
     /// <summary>Publishes what is new, waits, and reads the reports. The lease bounds how long it retries.</summary>
     /// <returns>The time that counts against the instances: none of an outage.</returns>
-    /// <exception cref="RolloutFailedException">An instance refuses the candidate, a canary is gone, or the rollout was aborted.</exception>
+    /// <exception cref="RolloutFailedException">An instance refuses the candidate, or the rollout was aborted.</exception>
     /// <exception cref="EtcdSettingsConflictException">One of the keys was changed.</exception>
     private async Task<TimeSpan> PollAsync(CancellationToken cancellation)
     {
@@ -153,22 +201,8 @@ internal sealed partial class RolloutDriver
 
         Tell();
         var waited = TimeSpan.FromTicks(Math.Min(clock.GetElapsedTime(start).Ticks, Patience.Ticks / 4));
-        if (_fleet.FirstOrDefault(static i => i.Refusal is not null) is { } refuser)
-            throw new RolloutFailedException($"{refuser} {(refuser.Providers.Any(_canaries.ContainsKey) ? "dropped" : "rejected")} the candidate: {refuser.Refusal}");
-        RequireCanaries(waited);
-        return waited;
-    }
-
-    private void RequireCanaries(TimeSpan waited)
-    {
-        ILookup<string, RolloutReport> reports = _fleet.SelectMany(static i => i.Parts).ToLookup(static part => part.Provider);
-        foreach ((string provider, (string instance, long sample, TimeSpan silence)) in _canaries.ToArray())
-        {
-            RolloutReport report = reports[provider].FirstOrDefault() ?? throw new RolloutFailedException($"{instance} stopped while it ran the candidate.");
-            bool isAlive = report.Sample != sample && report.State == CandidateState.Running;
-            if (!isAlive && silence + waited > Patience)
-                throw new RolloutFailedException($"{instance} has not reported for {Patience.TotalSeconds:0.#} s. It has crashed, hangs or is cut off.");
-            _canaries[provider] = (instance, report.Sample, isAlive ? default : silence + waited);
-        }
+        return _fleet.FirstOrDefault(static i => i.Refusal is not null) is not { } refuser ? waited
+            : _canaries.Has(refuser) ? throw new RolloutFailedException($"{refuser} dropped the candidate: {refuser.Refusal}", EtcdSettingsFailure.Unhealthy)
+            : throw new RolloutFailedException($"{refuser} rejected the candidate: {refuser.Refusal}", EtcdSettingsFailure.Rejected);
     }
 }

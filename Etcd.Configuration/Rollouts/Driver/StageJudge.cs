@@ -1,11 +1,14 @@
-using Etcd.Configuration.Rollouts.Instance;
-
 namespace Etcd.Configuration.Rollouts.Driver;
 
-/// <summary>Judges the health of one service's canaries during one stage. It has no clock, and does no I/O.</summary>
+/// <summary>
+/// Judges one service during one stage (docs/rollouts.md). The stage fails on clear evidence against the candidate. It cannot pass while there is
+/// a <see cref="Doubt"/>, and a doubt that lasts ends the rollout too. It has no clock, and does no I/O.
+/// </summary>
 /// <param name="service">The service.</param>
 /// <param name="atStart">Its canaries of earlier stages, whose calls so far belong to those.</param>
-internal sealed class StageJudge(string service, IEnumerable<FleetInstance> atStart)
+/// <param name="baselines">Each provider's report from before the first stage.</param>
+/// <param name="options">The options.</param>
+internal sealed class StageJudge(string service, IEnumerable<FleetInstance> atStart, IReadOnlyDictionary<string, RolloutReport> baselines, EtcdRolloutOptions options)
 {
     // A check that fails once or twice is flapping.
     private const int BadSamplesMin = 3;
@@ -15,73 +18,138 @@ internal sealed class StageJudge(string service, IEnumerable<FleetInstance> atSt
 
     // A few streams or long polls that open by chance look like requests that hang.
     private const int SlowRequestsMin = 10;
+    private const double TrafficShareMin = 0.2;
 
-    private readonly Dictionary<string, SignalJudge> _signals = [];
+    private readonly Dictionary<(string, string), (Signal Signal, SignalJudge Judge, SignalTrend Trend)> _signals = [];
     private readonly Dictionary<string, RolloutReport> _last = atStart.Select(static i => i.Health!).ToDictionary(static health => health.Provider);
     private readonly Dictionary<string, int> _badSamples = [];
+    private Dictionary<(string?, bool), TimeSpan> _doubtedSince = [];
+    private TimeSpan? _bakedAt;
     private FleetInstance[] _canaries = [];
 
-    /// <summary>Whether a canary's health check has just become worse, so that the stage must not end yet.</summary>
-    public bool IsInDoubt { get; private set; }
+    /// <summary>Why the stage must not pass yet; null if it may.</summary>
+    public Doubt? Doubt { get; private set; }
 
-    public Calls Calls => Calls.Sum(_signals.Where(static s => s.Key != HostHealth.SlowHttp).Select(static s => s.Value.Canaries));
+    public Calls Calls => Calls.Sum(_signals.Values.Where(static s => s.Signal.IsTraffic).Select(static s => s.Trend.Canaries));
 
-    /// <returns>Why the rollout must be aborted; null if it need not.</returns>
-    public string? Observe(FleetInstance[] canaries, FleetInstance[] controls)
+    public bool LacksReference => Judged.Any(static s => s.Signal.NeedsBaseline && s.Trend.LacksReference);
+
+    private string Subject => _canaries is [var one] ? $"{one}" : service;
+
+    private IEnumerable<(Signal Signal, SignalJudge Judge, SignalTrend Trend)> Judged => _signals.Values.Where(s => !IsExpected(s.Signal.Effect));
+
+    /// <param name="now">The time for which the stage has been observed.</param>
+    /// <param name="canaries">The instances that run the candidate.</param>
+    /// <param name="controls">Those that they are compared with.</param>
+    /// <param name="hasBaked">Whether only a doubt keeps the stage from ending.</param>
+    /// <exception cref="RolloutFailedException">The stage has failed, or is inconclusive.</exception>
+    public void Observe(TimeSpan now, FleetInstance[] canaries, FleetInstance[] controls, bool hasBaked)
     {
-        _canaries = canaries;
-        Dictionary<string, Calls> changed = Advance(canaries, isCanary: true), unchanged = Advance(controls, isCanary: false);
-        foreach (string name in changed.Keys.Union(unchanged.Keys))
+        (_canaries, _bakedAt) = (canaries, hasBaked ? _bakedAt ?? now : null);
+        Add(now, Advance(canaries), Advance(controls));
+        List<Doubt?> doubts = [JudgeChecks(controls)];
+        if (canaries.Any(static i => !i.IsOlder))
         {
-            if (!_signals.TryGetValue(name, out SignalJudge? judge))
-                _signals[name] = judge = name == HostHealth.SlowHttp ? new SignalJudge(SlowRequestsMin) : new SignalJudge();
-            if (judge.Add(changed.GetValueOrDefault(name), unchanged.GetValueOrDefault(name), Before(name)) is { } evidence)
-                return Describe(name, evidence);
+            doubts.AddRange(Judged.Select(s => s.Trend.Find(Subject, (BeforeRollout(canaries, s.Signal), BeforeRollout(controls, s.Signal)), hasBaked)));
+            doubts.Add(IsExpected(Signal.Traffic) ? null : FindVanishedTraffic());
         }
 
-        double controlShare = controls.Length == 0 ? 0 : (double)controls.Count(i => BadSamplesOf(i) > 0) / controls.Length;
-        // A shared outage counts against no canary, not even as the beginning of a later failure.
-        foreach (FleetInstance canary in controlShare >= 0.5 ? canaries : [])
-            _badSamples.Remove(canary.Health!.Provider);
-        FleetInstance[] bad = [.. canaries.Where(i => BadSamplesOf(i) >= BadSamplesMin)];
-        IsInDoubt = IsTooMany(canaries.Count(i => BadSamplesOf(i) > 0));
-        return IsTooMany(bad.Length)
-            ? $"The health check '{string.Join("', '", bad[0].Health!.WorseChecks)}' became worse on {bad[0]}{(bad.Length > 1 ? $" and {bad.Length - 1} more" : "")}."
-            : null;
+        if (hasBaked && Calls.Total < options.CallsMin)
+            doubts.Add(new Doubt($"The canaries of {service} have had {Calls.Total} calls, and {options.CallsMin} are required."));
+        Weigh(now, [.. doubts.OfType<Doubt>().OrderBy(static doubt => !doubt.IsAttributed)]);
 
-        bool IsTooMany(int count) => count > 0 && (double)count / canaries.Length is var share && share >= BadShareMin && share > 2 * controlShare;
+        foreach ((Signal signal, SignalJudge judge, _) in hasBaked ? Judged : [])
+            FailOn(signal, judge.Conclude(BeforeSwitch(signal)));
     }
 
-    /// <returns>Why the stage as a whole has failed; null if it has not.</returns>
-    public string? Conclude() =>
-        _signals.Select(signal => signal.Value.Conclude(Before(signal.Key)) is { } evidence ? Describe(signal.Key, evidence) : null).FirstOrDefault(static r => r is not null);
+    private bool IsExpected(string effect) => options.ExpectedEffects.Contains(effect, StringComparer.OrdinalIgnoreCase);
+
+    /// <summary>A spike passes within the time of its doubt. Once the stage has baked, changing doubts do not extend it either.</summary>
+    private void Weigh(TimeSpan now, Doubt[] doubts)
+    {
+        Doubt = doubts.FirstOrDefault();
+        _doubtedSince = doubts.SelectMany(static d => new[] { (d.Effect, d.IsAttributed), (d.Effect, false) }).Distinct()
+            .ToDictionary(static kind => kind, kind => _doubtedSince.GetValueOrDefault(kind, now));
+        foreach (Doubt doubt in doubts)
+        {
+            bool isOver = now - _bakedAt >= options.DoubtTimeout || now - _doubtedSince[(doubt.Effect, false)] >= options.DoubtTimeout
+                || (doubt.IsAttributed && _bakedAt is null && now - _doubtedSince[(doubt.Effect, true)] >= options.DoubtTimeout / 2);
+            if (isOver)
+            {
+                throw new RolloutFailedException(
+                    (doubt.IsAttributed ? "" : "Inconclusive: ") + doubt.Text + (doubt.Effect is null ? "" : $" If that is intended, expect the effect '{doubt.Effect}'."),
+                    doubt.IsAttributed ? EtcdSettingsFailure.Unhealthy : EtcdSettingsFailure.Inconclusive);
+            }
+        }
+    }
+
+    private void Add(TimeSpan now, (RolloutReport Now, RolloutReport? Last)[] canaries, (RolloutReport Now, RolloutReport? Last)[] controls)
+    {
+        if (canaries.Length + controls.Length == 0)
+            return;
+
+        foreach (Signal signal in Signal.Of([.. canaries.Concat(controls).Select(static sample => sample.Now)]).Where(s => !_signals.ContainsKey((s.Title, s.Verb))))
+            _signals[(signal.Title, signal.Verb)] = (signal, signal.IsTraffic ? new SignalJudge() : new SignalJudge(SlowRequestsMin), new SignalTrend(signal));
+        foreach ((Signal signal, SignalJudge judge, SignalTrend trend) in _signals.Values)
+        {
+            var changed = Calls.Sum(canaries.Select(s => signal.Read(s.Now).Candidate - (s.Last is null ? default : signal.Read(s.Last).Candidate)));
+            // A control's first sample has calls from before the stage.
+            var unchanged = Calls.Sum(controls.Select(s => signal.Read(s.Now).Current - signal.Read(s.Last ?? s.Now).Current));
+            trend.Add(now, changed, unchanged);
+            if (signal.IsError && !IsExpected(signal.Effect))
+                FailOn(signal, judge.Add(changed, unchanged, BeforeSwitch(signal)));
+        }
+    }
+
+    private Doubt? JudgeChecks(FleetInstance[] controls)
+    {
+        FleetInstance[] others = [.. controls.Where(i => BadSamplesOf(i) > 0)];
+        double controlShare = controls.Length == 0 ? 0 : (double)others.Length / controls.Length;
+        if (controlShare >= 0.5)
+        {
+            // A shared outage is blamed on no canary, not even as the beginning of a later failure.
+            Array.ForEach(_canaries, canary => _badSamples.Remove(canary.Health!.Provider));
+            return _canaries.All(static i => i.IsOlder) ? null : new Doubt($"{Describe(others)} That is without the candidate.");
+        }
+
+        FleetInstance[] bad = [.. _canaries.Where(i => BadSamplesOf(i) >= BadSamplesMin)], suspect = [.. _canaries.Where(i => BadSamplesOf(i) > 0)];
+        return IsTooMany(bad) ? throw new RolloutFailedException(Describe(bad), EtcdSettingsFailure.Unhealthy) : IsTooMany(suspect) ? new Doubt(Describe(suspect)) : null;
+
+        bool IsTooMany(FleetInstance[] some) => some.Length > 0 && (double)some.Length / _canaries.Length is var share && share >= BadShareMin && share > 2 * controlShare;
+
+        static string Describe(FleetInstance[] some) =>
+            $"The health check '{string.Join("', '", some[0].Health!.WorseChecks)}' became worse on {some[0]}{(some.Length > 1 ? $" and {some.Length - 1} more" : "")}.";
+    }
+
+    private Doubt? FindVanishedTraffic() => (
+        from rate in _canaries.SelectMany(static i => i.Health!.Rates?.AsEnumerable() ?? [])
+        where !IsExpected(rate.Key)
+        group rate.Value by rate.Key into rates
+        let before = rates.Sum(static r => r.Before)
+        let now = rates.Sum(static r => r.Now)
+        where now < TrafficShareMin * before
+        select new Doubt($"{rates.Key} of {Subject} fell from {before:0.#} to {now:0.#} per second.", Signal.Traffic)).FirstOrDefault();
 
     private int BadSamplesOf(FleetInstance instance) => _badSamples.GetValueOrDefault(instance.Health!.Provider);
 
-    private Calls Before(string signal) => Calls.Sum(_canaries.Select(i => i.Health!.Signals.GetValueOrDefault(signal).Current));
+    private Calls BeforeSwitch(Signal signal) => Calls.Sum(_canaries.Select(i => signal.Read(i.Health!).Current));
 
-    private string Describe(string signal, string evidence) => $"{signal} of {(_canaries is [var one] ? one : service)}: {evidence}.";
+    private Calls BeforeRollout(FleetInstance[] instances, Signal signal) =>
+        Calls.Sum(instances.Select(i => baselines.GetValueOrDefault(i.Health!.Provider) is { } report ? signal.ReadReference(report).Current : default));
 
-    /// <summary>Returns the calls of each signal in the samples that are new.</summary>
-    private Dictionary<string, Calls> Advance(FleetInstance[] instances, bool isCanary)
+    private void FailOn(Signal signal, string? evidence)
     {
-        Dictionary<string, Calls> sums = [];
-        foreach (RolloutReport now in instances.Select(static i => i.Health!))
-        {
-            RolloutReport? last = _last.GetValueOrDefault(now.Provider);
-            if (now.Sample == (last?.Sample ?? 0))
-                continue;
+        if (evidence is not null)
+            throw new RolloutFailedException($"{signal.Title} of {Subject}: {evidence}.", EtcdSettingsFailure.Unhealthy);
+    }
 
-            _last[now.Provider] = now;
-            _badSamples[now.Provider] = now.WorseChecks.Count == 0 ? 0 : _badSamples.GetValueOrDefault(now.Provider) + 1;
-            // A control's first sample has calls from before the stage.
-            foreach ((string name, SignalReport signal) in now.Signals.Where(_ => isCanary || last is not null))
-            {
-                SignalReport earlier = last?.Signals.GetValueOrDefault(name) ?? default;
-                sums[name] = sums.GetValueOrDefault(name) + (isCanary ? signal.Candidate - earlier.Candidate : signal.Current - earlier.Current);
-            }
-        }
-
-        return sums;
+    /// <summary>Returns the samples that are new, each with the one before it.</summary>
+    private (RolloutReport Now, RolloutReport? Last)[] Advance(FleetInstance[] instances)
+    {
+        (RolloutReport Now, RolloutReport? Last)[] samples =
+            [.. instances.Select(i => (Now: i.Health!, Last: _last.GetValueOrDefault(i.Health!.Provider))).Where(static s => s.Now.Sample != (s.Last?.Sample ?? 0))];
+        foreach ((RolloutReport now, _) in samples)
+            (_last[now.Provider], _badSamples[now.Provider]) = (now, now.WorseChecks.Count == 0 ? 0 : _badSamples.GetValueOrDefault(now.Provider) + 1);
+        return samples;
     }
 }

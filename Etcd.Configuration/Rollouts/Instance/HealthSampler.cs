@@ -6,16 +6,21 @@ namespace Etcd.Configuration.Rollouts.Instance;
 /// <param name="health">The host's health; null without a host.</param>
 internal sealed class HealthSampler(HostHealth? health)
 {
-    private readonly Dictionary<string, (Calls All, Calls Recent)> _atStart = health?.ReadSignals() ?? [];
-    private Dictionary<string, (Calls All, Calls Recent)>? _atSwitch;
+    private readonly Split _signals = new(health?.Signals);
+    private readonly Split _details = new(health?.Details);
+    private Dictionary<string, long>? _steadyRates;
+    private string[] _failedBefore = [];
     private Dictionary<string, HealthStatus> _before = [];
 
     public HostHealth? Health => health;
 
+    /// <summary>A background service that has failed with the candidate; usually null.</summary>
+    public string? FailedWorker => _steadyRates is null ? null : health?.FailedWorkers.Except(_failedBefore).FirstOrDefault();
+
     /// <summary>Records the state that later checks are compared with. Has no effect once the candidate runs.</summary>
     public async Task TakeBaselineAsync(TimeSpan timeout, CancellationToken cancellation)
     {
-        if (health is not null && _atSwitch is null)
+        if (health is not null && _steadyRates is null)
             _before = await health.CheckAsync(timeout, cancellation).ConfigureAwait(false);
     }
 
@@ -23,19 +28,29 @@ internal sealed class HealthSampler(HostHealth? health)
     public void Switch()
     {
         health?.IgnoreOpenRequests();
-        _atSwitch = health?.ReadSignals() ?? [];
+        _signals.Switch();
+        _details.Switch();
+        _failedBefore = health?.FailedWorkers ?? [];
+        // The median, so that a batch does not count as traffic that must continue.
+        _steadyRates = (health?.Signals.ReadSeconds() ?? []).Select(static s => (s.Key, Median: s.Value.Order().ElementAt(s.Value.Length / 2)))
+            .Where(static s => s.Median > 0 && s.Key != SignalNames.SlowHttp).ToDictionary();
     }
 
-    public RolloutReport WithSignals(RolloutReport report) => report with
+    public RolloutReport WithSignals(RolloutReport report)
     {
-        WasUnhealthy = _before.Count > 0,
-        Signals = (health?.ReadSignals() ?? []).ToDictionary(static signal => signal.Key, signal =>
+        health?.Flush();
+        Dictionary<string, long[]>? seconds = health?.Signals.ReadSeconds();
+        return report with
         {
-            (Calls all, Calls recent) = _atStart.GetValueOrDefault(signal.Key);
-            Calls atSwitch = _atSwitch is null ? signal.Value.All : _atSwitch.GetValueOrDefault(signal.Key).All;
-            return new SignalReport(atSwitch - all + recent, signal.Value.All - atSwitch);
-        }),
-    };
+            WasUnhealthy = _before.Count > 0,
+            // The details first: they are counted after their requests, and must not outnumber them.
+            Details = _details.Read(),
+            Signals = _signals.Read(),
+            Rates = _steadyRates?.ToDictionary(static rate => rate.Key, rate => new CallRate(rate.Value, seconds![rate.Key].Take(5).Average())),
+            Work = health?.Work,
+            IsStopping = health?.IsStopping == true && FailedWorker is null,
+        };
+    }
 
     public async Task<IReadOnlyList<string>> FindWorseChecksAsync(TimeSpan timeout, CancellationToken cancellation) => health is null ? [] :
     [
@@ -43,4 +58,20 @@ internal sealed class HealthSampler(HostHealth? health)
         .. (await health.CheckAsync(timeout, cancellation).ConfigureAwait(false))
             .Where(check => check.Value < _before.GetValueOrDefault(check.Key, HealthStatus.Healthy)).Select(static check => check.Key),
     ];
+
+    /// <summary>Divides counts into those before and with the candidate.</summary>
+    private sealed class Split(EtcdRolloutSignals? signals)
+    {
+        private readonly Dictionary<string, (Calls All, Calls Recent)> _atStart = signals?.Read() ?? [];
+        private Dictionary<string, (Calls All, Calls Recent)>? _atSwitch;
+
+        public void Switch() => _atSwitch = signals?.Read() ?? [];
+
+        public Dictionary<string, SignalReport> Read() => (signals?.Read() ?? []).ToDictionary(static signal => signal.Key, signal =>
+        {
+            (Calls all, Calls recent) = _atStart.GetValueOrDefault(signal.Key);
+            Calls atSwitch = _atSwitch is null ? signal.Value.All : _atSwitch.GetValueOrDefault(signal.Key).All;
+            return new SignalReport(atSwitch - all + recent, signal.Value.All - atSwitch);
+        });
+    }
 }

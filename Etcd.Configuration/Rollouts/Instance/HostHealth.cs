@@ -1,61 +1,70 @@
-using System.Diagnostics.Metrics;
+using System.Collections.Concurrent;
+using Etcd.Protocol.Hosting;
 using Etcd.Protocol.Testing;
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
 
 namespace Etcd.Configuration.Rollouts.Instance;
 
-/// <summary>A host's health checks and signals. HTTP responses come from ASP.NET Core's own metric, so the application needs no middleware.</summary>
-internal sealed class HostHealth : IDisposable
+/// <summary>What a host is judged by: its health checks, its requests, its own signals and its background work.</summary>
+internal sealed class HostHealth : IWorkObserver, IDisposable
 {
-    public const string Http = "HTTP requests";
-
-    /// <summary>The same requests again, failed if they are slow. Apart from the others, so that streams and long polls hide no 5xx.</summary>
-    public const string SlowHttp = "Responses within 5 s";
-
-    private const string ActiveRequests = "http.server.active_requests";
-
-    // A client that gives up on a request that hangs leaves this status.
-    private const int ClientClosedRequest = 499;
-
-    // Probes are no traffic, and their 503 is the health checks' own verdict.
-    private static readonly string[] Probes = ["/health", "/healthz", "/alive", "/livez", "/readyz", "/metrics"];
-
     private readonly IServiceProvider _services;
-    private readonly EtcdRolloutSignals _signals;
-    private readonly SlowRequests _slow;
+    private readonly IHostApplicationLifetime? _lifetime;
+    private readonly RequestSignals _requests;
     private readonly TimeProvider _time;
-
-    // Measurements do not name their request, but they are made in its flow.
-    private readonly AsyncLocal<SlowRequests.Request> _request = new();
-    private readonly MeterListener _listener = new();
     private readonly Dictionary<string, Task<HealthStatus>> _running = [];
+    private readonly ConcurrentDictionary<string, int> _work = new();
+    private BackgroundService[]? _workers;
 
     public HostHealth(IServiceProvider services, EtcdRolloutSignals signals)
     {
-        _services = services;
-        _signals = signals;
-        _time = signals.Time = services.DeadlineClock;
-        _slow = new SlowRequests(calls => signals.Add(SlowHttp, calls), _time);
-        // Several hosts may share a process.
-        object? scope = services.GetService<IMeterFactory>();
-        _listener.InstrumentPublished = (instrument, listener) =>
-        {
-            if (instrument.Name is "http.server.request.duration" or ActiveRequests or "kestrel.upgraded_connections" && instrument.Meter.Scope == scope)
-                listener.EnableMeasurementEvents(instrument);
-        };
-        _listener.SetMeasurementEventCallback<double>(OnRequest);
-        _listener.SetMeasurementEventCallback<long>(OnCount);
-        _listener.Start();
+        (_services, Signals, _lifetime) = (services, signals, services.GetService<IHostApplicationLifetime>());
+        _time = signals.Time = Details.Time = services.DeadlineClock;
+        _requests = new RequestSignals(services, signals, Details, _time);
     }
 
-    /// <inheritdoc cref="EtcdRolloutSignals.Read"/>
-    public Dictionary<string, (Calls All, Calls Recent)> ReadSignals()
+    public EtcdRolloutSignals Signals { get; }
+
+    /// <summary>See <see cref="RolloutReport.Details"/>. The host's registrations bound their names.</summary>
+    public EtcdRolloutSignals Details { get; } = new() { NamesMax = int.MaxValue };
+
+    /// <summary>See <see cref="RolloutReport.Work"/>.</summary>
+    public Dictionary<string, bool> Work => _work.ToDictionary(static work => work.Key, static work => work.Value > 0);
+
+    public bool IsStopping => _lifetime?.ApplicationStopping.IsCancellationRequested == true;
+
+    /// <summary>The background services that have thrown. By default that stops the host, just as a scale-in does.</summary>
+    public string[] FailedWorkers
     {
-        _slow.Flush();
-        return _signals.Read();
+        get
+        {
+            // Earlier, this would create them.
+            if (_lifetime?.ApplicationStarted.IsCancellationRequested == true && !IsStopping)
+                _workers ??= [.. _services.GetServices<IHostedService>().OfType<BackgroundService>()];
+            return [.. (_workers ?? []).Where(static worker => worker.ExecuteTask?.IsFaulted == true).Select(static worker => worker.GetType().Name)];
+        }
     }
+
+    public static void AddTo(IServiceCollection registrations)
+    {
+        registrations.AddSingleton(static services => new HostHealth(services, services.GetRequiredService<EtcdRolloutSignals>()));
+        // Without reports, nothing is counted.
+        registrations.AddSingleton<IWorkObserver>(static services =>
+            services.GetService<IConfiguration>()?.GetEtcdProviders().Any(static p => p.NeedsHealth) == true ? services.GetRequiredService<HostHealth>() : null!);
+        registrations.TryAddSingleton<IOptions<HealthCheckServiceOptions>, Probes>();
+    }
+
+    public void OnRunning(string work, int change) => _work.AddOrUpdate(work, change, (_, count) => count + change);
+
+    public void OnResult(string work, bool succeeded) => Details.Record(work, succeeded);
+
+    /// <summary>Counts the requests that have become slow.</summary>
+    public void Flush() => _requests.Slow.Flush();
 
     /// <summary>Runs the health checks, and returns those that are not healthy. One that hangs or throws is unhealthy, and hides no other.</summary>
     public async Task<Dictionary<string, HealthStatus>> CheckAsync(TimeSpan timeout, CancellationToken cancellation)
@@ -71,7 +80,7 @@ internal sealed class HostHealth : IDisposable
     }
 
     /// <summary>From now on, counts only requests that begin later.</summary>
-    public void IgnoreOpenRequests() => _slow.Restart();
+    public void IgnoreOpenRequests() => _requests.Slow.Restart();
 
     /// <summary>Starts the next rollout's baseline anew. Otherwise the failures of a value that was just taken back would excuse it the next time.</summary>
     /// <param name="endsCandidate">Whether a candidate was taken back. After other changes open requests still count, since a rollout may be comparing them.</param>
@@ -79,13 +88,11 @@ internal sealed class HostHealth : IDisposable
     {
         if (endsCandidate)
             IgnoreOpenRequests();
-        _signals.ForgetRecent();
+        Signals.ForgetRecent();
+        Details.ForgetRecent();
     }
 
-    public void Dispose() => _listener.Dispose();
-
-    private static bool IsProbe(string route) =>
-        Array.Exists(Probes, probe => route.StartsWith(probe, StringComparison.OrdinalIgnoreCase) && (route.Length == probe.Length || route[probe.Length] == '/'));
+    public void Dispose() => _requests.Dispose();
 
     // A check that ignores its token is not started again, or each sample would block another thread.
     private Task<HealthStatus> Start(string name, TimeSpan timeout)
@@ -106,38 +113,5 @@ internal sealed class HostHealth : IDisposable
         {
             return HealthStatus.Unhealthy;
         }
-    }
-
-    private void OnCount(Instrument instrument, long change, ReadOnlySpan<KeyValuePair<string, object?>> tags, object? state)
-    {
-        bool isRequest = instrument.Name == ActiveRequests;
-        if (isRequest && change > 0)
-            _request.Value = _slow.Start();
-
-        // A WebSocket is meant to stay open. It is an upgraded connection in HTTP/1.1, and a CONNECT in HTTP/2.
-        bool isSocket = !isRequest;
-        foreach ((string name, object? value) in tags)
-            isSocket |= name == "http.request.method" && value is "CONNECT";
-        if ((isSocket || change < 0) && _request.Value is { } request)
-            _slow.End(request, isTraffic: !isSocket);
-    }
-
-    private void OnRequest(Instrument instrument, double seconds, ReadOnlySpan<KeyValuePair<string, object?>> tags, object? state)
-    {
-        if (_request.Value is not { } request || !_slow.IsCurrent(request))
-            return;
-
-        bool hasFailed = false, isProbe = false;
-        foreach ((string name, object? value) in tags)
-        {
-            isProbe |= name == "http.route" && value is string route && IsProbe(route);
-            hasFailed |= name == "http.response.status_code" && value is int and >= ClientClosedRequest;
-        }
-
-        // Long polls would dilute the failure rate of all instances but a new canary, whose open requests are ignored.
-        if (isProbe)
-            _slow.End(request, isTraffic: false);
-        else if (hasFailed || seconds <= SlowRequests.LimitSeconds)
-            _signals.Record(Http, !hasFailed);
     }
 }

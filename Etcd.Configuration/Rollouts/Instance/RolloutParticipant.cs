@@ -61,6 +61,8 @@ internal sealed class RolloutParticipant(
             return;
         }
 
+        // A canary whose report vanishes was scaled in. One that stops because of a failure must look like a crash.
+        reporter.KeepsReport = () => _sampler?.FailedWorker is not null;
         await Task.WhenAll(_feed.WatchAsync(cancellation), FollowAsync(cancellation)).ConfigureAwait(false);
     }
 
@@ -84,6 +86,8 @@ internal sealed class RolloutParticipant(
                 await RefuseAsync($"Trying it failed with {e.GetType()}.", cancellation).ConfigureAwait(false);
             }
 
+            if (IsRunning && _sampler?.FailedWorker is { } worker)
+                await RefuseAsync($"Its background service {worker} has failed.", cancellation).ConfigureAwait(false);
             if (IsRunning && _clock.GetElapsedTime(_confirmedAt) >= _candidate!.Patience)
                 await RefuseAsync("It lost contact with etcd, and went back to the current settings.", cancellation).ConfigureAwait(false);
 

@@ -22,7 +22,7 @@ internal sealed class SlowRequests(Action<Calls> record, TimeProvider clock)
         {
             long second = Advance();
             _seconds[second % _seconds.Length] += new Calls(1, 1);
-            return new Request(second, _epoch);
+            return new Request(second, _epoch, clock.GetTimestamp());
         }
     }
 
@@ -78,8 +78,10 @@ internal sealed class SlowRequests(Action<Calls> record, TimeProvider clock)
         return now;
     }
 
-    internal sealed record Request(long Second, int Epoch)
+    internal sealed record Request(long Second, int Epoch, long Started)
     {
+        public bool IsProbe { get; set; }
+
         /// <summary>What it adds to its second's count.</summary>
         public Calls Share { get; set; } = new(1, 1);
     }

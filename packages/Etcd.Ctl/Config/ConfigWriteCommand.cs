@@ -30,6 +30,9 @@ internal abstract class ConfigWriteCommand : ConfigCommand
         Add(_rollout.Check);
         Add(_rollout.Stages);
         Add(_rollout.Bake);
+        Add(_rollout.MinCalls);
+        Add(_rollout.Expect);
+        Add(_rollout.RequireTried);
     }
 
     protected abstract Task<EtcdSettingsPlan> PlanAsync(Invocation call, EtcdSettingsStore store, CancellationToken cancellation);

@@ -1,0 +1,60 @@
+namespace Etcd.Configuration.Rollouts.Driver;
+
+/// <summary>One way in which calls can go wrong, and how to read it from a report.</summary>
+/// <param name="Title">The calls, for people.</param>
+/// <param name="Effect">Its name in <see cref="EtcdRolloutOptions.ExpectedEffects"/>.</param>
+/// <param name="Read">Reads the calls, of which those that went wrong count as failed.</param>
+internal sealed record Signal(string Title, string Effect, Func<RolloutReport, SignalReport> Read)
+{
+    public const string Traffic = "traffic";
+    public const string Latency = "latency";
+
+    public static readonly string[] Effects = ["errors", SignalNames.Refused, SignalNames.Redirected, Latency, Traffic, SignalNames.Outgoing, "work"];
+
+    private static readonly Signal[] Symptoms =
+    [
+        Symptom(SignalNames.Refused, "got 4xx", SignalNames.Refused),
+        Symptom(SignalNames.Redirected, "were redirected", SignalNames.Redirected),
+        // The reference has half the limit, so that a latency close to a limit cannot cross it by a hair.
+        .. SignalNames.SlowerThan.Skip(1).Zip(SignalNames.SlowerThan, static (limit, half) => Symptom(Latency, $"took over {limit.Name}", limit.Name) with
+        {
+            ReadReference = Share(half.Name),
+            NeedsBaseline = limit != SignalNames.SlowerThan[^1],
+        }).Reverse(),
+        new("Outgoing requests", SignalNames.Outgoing, Detail(SignalNames.Outgoing)) { IsError = false },
+    ];
+
+    /// <summary>Reads what it is compared with.</summary>
+    public Func<RolloutReport, SignalReport> ReadReference { get; init; } = Read;
+
+    public string Verb { get; init; } = "failed";
+
+    /// <summary>False for what a healthy service does too, so that only a lasting jump counts.</summary>
+    public bool IsError { get; init; } = true;
+
+    /// <summary>Whether it may be normal for all calls of a service.</summary>
+    public bool NeedsBaseline { get; init; }
+
+    /// <summary>Whether its calls are the service's traffic, and not another view of it.</summary>
+    public bool IsTraffic { get; init; }
+
+    public static IEnumerable<Signal> Of(IReadOnlyList<RolloutReport> reports) =>
+    [
+        .. reports.SelectMany(static r => r.Signals.Keys).Distinct().Order(StringComparer.Ordinal).Select(static name =>
+            new Signal(name, name switch { SignalNames.Http => "errors", SignalNames.SlowHttp => Latency, _ => name }, r => r.Signals.GetValueOrDefault(name))
+            {
+                IsTraffic = name != SignalNames.SlowHttp,
+            }),
+        .. reports.SelectMany(static r => r.Work?.Keys ?? []).Distinct().Select(static work => new Signal($"Runs of {work}", "work", Detail(work)) { IsTraffic = true }),
+        .. reports.Any(static r => r.Details is not null) ? Symptoms : [],
+    ];
+
+    private static Signal Symptom(string effect, string verb, string name) => new(SignalNames.Http, effect, Share(name)) { Verb = verb, IsError = false };
+
+    private static Func<RolloutReport, SignalReport> Detail(string name) => report => report.Details?.GetValueOrDefault(name) ?? default;
+
+    private static Func<RolloutReport, SignalReport> Share(string name) => report =>
+        report.Details?.GetValueOrDefault(name) is { } some && report.Signals.GetValueOrDefault(SignalNames.Http) is var all
+            ? new(all.Current with { Failed = some.Current.Failed }, all.Candidate with { Failed = some.Candidate.Failed })
+            : default;
+}

@@ -1,0 +1,76 @@
+namespace Etcd.Configuration.Rollouts.Driver;
+
+/// <summary>Something that keeps a stage from passing, and ends the rollout if it lasts.</summary>
+/// <param name="Text">What was seen.</param>
+/// <param name="Effect">The expected effect that would accept it; null for none.</param>
+/// <param name="IsAttributed">Whether the candidate is its likely cause.</param>
+internal sealed record Doubt(string Text, string? Effect = null, bool IsAttributed = false);
+
+/// <summary>
+/// Finds what has become worse in one signal since the rollout began, on any instance. That the unchanged ones fail too is no excuse: a
+/// candidate can lock an account or overload a database for all.
+/// </summary>
+internal sealed class SignalTrend(Signal signal)
+{
+    private const int BaselineMin = 5;
+    private const double Jump = 0.1;
+    private const double ErrorJump = 0.02;
+
+    // Among few calls, nothing is significant. This share of errors still needs an explanation.
+    private const double QuietJump = 0.2;
+
+    private static readonly TimeSpan Window = TimeSpan.FromSeconds(5);
+
+    private readonly Queue<(TimeSpan At, Calls Canaries, Calls Controls)> _recent = new();
+    private (Calls Canaries, Calls Controls) _stage;
+
+    public Calls Canaries => _stage.Canaries;
+
+    /// <summary>Whether the last <see cref="Find"/> had calls with the candidate, and too few without it.</summary>
+    public bool LacksReference { get; private set; }
+
+    /// <summary>Adds the calls since the previous sample.</summary>
+    public void Add(TimeSpan now, Calls canaries, Calls controls)
+    {
+        _stage = (_stage.Canaries + canaries, _stage.Controls + controls);
+        _recent.Enqueue((now, canaries, controls));
+        while (now - _recent.Peek().At >= Window)
+            _recent.Dequeue();
+    }
+
+    /// <param name="subject">Whose calls these are.</param>
+    /// <param name="before">The calls of the canaries and of the controls before the rollout.</param>
+    /// <param name="hasBaked">Whether the stage is about to end, so that it is also judged as a whole.</param>
+    public Doubt? Find(string subject, (Calls Canaries, Calls Controls) before, bool hasBaked)
+    {
+        Calls all = before.Canaries + before.Controls;
+        bool isKnown = all.Total >= BaselineMin;
+        LacksReference = _stage.Canaries.Total > 0 && (all + _stage.Controls).Total < BaselineMin;
+        return Compare(Calls.Sum(_recent.Select(static s => s.Canaries)), Calls.Sum(_recent.Select(static s => s.Controls)), signal.IsError ? ErrorJump : Jump, isFinal: false)
+            ?? Compare(_stage.Canaries, _stage.Controls, hasBaked ? Jump : 0.5, hasBaked);
+
+        Doubt? Compare(Calls canaries, Calls controls, double jump, bool isFinal)
+        {
+            // Without a past, the controls tell what is normal. Without those either, only errors are never normal.
+            Calls reference = isKnown || signal.IsError ? all : all + _stage.Controls;
+            if (reference.Total < BaselineMin && !signal.IsError)
+                jump = signal.NeedsBaseline ? double.PositiveInfinity : 0.5;
+            else if (!isKnown && signal.Effect == Signal.Latency)
+                jump = 0.5;
+
+            bool IsNew(Calls now, Calls own) => Math.Max(own.FailureRate, reference.FailureRate) is var usual
+                && ((now.Exceeds(usual, 2, jump) && now.Failed >= (signal.IsTraffic ? 3 : 5) && now.DiffersFrom(reference))
+                    || (isFinal && signal.IsTraffic && now.Exceeds(usual, 2, QuietJump)));
+
+            // The baseline spans a minute, so it understates a fault that began just before its fix.
+            bool helps = controls.Exceeds(canaries.FailureRate, 1.5, 0.01) && canaries.Total > 0;
+            bool isWorse = IsNew(canaries, before.Canaries)
+                ? !(helps && controls.DiffersFrom(canaries) && (!isKnown || all.FailureRate >= 0.01))
+                : isKnown && IsNew(controls, before.Controls) && !(helps && all.FailureRate >= canaries.FailureRate + 0.01);
+            return !isWorse ? null : new Doubt(
+                $"{signal.Title} of {subject}: {canaries} {signal.Verb} with the candidate, against {all} before{(controls.Total == 0 ? "" : $" and {controls} on unchanged instances")}.",
+                signal.Effect,
+                canaries.Exceeds(controls.FailureRate, 2, Jump) && canaries.DiffersFrom(all + controls));
+        }
+    }
+}
