@@ -22,9 +22,10 @@ internal sealed class SignalTrend(Signal signal)
     private static readonly TimeSpan Window = TimeSpan.FromSeconds(5);
 
     private readonly Queue<(TimeSpan At, Calls Canaries, Calls Controls)> _recent = new();
-    private (Calls Canaries, Calls Controls) _stage;
+    private readonly Sum _canaries = new();
+    private readonly Sum _controls = new();
 
-    public Calls Canaries => _stage.Canaries;
+    public Calls Canaries => _canaries.All;
 
     /// <summary>Whether the last <see cref="Find"/> had calls with the candidate, and too few without it.</summary>
     public bool LacksReference { get; private set; }
@@ -32,7 +33,8 @@ internal sealed class SignalTrend(Signal signal)
     /// <summary>Adds the calls since the previous sample.</summary>
     public void Add(TimeSpan now, Calls canaries, Calls controls)
     {
-        _stage = (_stage.Canaries + canaries, _stage.Controls + controls);
+        _canaries.Add(canaries);
+        _controls.Add(controls);
         _recent.Enqueue((now, canaries, controls));
         while (now - _recent.Peek().At >= Window)
             _recent.Dequeue();
@@ -45,14 +47,14 @@ internal sealed class SignalTrend(Signal signal)
     {
         Calls all = before.Canaries + before.Controls;
         bool isKnown = all.Total >= BaselineMin;
-        LacksReference = _stage.Canaries.Total > 0 && (all + _stage.Controls).Total < BaselineMin;
+        LacksReference = _canaries.All.Total > 0 && (all + _controls.All).Total < BaselineMin;
         return Compare(Calls.Sum(_recent.Select(static s => s.Canaries)), Calls.Sum(_recent.Select(static s => s.Controls)), signal.IsError ? ErrorJump : Jump, isFinal: false)
-            ?? Compare(_stage.Canaries, _stage.Controls, hasBaked ? Jump : 0.5, hasBaked);
+            ?? Compare(_canaries.WithoutSpikes, _controls.WithoutSpikes, hasBaked ? Jump : 0.5, hasBaked);
 
         Doubt? Compare(Calls canaries, Calls controls, double jump, bool isFinal)
         {
             // Without a past, the controls tell what is normal. Without those either, only errors are never normal.
-            Calls reference = isKnown || signal.IsError ? all : all + _stage.Controls;
+            Calls reference = isKnown || signal.IsError ? all : all + _controls.All;
             if (reference.Total < BaselineMin && !signal.IsError)
                 jump = signal.NeedsBaseline ? double.PositiveInfinity : 0.5;
             else if (!isKnown && signal.Effect == Signal.Latency)
@@ -71,6 +73,28 @@ internal sealed class SignalTrend(Signal signal)
                 $"{signal.Title} of {subject}: {canaries} {signal.Verb} with the candidate, against {all} before{(controls.Total == 0 ? "" : $" and {controls} on unchanged instances")}.",
                 signal.Effect,
                 canaries.Exceeds(controls.FailureRate, 2, Jump) && canaries.DiffersFrom(all + controls));
+        }
+    }
+
+    private sealed class Sum
+    {
+        private const int SpikesMax = 30;
+
+        private readonly List<Calls> _worst = [];
+        private int _samples;
+
+        public Calls All { get; private set; }
+
+        /// <summary>Leaves out the worst eighth of the samples that had calls.</summary>
+        public Calls WithoutSpikes => All - Calls.Sum(_worst.Take(_samples / 8));
+
+        public void Add(Calls calls)
+        {
+            (All, _samples) = (All + calls, _samples + (calls.Total > 0 ? 1 : 0));
+            if (calls.Failed > 0)
+                _worst.Insert(_worst.FindLastIndex(worse => worse.Failed >= calls.Failed) + 1, calls);
+            if (_worst.Count > SpikesMax)
+                _worst.RemoveAt(SpikesMax);
         }
     }
 }

@@ -7,7 +7,7 @@ namespace Etcd.Configuration.Tests.Rollouts;
 /// <summary>
 /// Goal: noise rarely aborts a healthy change, and a harmful one is found. Method: seeded traffic through three stages of two minutes. Services
 /// have 2 to 12 instances, 0.5 to 200 requests per second on each, and fail up to 10% of them, some instances more than others. There are shared
-/// outages, one-second bursts on single instances, and flapping health checks.
+/// outages, one-second bursts on single instances, flapping health checks, scanners that cause 404s, and latency spikes of up to 8 s.
 /// </summary>
 public sealed class StageJudgeTests
 {
@@ -20,17 +20,21 @@ public sealed class StageJudgeTests
     [InlineData(200)]
     public void Fewer_than_one_in_a_hundred_healthy_changes_are_rolled_back(int runs)
     {
-        string[] aborts = [.. Enumerable.Range(0, runs).Select(static seed => Run(seed, harm: 0)).OfType<string>()];
+        string[] aborts = [.. Enumerable.Range(0, runs).Select(static seed => Run(seed, "", 0)).OfType<string>()];
 
         TestContext.Current.TestOutputHelper!.WriteLine($"{aborts.Length} of {runs} were rolled back.");
         Assert.True(aborts.Length < runs / 100, $"{aborts.Length}\n{string.Join('\n', aborts.Take(20))}");
     }
 
     [Theory]
-    [InlineData(1.0, 100)]
-    [InlineData(0.3, 95)]
-    public void A_change_that_fails_requests_is_rolled_back(double harm, int leastOf100) =>
-        Assert.InRange(Enumerable.Range(0, 100).Count(seed => Run(seed, harm) is not null), leastOf100, 100);
+    [InlineData("errors", 1.0, 100)]
+    [InlineData("errors", 0.3, 98)]
+    [InlineData("errors everywhere", 1.0, 100)]
+    [InlineData("4xx", 1.0, 100)]
+    [InlineData("4xx", 0.5, 95)]
+    [InlineData("latency", 1.0, 100)]
+    public void A_change_that_harms_requests_is_rolled_back(string harm, double share, int leastOf100) =>
+        Assert.InRange(Enumerable.Range(0, 100).Count(seed => Run(seed, harm, share) is not null), leastOf100, 100);
 
     [Fact]
     public void A_batch_that_fails_at_once_fails_the_stage()
@@ -72,55 +76,77 @@ public sealed class StageJudgeTests
     public void Replicas_with_one_name_are_separate_instances() => Assert.Equal(2, FleetInstance.Of(
         [.. "aab".Select(static (process, i) => new EtcdInstanceReport("orders", "same", ["c/"], 1) { Rollout = new($"{i}") { Process = $"{process}" } })], "r", ["c/k"]).Length);
 
-    private static string? Run(int seed, double harm)
+    private static string? Run(int seed, string harm, double share)
     {
         var random = new Random(seed);
+        var options = new EtcdRolloutOptions();
         double traffic = 0.5 * Math.Pow(400, random.NextDouble());
-        double usual = random.GetItems([0, 0.001, 0.01, 0.05, 0.1], 1)[0];
-        Instance[] all = [.. Enumerable.Range(0, random.Next(2, 13)).Select(i => new Instance($"{i}", usual * (0.5 + random.NextDouble())))];
-        int outage = 0;
+        double[] usual = random.GetItems([0, 0.001, 0.01, 0.05, 0.1], 3);
+        Instance[] all = [.. Enumerable.Range(0, random.Next(2, 13)).Select(i => new Instance($"{i}", usual[0] * (0.5 + random.NextDouble())))];
+        int outage = 0, scan = 0, sharedSpike = 0;
         for (int second = 0; second < 45; second++)
             Second();
 
-        foreach (EtcdRolloutStage stage in new EtcdRolloutOptions().Stages)
+        var baselines = all.Select(static i => i.Report().Health!).ToDictionary(static report => report.Provider);
+        foreach (int size in options.Stages.Select(stage => stage.SizeFor(all.Length)).Distinct())
         {
-            int size = stage.SizeFor(all.Length);
-            if (all[size - 1].IsCanary)
-                continue;
-            var judge = new StageJudge("orders", all.Where(static i => i.IsCanary).Select(static i => i.Report()));
+            var judge = new StageJudge("orders", all.Where(static i => i.IsCanary).Select(static i => i.Report()), baselines, options);
             Array.ForEach(all[..size], static i => i.IsCanary = true);
-            for (int second = 0; second < 120; second++)
+            for (int second = 0; second <= 120 || judge.Doubt is not null; second++)
             {
                 // Without controls, an outage is indistinguishable from harm, and going back is right.
                 Second(mayFailTogether: size < all.Length && second < 115);
-                if (judge.Observe([.. all[..size].Select(static i => i.Report())], [.. all[size..].Select(static i => i.Report())]) is { } reason)
-                    return $"{seed}: {reason}";
+                try
+                {
+                    judge.Observe(TimeSpan.FromSeconds(second), [.. all[..size].Select(static i => i.Report())], [.. all[size..].Select(static i => i.Report())], second >= 120);
+                }
+                catch (RolloutFailedException e)
+                {
+                    return $"{seed}, after {second} s: {e.Message}";
+                }
             }
-
-            if (judge.Conclude() is { } verdict)
-                return $"{seed}, at the end: {verdict}";
         }
 
         return null;
 
+        int Episode(int left, int secondsMax) => left > 0 ? left - 1 : random.Next(300) == 0 ? random.Next(1, secondsMax + 1) : 0;
+
+        int Some(int total, double rate)
+        {
+            int count = 0;
+            for (int i = 0; i < total && rate > 0; i++)
+                count += random.NextDouble() < rate ? 1 : 0;
+            return count;
+        }
+
         void Second(bool mayFailTogether = true)
         {
-            outage = outage > 0 ? outage - 1 : mayFailTogether && random.Next(300) == 0 ? random.Next(1, 6) : 0;
+            (outage, scan, sharedSpike) = (outage > 0 || mayFailTogether ? Episode(outage, 5) : 0, Episode(scan, 8), Episode(sharedSpike, 8));
             foreach (Instance instance in all)
             {
-                double rate = Math.Max(outage > 0 ? 0.8 : random.Next(300) == 0 ? 0.5 : instance.Rate, instance.IsCanary ? harm : 0);
-                int total = (int)((2 * traffic * random.NextDouble()) + random.NextDouble());
-                int failed = 0;
-                for (int i = 0; i < total && rate > 0; i++)
-                    failed += random.NextDouble() < rate ? 1 : 0;
-                instance.Add(new Calls(total, failed), isUnhealthy: outage > 0 || random.Next(100) == 0);
+                double Harm(string kind) => (instance.IsCanary && harm == kind) || (all[0].IsCanary && harm == $"{kind} everywhere") ? share : 0;
+
+                instance.Spike = Episode(instance.Spike, 3);
+                int total = (int)((2 * traffic * random.NextDouble()) + random.NextDouble()), strays = scan > 0 ? random.Next(5) : 0;
+                int failed = Some(total, Math.Max(outage > 0 ? 0.8 : random.Next(300) == 0 ? 0.5 : instance.Rate, Harm("errors")));
+                instance.Add(SignalNames.Http, new Calls(total + strays, failed));
+                instance.Add(SignalNames.Refused, new Calls(0, strays + Some(total - failed, Math.Max(usual[1], Harm("4xx")))));
+                bool isSlow = sharedSpike + instance.Spike + Harm("latency") > 0;
+                int slow = isSlow ? total : Some(total, 3 * usual[2]);
+                foreach (string name in SignalNames.SlowerThan.Select(static limit => limit.Name))
+                {
+                    instance.Add(name, new Calls(0, slow));
+                    slow = isSlow ? slow : Some(slow, 0.4);
+                }
+
+                instance.Sample(isUnhealthy: outage > 0 || random.Next(100) == 0);
             }
         }
     }
 
     private sealed class Instance(string name, double rate)
     {
-        private SignalReport _calls;
+        private readonly Dictionary<string, SignalReport> _calls = [];
         private long _samples;
         private bool _isUnhealthy;
 
@@ -128,8 +154,15 @@ public sealed class StageJudgeTests
 
         public bool IsCanary { get; set; }
 
-        public void Add(Calls calls, bool isUnhealthy) => (_calls, _isUnhealthy, _samples) =
-            (IsCanary ? _calls with { Candidate = _calls.Candidate + calls } : _calls with { Current = _calls.Current + calls }, isUnhealthy, _samples + 1);
+        public int Spike { get; set; }
+
+        public void Add(string signal, Calls calls)
+        {
+            SignalReport sum = _calls.GetValueOrDefault(signal);
+            _calls[signal] = IsCanary ? sum with { Candidate = sum.Candidate + calls } : sum with { Current = sum.Current + calls };
+        }
+
+        public void Sample(bool isUnhealthy) => (_isUnhealthy, _samples) = (isUnhealthy, _samples + 1);
 
         public FleetInstance Report() => new("r", [new("orders", name, [], 1)
         {
@@ -139,7 +172,8 @@ public sealed class StageJudgeTests
                 State = IsCanary ? CandidateState.Running : CandidateState.Valid,
                 Sample = _samples,
                 WorseChecks = _isUnhealthy ? ["database"] : [],
-                Signals = new Dictionary<string, SignalReport> { ["http"] = _calls },
+                Signals = new Dictionary<string, SignalReport> { [SignalNames.Http] = _calls[SignalNames.Http] },
+                Details = new Dictionary<string, SignalReport>(_calls),
             },
         }]);
     }

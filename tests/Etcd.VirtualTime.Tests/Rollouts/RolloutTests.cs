@@ -15,7 +15,7 @@ using Microsoft.Extensions.Options;
 namespace Etcd.VirtualTime.Tests.Rollouts;
 
 /// <summary>Goal: validation, health and every failure of a participant take a candidate back. Method: real hosts on ASP.NET Core's test server.</summary>
-public sealed class RolloutTests : RolloutSuite
+public sealed partial class RolloutTests : RolloutSuite
 {
     protected override string Url => Member.Url;
 
@@ -370,7 +370,7 @@ public sealed class RolloutTests : RolloutSuite
     }
 
     /// <summary>The color says how it fails.</summary>
-    private async Task<WebApplication> StartHostAsync(string name, Action<WebApplicationBuilder>? configure = null, string? file = null)
+    private async Task<WebApplication> StartHostAsync(string name, Action<WebApplicationBuilder>? configure = null, string? file = null, Action<WebApplication>? map = null)
     {
         WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new());
         builder.WebHost.UseTestServer();
@@ -393,6 +393,7 @@ public sealed class RolloutTests : RolloutSuite
             signals.Record("payments", settings["Color"] != "signal");
             return settings["Color"] == "http" ? Results.InternalServerError() : Results.Ok();
         });
+        map?.Invoke(app);
         await app.StartAsync(Token);
         return app;
     }

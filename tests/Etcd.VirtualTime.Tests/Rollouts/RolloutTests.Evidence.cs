@@ -1,0 +1,150 @@
+using Etcd.Configuration;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.TestHost;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
+
+namespace Etcd.VirtualTime.Tests.Rollouts;
+
+/// <summary>Goal: a stage passes only on evidence, and what it could not try is named.</summary>
+public sealed partial class RolloutTests
+{
+    private static readonly EtcdRolloutOptions Short = new() { Bake = TimeSpan.FromSeconds(20) };
+
+    [Fact]
+    public async Task New_failures_on_all_instances_are_inconclusive()
+    {
+        WebApplication[] apps = [];
+        apps = await StartFleetAsync(3, _ => apps.Any(static app => app.Configuration["Color"] == "blue") ? 500 : 200);
+
+        Assert.StartsWith("Inconclusive: HTTP requests of orders i0: ", (await RollOutUnderTrafficAsync(apps, Short)).AbortReason);
+    }
+
+    [Theory]
+    [InlineData(500, 0)]
+    [InlineData(404, 0)]
+    [InlineData(500, 8)]
+    public async Task A_fix_for_a_service_that_fails_gets_through(int status, int healthySeconds)
+    {
+        long start = Time.GetTimestamp();
+        WebApplication[] apps = await StartFleetAsync(3, color => color == "blue" || Time.GetElapsedTime(start).TotalSeconds < healthySeconds ? 200 : status);
+
+        Assert.Null((await RollOutUnderTrafficAsync(apps, Short)).AbortReason);
+    }
+
+    [Theory]
+    [InlineData("4xx", EtcdRolloutPhase.Committed)]
+    [InlineData("latency", EtcdRolloutPhase.Aborted)]
+    public async Task A_kill_switch_passes_only_if_its_effect_is_expected(string effect, EtcdRolloutPhase end)
+    {
+        WebApplication[] apps = await StartFleetAsync(2, static color => color == "blue" ? 404 : 200);
+
+        Assert.Equal(end, (await RollOutUnderTrafficAsync(apps, Short with { ExpectedEffects = [effect] })).Phase);
+    }
+
+    [Fact]
+    public async Task Traffic_that_vanishes_takes_a_change_back()
+    {
+        WebApplication[] apps = await StartFleetAsync(2);
+
+        Assert.Contains("fell from", (await RollOutUnderTrafficAsync(apps.Where(static app => app.Configuration["Color"] == "red"), Short)).AbortReason);
+    }
+
+    [Theory]
+    [InlineData("/status", "curl/8", null)]
+    [InlineData("/status", "kube-probe/1.34", "Inconclusive: The canaries of orders have had 0 calls, and 50 are required.")]
+    [InlineData("/ops/ping", "curl/8", "Inconclusive: The canaries of orders have had 0 calls, and 50 are required.")]
+    public async Task Probes_do_not_count_towards_a_minimum_of_calls(string path, string agent, string? reason) =>
+        Assert.Equal(reason, (await RollOutUnderTrafficAsync(await StartFleetAsync(1), Short with { CallsMin = 50 }, path, agent)).AbortReason);
+
+    [Theory]
+    [InlineData(1, null)]
+    [InlineData(2, "orders i1 stopped while it ran the candidate.")]
+    public async Task One_canary_that_is_scaled_in_is_replaced(int stops, string? reason)
+    {
+        WebApplication[] apps = await StartFleetAsync(3);
+        Task<EtcdRolloutProgress> rollout = RollOutAsync("blue", "1", Short.Bake);
+        foreach (WebApplication app in apps[..stops])
+        {
+            await UntilAsync(() => app.Configuration["Color"] == "blue");
+            await Task.Delay(TimeSpan.FromSeconds(8), Time, Token);
+            await app.StopAsync(Token);
+            await app.Configuration.GetEtcdProviders().Single().DisposeAsync();
+        }
+
+        Assert.Equal(reason, (await rollout).AbortReason);
+        Assert.Contains("orders i0 shut down. The stage begins again with orders i1.", (await rollout).Events);
+    }
+
+    [Fact]
+    public async Task An_instance_that_overrides_the_key_is_no_canary()
+    {
+        await PutAsync("Color", "red");
+        WebApplication[] apps = [await StartHostAsync("a", static b => b.Configuration.AddInMemoryCollection([new("Color", "red")])), await StartHostAsync("b")];
+        await UntilReportsAsync(2);
+
+        Assert.StartsWith("The health check 'paint' became worse on orders b.", (await RollOutAsync("check", "1", Short.Bake)).AbortReason);
+        await UntilAsync(() => apps[1].Configuration["Color"] == "red");
+    }
+
+    [Theory]
+    [InlineData("Color", null)]
+    [InlineData("Colour", "Colour (orders has not read it).")]
+    [InlineData("Wall:Color", "Wall/Color (orders keeps its old value until a restart).")]
+    public async Task Keys_that_no_stage_could_try_are_refused_or_named(string key, string? untried)
+    {
+        await PutTogetherAsync(("Color", "red"), ("Wall/Color", "red"));
+        WebApplication app = await StartHostAsync("a", static b => b.Services.Configure<Paint>(b.Configuration.GetSection("Wall")));
+        Assert.Equal("red", app.Services.GetRequiredService<IOptions<Paint>>().Value.Color);
+        await UntilReportsAsync(1);
+        var edit = new Dictionary<string, string?> { [key] = "blue" };
+
+        EtcdRolloutProgress end = await Store.RollOutAsync(await Store.PlanEditAsync(edit, Token), "ann", null, Short with { RequiresAllKeysTried = true }, Token);
+
+        Assert.Equal(untried is null ? null : $"No stage could try {Prefix}{untried}", end.AbortReason);
+        if (untried is not null)
+            Assert.Contains($"Warning: no stage could try {Prefix}{untried}", (await Store.RollOutAsync(await Store.PlanEditAsync(edit, Token), "ann", null, Short, Token)).Events);
+    }
+
+    private async Task<WebApplication[]> StartFleetAsync(int size, Func<string?, int>? statusFor = null)
+    {
+        await PutAsync("Color", "red");
+        var apps = new WebApplication[size];
+        for (int i = 0; i < size; i++)
+        {
+            apps[i] = await StartHostAsync($"i{i}", map: app =>
+            {
+                app.MapGet("/status", () => Results.StatusCode(statusFor?.Invoke(app.Configuration["Color"]) ?? 200));
+                app.MapHealthChecks("/ops/ping");
+            });
+        }
+
+        await UntilReportsAsync(size);
+        return apps;
+    }
+
+    /// <summary>Sends five requests per second to each instance, from twelve seconds before the rollout.</summary>
+    private async Task<EtcdRolloutProgress> RollOutUnderTrafficAsync(IEnumerable<WebApplication> apps, EtcdRolloutOptions options, string path = "/status", string agent = "curl/8")
+    {
+        for (int i = 0; i < 60; i++)
+            await SendAsync();
+        Task<EtcdRolloutProgress> rollout = Store.RollOutAsync(await PlanAsync("blue"), "ann", null, options, Token);
+        while (!rollout.IsCompleted)
+            await SendAsync();
+        return await rollout;
+
+        async Task SendAsync()
+        {
+            foreach (WebApplication app in apps)
+            {
+                using HttpClient http = app.GetTestClient();
+                http.DefaultRequestHeaders.Add("User-Agent", agent);
+                (await http.GetAsync(new Uri(path, UriKind.Relative), Token)).Dispose();
+            }
+
+            await Task.Delay(TimeSpan.FromMilliseconds(200), Time, Token);
+        }
+    }
+}
