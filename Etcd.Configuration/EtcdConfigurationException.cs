@@ -19,18 +19,29 @@ public sealed class EtcdConfigurationException : Exception
 
     /// <summary>Creates an exception with a message and a cause.</summary>
     public EtcdConfigurationException(string message, Exception? innerException)
-        : base(message, innerException)
-    {
-    }
+        : base(message, innerException) => Failure = FailureOf(innerException);
 
     /// <summary>The key whose value is invalid; null if the problem is not a single key.</summary>
     public string? Key { get; init; }
+
+    /// <summary>Why a call of <see cref="EtcdSettingsStore"/> has failed, for programs.</summary>
+    public EtcdSettingsFailure Failure { get; init; }
 
     /// <summary>Whether application code failed, so that the same revision may succeed later.</summary>
     internal bool IsRetryable { get; init; }
 
     /// <summary>What the options threw. Not the inner exception, which logs and health reports would print.</summary>
     internal Exception? OptionsException { get; init; }
+
+    /// <summary>Classifies any exception that <see cref="EtcdSettingsStore"/> throws.</summary>
+    public static EtcdSettingsFailure FailureOf(Exception? exception) => exception switch
+    {
+        EtcdConfigurationException e => e.Failure,
+        EtcdSettingsConflictException => EtcdSettingsFailure.Conflict,
+        EtcdAuthException => EtcdSettingsFailure.Denied,
+        EtcdUnavailableException or EtcdTimeoutException => EtcdSettingsFailure.Unavailable,
+        _ => EtcdSettingsFailure.Other,
+    };
 
     internal static EtcdConfigurationException Unreadable(EtcdKeyValue item, string why, bool isRetryable = false) =>
         new($"The key '{item.Key}' at revision {item.ModRevision} is not a valid setting: {why}.")

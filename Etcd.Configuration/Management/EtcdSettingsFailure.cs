@@ -26,4 +26,19 @@ public enum EtcdSettingsFailure
 
     /// <summary>Someone has changed the same settings.</summary>
     Conflict,
+
+    /// <summary>No instance reports, or none can take part.</summary>
+    NoInstances,
+
+    /// <summary>An instance did not respond in time, and none has rejected the change.</summary>
+    Timeout,
+
+    /// <summary>Someone has aborted the rollout, or interrupted its command.</summary>
+    Aborted,
+
+    /// <summary>Contact with etcd was lost, or the command was killed.</summary>
+    Unavailable,
+
+    /// <summary>An import would overwrite manual edits, and was told not to.</summary>
+    ManualEdits,
 }

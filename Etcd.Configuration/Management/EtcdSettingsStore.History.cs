@@ -21,8 +21,8 @@ public sealed partial class EtcdSettingsStore
         (FolderSnapshot now, HistorySnapshot history) = await HistorySnapshot.ReadAsync(_kv, Prefix, cancellationToken).ConfigureAwait(false);
         List<EtcdSettingsHistoryEntry> entries = await OutsideChanges.FindAsync(_kv, now, history, cancellationToken).ConfigureAwait(false);
         entries.AddRange(history.Entries.Concat(RolloutRecords.AbortedIn(history.Stored)).Select(stored => stored.Entry));
-        foreach (int slash in Enumerable.Range(0, Prefix.Length - 1).Where(index => Prefix[index] == '/'))
-            entries.AddRange(await EntriesOfParentAsync(Prefix[..(slash + 1)], cancellationToken).ConfigureAwait(false));
+        foreach (string parent in HistoryKeys.ParentsOf(Prefix))
+            entries.AddRange(await EntriesOfParentAsync(parent, cancellationToken).ConfigureAwait(false));
 
         // An outside change may be stored in parts, and by several writers.
         return
@@ -32,6 +32,21 @@ public sealed partial class EtcdSettingsStore
                 .Select(parts => parts.First() with { Changes = [.. OwnChanges(parts)] })
                 .Where(entry => entry.Changes.Count > 0),
         ];
+    }
+
+    /// <summary>
+    /// Returns the manual edits that an import overwrites, newest first: edits, reverts, and plain puts and deletes that no import has adopted.
+    /// An edit after the plan was made conflicts with it, so none slips through. Empty for other plans.
+    /// </summary>
+    /// <returns>History entries with only the overwritten changes. An edit that has expired from the history has no author.</returns>
+    /// <exception cref="EtcdConfigurationException">The user may not read the settings or their history.</exception>
+    public async Task<IReadOnlyList<EtcdSettingsHistoryEntry>> GetOverwrittenEditsAsync(EtcdSettingsPlan plan, CancellationToken cancellationToken = default)
+    {
+        RequireOwn(plan);
+        return plan.Imported is null || plan.Changes.Count == 0 ? [] : ManualEdits.OverwrittenBy(
+            plan,
+            await GetHistoryAsync(cancellationToken).ConfigureAwait(false),
+            await _kv.GetAsync(HistoryKeys.Import(Prefix), null, cancellationToken).ConfigureAwait(false));
     }
 
     /// <summary>Plans to undo one change, as far as it is below the prefix. Later changes of other settings stay.</summary>

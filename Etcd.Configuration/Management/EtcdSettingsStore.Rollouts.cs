@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Runtime.CompilerServices;
 using Etcd.Client;
+using Etcd.Configuration.Management;
 using Etcd.Configuration.Rollouts;
 using Etcd.Configuration.Rollouts.Driver;
 
@@ -30,7 +31,8 @@ public sealed partial class EtcdSettingsStore
     /// <exception cref="EtcdSettingsConflictException">The plan was already out of date.</exception>
     /// <remarks>
     /// A plan without changes is judged by the instances' status reports, so none has to take part. If no instance reports, the call warns
-    /// that nothing was checked, and ends as <see cref="EtcdRolloutPhase.Committed"/>.
+    /// that nothing was checked, and ends as <see cref="EtcdRolloutPhase.Committed"/>. Such a plan <see cref="EtcdSettingsPlan.Ends">ends</see>
+    /// the rollouts of its settings.
     /// </remarks>
     public Task<EtcdRolloutProgress> RollOutAsync(
         EtcdSettingsPlan plan, string author, string? comment = null, EtcdRolloutOptions? options = null, CancellationToken cancellationToken = default)
@@ -41,14 +43,20 @@ public sealed partial class EtcdSettingsStore
         return DriveAsync(plan, author, comment, options with { Stages = [.. options.Stages] }, cancellationToken);
     }
 
-    /// <summary>Asks all running instances whether they accept a plan, without using it. It changes neither the settings nor the history.</summary>
+    /// <summary>
+    /// Asks all running instances whether they accept a plan, without using it. It changes neither the settings nor the history, and runs
+    /// beside other checks and rollouts.
+    /// </summary>
     /// <param name="plan">The change.</param>
-    /// <param name="author">Shown to others while the check runs.</param>
+    /// <param name="author">The author in the progress.</param>
     /// <param name="options">The timeout and the progress callback; null for the defaults.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>The end, whose phase is <see cref="EtcdRolloutPhase.Checked"/> or <see cref="EtcdRolloutPhase.Aborted"/>.</returns>
+    /// <returns>
+    /// The end, whose phase is <see cref="EtcdRolloutPhase.Checked"/> or <see cref="EtcdRolloutPhase.Aborted"/>. Its failure is
+    /// <see cref="EtcdSettingsFailure.Rejected"/> if any instance rejects the plan, and otherwise <see cref="EtcdSettingsFailure.Timeout"/> if one is silent.
+    /// </returns>
     /// <exception cref="EtcdConfigurationException">
-    /// A permission is missing. Or the plan has changes, and either no instance can take part or a rollout is in progress.
+    /// A permission is missing. Or the plan has changes, and no instance can take part: <see cref="EtcdSettingsFailure.NoInstances"/>.
     /// </exception>
     /// <exception cref="EtcdSettingsConflictException">The plan is out of date.</exception>
     /// <remarks>
@@ -66,15 +74,35 @@ public sealed partial class EtcdSettingsStore
         return await DescribeAsync("", [.. plan.Changes.Select(static change => change.Key)], cancellationToken).ConfigureAwait(false);
     }
 
-    /// <summary>Returns the rollout or check that is in progress for exactly this prefix, whoever drives it; null if there is none.</summary>
+    /// <summary>
+    /// Returns the rollouts that would change settings below the prefix, with their candidates. That includes those of enclosing and nested
+    /// prefixes, as far as the user may read their history, their candidates or the instances' reports.
+    /// </summary>
+    public async Task<IReadOnlyList<EtcdRunningRollout>> GetRunningRolloutsAsync(CancellationToken cancellationToken = default)
+    {
+        while (true)
+        {
+            try
+            {
+                FolderSnapshot now = await FolderSnapshot.ReadAsync(_kv, Prefix, 0, cancellationToken).ConfigureAwait(false);
+                return await new RolloutFinder(_kv, now).FindAsync(null, cancellationToken).ConfigureAwait(false);
+            }
+            catch (EtcdCompactedException)
+            {
+                // Compacted between the reads; retry at a newer revision.
+            }
+        }
+    }
+
+    /// <summary>Returns the rollout that is in progress for exactly this prefix, whoever drives it; null if there is none.</summary>
     public async Task<EtcdRolloutProgress?> GetRolloutProgressAsync(CancellationToken cancellationToken = default) =>
         await RolloutRecords.ReadStatusAsync(_kv, Prefix, cancellationToken).ConfigureAwait(false) is { Status.Progress: var progress }
             ? progress with { Instances = await DescribeAsync(progress.Id, progress.Keys, cancellationToken).ConfigureAwait(false) }
             : null;
 
     /// <summary>
-    /// Yields the rollout that is in progress twice a second, and last its end. Yields nothing if there is none. A check leaves no record, so
-    /// its end is not yielded. Once it has seen a rollout, it waits out an outage of up to a minute.
+    /// Yields the rollout that is in progress twice a second, and last its end. Yields nothing if there is none.
+    /// Once it has seen a rollout, it waits out an outage of up to a minute.
     /// </summary>
     public async IAsyncEnumerable<EtcdRolloutProgress> WatchRolloutAsync([EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
@@ -86,7 +114,7 @@ public sealed partial class EtcdSettingsStore
         }
 
         if (last is { Stages.Count: > 0 })
-            yield return RolloutRecords.EndOf(last, await ReadAsync(GetHistoryAsync).ConfigureAwait(false), "Its history was deleted.");
+            yield return RolloutRecords.EndOf(last, await ReadAsync(GetHistoryAsync).ConfigureAwait(false), "Its history was deleted.", EtcdSettingsFailure.Other);
 
         async Task<T> ReadAsync<T>(Func<CancellationToken, Task<T>> read)
         {
@@ -115,7 +143,7 @@ public sealed partial class EtcdSettingsStore
         ArgumentException.ThrowIfNullOrEmpty(author);
         id ??= (await RolloutRecords.ReadStatusAsync(_kv, Prefix, cancellationToken).ConfigureAwait(false))?.Status.Progress.Id;
         string reason = string.IsNullOrEmpty(comment) ? $"Aborted by {author}." : $"Aborted by {author}: {comment}";
-        return id is not null && await RolloutRecords.AbortAsync(_kv, Prefix, id, reason, cancellationToken).ConfigureAwait(false);
+        return id is not null && await RolloutRecords.AbortAsync(_kv, Prefix, id, reason, EtcdSettingsFailure.Aborted, cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>Asks the driver to end the current stage's bake time. The stage still fails if its instances are unhealthy.</summary>
@@ -143,7 +171,8 @@ public sealed partial class EtcdSettingsStore
         ArgumentException.ThrowIfNullOrEmpty(author);
         if (options.Bake < TimeSpan.Zero || options.Bake > TimeSpan.FromDays(7) || options.CheckTimeout <= TimeSpan.Zero)
             throw new ArgumentException("The bake time must be between zero and seven days, and the check timeout positive.", nameof(options));
-        return new RolloutDriver(_client, this, options, _clock).RunAsync(plan, author, comment, cancellation);
+        var driver = new RolloutDriver(_client, this, options, _clock);
+        return options.Stages.Count == 0 ? driver.RunCheckAsync(plan, author, cancellation) : driver.RunAsync(plan, author, comment, cancellation);
     }
 
     private async Task<EtcdRolloutInstance[]> DescribeAsync(string rollout, IReadOnlyList<string> keys, CancellationToken cancellation) =>

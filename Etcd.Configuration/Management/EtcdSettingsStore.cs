@@ -73,10 +73,12 @@ public sealed partial class EtcdSettingsStore
 
         FolderSnapshot basis = await FolderSnapshot.ReadAsync(_kv, Prefix, revision, cancellationToken).ConfigureAwait(false);
         var whole = new SectionSet(WholeSections.OfFile(Prefix, file, basis.Settings));
-        EtcdSettingChange[] changes = basis.Diff(WithDeletions(file, basis.Settings.Keys.Where(name => prune || whole.Contains(name))));
+        Dictionary<string, string?> wanted = WithDeletions(file, basis.Settings.Keys.Where(name => prune || whole.Contains(name)));
         IEnumerable<string> remaining = basis.Settings.Keys.Where(name => !prune && !whole.Contains(name));
-        return new(basis, changes, guardedNames: null)
+        return new(basis, basis.Diff(wanted), guardedNames: null)
         {
+            Imported = wanted,
+            Prunes = prune,
             Replaced = whole,
             Warnings = [.. SettingWarnings.OfFile(Prefix, file), .. SettingWarnings.OfPatches(file, remaining)],
         };
@@ -97,7 +99,10 @@ public sealed partial class EtcdSettingsStore
         return new(basis, basis.Diff(wanted), wanted.Keys) { Replaced = whole, Warnings = [.. SettingWarnings.OfFlags(Prefix, edit)] };
     }
 
-    /// <summary>Applies a plan atomically and records it in the history. A plan without changes writes nothing.</summary>
+    /// <summary>
+    /// Applies a plan atomically and records it in the history. A plan without changes leaves no entry, but it too
+    /// <see cref="EtcdSettingsPlan.Ends">ends</see> the rollouts of its settings.
+    /// </summary>
     /// <param name="plan">The change, planned for this store's prefix.</param>
     /// <param name="author">The author for the history.</param>
     /// <param name="comment">The comment for the history.</param>
@@ -111,7 +116,7 @@ public sealed partial class EtcdSettingsStore
     {
         RequireOwn(plan);
         ArgumentException.ThrowIfNullOrEmpty(author);
-        return _writer.WriteAsync((now, _) => new(plan.ChangesFor(now), []) { Warnings = plan.Warnings }, author, comment, cancellationToken);
+        return new ImmediateChange(_client, _writer, plan, author, comment).ApplyAsync(cancellationToken);
     }
 
     /// <summary>
@@ -125,7 +130,7 @@ public sealed partial class EtcdSettingsStore
     {
         FileSettings seed = Copy(settings);
         ArgumentException.ThrowIfNullOrEmpty(author);
-        return _writer.WriteAsync((now, history) => Seed.Merge(seed, now, history), author, comment, cancellationToken);
+        return _writer.WriteAsync((now, history) => new(Seed.Merge(seed, now, history)), author, comment, cancellationToken);
     }
 
     private void RequireOwn(EtcdSettingsPlan plan)

@@ -35,6 +35,7 @@ internal static class Seed
         byte[] json = JsonSerializer.SerializeToUtf8Bytes(next, SettingsJson.Stored.DictionaryStringString);
         return new(now.Diff(wanted), isSame ? [] : [EtcdOp.Put(HistoryKeys.Seed(now.Prefix), json)])
         {
+            IsFromFile = true,
             Warnings = [.. SettingWarnings.OfFile(now.Prefix, seed), .. kept],
         };
     }

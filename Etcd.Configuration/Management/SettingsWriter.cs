@@ -12,6 +12,8 @@ internal sealed record SettingsWrite(IReadOnlyList<EtcdSettingChange> Changes, I
     public IReadOnlyList<EtcdCompare> Conditions { get; init; } = [];
 
     public string? RolloutId { get; init; }
+
+    public bool IsFromFile { get; init; }
 }
 
 /// <summary>Commits changes and their history entry in one txn, with optimistic concurrency.</summary>
@@ -28,12 +30,12 @@ internal sealed class SettingsWriter(IEtcdKv kv, string prefix, TimeProvider clo
 
     /// <summary>Commits what <paramref name="decide"/> returns for the current state, and asks again if that changes meanwhile.</summary>
     public async Task<EtcdSettingsResult> WriteAsync(
-        Func<FolderSnapshot, HistorySnapshot, SettingsWrite> decide, string author, string? comment, CancellationToken cancellation)
+        Func<FolderSnapshot, HistorySnapshot, ValueTask<SettingsWrite>> decide, string author, string? comment, CancellationToken cancellation)
     {
         for (int attempt = 1; ; attempt++)
         {
             (FolderSnapshot now, HistorySnapshot history) = await HistorySnapshot.ReadAsync(kv, prefix, cancellation).ConfigureAwait(false);
-            SettingsWrite write = decide(now, history);
+            SettingsWrite write = await decide(now, history).ConfigureAwait(false);
             if (write is { Changes: [], Others: [] })
                 return new(now.Revision, []) { Warnings = write.Warnings };
 
@@ -43,7 +45,11 @@ internal sealed class SettingsWriter(IEtcdKv kv, string prefix, TimeProvider clo
             }
             else
             {
-                var entry = new EtcdSettingsHistoryEntry(0, clock.GetUtcNow(), author, comment, write.Changes) { RolloutId = write.RolloutId };
+                var entry = new EtcdSettingsHistoryEntry(0, clock.GetUtcNow(), author, comment, write.Changes)
+                {
+                    RolloutId = write.RolloutId,
+                    IsFromFile = write.IsFromFile,
+                };
                 IEnumerable<EtcdOp> operations = write.Changes.Count == 0 ? [] : OperationsOf(entry, history);
                 if (await TryCommitAsync(now.Revision, write.Conditions, [.. operations, .. write.Others], cancellation).ConfigureAwait(false) is { } revision)
                     return new(revision, write.Changes) { Warnings = write.Warnings };

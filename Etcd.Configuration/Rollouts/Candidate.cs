@@ -1,3 +1,7 @@
+using System.Text.Json;
+using Etcd.Client;
+using Etcd.Configuration.Management;
+
 namespace Etcd.Configuration.Rollouts;
 
 /// <summary>What a rollout asks of the instances that read one scope. A driver writes all its candidates in one transaction.</summary>
@@ -17,6 +21,27 @@ internal sealed record Candidate(string Id, string Scope, IReadOnlyList<Candidat
 
     /// <summary>How long a canary may run it without confirming that it still exists.</summary>
     public TimeSpan Patience { get; init; }
+
+    /// <summary>
+    /// Returns null unless the item is the key of its scope: whoever may write one folder's candidates must not reach another folder's settings.
+    /// It also needs a lease, or it would outlive its driver.
+    /// </summary>
+    public static Candidate? Parse(EtcdKeyValue item, Func<string, string> keyOfScope) =>
+        item.Lease != default && SettingsJson.TryRead(item, SettingsJson.Stored.Candidate) is { } candidate
+        && RolloutKeys.HasMirror(candidate.Scope) && item.Key == keyOfScope(candidate.Scope)
+        && candidate.Interval > TimeSpan.Zero && candidate.Patience > candidate.Interval && candidate.Patience < TimeSpan.FromDays(1)
+        && candidate.Changes.All(change => change is not null && RolloutKeys.Covers(candidate.Scope, change.Key))
+            ? candidate
+            : null;
+
+    /// <summary>The first candidate, with the changes of all its scopes; null if there is none.</summary>
+    public static Candidate? Merge(Candidate[] all) => all is [var first, ..]
+        ? first with { Changes = [.. all.Where(c => c.Id == first.Id).SelectMany(static c => c.Changes).DistinctBy(static change => change.Key)] }
+        : null;
+
+    /// <summary>What the readers of one scope get.</summary>
+    public byte[] ToJson(string scope) => JsonSerializer.SerializeToUtf8Bytes(
+        this with { Scope = scope, Changes = [.. Changes.Where(change => RolloutKeys.Covers(scope, change.Key))] }, SettingsJson.Stored.Candidate);
 }
 
 /// <param name="Key">The full key.</param>

@@ -22,4 +22,14 @@ public sealed record EtcdSettingsHistoryEntry(
     /// <summary>Whether the change was made without <see cref="EtcdSettingsStore"/>, for example by a plain put.</summary>
     [JsonIgnore]
     public bool IsOutside => Author is null;
+
+    /// <summary>The kind of <see cref="AbortReason"/>. It is stored as a number, so that a reader accepts those of later releases.</summary>
+    [JsonInclude]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    internal EtcdSettingsFailure? Failure { get; init; }
+
+    /// <summary>Whether an import or a seed made it; null for an outside change, and up to release 0.2.0.</summary>
+    [JsonInclude]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    internal bool? IsFromFile { get; init; }
 }

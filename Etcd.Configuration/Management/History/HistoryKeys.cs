@@ -10,6 +10,7 @@ namespace Etcd.Configuration.Management;
 /// config@history/Orders/Limit@value    its last recorded value, which reveals outside changes after a compaction
 /// config@history/Orders/@ID@change     an EtcdSettingsHistoryEntry as JSON; revision 0 stands for this key's create revision
 /// config@history/Orders/@seed          the last seed as JSON: a hash per setting
+/// config@history/Orders/@import        the last imported values; see ManualEdits
 /// </code>
 /// </example>
 internal static class HistoryKeys
@@ -26,4 +27,10 @@ internal static class HistoryKeys
     public static string NewEntry(string prefix) => $"{Entries(prefix)}{Guid.NewGuid():N}{EntrySuffix}";
 
     public static string Seed(string prefix) => Of(prefix) + "@seed";
+
+    public static string Import(string prefix) => Of(prefix) + "@import";
+
+    /// <summary>The folders that enclose a prefix, outermost first.</summary>
+    public static IEnumerable<string> ParentsOf(string prefix) =>
+        Enumerable.Range(0, prefix.Length - 1).Where(index => prefix[index] == '/').Select(slash => prefix[..(slash + 1)]);
 }

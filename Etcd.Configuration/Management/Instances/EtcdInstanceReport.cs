@@ -19,6 +19,10 @@ public sealed record EtcdInstanceReport(
     [JsonInclude]
     internal RolloutReport? Rollout { get; init; }
 
+    /// <summary>Its verdicts on recent checks; null if it takes no requests for them, as in release 0.2.0.</summary>
+    [JsonInclude]
+    internal IReadOnlyList<CheckVerdict>? Checks { get; init; }
+
     internal bool Reads(string key) =>
         Layers.Any(layer => layer is "" or [.., '/'] ? key.StartsWith(layer, StringComparison.Ordinal) : key == layer);
 

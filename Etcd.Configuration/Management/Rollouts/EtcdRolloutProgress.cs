@@ -86,6 +86,10 @@ public sealed record EtcdRolloutProgress(string Id, EtcdRolloutPhase Phase)
     /// <summary>Why it was aborted; null otherwise.</summary>
     public string? AbortReason { get; init; }
 
+    /// <summary>The kind of <see cref="AbortReason"/>, for programs; null unless it was aborted.</summary>
+    [JsonIgnore]
+    public EtcdSettingsFailure? Failure { get; init; }
+
     /// <summary>The revision of the commit; 0 otherwise.</summary>
     public long Revision { get; init; }
 

@@ -21,9 +21,7 @@ internal sealed partial class RolloutDriver(IEtcdClient client, EtcdSettingsStor
 
     private IEnumerable<FleetInstance> Participants => _fleet.Where(static i => i.Role != EtcdRolloutRole.Outside);
 
-    // Each layer gets only the changes that it may read.
-    private IEnumerable<string> Scopes => Participants.SelectMany(static i => i.Layers).Distinct()
-        .Where(layer => _progress.Keys.Any(key => RolloutKeys.Covers(layer, key))).Select(layer => layer.Length > _prefix.Length ? layer : _prefix).Distinct();
+    private IEnumerable<string> Scopes => ScopesOf(Participants.SelectMany(static i => i.Layers));
 
     public async Task<EtcdRolloutProgress> RunAsync(EtcdSettingsPlan plan, string author, string? comment, CancellationToken cancellation)
     {
@@ -38,14 +36,22 @@ internal sealed partial class RolloutDriver(IEtcdClient client, EtcdSettingsStor
         };
         IReadOnlyList<EtcdInstanceReport> reports = await store.GetInstancesAsync(cancellation).ConfigureAwait(false);
         if (_plan.Changes.Count == 0)
+        {
+            // Going back to the stored settings needs no stages.
+            foreach (string warning in (await store.ApplyAsync(plan, author, comment, cancellation).ConfigureAwait(false)).Warnings.Except(plan.Warnings))
+                Say($"Warning: {warning}");
             return End(await JudgeStoredAsync(now, reports, cancellation).ConfigureAwait(false));
+        }
+
+        if ((await store.GetRunningRolloutsAsync(cancellation).ConfigureAwait(false)).Any(plan.Ends))
+            throw new EtcdConfigurationException($"Nothing was changed. {RolloutRecords.Busy}") { Failure = EtcdSettingsFailure.Busy };
 
         _fleet = FleetInstance.Of(reports, _progress.Id, _progress.Keys);
         DescribeFleet();
         EtcdSession lease = await client.Leases.CreateSessionAsync(options.Patience, cancellation).ConfigureAwait(false);
         await using (lease.ConfigureAwait(false))
         {
-            _session = new(client.Kv, _prefix, lease.LeaseId, [.. _plan.Changes.Select(c => new CandidateChange(c.Key, c.NewValue, now.ModRevisionOf(c.Key)))]);
+            _session = new(client.Kv, _prefix, lease.LeaseId, CandidateChanges());
             await OpenAsync(history, cancellation).ConfigureAwait(false);
             return await DriveAsync(lease.LostToken, cancellation).ConfigureAwait(false);
         }
@@ -58,6 +64,12 @@ internal sealed partial class RolloutDriver(IEtcdClient client, EtcdSettingsStor
 
     public static bool IsPassing(EtcdException e) => e is EtcdUnavailableException or EtcdTimeoutException or EtcdCompactedException || e.IsTransient;
 
+    // Each layer gets only the changes that it may read.
+    private IEnumerable<string> ScopesOf(IEnumerable<string> layers) => layers.Distinct()
+        .Where(layer => _progress.Keys.Any(key => RolloutKeys.Covers(layer, key))).Select(layer => layer.Length > _prefix.Length ? layer : _prefix).Distinct();
+
+    private CandidateChange[] CandidateChanges() => [.. _plan.Changes.Select(c => new CandidateChange(c.Key, c.NewValue, _plan.Basis.ModRevisionOf(c.Key)))];
+
     /// <summary>A plan without changes is already stored, so the reports tell whether it is accepted.</summary>
     private async Task<EtcdRolloutProgress> JudgeStoredAsync(FolderSnapshot stored, IReadOnlyList<EtcdInstanceReport> reports, CancellationToken cancellation)
     {
@@ -69,7 +81,7 @@ internal sealed partial class RolloutDriver(IEtcdClient client, EtcdSettingsStor
             // A report may be older than the fix.
             string[] changed = [.. await store.KeysChangedAsync(group.Key, stored, cancellation).ConfigureAwait(false)];
             if (group.FirstOrDefault(report => !changed.Any(report.Reads)) is { } refuser)
-                return RolloutRecords.Aborted(_progress, $"{refuser.Service} {refuser.Instance} rejects the stored settings: {refuser.Reason}");
+                return RolloutRecords.Aborted(_progress, $"{refuser.Service} {refuser.Instance} rejects the stored settings: {refuser.Reason}", EtcdSettingsFailure.Rejected);
         }
 
         if (reports.FirstOrDefault(static report => report.Problem is not null) is { } failing)
@@ -88,7 +100,10 @@ internal sealed partial class RolloutDriver(IEtcdClient client, EtcdSettingsStor
         {
             throw new EtcdConfigurationException("No instance can take part, so nothing was changed. " + (outsiders.Length > 0
                 ? string.Join(' ', outsiders)
-                : $"None reports that it reads the changed keys below '{_prefix}': check the prefix, and set ReportStatus in the application."));
+                : $"None reports that it reads the changed keys below '{_prefix}': check the prefix, and set ReportStatus in the application."))
+            {
+                Failure = EtcdSettingsFailure.NoInstances,
+            };
         }
 
         foreach (string outsider in outsiders)
@@ -108,12 +123,12 @@ internal sealed partial class RolloutDriver(IEtcdClient client, EtcdSettingsStor
         };
         try
         {
-            EtcdOp[] opening = options.Stages.Count == 0 ? [] : [.. RolloutRecords.Expire(history.Stored), RolloutRecords.Put(_prefix, record)];
+            EtcdOp[] opening = [.. RolloutRecords.Expire(history.Stored), RolloutRecords.Put(_prefix, record)];
             await _session.PublishAsync(_progress, Template(), Scopes, opening, cancellation).ConfigureAwait(false);
         }
         catch (RolloutFailedException e)
         {
-            throw new EtcdConfigurationException($"Nothing was changed. {e.Message}", e);
+            throw new EtcdConfigurationException($"Nothing was changed. {e.Message}", e) { Failure = e.Failure };
         }
     }
 
@@ -127,12 +142,12 @@ internal sealed partial class RolloutDriver(IEtcdClient client, EtcdSettingsStor
             await CheckAsync(either.Token).ConfigureAwait(false);
             for (int stage = 1; stage <= options.Stages.Count && _promotion != RolloutKeys.PromoteAll; stage++)
                 await RunStageAsync(stage, either.Token).ConfigureAwait(false);
-            mayHaveCommitted = options.Stages.Count > 0;
-            end = mayHaveCommitted ? await CommitAsync(either.Token).ConfigureAwait(false) : _progress with { Phase = EtcdRolloutPhase.Checked };
+            mayHaveCommitted = true;
+            end = await CommitAsync(either.Token).ConfigureAwait(false);
         }
         catch (Exception e)
         {
-            end = await AbortAsync(ReasonOf(e, cancellation), mayHaveCommitted).ConfigureAwait(false);
+            end = await AbortAsync(ReasonOf(e, cancellation), FailureOf(e, cancellation), mayHaveCommitted).ConfigureAwait(false);
             if (end.Phase == EtcdRolloutPhase.Aborted && (cancellation.IsCancellationRequested || !IsExpected(e)))
             {
                 End(end);
@@ -155,6 +170,13 @@ internal sealed partial class RolloutDriver(IEtcdClient client, EtcdSettingsStor
         _ => $"The command failed with {failure.GetType()}.",
     };
 
+    private static EtcdSettingsFailure FailureOf(Exception failure, CancellationToken cancellation) => failure switch
+    {
+        OperationCanceledException => cancellation.IsCancellationRequested ? EtcdSettingsFailure.Aborted : EtcdSettingsFailure.Unavailable,
+        RolloutFailedException failed => failed.Failure,
+        _ => EtcdConfigurationException.FailureOf(failure),
+    };
+
     private async Task<EtcdRolloutProgress> CommitAsync(CancellationToken cancellation)
     {
         while (true)
@@ -162,7 +184,8 @@ internal sealed partial class RolloutDriver(IEtcdClient client, EtcdSettingsStor
             try
             {
                 EtcdSettingsResult result = await new SettingsWriter(client.Kv, _prefix, clock).WriteAsync(
-                    (now, history) => _session.Commit(_progress.Id, _plan.ChangesFor(now), history), _progress.Author, _progress.Comment, cancellation).ConfigureAwait(false);
+                    (now, history) => new(_session.Commit(_progress.Id, _plan.WriteFor(now, history), history)),
+                    _progress.Author, _progress.Comment, cancellation).ConfigureAwait(false);
                 return RolloutRecords.Committed(_progress, result.Revision);
             }
             catch (EtcdException e) when (IsPassing(e))
@@ -174,16 +197,16 @@ internal sealed partial class RolloutDriver(IEtcdClient client, EtcdSettingsStor
     }
 
     // The history has the last word: another terminal may have aborted first, or a commit without a response may have succeeded.
-    private async Task<EtcdRolloutProgress> AbortAsync(string reason, bool mayHaveCommitted)
+    private async Task<EtcdRolloutProgress> AbortAsync(string reason, EtcdSettingsFailure failure, bool mayHaveCommitted)
     {
         using var limit = new CancellationTokenSource(options.Patience, clock);
         while (true)
         {
             try
             {
-                return await RolloutRecords.AbortAsync(client.Kv, _prefix, _progress.Id, reason, limit.Token).ConfigureAwait(false)
-                    ? RolloutRecords.Aborted(_progress, reason)
-                    : RolloutRecords.EndOf(_progress, await store.GetHistoryAsync(limit.Token).ConfigureAwait(false), reason);
+                return await RolloutRecords.AbortAsync(client.Kv, _prefix, _progress.Id, reason, failure, limit.Token).ConfigureAwait(false)
+                    ? RolloutRecords.Aborted(_progress, reason, failure)
+                    : RolloutRecords.EndOf(_progress, await store.GetHistoryAsync(limit.Token).ConfigureAwait(false), reason, failure);
             }
             catch (EtcdException e) when (IsPassing(e))
             {
@@ -193,7 +216,10 @@ internal sealed partial class RolloutDriver(IEtcdClient client, EtcdSettingsStor
             {
                 return mayHaveCommitted
                     ? throw new EtcdConfigurationException($"It is unknown whether rollout {_progress.Id} was committed; the history will tell. {reason}", e)
-                    : RolloutRecords.Aborted(_progress, reason);
+                    {
+                        Failure = EtcdSettingsFailure.Unavailable,
+                    }
+                    : RolloutRecords.Aborted(_progress, reason, failure);
             }
         }
     }

@@ -14,6 +14,7 @@ internal sealed record RolloutStatus(EtcdRolloutProgress Progress, IReadOnlyList
 internal static class RolloutRecords
 {
     public const string DriverGone = "The command was killed, or lost contact with etcd.";
+    public const string Busy = "Another rollout of these settings is in progress. Wait for it, or abort it. A killed one ends within seconds.";
 
     private const string Unrecorded = "The command was killed or lost contact with etcd, or the rollout was aborted while etcd refused writes.";
     private const int RecordsMax = 20;
@@ -26,7 +27,12 @@ internal static class RolloutRecords
         let entry = SettingsJson.TryRead(pair.Value, SettingsJson.Stored.EtcdSettingsHistoryEntry)
         where entry is not null && entry.Changes.All(change => change is not null)
             && history.Items.GetValueOrDefault(RolloutKeys.StatusBeside(pair.Key))?.CreateRevision != pair.Value.CreateRevision
-        select (pair.Key, entry with { Revision = pair.Value.CreateRevision, AbortReason = entry.AbortReason ?? Unrecorded });
+        select (pair.Key, entry with
+        {
+            Revision = pair.Value.CreateRevision,
+            AbortReason = entry.AbortReason ?? Unrecorded,
+            Failure = entry.AbortReason is null ? EtcdSettingsFailure.Unavailable : entry.Failure,
+        });
 
     /// <summary>Makes room for one more record. They have their own limit, so that failed attempts never push out a change.</summary>
     public static IEnumerable<EtcdOp> Expire(FolderSnapshot history)
@@ -51,15 +57,15 @@ internal static class RolloutRecords
 
     /// <summary>Ends a rollout in one transaction, which excludes its commit. It needs no driver.</summary>
     /// <returns>False if it had already ended.</returns>
-    public static async Task<bool> AbortAsync(IEtcdKv kv, string prefix, string id, string reason, CancellationToken cancellation)
+    public static async Task<bool> AbortAsync(IEtcdKv kv, string prefix, string id, string reason, EtcdSettingsFailure failure, CancellationToken cancellation)
     {
         bool mayWrite = true;
         while (await ReadStatusAsync(kv, prefix, cancellation).ConfigureAwait(false) is var (item, status) && status.Progress.Id == id)
         {
-            // A check has no record.
+            // A check of release 0.2.0 has no record.
             EtcdKeyValue? stored = await kv.GetAsync(RolloutKeys.Record(prefix, id), null, cancellation).ConfigureAwait(false);
             EtcdOp[] record = mayWrite && SettingsJson.TryRead(stored, SettingsJson.Stored.EtcdSettingsHistoryEntry) is { } entry
-                ? [Put(prefix, entry with { AbortReason = reason, RolloutId = id })]
+                ? [Put(prefix, entry with { AbortReason = reason, Failure = failure, RolloutId = id })]
                 : [];
             EtcdTxn abort = new EtcdTxn().If(EtcdCompare.ModRevision(item.Key).EqualTo(item.ModRevision)).Then(SettingsWriter.Nest([.. record, .. Clear(prefix, status.Scopes)]));
             try
@@ -78,14 +84,18 @@ internal static class RolloutRecords
     }
 
     /// <summary>Completes the last known progress of a rollout that has ended, from the history.</summary>
-    public static EtcdRolloutProgress EndOf(EtcdRolloutProgress last, IEnumerable<EtcdSettingsHistoryEntry> history, string unrecorded) =>
-        history.FirstOrDefault(entry => entry.RolloutId == last.Id) is { AbortReason: null } commit
-            ? Committed(last, commit.Revision)
-            : Aborted(last, history.FirstOrDefault(entry => entry.RolloutId == last.Id)?.AbortReason ?? unrecorded);
+    public static EtcdRolloutProgress EndOf(
+        EtcdRolloutProgress last, IEnumerable<EtcdSettingsHistoryEntry> history, string unrecorded, EtcdSettingsFailure failure) =>
+        history.FirstOrDefault(entry => entry.RolloutId == last.Id) switch
+        {
+            null => Aborted(last, unrecorded, failure),
+            { AbortReason: { } reason } record => Aborted(last, reason, record.Failure ?? EtcdSettingsFailure.Other),
+            var commit => Committed(last, commit.Revision),
+        };
 
     public static EtcdRolloutProgress Committed(EtcdRolloutProgress last, long revision) =>
         last with { Phase = EtcdRolloutPhase.Committed, Revision = revision, Events = [.. last.Events, $"Committed at revision {revision}."] };
 
-    public static EtcdRolloutProgress Aborted(EtcdRolloutProgress last, string reason) =>
-        last with { Phase = EtcdRolloutPhase.Aborted, AbortReason = reason };
+    public static EtcdRolloutProgress Aborted(EtcdRolloutProgress last, string reason, EtcdSettingsFailure failure) =>
+        last with { Phase = EtcdRolloutPhase.Aborted, AbortReason = reason, Failure = failure };
 }

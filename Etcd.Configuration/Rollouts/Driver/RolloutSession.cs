@@ -49,14 +49,16 @@ internal sealed class RolloutSession(IEtcdKv kv, string prefix, EtcdLeaseId leas
         {
             if (!(await kv.CommitAsync(txn, null, cancellation).ConfigureAwait(false)).Succeeded && !await HasPublishedAsync(added, cancellation).ConfigureAwait(false))
             {
-                throw new RolloutFailedException(opening is null && added.Length == 0
-                    ? RolloutRecords.DriverGone
-                    : "Another rollout of these settings is in progress. Wait for it, or abort it. A killed one ends within seconds.");
+                throw opening is null && added.Length == 0
+                    ? new RolloutFailedException(RolloutRecords.DriverGone, EtcdSettingsFailure.Unavailable)
+                    : new RolloutFailedException(RolloutRecords.Busy, EtcdSettingsFailure.Busy);
             }
         }
         catch (EtcdException e) when (e.ErrorId == EtcdErrorId.PermissionDenied)
         {
-            throw new RolloutFailedException($"Permission denied: a rollout needs read and write access to '{RolloutKeys.Mirror(prefix)}' and '{HistoryKeys.Of(prefix)}'.");
+            throw new RolloutFailedException(
+                $"Permission denied: a rollout needs read and write access to '{RolloutKeys.Mirror(prefix)}' and '{HistoryKeys.Of(prefix)}'.",
+                EtcdSettingsFailure.Denied);
         }
         catch (EtcdException e) when (SettingsWriter.LimitExceededBy(e) is { } limit)
         {
@@ -76,18 +78,20 @@ internal sealed class RolloutSession(IEtcdKv kv, string prefix, EtcdLeaseId leas
 
     /// <summary>What the commit adds to the transaction of the settings.</summary>
     /// <exception cref="RolloutFailedException">The rollout has ended.</exception>
-    public SettingsWrite Commit(string id, IReadOnlyList<EtcdSettingChange> settings, HistorySnapshot history) =>
+    public SettingsWrite Commit(string id, SettingsWrite settings, HistorySnapshot history) =>
         history.Stored.Items.GetValueOrDefault(RolloutKeys.Status(prefix))?.Lease == lease
-            ? new(settings, [EtcdOp.Delete(RolloutKeys.Record(prefix, id)), .. RolloutRecords.Clear(prefix, Scopes)]) { Conditions = [IsOwn], RolloutId = id }
-            : throw new RolloutFailedException(RolloutRecords.DriverGone);
+            ? settings with
+            {
+                Others = [.. settings.Others, EtcdOp.Delete(RolloutKeys.Record(prefix, id)), .. RolloutRecords.Clear(prefix, Scopes)],
+                Conditions = [IsOwn],
+                RolloutId = id,
+            }
+            : throw new RolloutFailedException(RolloutRecords.DriverGone, EtcdSettingsFailure.Unavailable);
 
     // An earlier attempt may have succeeded without a response.
     private async Task<bool> HasPublishedAsync(string[] added, CancellationToken cancellation) => added.Length > 0 && (await kv.CommitAsync(
         new EtcdTxn().If([IsOwn, .. added.Select(s => EtcdCompare.Lease(RolloutKeys.Candidate(s)).EqualTo(lease.Value))]), null, cancellation).ConfigureAwait(false)).Succeeded;
 
-    private EtcdOp<EtcdPutResult> PutOf(Candidate candidate, string scope) => EtcdOp.Put(
-        RolloutKeys.Candidate(scope),
-        JsonSerializer.SerializeToUtf8Bytes(
-            candidate with { Scope = scope, Changes = [.. changes.Where(change => RolloutKeys.Covers(scope, change.Key))] }, SettingsJson.Stored.Candidate),
-        _leased);
+    private EtcdOp<EtcdPutResult> PutOf(Candidate candidate, string scope) =>
+        EtcdOp.Put(RolloutKeys.Candidate(scope), (candidate with { Changes = changes }).ToJson(scope), _leased);
 }

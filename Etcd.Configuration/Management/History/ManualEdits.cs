@@ -1,0 +1,100 @@
+using System.Buffers.Binary;
+using System.Security.Cryptography;
+using System.Text;
+using Etcd.Client;
+
+namespace Etcd.Configuration.Management;
+
+/// <summary>
+/// Tells the values that files have set from those that people have. The history alone cannot: it expires, and does not show that a file has
+/// adopted an edit. So imports also keep what they last said about each setting: eight bytes of its name's hash, and eight of its value's.
+/// </summary>
+internal static class ManualEdits
+{
+    private const int PairBytes = 2 * sizeof(ulong);
+
+    // The hashes share a request with the import. With more settings, only the history counts.
+    private const int SettingsMax = 8192;
+
+    /// <summary>What a plan adds to its txn.</summary>
+    public static EtcdOp[] RecordImport(EtcdSettingsPlan plan, HistorySnapshot history)
+    {
+        string key = HistoryKeys.Import(plan.Prefix);
+        EtcdKeyValue? stored = history.Stored.Items.GetValueOrDefault(key);
+        if (plan.Imported is null || (stored is null && plan.Changes.Count == 0))
+            return [];
+
+        SortedDictionary<ulong, ulong> hashes = Parse(plan.Prunes ? null : stored);
+        foreach ((string name, string? value) in plan.Imported)
+        {
+            if (value is null)
+                hashes.Remove(HashOfName(name));
+            else
+                hashes[HashOfName(name)] = HashOf(value);
+        }
+
+        if (hashes.Count > SettingsMax)
+            return stored is null ? [] : [EtcdOp.Delete(key)];
+        byte[] bytes = Format(hashes);
+        return plan.Changes.Count == 0 && stored!.Value.Span.SequenceEqual(bytes) ? [] : [EtcdOp.Put(key, bytes)];
+    }
+
+    /// <summary>The edits that an import overwrites, newest first, each with only the keys concerned.</summary>
+    /// <param name="plan">The import.</param>
+    /// <param name="history">The history, newest first.</param>
+    /// <param name="imported">The hashes, if there are any.</param>
+    public static EtcdSettingsHistoryEntry[] OverwrittenBy(EtcdSettingsPlan plan, IEnumerable<EtcdSettingsHistoryEntry> history, EtcdKeyValue? imported)
+    {
+        SortedDictionary<ulong, ulong> hashes = Parse(imported);
+        long importedAt = imported?.ModRevision ?? 0;
+        ILookup<string, EtcdSettingsHistoryEntry> edits = history.Where(static entry => entry.AbortReason is null)
+            .SelectMany(static entry => entry.Changes, static (entry, change) => entry with { Changes = [change] })
+            .ToLookup(static entry => entry.Changes[0].Key, StringComparer.OrdinalIgnoreCase);
+        return
+        [
+            .. plan.Changes.Where(IsManual).Select(change => edits[change.Key].FirstOrDefault() ?? Expired(change))
+                .GroupBy(static edit => edit.Revision).OrderByDescending(static parts => parts.Key)
+                .Select(static parts => parts.First() with { Changes = [.. parts.SelectMany(static part => part.Changes).Distinct()] }),
+        ];
+
+        bool IsManual(EtcdSettingChange change)
+        {
+            EtcdSettingsHistoryEntry? last = edits[change.Key].FirstOrDefault();
+            if (last is not null && IsFromFile(last))
+                return false;
+            // Seeds, imports of other prefixes and earlier releases do not update the hashes.
+            if (imported is null || edits[change.Key].Any(edit => edit.Revision > importedAt && IsFromFile(edit)))
+                return last is not null;
+            return hashes.TryGetValue(HashOfName(plan.Basis.NameOf(change.Key)), out ulong hash)
+                ? change.OldValue is null || HashOf(change.OldValue) != hash
+                : change.OldValue is not null || last?.Revision > importedAt;
+        }
+
+        EtcdSettingsHistoryEntry Expired(EtcdSettingChange change) =>
+            new(plan.Basis.ModRevisionOf(change.Key), null, null, null, [new(change.Key, SettingText.Unknown, change.OldValue)]);
+    }
+
+    // Up to release 0.2.0, only the default comments tell.
+    private static bool IsFromFile(EtcdSettingsHistoryEntry entry) =>
+        entry.IsFromFile ?? entry.Comment?.Split(' ') is ["Import", _, ..] or ["Seed", "from", ..];
+
+    private static ulong HashOfName(string name) => HashOf(name.ToUpperInvariant());
+
+    private static ulong HashOf(string text) => BinaryPrimitives.ReadUInt64BigEndian(SHA256.HashData(Encoding.UTF8.GetBytes(text)));
+
+    private static SortedDictionary<ulong, ulong> Parse(EtcdKeyValue? stored)
+    {
+        SortedDictionary<ulong, ulong> hashes = [];
+        for (ReadOnlySpan<byte> rest = stored is null ? [] : stored.Value.Span; rest.Length >= PairBytes; rest = rest[PairBytes..])
+            hashes[BinaryPrimitives.ReadUInt64BigEndian(rest)] = BinaryPrimitives.ReadUInt64BigEndian(rest[sizeof(ulong)..]);
+        return hashes;
+    }
+
+    private static byte[] Format(SortedDictionary<ulong, ulong> hashes)
+    {
+        byte[] bytes = new byte[hashes.Count * PairBytes];
+        foreach ((int index, (ulong name, ulong value)) in hashes.Index())
+            BinaryPrimitives.WriteUInt128BigEndian(bytes.AsSpan(index * PairBytes), new UInt128(name, value));
+        return bytes;
+    }
+}
