@@ -21,11 +21,11 @@ internal sealed class CheckSession(
 
     public bool HasVerdictOf(string provider) => _verdicts.ContainsKey(provider);
 
-    /// <summary>Asks those without a verdict, and now and then again: a provider misses a request while it starts, reconnects or lags.</summary>
+    /// <summary>Asks, and now and then again: a provider misses a request while it starts, reconnects or lags.</summary>
     /// <exception cref="EtcdConfigurationException">A permission is missing, or the candidate is too large.</exception>
     public async Task AskAsync(IEnumerable<EtcdInstanceReport> reports, TimeSpan waited, CancellationToken cancellation)
     {
-        EtcdInstanceReport[] open = [.. reports.Where(report => report.Rollout is { Obstacle: null } part && !HasVerdictOf(part.Provider))];
+        EtcdInstanceReport[] able = [.. reports.Where(static report => report.Rollout is { Obstacle: null })];
         try
         {
             if (waited >= _nextRequest && Scopes(takesRequests: true) is [_, ..] scopes)
@@ -42,7 +42,7 @@ internal sealed class CheckSession(
             throw new EtcdConfigurationException($"The candidate exceeds {limit}. Check a smaller change.", e);
         }
 
-        string[] Scopes(bool takesRequests) => [.. scopesOf(open.Where(r => (r.Checks is not null) == takesRequests).SelectMany(static r => r.Layers))];
+        string[] Scopes(bool takesRequests) => [.. scopesOf(able.Where(r => (r.Checks is not null) == takesRequests).SelectMany(static r => r.Layers))];
     }
 
     /// <summary>Notes the verdicts, and returns the reports as if this check were the providers' only rollout.</summary>

@@ -1,8 +1,6 @@
 using System.Diagnostics;
 using System.Threading.Channels;
 using Etcd.Client;
-using Etcd.Configuration.Management;
-using Etcd.Configuration.Reading;
 
 namespace Etcd.Configuration.Rollouts.Instance;
 
@@ -12,9 +10,7 @@ namespace Etcd.Configuration.Rollouts.Instance;
 /// </summary>
 internal sealed class CandidateFeed(IEtcdClient client, IReadOnlyList<string> layers, TimeProvider clock)
 {
-    private readonly EtcdRange[] _ranges =
-        [.. layers.Distinct().Where(layer => !layers.Any(other => other != layer && RolloutKeys.Covers(other, layer))).Select(RolloutKeys.CandidatesOf)];
-
+    private readonly EtcdRange[] _ranges = [.. RolloutKeys.Outermost(layers).Select(RolloutKeys.CandidatesOf)];
     private readonly Channel<bool> _bell = Channel.CreateBounded<bool>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
     private (EtcdKey, long)[] _versions = [];
     private Candidate? _known;
@@ -25,7 +21,9 @@ internal sealed class CandidateFeed(IEtcdClient client, IReadOnlyList<string> la
     /// <summary>Ends the current or next <see cref="WaitAsync"/>. Any thread.</summary>
     public void Ring() => _bell.Writer.TryWrite(true);
 
-    public Task WatchAsync(CancellationToken cancellation) => Task.WhenAll(_ranges.Select(range => WatchAsync(range, cancellation)));
+    /// <summary>Watches for candidates, and passes checks on. If a watch fails, the next read finds the same cause, and reports it.</summary>
+    public Task WatchAsync(CheckResponder checks, CancellationToken cancellation) =>
+        Task.WhenAll(_ranges.Select(range => RetriedWatch.RunAsync(client, range, batch => OnBatch(batch, checks), _ => Ring(), clock, cancellation)));
 
     public async Task WaitAsync(TimeSpan timeout, CancellationToken cancellation)
     {
@@ -47,23 +45,12 @@ internal sealed class CandidateFeed(IEtcdClient client, IReadOnlyList<string> la
             return _known;
 
         items = items.Length == 0 ? [] : await ReadAsync(keysOnly: false, witness, timeout, cancellation).ConfigureAwait(false);
-        Candidate[] all = [.. items.OrderBy(static item => item.CreateRevision).Select(Parse).OfType<Candidate>()];
         _versions = VersionsOf(items);
-        return _known = all is [var first, ..]
-            ? first with { Changes = [.. all.Where(c => c.Id == first.Id).SelectMany(static c => c.Changes).DistinctBy(static change => change.Key)] }
-            : null;
+        return _known = Candidate.Merge(
+            [.. items.OrderBy(static item => item.CreateRevision).Select(static item => Candidate.Parse(item, RolloutKeys.Candidate)).OfType<Candidate>()]);
     }
 
     private static (EtcdKey, long)[] VersionsOf(EtcdKeyValue[] items) => [.. items.Select(static item => (item.Key, item.ModRevision))];
-
-    // Whoever may write one folder's candidates must not reach another folder's settings. Without a lease, a candidate would outlive its driver.
-    private static Candidate? Parse(EtcdKeyValue item) =>
-        item.Lease != default && SettingsJson.TryRead(item, SettingsJson.Stored.Candidate) is { } candidate
-        && RolloutKeys.HasMirror(candidate.Scope) && item.Key == RolloutKeys.Candidate(candidate.Scope)
-        && candidate.Interval > TimeSpan.Zero && candidate.Patience > candidate.Interval && candidate.Patience < TimeSpan.FromDays(1)
-        && candidate.Changes.All(change => change is not null && RolloutKeys.Covers(candidate.Scope, change.Key))
-            ? candidate
-            : null;
 
     private async Task<EtcdKeyValue[]> ReadAsync(bool keysOnly, CandidateChange? witness, TimeSpan timeout, CancellationToken cancellation)
     {
@@ -73,28 +60,14 @@ internal sealed class CandidateFeed(IEtcdClient client, IReadOnlyList<string> la
         EtcdTxnResult result = await client.Kv.CommitAsync(new EtcdTxn().Then([.. reads, .. stored]), new EtcdCallOptions { Timeout = timeout }, cancellation)
             .ConfigureAwait(false);
         MayBeCommitted = witness is null || (result.ResultOf(stored[0]).Items is [var item] ? item.ModRevision : 0) != witness.BaseRevision;
-        return [.. reads.SelectMany(read => result.ResultOf(read).Items)];
+        return [.. reads.SelectMany(read => result.ResultOf(read).Items).Where(static found => !RolloutKeys.IsCheck(found.Key))];
     }
 
-    private async Task WatchAsync(EtcdRange range, CancellationToken cancellation)
+    private void OnBatch(EtcdWatchBatch batch, CheckResponder checks)
     {
-        for (int failures = 1; ; failures++)
-        {
-            try
-            {
-                await foreach (EtcdWatchBatch _ in client.Watch.WatchAsync(range, new EtcdWatchOptions { ReportCreated = true }, cancellation).ConfigureAwait(false))
-                {
-                    failures = 1;
-                    Ring();
-                }
-            }
-            catch (EtcdException)
-            {
-                // The read finds the same cause, and reports it.
-                Ring();
-            }
-
-            await Task.Delay(Backoff.After(failures), clock, cancellation).ConfigureAwait(false);
-        }
+        checks.OnBatch(batch);
+        // A check must not make a canary sample early.
+        if (batch.Events.Count == 0 || !batch.Events.All(static e => RolloutKeys.IsCheck(e.Key)))
+            Ring();
     }
 }

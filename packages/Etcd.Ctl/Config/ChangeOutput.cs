@@ -11,20 +11,22 @@ internal sealed class ChangeOutput(bool showsSecrets)
 {
     public static Flag<bool> NewShowSecretsFlag() => Flag.Switch("show-secrets", "do not mask values that look like secrets");
 
-    public static void Warn(Invocation call, EtcdSettingsPlan plan)
+    public static void Warn(Invocation call, IEnumerable<string> warnings)
     {
-        foreach (string warning in plan.Warnings)
+        foreach (string warning in warnings)
             call.Terminal.Error.WriteLine($"Warning: {KeyText.Of(warning)}");
     }
 
-    public Answer Of(EtcdSettingsPlan plan) => Of(plan.Revision, plan.Changes, "would change, compared with");
+    public Answer Of(PlanReview review) => Of(review, new(review.Plan.Revision, review.Plan.Changes), "would change, compared with");
 
-    public Answer Of(EtcdSettingsResult result) => Of(result.Revision, result.Changes, "changed at");
+    public Answer Of(PlanReview review, EtcdSettingsResult result) => Of(review, result, "changed at");
 
-    public Answer Of(IReadOnlyList<EtcdSettingsHistoryEntry> history) => new()
+    public Answer Of(IReadOnlyList<EtcdSettingsHistoryEntry> history, IReadOnlyList<EtcdRunningRollout> running) => new()
     {
         Simple = output =>
         {
+            foreach (EtcdRunningRollout rollout in running)
+                Print(output, rollout, "not committed yet");
             foreach (EtcdSettingsHistoryEntry entry in history)
             {
                 string origin = entry.IsOutside ? "made outside"
@@ -36,25 +38,53 @@ internal sealed class ChangeOutput(bool showsSecrets)
                     output.WriteLine("  " + LineOf(change));
             }
         },
-        Json = json => json.Object(null, () => json.List("history", history, WriteEntry, always: true)),
+        Json = json => json.Object(null, () =>
+        {
+            json.List("history", history, WriteEntry, always: true);
+            json.List("running_rollouts", running, WriteRollout);
+        }),
     };
 
     private static string TimeOf(EtcdSettingsHistoryEntry entry) => entry.Time is { } time ? $"{time.UtcDateTime:s}Z" : "";
 
-    private Answer Of(long revision, IReadOnlyList<EtcdSettingChange> changes, string verb) => new()
+    private Answer Of(PlanReview review, EtcdSettingsResult result, string verb) => new()
     {
         Simple = output =>
         {
+            (long revision, IReadOnlyList<EtcdSettingChange> changes) = result;
+            foreach (EtcdRunningRollout rollout in review.Running)
+                Print(output, rollout, review.Plan.Ends(rollout) ? "and storing these settings would end it" : "not committed yet");
             foreach (EtcdSettingChange change in changes)
                 output.WriteLine(LineOf(change));
             output.WriteLine($"{changes.Count} {(changes.Count == 1 ? "setting" : "settings")} {verb} revision {revision}");
         },
         Json = json => json.Object(null, () =>
         {
-            json.Number("revision", revision);
-            json.List("changes", changes, WriteChange, always: true);
+            json.Number("revision", result.Revision);
+            json.List("changes", result.Changes, WriteChange, always: true);
+            json.List("manual_edits", review.Overwritten, WriteEntry);
+            json.List("running_rollouts", review.Running, WriteRollout);
+            json.Texts("ended_rollouts", result.EndedRollouts);
         }),
     };
+
+    private void Print(ByteOutput output, EtcdRunningRollout rollout, string note)
+    {
+        EtcdRolloutProgress progress = rollout.Progress;
+        output.WriteLine(ProgressOutput.Plain($"{rollout}  {progress.Comment}").TrimEnd());
+        output.WriteLine($"  RUNNING{(progress.Stage == 0 ? "" : $" in stage {progress.Stage} of {progress.Stages.Count}")}, {note}");
+        foreach (EtcdSettingChange change in rollout.Changes)
+            output.WriteLine("  " + LineOf(change));
+    }
+
+    private void WriteRollout(GoJson json, EtcdRunningRollout rollout)
+    {
+        ProgressOutput.Write(json, rollout.Progress);
+        json.Text("prefix", rollout.Prefix ?? "");
+        json.Text("author", rollout.Progress.Author);
+        json.Text("comment", rollout.Progress.Comment ?? "");
+        json.List("changes", rollout.Changes, WriteChange);
+    }
 
     private string LineOf(EtcdSettingChange change)
     {

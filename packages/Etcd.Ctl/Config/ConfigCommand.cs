@@ -39,9 +39,12 @@ internal abstract class ConfigCommand(string usage, string summary, int argument
         {
             await RunAsync(call, server, new EtcdSettingsStore(server.Client, call.Arguments[0]), cancellation);
         }
-        catch (Exception e) when (e is EtcdConfigurationException or EtcdSettingsConflictException)
+        catch (Exception e) when (e is not (CommandFailedException or OperationCanceledException))
         {
-            throw new CommandFailedException(ExitCodes.Error, e.Message, e);
+            server.Answer(FailureOutput.Of(e));
+            if (e is EtcdConfigurationException or EtcdSettingsConflictException)
+                throw new CommandFailedException(ExitCodes.Error, e.Message, e);
+            throw;
         }
     }
 

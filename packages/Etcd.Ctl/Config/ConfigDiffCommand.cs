@@ -32,9 +32,10 @@ internal sealed class ConfigDiffCommand : ConfigCommand
             settings = new Dictionary<string, string?>(settings);
 
         EtcdSettingsPlan plan = await store.PlanImportAsync(settings, prune: !call.Get(_ignoreExtra), cancellationToken: cancellation);
-        ChangeOutput.Warn(call, plan);
-        server.Answer(new ChangeOutput(call.Get(_showSecrets)).Of(plan));
-        if (plan.Changes.Count > 0)
+        PlanReview review = await PlanReview.ReadAsync(call, store, plan, needsEdits: false, listsRollouts: true, cancellation);
+        server.Answer(new ChangeOutput(call.Get(_showSecrets)).Of(review));
+        // A pipeline that imports only on a difference must not leave a candidate to commit.
+        if (plan.Changes.Count > 0 || review.Running.Any(plan.Ends))
             throw new CommandFailedException(Different);
     }
 }

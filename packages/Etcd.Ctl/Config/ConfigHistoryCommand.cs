@@ -20,10 +20,13 @@ internal sealed class ConfigHistoryCommand : ConfigCommand
 
     protected override async Task RunAsync(Invocation call, ServerConnection server, EtcdSettingsStore store, CancellationToken cancellation)
     {
+        // In this order, a rollout that ends in between is not missed.
+        IReadOnlyList<EtcdRunningRollout> running = await store.GetRunningRolloutsAsync(cancellation);
         IReadOnlyList<EtcdSettingsHistoryEntry> history = await store.GetHistoryAsync(cancellation);
-        if (history.Count == 0)
+        running = [.. running.ExceptBy(history.Select(static entry => entry.RolloutId), static rollout => rollout.Progress.Id)];
+        if (history.Count + running.Count == 0)
             call.Terminal.Error.WriteLine($"Warning: there is no history of {store.Prefix}");
         long limit = call.Get(_limit);
-        server.Answer(new ChangeOutput(call.Get(_showSecrets)).Of([.. history.TakeWhile((_, index) => limit <= 0 || index < limit)]));
+        server.Answer(new ChangeOutput(call.Get(_showSecrets)).Of([.. history.TakeWhile((_, index) => limit <= 0 || index < limit)], running));
     }
 }

@@ -11,6 +11,7 @@ internal sealed class ConfigImportCommand : ConfigWriteCommand
     private readonly Flag<string> _format = SettingsFiles.NewFormatFlag();
     private readonly Flag<bool> _prune = Flag.Switch("prune", "delete the settings below <prefix> that are not in the file");
     private readonly Flag<long> _unchangedSince = Flag.Number("if-unchanged-since", "fail if a setting changed after this revision");
+    private readonly Flag<bool> _noManualEdits = Flag.Switch("if-no-manual-edits", "fail if the import would overwrite a manual edit");
 
     public ConfigImportCommand()
         : base("import [options] <prefix> <file>", "Imports a JSON, YAML or .env file in one transaction")
@@ -18,6 +19,7 @@ internal sealed class ConfigImportCommand : ConfigWriteCommand
         Add(_format);
         Add(_prune);
         Add(_unchangedSince);
+        Add(_noManualEdits);
     }
 
     public override string Details => """
@@ -26,6 +28,8 @@ internal sealed class ConfigImportCommand : ConfigWriteCommand
 
         A concurrent change below the prefix fails the import. To cover a review too, pass the revision that --dry-run
         printed to --if-unchanged-since.
+
+        It names the manual edits that it overwrites. It ends a running rollout of the same settings, even if it changes nothing.
 
         With --stages, all instances validate the change, and then more and more of them run it. It is committed only if they stay
         healthy. Otherwise, or if this command is killed, they go back. --check stops after the validation.
@@ -43,6 +47,8 @@ internal sealed class ConfigImportCommand : ConfigWriteCommand
         IReadOnlyDictionary<string, string?> settings = await SettingsFiles.ReadAsync(call, _format, cancellation);
         return await store.PlanImportAsync(settings, call.Get(_prune), call.Get(_unchangedSince), cancellation);
     }
+
+    protected override bool KeepsManualEdits(Invocation call) => call.Get(_noManualEdits);
 
     protected override string DefaultComment(Invocation call) =>
         $"Import {(call.Arguments[1] == "-" ? "from standard input" : Path.GetFileName(call.Arguments[1]))}";

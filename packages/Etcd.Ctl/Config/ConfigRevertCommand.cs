@@ -25,7 +25,7 @@ internal sealed class ConfigRevertCommand : ConfigWriteCommand
         }
         catch (EtcdSettingsConflictException e)
         {
-            throw new CommandFailedException(ExitCodes.Error, $"{e.Message} Use --force to revert anyway.", e);
+            throw new EtcdConfigurationException($"{e.Message} Use --force to revert anyway.", e);
         }
     }
 

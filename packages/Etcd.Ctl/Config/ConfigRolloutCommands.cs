@@ -1,4 +1,3 @@
-using Etcd.CommandLine;
 using Etcd.CommandLine.Commands;
 using Etcd.CommandLine.Output;
 using Etcd.CommandLine.Parsing;
@@ -10,8 +9,8 @@ namespace Etcd.Ctl.Config;
 /// <summary><c>config watch PREFIX</c>.</summary>
 internal sealed class ConfigWatchCommand() : ConfigCommand("watch <prefix>", "Follows the gradual rollout in progress; fails if it is aborted", arguments: 1)
 {
-    public static CommandFailedException NoRollout(EtcdSettingsStore store) =>
-        new(ExitCodes.Error, $"no rollout of exactly {store.Prefix} is in progress; \"config history\" shows those that have ended");
+    public static EtcdConfigurationException NoRollout(EtcdSettingsStore store) =>
+        new($"no rollout of exactly {store.Prefix} is in progress; \"config history\" shows those that have ended");
 
     protected override async Task RunAsync(Invocation call, ServerConnection server, EtcdSettingsStore store, CancellationToken cancellation)
     {
@@ -62,7 +61,7 @@ internal sealed class ConfigPromoteCommand : ConfigCommand
         {
             throw await store.GetRolloutProgressAsync(cancellation) is null
                 ? ConfigWatchCommand.NoRollout(store)
-                : new CommandFailedException(ExitCodes.Error, "the instances are still validating the candidate, which cannot be skipped");
+                : new EtcdConfigurationException("the instances are still validating the candidate, which cannot be skipped") { Failure = EtcdSettingsFailure.Busy };
         }
 
         server.Answer(new Answer

@@ -36,6 +36,8 @@ internal abstract class ConfigWriteCommand : ConfigCommand
 
     protected abstract string DefaultComment(Invocation call);
 
+    protected virtual bool KeepsManualEdits(Invocation call) => false;
+
     protected sealed override async Task RunAsync(Invocation call, ServerConnection server, EtcdSettingsStore store, CancellationToken cancellation)
     {
         if (call.Has(_waitTimeout) && !call.Get(_wait))
@@ -48,13 +50,22 @@ internal abstract class ConfigWriteCommand : ConfigCommand
 
         var output = new ChangeOutput(call.Get(_showSecrets));
         EtcdSettingsPlan plan = await PlanAsync(call, store, cancellation);
-        ChangeOutput.Warn(call, plan);
+        PlanReview review = await PlanReview.ReadAsync(call, store, plan, KeepsManualEdits(call), listsRollouts: isCheck || call.Get(_dryRun), cancellation);
+        if (KeepsManualEdits(call) && review.Overwritten.Count > 0)
+        {
+            server.Answer(output.Of(review));
+            throw new EtcdConfigurationException("Nothing was written: the file overwrites manual edits. Copy them into the file, or omit --if-no-manual-edits.")
+            {
+                Failure = EtcdSettingsFailure.ManualEdits,
+            };
+        }
+
         // A missing permission on the reports should fail the command before it writes.
         if (call.Get(_wait))
             await store.GetInstancesAsync(cancellation);
         if (call.Get(_dryRun))
         {
-            server.Answer(output.Of(plan));
+            server.Answer(output.Of(review));
             return;
         }
 
@@ -64,15 +75,15 @@ internal abstract class ConfigWriteCommand : ConfigCommand
         if (gradual is null)
         {
             result = await store.ApplyAsync(plan, author, comment, cancellation);
-            server.Answer(output.Of(result));
+            ChangeOutput.Warn(call, result.Warnings.Except(plan.Warnings));
+            server.Answer(output.Of(review, result));
         }
         else
         {
-            server.Answer(output.Of(plan));
+            server.Answer(output.Of(review));
             gradual = gradual with { OnProgress = new ProgressOutput(call, server).Show };
             result = new(await RollOutAsync(stop => isCheck ? store.CheckAsync(plan, author, gradual, stop) : store.RollOutAsync(plan, author, comment, gradual, stop), cancellation), plan.Changes);
         }
-
 
         if (!call.Get(_wait))
             return;

@@ -52,7 +52,7 @@ internal sealed class ProgressOutput(Invocation call, ServerConnection server)
             + $"{canaries.Sum(static i => i.Failures)} of {canaries.Sum(static i => i.Calls)} calls failed";
     }
 
-    private static void Write(GoJson json, EtcdRolloutProgress progress)
+    public static void Write(GoJson json, EtcdRolloutProgress progress)
     {
         json.Text("id", progress.Id);
         json.Text("phase", progress.Phase.ToString().ToLowerInvariant());
@@ -61,6 +61,7 @@ internal sealed class ProgressOutput(Invocation call, ServerConnection server)
         json.Text("bakes_until", progress.BakesUntil is { } time ? $"{time.UtcDateTime:s}Z" : "");
         json.Texts("events", progress.Events);
         json.Text("abort_reason", progress.AbortReason ?? "");
+        FailureOutput.Write(json, progress.Failure);
         json.Number("revision", progress.Revision);
         json.List("instances", progress.Instances, (_, instance) =>
         {

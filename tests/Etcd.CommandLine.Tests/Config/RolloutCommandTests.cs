@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using Etcd.TestKit.Processes;
 using Microsoft.Extensions.Configuration;
 
@@ -55,9 +56,52 @@ public sealed class RolloutCommandTests : IAsyncLifetime
         Assert.Equal(0, (await watch.WaitForEndAsync()).ExitCode);
     }
 
-    private async Task<string> RunAsync(int exitCode, string line)
+    [Fact]
+    public async Task A_running_rollout_is_shown_and_the_previous_file_ends_it()
     {
-        CommandResult result = await _member.RunAsync(line.Split(' '), "Limit=2");
+        await RunAsync(0, Import, "Limit=1");
+        Assert.Equal("no_instances", await FailureAsync($"{Import} --check"));
+        Assert.Equal("no_instances", await FailureAsync($"{Import} --wait", "Limit=1"));
+        IConfigurationRoot root = new ConfigurationBuilder().AddEtcd(source =>
+            (source.AddPrefix("app/").ConnectionString, source.ReloadOnChange, source.ReportAs) = (_member.Endpoint, true, "Shop")).Build();
+        await using Etcd.Configuration.EtcdConfigurationProvider provider = root.GetEtcdProviders().Single();
+        await UntilAsync(async () => (await RunAsync(0, "config status app")).Contains("Shop", StringComparison.Ordinal));
+        Task<string?> rollout = FailureAsync($"{Import} --stages 1 --bake 1h", "Limit=2\nPassword=hush");
+        await UntilAsync(() => Task.FromResult(root["Limit"] == "2"));
+
+        Assert.Matches("""(?s)of app/ by ann.*RUNNING in stage 1 of 1.*"1" -> "2".*-> \(secret\)""", await RunAsync(0, "config history app"));
+        Assert.Matches("running_rollouts.*\"masked\":true,\"new\":\"\"", await RunAsync(0, "config history app -w json"));
+        Assert.Contains("would end it", await RunAsync(7, "config diff app - --format env", "Limit=1"));
+        Assert.Contains("would end it", await RunAsync(0, $"{Import} --dry-run", "Limit=1"));
+        Assert.Equal("busy", await FailureAsync($"{Import} --stages 1", "Other=3"));
+        Assert.Matches("(?s)ended_rollouts.*was ended", await RunAsync(0, $"{Import} -w json", "Limit=1"));
+
+        Assert.Equal("conflict", await rollout);
+        await RunAsync(0, "config diff app - --format env", "Limit=1");
+    }
+
+    [Fact]
+    public async Task An_import_names_a_manual_edit_and_can_refuse_to_overwrite_it()
+    {
+        await RunAsync(0, $"{Import} --if-no-manual-edits");
+        await RunAsync(0, "put app/Limit 0");
+
+        foreach (string mode in (string[])["", " --dry-run", " --check", " --stages 1"])
+            Assert.Equal("manual_edits", await FailureAsync($"{Import} --if-no-manual-edits{mode}"));
+        Assert.Contains("Warning: the file overwrites a manual edit of app/Limit at revision 3", await RunAsync(0, Import));
+        await RunAsync(0, $"{Import} --if-no-manual-edits", "Limit=3");
+    }
+
+    private async Task<string?> FailureAsync(string line, string input = "Limit=2")
+    {
+        CommandResult result = await _member.RunAsync($"{line} -w json".Split(' '), input);
+        Assert.Equal(1, result.ExitCode);
+        return (string?)JsonNode.Parse(result.Stdout.TrimEnd().Split('\n')[^1])!["failure"];
+    }
+
+    private async Task<string> RunAsync(int exitCode, string line, string input = "Limit=2")
+    {
+        CommandResult result = await _member.RunAsync(line.Split(' '), input);
         Assert.True(result.ExitCode == exitCode, $"{line} exited with {result.ExitCode}: {result.Stderr}");
         return result.Stdout + result.Stderr;
     }

@@ -5,7 +5,7 @@ using Microsoft.Extensions.Configuration;
 namespace Etcd.Configuration.Tests.Suites;
 
 /// <summary>Goal: a rollout reaches only its stage's instances, and ends in one commit or in none.</summary>
-public abstract class RolloutSuite : ConfigurationSuite
+public abstract partial class RolloutSuite : ConfigurationSuite
 {
     protected static readonly TimeSpan Forever = TimeSpan.FromDays(1);
 

@@ -1,0 +1,34 @@
+using Etcd.CommandLine.Commands;
+using Etcd.Configuration;
+
+namespace Etcd.Ctl.Config;
+
+/// <summary>A plan, and the work of others that it affects.</summary>
+/// <param name="Plan">The plan.</param>
+/// <param name="Overwritten">The manual edits that it overwrites.</param>
+/// <param name="Running">The rollouts in progress.</param>
+internal sealed record PlanReview(EtcdSettingsPlan Plan, IReadOnlyList<EtcdSettingsHistoryEntry> Overwritten, IReadOnlyList<EtcdRunningRollout> Running)
+{
+    /// <summary>Reads the review, and prints its warnings. Unless it needs the edits, it works without access to the history.</summary>
+    public static async Task<PlanReview> ReadAsync(
+        Invocation call, EtcdSettingsStore store, EtcdSettingsPlan plan, bool needsEdits, bool listsRollouts, CancellationToken cancellation)
+    {
+        ChangeOutput.Warn(call, plan.Warnings);
+        IReadOnlyList<EtcdSettingsHistoryEntry> edits = [];
+        try
+        {
+            edits = await store.GetOverwrittenEditsAsync(plan, cancellation);
+        }
+        catch (EtcdConfigurationException e) when (e.Failure == EtcdSettingsFailure.Denied && !needsEdits)
+        {
+            ChangeOutput.Warn(call, [$"manual edits are not named without read access to {store.HistoryPrefix}"]);
+        }
+
+        ChangeOutput.Warn(call, edits.SelectMany(static edit => edit.Changes, WarningOf));
+        return new(plan, edits, listsRollouts ? await store.GetRunningRolloutsAsync(cancellation) : []);
+    }
+
+    private static string WarningOf(EtcdSettingsHistoryEntry edit, EtcdSettingChange change) =>
+        $"the file overwrites a manual edit of {change.Key}{(edit.IsOutside ? "" : $" by {edit.Author}")}"
+        + $"{(edit.Revision == 0 ? "" : $" at revision {edit.Revision}")}{(string.IsNullOrEmpty(edit.Comment) ? "" : $": {edit.Comment}")}";
+}
