@@ -1,9 +1,6 @@
-using Etcd.Client;
 using Etcd.Configuration.Diagnostics;
-using Etcd.Configuration.Files;
 using Etcd.Configuration.Flags;
 using Etcd.Configuration.Mapping;
-using Etcd.Configuration.Reading;
 using Etcd.Configuration.Reloading;
 using Etcd.Configuration.Reporting;
 using Etcd.Configuration.Rollouts.Instance;
@@ -25,76 +22,46 @@ namespace Etcd.Configuration;
 /// wait for one on another thread: that would deadlock. One that blocks for 10 seconds is logged, and its thread is interrupted at shutdown.</para>
 /// <para>A failure never clears the settings: the last good ones stay until there are better ones.</para>
 /// </summary>
-public sealed partial class EtcdConfigurationProvider : ConfigurationProvider, IDisposable, IAsyncDisposable
+public sealed class EtcdConfigurationProvider : ConfigurationProvider, IDisposable, IAsyncDisposable
 {
-    private const string Validator = "A validator";
-
-    private static readonly TimeSpan LongestCallOut = TimeSpan.FromSeconds(10);
-
-    private readonly EtcdConfigurationSource _source;
-    private readonly LateLoggerFactory _logging;
-    private readonly ILogger _log;
-    private readonly IEtcdClient _client;
-    private readonly StoreReader _reader;
-    private readonly ChangeFeed _feed;
-    private readonly SettingsBuilder _builder;
-    private readonly LastKnownGoodFile? _file;
-    private readonly IConfigurationBuilder _configuration;
-    private readonly SelectedKeys[] _selections;
-    private readonly IDisposable? _hostObserver;
-    private readonly StatusReporter? _reporter;
-    private readonly RolloutParticipant? _participant;
-    private readonly OutageLog _outage;
     private readonly CancellationTokenSource _stopping = new();
-
+    private readonly LateLoggerFactory _logging;
+    private readonly ProviderContext _context;
+    private readonly OtherSources _others;
+    private readonly StatusReporter? _reporter;
+    private readonly StateMachine _machine;
+    private readonly Loader _loader;
+    private readonly List<Func<CancellationToken, Task>> _loops = [];
     private readonly Lazy<Task> _ended;
-
-    private readonly MergeWarnings _merges;
-    private readonly CallOuts _callOuts;
-    private readonly AsyncParsers _parsers;
-
-    // Held while settings are read, replaced and announced. It guards the fields below.
-    private readonly SemaphoreSlim _gate = new(1, 1);
-    private volatile ReloadState _state = new();
-    private volatile HostLink _host;
-
-    // The newest keys that were read. They are those of the settings unless the state has a rejection.
-    private StoreView? _view;
     private Task? _following;
-    private Task? _retrying;
-    private long _version;
-
-    // The configuration with all sources, once the host has started.
-    private volatile IConfigurationRoot? _whole;
 
     internal EtcdConfigurationProvider(EtcdConfigurationSource source, IConfigurationBuilder configuration)
     {
-        _source = source;
         HostLogging.ObserveHosts();
         _logging = new LateLoggerFactory(source.LoggerFactory);
-        _log = _logging.CreateLogger(EtcdConfigurationTelemetry.LogCategory);
-        _outage = new OutageLog(_log);
-        _configuration = configuration;
-        _selections = source.SelectKeys();
-        EtcdRange[] roots = Roots.Of(_selections);
-        _client = source.CreateClient(_logging);
-        _reader = new StoreReader(_client, roots, source.LoadTimeout, source.TimeProvider.ForRetries);
-        // A blocked call must be named before the settings count as stale.
-        _callOuts = new CallOuts(StaleAfter / 2 is { } half && half < LongestCallOut ? half : LongestCallOut, source.TimeProvider, _log) { OnBlocked = OnBlocked };
-        _feed = new ChangeFeed(_client, roots, source.StaleAfter, source.TimeProvider) { IsHeldUp = () => _callOuts.IsRunning };
-        _parsers = new AsyncParsers(_selections, source);
-        _merges = new MergeWarnings(_log);
-        _builder = new SettingsBuilder(_selections, source.MapName, _log);
-        if (source.LastKnownGoodFile is { } path)
-            _file = new LastKnownGoodFile(path, Describe(source), !source.SaveParsedValues && _selections.Any(static s => s.HasParser), source.TimeProvider, _log);
+        _context = new ProviderContext(this, source, _logging, _stopping.Token);
+        _others = new OtherSources(_context, configuration);
         if (source.ReportAs is not null)
-            _reporter = new StatusReporter(_client, source, _log);
-        if (_reporter is not null && source.ReloadOnChange)
-            _participant = new RolloutParticipant(_client, [.. _selections.Select(static s => s.Layer)], this, _reporter, source, _log);
-        _hostObserver = NeedsHost && !source.HasHost
-            ? HostObserver.OnBuilding(static host => host.ConfigureServices(static (_, services) => OptionsValidation.AddIfNeeded(services)))
-            : null;
-        _host = new HostLink(IsAwaited: source.HasHost);
+            _reporter = new StatusReporter(_context.Client, source, _context.Log);
+        _machine = new StateMachine(_context, _reporter);
+        _context.CallOuts.OnBlocked = _machine.OnBlocked;
+        var factory = new SettingsFactory(_context, _machine, _others);
+        var fallbacks = new Fallbacks(_context, _machine, factory);
+        var refresher = new Refresher(_context, _machine, factory, fallbacks);
+        _loader = new Loader(_context, _machine, factory, fallbacks, refresher, _others);
+        _loops.Add(new Follower(_context, _machine, _loader).RunAsync);
+        if (factory.Parsers.Any)
+            _loops.Add(refresher.RunAsync);
+        if (NeedsHealth)
+        {
+            var target = new CandidateTarget(_context, _machine, factory, _loader);
+            string[] layers = [.. _context.Selections.Select(static s => s.Layer)];
+            var participant = new RolloutParticipant(_context.Client, layers, target, _reporter!, source, _context.Log);
+            _machine.ReconsiderCandidate = participant.Reconsider;
+            _loops.Add(participant.RunAsync);
+        }
+
+        Startup = new HostStartup(_context, _machine, _loader, fallbacks);
         _ended = new Lazy<Task>(EndAsync);
         Telemetry.Add(this);
     }
@@ -104,29 +71,37 @@ public sealed partial class EtcdConfigurationProvider : ConfigurationProvider, I
     {
         get
         {
-            ReloadState state = _state;
-            Exception? blockage = _callOuts.Blockage;
+            ReloadState state = _machine.State;
+            Exception? blockage = _context.CallOuts.Blockage;
             return new EtcdConfigurationStatus
             {
                 State = blockage is not null ? EtcdConfigurationState.Blocked : state.Name,
                 Origin = state.Settings.Origin,
                 Revision = state.Revision,
                 Count = state.Settings.Values.Count,
-                RolloutId = _running?.Candidate.Id,
+                RolloutId = state.Running?.Candidate.Id,
                 Problem = blockage ?? state.Problem ?? state.RefreshFailure,
-                Age = _feed.OldestWord is { } word ? _source.TimeProvider.GetElapsedTime(word) : null,
+                Age = _context.Feed.OldestWord is { } word ? _context.Source.TimeProvider.GetElapsedTime(word) : null,
             };
         }
     }
 
     /// <summary>The selected keys, for display and metrics.</summary>
-    internal string Name => string.Join(",", _source.Selections.Select(s => s.Name));
+    internal string Name => string.Join(",", _context.Source.Selections.Select(s => s.Name));
 
     /// <summary>How long the settings may go unconfirmed; null if changes are not followed.</summary>
-    internal TimeSpan? StaleAfter => _source.ReloadOnChange && _source.StaleAfter != Timeout.InfiniteTimeSpan ? _source.StaleAfter : null;
+    internal TimeSpan? StaleAfter => _context.StaleAfter;
 
     /// <summary>Incremented before and after each replacement of the settings, so it is odd during one.</summary>
-    internal long Version => Volatile.Read(ref _version);
+    internal long Version => _machine.Version;
+
+    internal HostStartup Startup { get; }
+
+    /// <summary>Whether the provider must be connected to the host even without validation.</summary>
+    internal bool NeedsHost => _context.Source.LastKnownGoodFile is not null || _reporter is not null;
+
+    /// <summary>Whether it takes part in rollouts, and so needs the host's health.</summary>
+    internal bool NeedsHealth => _reporter is not null && _context.Source.ReloadOnChange;
 
     /// <summary>
     /// Loads the settings and blocks until they are there. Then starts to follow changes if <see cref="EtcdConfigurationSource.ReloadOnChange"/> is
@@ -136,13 +111,13 @@ public sealed partial class EtcdConfigurationProvider : ConfigurationProvider, I
     public override void Load()
     {
         ObjectDisposedException.ThrowIf(_stopping.IsCancellationRequested, this);
-        if (_callOuts.IsOnThisThread)
+        if (_context.CallOuts.IsOnThisThread)
             return;
         // Configuration loads synchronously, so the caller must block. The work runs on the thread pool and never needs the caller: neither its
         // synchronization context, which is blocked meanwhile, nor a lock that it holds. If the caller is itself a pool thread, the runtime adds a
         // thread while this wait lasts, so that many concurrent loads do not starve each other.
-        var loading = Task.Run(() => LoadAsync(_stopping.Token));
-        _source.TimeProvider.Control?.BeforeBlocking(loading);
+        var loading = Task.Run(() => _loader.LoadAsync(StartFollowing, _stopping.Token));
+        _context.Source.TimeProvider.Control?.BeforeBlocking(loading);
         loading.GetAwaiter().GetResult();
     }
 
@@ -153,10 +128,10 @@ public sealed partial class EtcdConfigurationProvider : ConfigurationProvider, I
     public async Task<bool> ReloadAsync(CancellationToken cancellationToken = default)
     {
         ObjectDisposedException.ThrowIf(_stopping.IsCancellationRequested, this);
-        if (_callOuts.IsOnThisThread)
+        if (_context.CallOuts.IsOnThisThread)
             return true;
         using var both = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _stopping.Token);
-        return await ReadAgainAsync(both.Token).ConfigureAwait(false);
+        return await _loader.ReadAgainAsync(both.Token).ConfigureAwait(false);
     }
 
     /// <inheritdoc/>
@@ -177,7 +152,7 @@ public sealed partial class EtcdConfigurationProvider : ConfigurationProvider, I
 
     /// <summary>Describes the selected keys and whether they are required.</summary>
     public override string ToString() =>
-        $"{nameof(EtcdConfigurationProvider)} for {string.Join(", ", _source.Selections)} ({(_source.Optional ? "Optional" : "Required")})";
+        $"{nameof(EtcdConfigurationProvider)} for {string.Join(", ", _context.Source.Selections)} ({(_context.Source.Optional ? "Optional" : "Required")})";
 
     /// <summary>Ends the watch and the client in the background. The settings stay readable but no longer change.</summary>
     public void Dispose() => _ = _ended.Value;
@@ -188,39 +163,38 @@ public sealed partial class EtcdConfigurationProvider : ConfigurationProvider, I
     internal void UseLogging(ILoggerFactory logging) => _logging.Use(logging);
 
     /// <summary>The host has stopped, and is about to dispose of the configuration without waiting for its providers.</summary>
-    internal Task OnHostStoppedAsync() => Task.WhenAll(StopReportingAsync(), _callOuts.InterruptAsync());
+    internal Task OnHostStoppedAsync() => Task.WhenAll(StopReportingAsync(), _context.CallOuts.InterruptAsync());
 
     /// <summary>Whether these are the settings in use.</summary>
-    internal bool Uses(IDictionary<string, string?> settings) => settings == Visible.Values;
+    internal bool Uses(IDictionary<string, string?> settings) => settings == _machine.State.Visible.Values;
 
     /// <summary>The host starts, so its configuration has all sources.</summary>
     internal void OnHostStarting(IConfiguration whole)
     {
-        _whole = whole as IConfigurationRoot;
-        CheckMerges();
+        _others.Complete(whole);
+        _others.CheckMerges(_machine.State.Settings);
     }
 
-    private void CheckMerges()
+    internal void Show(SettingsSnapshot settings) => Data = settings.Values;
+
+    internal void NotifyListeners() => OnReload();
+
+    private void StartFollowing()
     {
-        if ((_whole ?? _configuration as IConfigurationRoot) is not { } root)
-            return;
-        lock (_merges)
-            _merges.CheckSources(_state.Settings.Values, [.. root.Providers.TakeWhile(other => other != this)], _whole);
+        if (_context.Source.ReloadOnChange)
+            _following ??= Task.Run(() => Task.WhenAll(_loops.Select(loop => loop(_stopping.Token))), CancellationToken.None);
     }
 
     private Task StopReportingAsync() => _reporter?.DisposeAsync().AsTask() ?? Task.CompletedTask;
 
-    private static string Describe(EtcdConfigurationSource source) => string.Join(
-        "\n", source.Selections.Select(s => $"{(s.IsSingle ? "key" : "prefix")} {s.Name} {s.Format} {s.Section}").Prepend(source.KeyDelimiter));
-
     private async Task EndAsync()
     {
         Telemetry.Remove(this);
-        _hostObserver?.Dispose();
+        Startup.Dispose();
         await _stopping.CancelAsync().ConfigureAwait(false);
-        if (await _callOuts.InterruptAsync().ConfigureAwait(false))
-            await Task.WhenAll(_following ?? Task.CompletedTask, _retrying ?? Task.CompletedTask).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (await _context.CallOuts.InterruptAsync().ConfigureAwait(false))
+            await Task.WhenAll(_following ?? Task.CompletedTask, _loader.Retrying ?? Task.CompletedTask).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await StopReportingAsync().ConfigureAwait(false);
-        await _client.DisposeAsync().ConfigureAwait(false);
+        await _context.Client.DisposeAsync().ConfigureAwait(false);
     }
 }

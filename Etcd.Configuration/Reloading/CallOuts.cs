@@ -18,7 +18,7 @@ internal sealed class CallOuts(TimeSpan patience, TimeProvider clock, ILogger lo
     private volatile Call? _current;
 
     /// <summary>Called on a timer's thread when a call begins to count as blocked.</summary>
-    public Action? OnBlocked { private get; init; }
+    public Action? OnBlocked { private get; set; }
 
     /// <summary>True inside a call: waiting for the provider would deadlock, and a listener already sees the new settings.</summary>
     public bool IsOnThisThread => _current?.Thread == Thread.CurrentThread;

@@ -40,6 +40,19 @@ internal sealed record ReloadState
     /// <summary>The latest settings that no listener's options threw on.</summary>
     public SettingsSnapshot LastAccepted { get; private init; } = SettingsSnapshot.Empty();
 
+    /// <summary>The newest keys that were read; null if they must be read again. They are those of the settings unless there is a rejection.</summary>
+    public StoreView? View { get; private init; }
+
+    public HostLink Host { get; private init; } = new(IsAwaited: false);
+
+    /// <summary>A rollout's candidate. It never replaces <see cref="Settings"/>, so it cannot be saved, and going back needs neither etcd nor a parser.</summary>
+    public Attempt? Attempt { get; private init; }
+
+    public Attempt? Running => Attempt is { Phase: AttemptPhase.Running } ? Attempt : null;
+
+    /// <summary>What the application reads.</summary>
+    public SettingsSnapshot Visible => Running?.Settings ?? Settings;
+
     public bool IsFromEtcd => Settings.Origin == EtcdConfigurationOrigin.Etcd;
 
     public EtcdConfigurationState Name => !IsLoaded ? EtcdConfigurationState.Starting
@@ -48,6 +61,12 @@ internal sealed record ReloadState
         : Problem == OptionsFailure ? EtcdConfigurationState.Failing
         : Problem == Rejection ? EtcdConfigurationState.Rejected
         : EtcdConfigurationState.Disconnected;
+
+    public ReloadState See(StoreView? view) => this with { View = view };
+
+    public ReloadState Link(HostLink host) => this with { Host = host };
+
+    public ReloadState Try(Attempt? attempt) => this with { Attempt = attempt };
 
     /// <summary>Other settings become visible: those of a new revision, or earlier ones as a fallback.</summary>
     public ReloadState Show(SettingsSnapshot settings) => this with { Settings = settings, Revision = settings.Revision, OptionsFailure = null, Problem = null };

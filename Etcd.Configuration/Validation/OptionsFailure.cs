@@ -24,6 +24,10 @@ internal sealed class OptionsFailure(string options, Exception error, string rul
     /// <summary>Whether the error is about a setting from etcd, so that the options do not just fail anyway.</summary>
     public bool NamesEtcd => settings.Values.Keys.Where(consulted).Any(IsMentioned);
 
+    // Options that fail regardless of a change do not block it.
+    public static EtcdConfigurationException? Blame(IEnumerable<OptionsFailure> failures, SettingsSnapshot baseline) =>
+        failures.Select(failure => failure.Blame(baseline)).FirstOrDefault(invalid => invalid is not null);
+
     public bool IsSameAs(OptionsFailure other) => other.Identity == Identity;
 
     /// <summary>Whether the options fail in the same way with the baseline, and not over a setting that has changed since.</summary>

@@ -105,7 +105,7 @@ internal sealed class OptionsValidation
             if (_rejects)
                 Validate(providers, WithFlags(check), isBuilt, health);
             else
-                Array.ForEach(providers, provider => provider.ProtectFile(check, isBuilt, health));
+                Array.ForEach(providers, provider => provider.Startup.ProtectFile(check, isBuilt, health));
         }
         finally
         {
@@ -117,9 +117,9 @@ internal sealed class OptionsValidation
     {
         // Options may span providers, so each gets to fall back before any of them fails the start.
         foreach (EtcdConfigurationProvider provider in providers)
-            Fallbacks += provider.FallBackIfInvalid(check) ? 1 : 0;
+            Fallbacks += provider.Startup.FallBackIfInvalid(check) ? 1 : 0;
         foreach (EtcdConfigurationProvider provider in isBuilt ? providers : [])
-            Fallbacks += provider.StartValidating(check, health) ? 1 : 0;
+            Fallbacks += provider.Startup.StartValidating(check, health) ? 1 : 0;
         if (isBuilt)
             WarnOfAsyncValidators();
     }

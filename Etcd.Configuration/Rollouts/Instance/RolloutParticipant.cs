@@ -17,6 +17,10 @@ internal interface ICandidateTarget
     /// <returns>A null state if it does not fit the current settings, which may be older or newer than it.</returns>
     Task<(CandidateState? State, string? Reason)> OfferAsync(Candidate candidate, Action? beforeUse, CancellationToken cancellation);
 
+    /// <summary>Validates a candidate over the stored settings, also while another one runs. It changes and remembers nothing.</summary>
+    /// <returns>A null state if it does not fit the current settings, which may be older or newer than it.</returns>
+    Task<(CandidateState? State, string? Reason)> CheckAsync(Candidate candidate, CancellationToken cancellation);
+
     /// <summary>Goes back to the current settings.</summary>
     /// <param name="mayBeCommitted">Whether to read the settings first, so that a committed candidate stays in effect without a gap.</param>
     /// <param name="cancellation">Cancels the call.</param>

@@ -4,14 +4,15 @@ using Etcd.Configuration.Diagnostics;
 using Etcd.Configuration.Mapping;
 using Etcd.Configuration.Reading;
 using Etcd.Protocol.Testing;
+using static Etcd.Configuration.Reloading.LoadFailures;
 
-namespace Etcd.Configuration;
+namespace Etcd.Configuration.Reloading;
 
 /// <summary>
 /// Follows changes. The client itself resumes watches after lost connections and failed members. This part handles the rest: compacted history (read
 /// everything again), refusals and silence (pause, then resume the watch), and a store that was replaced by another one.
 /// </summary>
-public sealed partial class EtcdConfigurationProvider
+internal sealed class Follower(ProviderContext context, StateMachine machine, Loader loader)
 {
     // Timers are limited to about 49 days.
     private static readonly TimeSpan LongestPauseAskedFor = TimeSpan.FromDays(1);
@@ -20,7 +21,9 @@ public sealed partial class EtcdConfigurationProvider
     private (long Revision, HashSet<int> Roots)? _confirmed;
     private volatile int _failures;
 
-    private async Task FollowAsync(CancellationToken cancellation)
+    private ReloadState State => machine.State;
+
+    public async Task RunAsync(CancellationToken cancellation)
     {
         while (!cancellation.IsCancellationRequested)
         {
@@ -28,7 +31,7 @@ public sealed partial class EtcdConfigurationProvider
             {
                 _confirmed = null;
                 StoreView view = await ReadForWatchAsync(cancellation).ConfigureAwait(false);
-                await _feed.RunAsync(view.ClusterId, view.Revision + 1, TakeAsync, () => Volatile.Read(ref _view)?.Revision ?? 0, IsKnown, cancellation).ConfigureAwait(false);
+                await context.Feed.RunAsync(view.ClusterId, view.Revision + 1, TakeAsync, () => State.View?.Revision ?? 0, IsKnown, cancellation).ConfigureAwait(false);
             }
             catch (Exception) when (cancellation.IsCancellationRequested)
             {
@@ -37,7 +40,7 @@ public sealed partial class EtcdConfigurationProvider
             }
             catch (EtcdCompactedException e)
             {
-                ConfigurationLog.Compacted(_log, e.CompactRevision);
+                ConfigurationLog.Compacted(context.Log, e.CompactRevision);
                 await ForgetViewAsync(cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
             catch (Exception e) when (IsReplacement(e))
@@ -55,14 +58,14 @@ public sealed partial class EtcdConfigurationProvider
     /// <summary>Returns the view after which the watch starts. If there is none, reads everything first.</summary>
     private async Task<StoreView> ReadForWatchAsync(CancellationToken cancellation)
     {
-        if (Volatile.Read(ref _view) is { } known)
+        if (State.View is { } known)
             return known;
         using Activity? activity = Telemetry.Start("etcd.configuration.reload");
         StoreView view;
         try
         {
             // Outside the gate: during an outage this takes the whole load timeout, and building the host needs the gate.
-            view = await _reader.ReadAsync(cancellation).ConfigureAwait(false);
+            view = await context.Reader.ReadAsync(cancellation).ConfigureAwait(false);
         }
         catch (Exception e) when (IsFailure(e))
         {
@@ -70,36 +73,36 @@ public sealed partial class EtcdConfigurationProvider
             throw;
         }
 
-        await _gate.WaitAsync(cancellation).ConfigureAwait(false);
+        await machine.Gate.WaitAsync(cancellation).ConfigureAwait(false);
         try
         {
             // A manual reload may have been faster.
-            if (_view is null)
-                await AdoptAsync(view, activity, cancellation).ConfigureAwait(false);
-            return _view!;
+            if (State.View is null)
+                await loader.AdoptAsync(view, activity, cancellation).ConfigureAwait(false);
+            return State.View!;
         }
         catch (EtcdConfigurationException e)
         {
             // A value cannot be read; a later revision may fix it.
-            await LetPassAsync(e, activity, cancellation).ConfigureAwait(false);
+            await loader.LetPassAsync(e, activity, cancellation).ConfigureAwait(false);
             return view;
         }
         finally
         {
-            _gate.Release();
+            machine.Gate.Release();
         }
     }
 
     private async Task TakeAsync(int root, EtcdWatchBatch batch, CancellationToken cancellation)
     {
-        await _gate.WaitAsync(cancellation).ConfigureAwait(false);
+        await machine.Gate.WaitAsync(cancellation).ConfigureAwait(false);
         try
         {
             // After a reconnect, accept changes only once it is certain that they continue from the known view.
-            if (batch.Kind == EtcdWatchBatchKind.Created && _view is { } known)
+            if (batch.Kind == EtcdWatchBatchKind.Created && State.View is { } known)
                 await ConfirmStoreAsync(known, root, batch.Revision, cancellation).ConfigureAwait(false);
             Resumed();
-            if (batch.Kind == EtcdWatchBatchKind.Created || _view is not { } view || batch.Revision <= view.ContentRevision)
+            if (batch.Kind == EtcdWatchBatchKind.Created || State.View is not { } view || batch.Revision <= view.ContentRevision)
                 return;
             if (batch.Kind == EtcdWatchBatchKind.Progress)
                 Confirm(view, batch.Revision);
@@ -108,7 +111,7 @@ public sealed partial class EtcdConfigurationProvider
         }
         finally
         {
-            _gate.Release();
+            machine.Gate.Release();
         }
     }
 
@@ -118,38 +121,38 @@ public sealed partial class EtcdConfigurationProvider
         if (_confirmed is { } last && last.Revision == revision && last.Roots.Add(root))
             return;
         _confirmed = null;
-        await _reader.ConfirmAsync(view, revision, cancellation).ConfigureAwait(false);
+        await context.Reader.ConfirmAsync(view, revision, cancellation).ConfigureAwait(false);
         _confirmed = (revision, [root]);
     }
 
     private async Task AdvanceAsync(StoreView view, int root, EtcdWatchBatch batch, CancellationToken cancellation)
     {
         using Activity? activity = Telemetry.Start("etcd.configuration.reload");
-        StoreView next = await _reader.AdvanceAsync(view, root, batch, cancellation).ConfigureAwait(false);
-        _view = next;
+        StoreView next = await context.Reader.AdvanceAsync(view, root, batch, cancellation).ConfigureAwait(false);
+        machine.Move(State.See(next));
         // Otherwise a provider that selects all keys would respond to its own report with another one.
-        if (_feed.IsSingle && batch.Events.All(e => BookkeepingKeys.Contains(e.Key)))
+        if (context.Feed.IsSingle && batch.Events.All(e => BookkeepingKeys.Contains(e.Key)))
             return;
         try
         {
-            await UseAsync(next, activity, cancellation).ConfigureAwait(false);
+            await loader.UseAsync(next, activity, cancellation).ConfigureAwait(false);
         }
         catch (EtcdConfigurationException e)
         {
-            await LetPassAsync(e, activity, cancellation).ConfigureAwait(false);
+            await loader.LetPassAsync(e, activity, cancellation).ConfigureAwait(false);
         }
     }
 
     private bool IsKnown(long revision)
     {
-        if (Volatile.Read(ref _view) is not { } view || view.Revision < revision)
+        if (State.View is not { } view || view.Revision < revision)
             return false;
         Resumed();
         // Do not wait: if another thread holds the gate, it is about to update the status, and the next check follows soon.
-        if (_gate.Wait(0, CancellationToken.None))
+        if (machine.Gate.Wait(0, CancellationToken.None))
         {
             ForgetAbsence();
-            _gate.Release();
+            machine.Gate.Release();
         }
 
         return true;
@@ -158,40 +161,40 @@ public sealed partial class EtcdConfigurationProvider
     private void Resumed()
     {
         _failures = 0;
-        _outage.End();
+        context.Outage.End();
     }
 
     // Clears the problem of a load that could not reach etcd, since etcd has answered again.
     private void ForgetAbsence()
     {
-        if (_state is { IsFromEtcd: true, Problem: { } problem } && IsAbsence(problem))
-            _state = _state.Reach();
+        if (State is { IsFromEtcd: true, Problem: { } problem } && IsAbsence(problem))
+            machine.Move(State.Reach());
     }
 
     // With several ranges, the others may still have changes to deliver.
     private void Confirm(StoreView view, long revision)
     {
-        if (!_feed.IsSingle)
+        if (!context.Feed.IsSingle)
             return;
-        _view = view.At(revision);
+        machine.Move(State.See(view.At(revision)));
         ForgetAbsence();
-        _state = _state.Confirm(revision);
+        machine.Move(State.Confirm(revision));
     }
 
     private async Task ForgetViewAsync(CancellationToken cancellation)
     {
-        await _gate.WaitAsync(cancellation).ConfigureAwait(false);
-        _view = null;
-        _gate.Release();
+        await machine.Gate.WaitAsync(cancellation).ConfigureAwait(false);
+        machine.Move(State.See(null));
+        machine.Gate.Release();
     }
 
-    /// <summary>Records that the store may have been replaced, so that later reads are checked; see <see cref="RequireComplete"/>.</summary>
+    /// <summary>Records that the store may have been replaced, so that later reads are checked; see <see cref="SettingsFactory.RequireComplete"/>.</summary>
     private async Task SuspectAsync(Exception replacement, CancellationToken cancellation)
     {
-        await _gate.WaitAsync(cancellation).ConfigureAwait(false);
-        _view = null;
-        Suspect(replacement);
-        _gate.Release();
+        await machine.Gate.WaitAsync(cancellation).ConfigureAwait(false);
+        machine.Move(State.See(null));
+        loader.Suspect(replacement);
+        machine.Gate.Release();
     }
 
     private async Task PauseAsync(Exception failure, CancellationToken cancellation)
@@ -199,10 +202,10 @@ public sealed partial class EtcdConfigurationProvider
         int failures = ++_failures;
         TimeSpan pause = await AskForPauseAsync(failure, failures, cancellation).ConfigureAwait(false);
         // A replaced store was logged when it was found.
-        if (!IsReplacement(failure) && _outage.Begin(ReasonOf(failure)))
-            ConfigurationLog.WatchFailed(_log, await DescribeAsync(failure, cancellation).ConfigureAwait(false));
-        ConfigurationLog.WatchAttemptFailed(_log, failure, pause);
-        await Task.Delay(pause, _source.TimeProvider.ForRetries, cancellation).ConfigureAwait(false);
+        if (!IsReplacement(failure) && context.Outage.Begin(ReasonOf(failure)))
+            ConfigurationLog.WatchFailed(context.Log, await loader.DescribeAsync(failure, cancellation).ConfigureAwait(false));
+        ConfigurationLog.WatchAttemptFailed(context.Log, failure, pause);
+        await Task.Delay(pause, context.Source.TimeProvider.ForRetries, cancellation).ConfigureAwait(false);
     }
 
     private async Task<TimeSpan> AskForPauseAsync(Exception failure, int failures, CancellationToken cancellation)
@@ -211,14 +214,14 @@ public sealed partial class EtcdConfigurationProvider
         try
         {
             // On another thread, so that a callback that does not return cannot end the watch.
-            TimeSpan pause = _source.OnWatchException is not { } ask ? usual : await Task.Run(() => ask(new EtcdWatchExceptionContext(this, failure, failures)), cancellation)
+            TimeSpan pause = context.Source.OnWatchException is not { } ask ? usual : await Task.Run(() => ask(new EtcdWatchExceptionContext(context.Provider, failure, failures)), cancellation)
                 .WaitAsync(TimeSpan.FromMinutes(1), cancellation).ConfigureAwait(false);
             return pause < TimeSpan.Zero ? TimeSpan.Zero : pause > LongestPauseAskedFor ? LongestPauseAskedFor : pause;
         }
         catch (Exception e) when (!cancellation.IsCancellationRequested)
         {
             // The application's callback failed; the watch must continue.
-            ConfigurationLog.ListenerFailed(_log, e);
+            ConfigurationLog.ListenerFailed(context.Log, e);
             return usual;
         }
     }

@@ -1,0 +1,93 @@
+using Etcd.Client;
+using Etcd.Configuration.Management;
+using Etcd.Configuration.Mapping;
+using Etcd.Configuration.Reading;
+using Etcd.Configuration.Rollouts;
+using Etcd.Configuration.Validation;
+
+namespace Etcd.Configuration.Reloading;
+
+/// <summary>Builds and validates the settings of views and candidates. It never changes the state. Callers hold the gate.</summary>
+internal sealed class SettingsFactory(ProviderContext context, StateMachine machine, OtherSources others)
+{
+    private readonly SettingsBuilder _builder = new(context.Selections, context.Source.MapName, context.Log);
+
+    public AsyncParsers Parsers { get; } = new(context.Selections, context.Source);
+
+    private ReloadState State => machine.State;
+
+    public static bool Fits(Candidate candidate, StoreView view) =>
+        candidate.Changes.All(change => (view.Find(change.Key)?.ModRevision ?? 0) == change.BaseRevision);
+
+    public Task<SettingsSnapshot> BuildAsync(StoreView view, CancellationToken cancellation) => BuildAsync(view, isCandidate: false, cancellation);
+
+    public void RequireValid(SettingsSnapshot next, SettingsSnapshot previous)
+    {
+        if (State.Host.BeforeUse is { } check && OptionsFailure.Blame(context.Validate(check, next), previous) is { } invalid)
+            throw invalid;
+    }
+
+    /// <summary>
+    /// A store that replaced another one (wiped, restored, or a different cluster) may still be filling up, or may be the wrong one. Its settings are
+    /// used only once it has every setting that is in use, so that a replaced cluster takes nothing away from the application.
+    /// </summary>
+    /// <exception cref="EtcdConfigurationException">A setting is missing.</exception>
+    public void RequireComplete(IDictionary<string, string?> settings)
+    {
+        if (State.Replacement is not { } replacement)
+            return;
+        if (State.Settings.Values.Keys.FirstOrDefault(name => !settings.ContainsKey(name)) is { } missing)
+            throw new EtcdConfigurationException($"{replacement.Message} The new data has no '{missing}', so the settings stay as they were.", replacement);
+    }
+
+    /// <summary>Returns the state's attempt for other keys. A running one is laid over them, and a valid one must be tried again.</summary>
+    public async Task<Attempt?> RenewAsync(StoreView view, CancellationToken cancellation) => State.Attempt switch
+    {
+        { Phase: AttemptPhase.Running } running => (await TryAsync(running.Candidate, view, cancellation).ConfigureAwait(false)).RunIfValid(),
+        { Phase: AttemptPhase.Refused } refused => refused,
+        _ => null,
+    };
+
+    public async Task<Attempt> TryAsync(Candidate candidate, StoreView view, CancellationToken cancellation)
+    {
+        // Changes of keys that this provider does not read are none of its business.
+        candidate = candidate with { Changes = [.. candidate.Changes.Where(change => context.Selections.Any(s => s.Range.Contains(change.Key)))] };
+        var attempt = new Attempt(candidate, view.ContentRevision, State.Host);
+        if (!Fits(candidate, view))
+            return attempt;
+        try
+        {
+            StoreView changed = view.With(candidate.Changes.Select(change => (new EtcdKey(change.Key), ItemOf(change, view))));
+            SettingsSnapshot next = await BuildAsync(changed, isCandidate: true, cancellation).ConfigureAwait(false);
+            RequireComplete(next.Values);
+            RequireValidCandidate(next);
+            return attempt.Pass(next);
+        }
+        catch (EtcdConfigurationException e)
+        {
+            return attempt.Refuse(e.Message);
+        }
+    }
+
+    // The newest key wins among those that differ in case only.
+    private static EtcdKeyValue? ItemOf(CandidateChange change, StoreView view) =>
+        change.Value is null ? null : new(change.Key, SettingText.Encode(change.Value), view.ContentRevision + 1, view.ContentRevision + 1, 1);
+
+    // Also for applications that do not validate revisions: a rollout asks whether they would work.
+    private void RequireValidCandidate(SettingsSnapshot next)
+    {
+        SettingsSnapshot current = State.Settings;
+        RequireValid(next, current);
+        if (State.Host.BeforeSave is not { } check || context.Validate(check, next) is not { Count: > 0 } failures)
+            return;
+        IReadOnlyList<OptionsFailure> before = context.Validate(check, current);
+        if (OptionsFailure.Blame(failures.Where(failure => !failure.Repeats(before, current)), current) is { } invalid)
+            throw invalid;
+    }
+
+    private async Task<SettingsSnapshot> BuildAsync(StoreView view, bool isCandidate, CancellationToken cancellation)
+    {
+        ParsedValues parsed = await Parsers.ParseAsync(view, refreshes: false, keeps: !isCandidate, cancellation).ConfigureAwait(false);
+        return context.CallOuts.Run("A parser or MapName", () => _builder.Build(view, parsed, others.ReadFlags()));
+    }
+}
