@@ -26,17 +26,23 @@ public sealed partial class EtcdSettingsStore
     /// <exception cref="EtcdConfigurationException">The user may not read <c>config-status/</c>.</exception>
     public async Task<EtcdRollout> GetRolloutAsync(CancellationToken cancellationToken = default)
     {
-        FolderSnapshot now = await FolderSnapshot.ReadAsync(_kv, Prefix, 0, cancellationToken).ConfigureAwait(false);
-        IReadOnlyList<EtcdInstanceReport> reports = await GetInstancesAsync(cancellationToken).ConfigureAwait(false);
-        List<EtcdInstanceReport> applied = [], pending = [];
-        foreach (IGrouping<long, EtcdInstanceReport> group in reports.Where(report => report.Reason is null).GroupBy(report => report.Revision))
-        {
-            string[] changed = [.. await KeysChangedAsync(group.Key, now, cancellationToken).ConfigureAwait(false)];
-            foreach (EtcdInstanceReport report in group)
-                (changed.Any(report.Reads) ? pending : applied).Add(report);
-        }
+        FleetSnapshot fleet = await ReadFleetAsync(cancellationToken).ConfigureAwait(false);
+        return WithEffects(RolloutOf(fleet), fleet.EffectsOf(fleet.NotableKeys()));
+    }
 
-        return ByInstance(applied, [.. reports.Where(report => report.Reason is not null)], pending);
+    /// <summary>Returns what the stored values of some keys do in the instances that select them.</summary>
+    /// <param name="keys">Full keys below the prefix. One that does not exist counts as deleted.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <returns>At least one effect for each key, sorted by key, and the one that needs most attention first.</returns>
+    /// <exception cref="ArgumentException">A key is not below the prefix.</exception>
+    /// <exception cref="EtcdConfigurationException">The user may not read <c>config-status/</c>.</exception>
+    public async Task<IReadOnlyList<EtcdKeyEffect>> GetEffectsAsync(IEnumerable<string> keys, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(keys);
+        string[] all = [.. keys];
+        if (all.FirstOrDefault(key => !key.StartsWith(Prefix, StringComparison.Ordinal)) is { } outside)
+            throw new ArgumentException($"'{outside}' is not below '{Prefix}'.", nameof(keys));
+        return (await ReadFleetAsync(cancellationToken).ConfigureAwait(false)).EffectsOf(all);
     }
 
     /// <summary>
@@ -48,15 +54,48 @@ public sealed partial class EtcdSettingsStore
     {
         ArgumentNullException.ThrowIfNull(result);
         long start = _clock.GetTimestamp();
+        var departures = new Departures(_client, _clock);
         while (true)
         {
-            EtcdRollout rollout = result.Changes.Count == 0
-                ? await GetRolloutAsync(cancellationToken).ConfigureAwait(false)
-                : RolloutOf(result, await GetInstancesAsync(cancellationToken).ConfigureAwait(false));
+            FleetSnapshot? fleet = result.Changes.Count == 0 ? await ReadFleetAsync(cancellationToken).ConfigureAwait(false) : null;
+            IReadOnlyList<EtcdInstanceReport> reports = fleet?.Reports ?? await GetInstancesAsync(cancellationToken).ConfigureAwait(false);
+            EtcdRollout rollout = fleet is null ? RolloutOf(result, reports) : RolloutOf(fleet);
+            departures.Note(reports, rollout);
             if (rollout.Pending.Count == 0 || (timeout != Timeout.InfiniteTimeSpan && _clock.GetElapsedTime(start) >= timeout))
-                return rollout;
-            await Task.Delay(PollInterval, _clock, cancellationToken).ConfigureAwait(false);
+            {
+                IEnumerable<string> keys = fleet?.NotableKeys() ?? result.Changes.Select(static change => change.Key);
+                fleet ??= await CompareAsync([.. reports.Where(report => keys.Any(report.Reads))], cancellationToken).ConfigureAwait(false);
+                return WithEffects(rollout, fleet.EffectsOf(keys)) with { Vanished = departures.Vanished, Stopped = departures.Stopped };
+            }
+
+            await Task.WhenAll(departures.ReadLeasesAsync(cancellationToken), Task.Delay(PollInterval, _clock, cancellationToken)).ConfigureAwait(false);
         }
+    }
+
+    private async Task<FleetSnapshot> ReadFleetAsync(CancellationToken cancellation) =>
+        await CompareAsync(await GetInstancesAsync(cancellation).ConfigureAwait(false), cancellation).ConfigureAwait(false);
+
+    private async Task<FleetSnapshot> CompareAsync(IReadOnlyList<EtcdInstanceReport> reports, CancellationToken cancellation)
+    {
+        FolderSnapshot now = await FolderSnapshot.ReadAsync(_kv, Prefix, 0, cancellation).ConfigureAwait(false);
+        Dictionary<long, HashSet<string>> changedSince = [];
+        foreach (long revision in reports.Select(static report => report.Revision).Distinct())
+            changedSince[revision] = [.. await KeysChangedAsync(revision, now, cancellation).ConfigureAwait(false)];
+        return new(now, reports, changedSince);
+    }
+
+    private static EtcdRollout WithEffects(EtcdRollout rollout, EtcdKeyEffect[] effects)
+    {
+        HashSet<(string, string)> waiting =
+            [.. from effect in effects where effect.Effect == EtcdSettingEffect.NeedsRestart from r in effect.Instances select (r.Service, r.Instance)];
+        ILookup<bool, EtcdInstanceReport> waits = rollout.Applied.ToLookup(report => waiting.Contains((report.Service, report.Instance)));
+        return rollout with { Applied = [.. waits[false]], NeedsRestart = [.. waits[true]], Effects = effects };
+    }
+
+    private static EtcdRollout RolloutOf(FleetSnapshot fleet)
+    {
+        ILookup<bool, EtcdInstanceReport> isBehind = fleet.Reports.Where(static report => report.Reason is null).ToLookup(fleet.IsBehind);
+        return ByInstance([.. isBehind[false]], [.. fleet.Reports.Where(static report => report.Reason is not null)], [.. isBehind[true]]);
     }
 
     private static async Task<IReadOnlyList<EtcdInstanceReport>> ReadReportsAsync(IEtcdKv kv, CancellationToken cancellationToken)
@@ -64,7 +103,9 @@ public sealed partial class EtcdSettingsStore
         try
         {
             return await kv.ListAsync(EtcdRange.Prefix(ReportPrefix), null, cancellationToken)
-                .Select(item => SettingsJson.TryRead(item, SettingsJson.Stored.EtcdInstanceReport))
+                .Select(item => SettingsJson.TryRead(item, SettingsJson.Stored.EtcdInstanceReport) is { } report
+                    ? report with { Origin = (item.Key, item.Lease) }
+                    : null)
                 .OfType<EtcdInstanceReport>()
                 .Where(report => report.Layers.All(layer => layer is not null))
                 .ToListAsync(cancellationToken).ConfigureAwait(false);

@@ -1,4 +1,6 @@
 using System.Text.Json.Serialization;
+using Etcd.Client;
+using Etcd.Configuration.Effects;
 using Etcd.Configuration.Rollouts;
 
 namespace Etcd.Configuration;
@@ -18,6 +20,13 @@ public sealed record EtcdInstanceReport(
 
     [JsonInclude]
     internal RolloutReport? Rollout { get; init; }
+
+    /// <summary>Null if the provider does not say, as in release 0.2.0.</summary>
+    [JsonInclude]
+    internal EffectsReport? Effects { get; init; }
+
+    /// <summary>Where the report is stored.</summary>
+    internal (EtcdKey Key, EtcdLeaseId Lease) Origin { get; init; }
 
     internal bool Reads(string key) =>
         Layers.Any(layer => layer is "" or [.., '/'] ? key.StartsWith(layer, StringComparison.Ordinal) : key == layer);

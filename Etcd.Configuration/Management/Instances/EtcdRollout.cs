@@ -10,9 +10,21 @@ public sealed record EtcdRollout(
     /// <summary>The instances that use the settings although their options fail with them; see <see cref="EtcdInstanceReport.Problem"/>.</summary>
     public IReadOnlyList<EtcdInstanceReport> Failing { get; init; } = [];
 
-    /// <summary>The number of instances.</summary>
-    public int Total => Applied.Count + Rejected.Count + Pending.Count + Failing.Count;
+    /// <summary>The instances that have accepted the settings, but keep an earlier value until they restart.</summary>
+    public IReadOnlyList<EtcdInstanceReport> NeedsRestart { get; init; } = [];
 
-    /// <summary>Whether there are instances, and all of them use the settings.</summary>
-    public bool IsComplete => Total > 0 && Applied.Count == Total;
+    /// <summary>The instances whose reports expired during a wait. They may be frozen or cut off, and still use the earlier settings.</summary>
+    public IReadOnlyList<EtcdInstanceReport> Vanished { get; init; } = [];
+
+    /// <summary>The instances that shut down during a wait, before they applied the settings. They do not count.</summary>
+    public IReadOnlyList<EtcdInstanceReport> Stopped { get; init; } = [];
+
+    /// <summary>The effects of the changed keys. Without a change, those of the keys written last and of all that are reported as not in effect.</summary>
+    public IReadOnlyList<EtcdKeyEffect> Effects { get; init; } = [];
+
+    /// <summary>The number of instances.</summary>
+    public int Total => Applied.Count + Rejected.Count + Pending.Count + Failing.Count + NeedsRestart.Count + Vanished.Count;
+
+    /// <summary>Whether there are instances, and all of them have accepted the settings. Some may still need a restart.</summary>
+    public bool IsComplete => Total > 0 && Applied.Count + NeedsRestart.Count == Total;
 }

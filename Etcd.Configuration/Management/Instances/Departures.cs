@@ -1,0 +1,74 @@
+using Etcd.Client;
+
+namespace Etcd.Configuration.Management;
+
+/// <summary>
+/// Notices the instances whose reports disappear before they have applied a change. One that stops revokes its lease. If the lease may have
+/// expired instead, the instance may be frozen or cut off, and still run the earlier settings.
+/// </summary>
+internal sealed class Departures(IEtcdClient client, TimeProvider clock)
+{
+    // Per poll, so that waiting for a large fleet does not slow it down.
+    private const int LookupsMax = 32;
+
+    private static readonly TimeSpan Margin = TimeSpan.FromSeconds(5);
+
+    private readonly long _start = clock.GetTimestamp();
+    private readonly Dictionary<EtcdKey, Awaited> _awaited = [];
+
+    public EtcdInstanceReport[] Stopped => Gone(hasStopped: true);
+
+    public EtcdInstanceReport[] Vanished => Gone(hasStopped: false);
+
+    private TimeSpan Now => clock.GetElapsedTime(_start);
+
+    public void Note(IReadOnlyList<EtcdInstanceReport> all, EtcdRollout rollout)
+    {
+        HashSet<EtcdKey> present = [.. all.Select(static report => report.Origin.Key)];
+        var open = rollout.Pending.Concat(rollout.Rejected).Concat(rollout.Failing).ToDictionary(static report => report.Origin.Key);
+        foreach ((EtcdKey key, Awaited awaited) in _awaited)
+        {
+            if (!present.Contains(key))
+                awaited.HasStopped ??= Now < awaited.LeasedUntil;
+            else if (!open.ContainsKey(key) || awaited.HasStopped is not null)
+                _awaited.Remove(key);
+        }
+
+        foreach ((EtcdKey key, EtcdInstanceReport report) in open)
+            _awaited.TryAdd(key, new Awaited(report));
+    }
+
+    public Task ReadLeasesAsync(CancellationToken cancellation) => Task.WhenAll(_awaited.Values
+        .Where(awaited => awaited.HasStopped is null && awaited.Report.Origin.Lease != default && awaited.LeasedUntil < Now + Margin)
+        .OrderBy(static awaited => awaited.LeasedUntil)
+        .Take(LookupsMax)
+        .Select(awaited => ReadLeaseAsync(awaited, cancellation)));
+
+    private async Task ReadLeaseAsync(Awaited awaited, CancellationToken cancellation)
+    {
+        TimeSpan asked = Now;
+        try
+        {
+            if (await client.Leases.TimeToLiveAsync(awaited.Report.Origin.Lease, cancellationToken: cancellation).ConfigureAwait(false) is { } lease)
+                awaited.LeasedUntil = asked + lease.Remaining;
+        }
+        catch (EtcdException)
+        {
+            // Without proof that it has stopped, an instance counts as vanished.
+        }
+    }
+
+    private EtcdInstanceReport[] Gone(bool hasStopped) =>
+        [.. _awaited.Values.Where(a => a.HasStopped == hasStopped).Select(static a => a.Report).DistinctBy(static r => (r.Service, r.Instance))];
+
+    private sealed class Awaited(EtcdInstanceReport report)
+    {
+        public EtcdInstanceReport Report => report;
+
+        /// <summary>Its lease cannot expire before this time.</summary>
+        public TimeSpan LeasedUntil { get; set; }
+
+        /// <summary>Null while its report exists.</summary>
+        public bool? HasStopped { get; set; }
+    }
+}
