@@ -1,4 +1,5 @@
 using Etcd.Configuration.Diagnostics;
+using Etcd.Configuration.Effects;
 using Etcd.Configuration.Flags;
 using Etcd.Configuration.Mapping;
 using Etcd.Configuration.Reloading;
@@ -7,7 +8,9 @@ using Etcd.Configuration.Rollouts.Instance;
 using Etcd.Configuration.Validation;
 using Etcd.Protocol.Testing;
 using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Primitives;
 
 namespace Etcd.Configuration;
 
@@ -29,6 +32,7 @@ public sealed class EtcdConfigurationProvider : ConfigurationProvider, IDisposab
     private readonly ProviderContext _context;
     private readonly OtherSources _others;
     private readonly StatusReporter? _reporter;
+    private readonly ReadTracker? _reads;
     private readonly StateMachine _machine;
     private readonly Loader _loader;
     private readonly List<Func<CancellationToken, Task>> _loops = [];
@@ -52,13 +56,13 @@ public sealed class EtcdConfigurationProvider : ConfigurationProvider, IDisposab
         _loops.Add(new Follower(_context, _machine, _loader).RunAsync);
         if (factory.Parsers.Any)
             _loops.Add(refresher.RunAsync);
-        if (NeedsHealth)
+        if (_reporter is not null)
         {
-            var target = new CandidateTarget(_context, _machine, factory, _loader);
-            string[] layers = [.. _context.Selections.Select(static s => s.Layer)];
-            var participant = new RolloutParticipant(_context.Client, layers, target, _reporter!, source, _context.Log);
-            _machine.ReconsiderCandidate = participant.Reconsider;
-            _loops.Add(participant.RunAsync);
+            _reads = new ReadTracker(_context.CallOuts, _reporter.Reconsider);
+            var effects = new EffectReporter(_machine, _reads, _others, _context.Log);
+            _reporter.DescribeEffects = effects.DescribeStored;
+            if (source.ReloadOnChange)
+                JoinRollouts(new CandidateTarget(_context, _machine, factory, _loader, effects), _reporter);
         }
 
         Startup = new HostStartup(_context, _machine, _loader, fallbacks);
@@ -138,16 +142,21 @@ public sealed class EtcdConfigurationProvider : ConfigurationProvider, IDisposab
     public override bool TryGet(string key, out string? value)
     {
         ArgumentNullException.ThrowIfNull(key);
-        return Trial.Of(this) is { } trial ? trial.TryGet(key, out value) : base.TryGet(key, out value);
+        bool exists = Trial.Of(this) is { } trial ? trial.TryGet(key, out value) : base.TryGet(key, out value);
+        _reads?.OnRead(key, value);
+        return exists;
     }
 
     /// <inheritdoc/>
     public override IEnumerable<string> GetChildKeys(IEnumerable<string> earlierKeys, string? parentPath)
     {
         ArgumentNullException.ThrowIfNull(earlierKeys);
-        return Trial.Of(this) is { } trial
+        long version = Version;
+        IEnumerable<string> children = Trial.Of(this) is { } trial
             ? FlagOverrides.Children(parentPath, [.. earlierKeys], trial.Settings, trial.GetChildKeys)
             : FlagOverrides.Children(parentPath, [.. earlierKeys], Data, base.GetChildKeys);
+        _reads?.OnListed(parentPath, !children.Any(), version);
+        return children;
     }
 
     /// <summary>Describes the selected keys and whether they are required.</summary>
@@ -168,6 +177,25 @@ public sealed class EtcdConfigurationProvider : ConfigurationProvider, IDisposab
     /// <summary>Whether these are the settings in use.</summary>
     internal bool Uses(IDictionary<string, string?> settings) => settings == _machine.State.Visible.Values;
 
+    internal string? KeyOf(string name) => _machine.State.Visible.Keys.GetValueOrDefault(name);
+
+    /// <summary>Tells the reads of startup code from later ones. Only the first call counts.</summary>
+    internal void OnHostBuilt(IConfiguration whole, IHostApplicationLifetime? lifetime)
+    {
+        if (_reads is not { Phase: HostPhase.Building } || _reporter is null)
+            return;
+        _others.Complete(whole);
+        _reads.Phase = HostPhase.Starting;
+        lifetime?.ApplicationStarted.Register(() =>
+        {
+            _reads.Phase = HostPhase.Running;
+            _reporter.Reconsider();
+        });
+        // Another source may begin to override a key. The subscription ends with the configuration.
+        _ = ChangeToken.OnChange(whole.GetReloadToken, _reporter.Reconsider);
+        _reporter.Reconsider();
+    }
+
     /// <summary>The host starts, so its configuration has all sources.</summary>
     internal void OnHostStarting(IConfiguration whole)
     {
@@ -178,6 +206,14 @@ public sealed class EtcdConfigurationProvider : ConfigurationProvider, IDisposab
     internal void Show(SettingsSnapshot settings) => Data = settings.Values;
 
     internal void NotifyListeners() => OnReload();
+
+    private void JoinRollouts(CandidateTarget target, StatusReporter reporter)
+    {
+        string[] layers = [.. _context.Selections.Select(static s => s.Layer)];
+        var participant = new RolloutParticipant(_context.Client, layers, target, reporter, _context.Source, _context.Log);
+        _machine.ReconsiderCandidate = participant.Reconsider;
+        _loops.Add(participant.RunAsync);
+    }
 
     private void StartFollowing()
     {

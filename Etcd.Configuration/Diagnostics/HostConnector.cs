@@ -5,11 +5,11 @@ using Microsoft.Extensions.Logging;
 namespace Etcd.Configuration.Diagnostics;
 
 /// <summary>Connects the providers to the host's logging and lifetime, which do not exist yet when they are created.</summary>
-internal sealed class HostConnector(IConfiguration configuration, ILoggerFactory logging) : IHostedLifecycleService
+internal sealed class HostConnector(IConfiguration configuration, ILoggerFactory logging, IHostApplicationLifetime? lifetime = null) : IHostedLifecycleService
 {
     public Task StartingAsync(CancellationToken cancellationToken)
     {
-        HostLogging.Connect(configuration, logging);
+        HostLogging.Connect(configuration, logging, lifetime);
         foreach (EtcdConfigurationProvider provider in configuration.GetEtcdProviders())
             provider.OnHostStarting(configuration);
         return Task.CompletedTask;

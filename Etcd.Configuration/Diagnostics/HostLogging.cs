@@ -6,7 +6,7 @@ using Microsoft.Extensions.Logging;
 namespace Etcd.Configuration.Diagnostics;
 
 /// <summary>
-/// Connects providers to their host's logging, even if the application registers nothing for them. Otherwise it would never learn that its
+/// Connects providers to their host's logging and lifetime, even if the application registers nothing for them. Otherwise it would never learn that its
 /// settings have stopped following etcd.
 /// </summary>
 internal static class HostLogging
@@ -17,10 +17,14 @@ internal static class HostLogging
     public static void ObserveHosts() => _ = Subscription.Value;
 
     /// <summary>Has no effect on a provider that is already connected.</summary>
-    public static void Connect(IConfiguration configuration, ILoggerFactory logging)
+    public static void Connect(IConfiguration configuration, ILoggerFactory logging, IHostApplicationLifetime? lifetime)
     {
         foreach (EtcdConfigurationProvider provider in configuration.GetEtcdProviders())
+        {
             provider.UseLogging(logging);
+            provider.OnHostBuilt(configuration, lifetime);
+        }
+
         foreach (UnconnectedProvider provider in UnconnectedProvider.In(configuration))
             provider.Warn(logging);
     }
@@ -29,6 +33,6 @@ internal static class HostLogging
     private static void Connect(IHost host)
     {
         if (host.Services.GetService<IConfiguration>() is { } configuration && host.Services.GetService<ILoggerFactory>() is { } logging)
-            Connect(configuration, logging);
+            Connect(configuration, logging, host.Services.GetService<IHostApplicationLifetime>());
     }
 }

@@ -20,9 +20,12 @@ internal sealed class SettingsBuilder(IReadOnlyList<SelectedKeys> selections, Fu
     public SettingsSnapshot Build(StoreView view, ParsedValues parsed, FlagOverrides flags)
     {
         var settings = new Dictionary<string, EtcdEffectiveSetting>(StringComparer.OrdinalIgnoreCase);
+        List<EtcdEffectiveSetting> stored = [];
         foreach (SelectedKeys selection in selections)
         {
-            Dictionary<string, EtcdEffectiveSetting> layer = ToLayer(view.In(selection.Range).SelectMany(item => Read(selection, item, parsed)));
+            int below = stored.Count;
+            stored.AddRange(view.In(selection.Range).SelectMany(item => Read(selection, item, parsed)));
+            Dictionary<string, EtcdEffectiveSetting> layer = ToLayer(stored.Skip(below));
             _merges.CheckLayer(layer, settings);
             flags.Apply(layer, settings);
             foreach ((string name, EtcdEffectiveSetting setting) in layer)
@@ -33,6 +36,8 @@ internal sealed class SettingsBuilder(IReadOnlyList<SelectedKeys> selections, Fu
         {
             Keys = settings.ToDictionary(s => s.Key, s => s.Value.Item.Key.ToString(), settings.Comparer),
             View = view,
+            Stored = stored,
+            Winners = settings,
             InvalidFlags = [.. settings.Where(s => s.Value.Problem is not null).Select(s => (s.Key, s.Value.Problem!))],
         };
     }

@@ -9,6 +9,12 @@ internal sealed record SettingsSnapshot(EtcdConfigurationOrigin Origin, long Rev
     /// <summary>The key that each setting comes from. Empty for settings from the last known good file.</summary>
     public IReadOnlyDictionary<string, string> Keys { get; init; } = new Dictionary<string, string>();
 
+    /// <summary>The settings of all keys as they are stored, including overridden ones.</summary>
+    public IReadOnlyList<EtcdEffectiveSetting> Stored { get; init; } = [];
+
+    /// <summary>For each visible name, the stored setting that it derives from.</summary>
+    public IEnumerable<KeyValuePair<string, EtcdEffectiveSetting>> Winners { get; init; } = [];
+
     /// <summary>The settings that are named like feature flags, but are not valid ones.</summary>
     public IReadOnlyList<(string Name, string Rule)> InvalidFlags { get; init; } = [];
 

@@ -1,4 +1,5 @@
 using Etcd.Configuration.Diagnostics;
+using Etcd.Configuration.Effects;
 using Etcd.Configuration.Reading;
 using Etcd.Configuration.Rollouts;
 using Etcd.Configuration.Rollouts.Instance;
@@ -8,13 +9,16 @@ using static Etcd.Configuration.Reloading.LoadFailures;
 namespace Etcd.Configuration.Reloading;
 
 /// <summary>Validates, runs and withdraws the candidates of rollouts.</summary>
-internal sealed class CandidateTarget(ProviderContext context, StateMachine machine, SettingsFactory factory, Loader loader) : ICandidateTarget
+internal sealed class CandidateTarget(ProviderContext context, StateMachine machine, SettingsFactory factory, Loader loader, EffectReporter effects)
+    : ICandidateTarget
 {
     private static readonly TimeSpan CommitReadTimeout = TimeSpan.FromSeconds(2);
 
     public HostHealth? Health => State.Host.Health;
 
     private ReloadState State => machine.State;
+
+    public RolloutReport WithEffects(RolloutReport report) => effects.DescribeCandidate(report);
 
     public async Task<(CandidateState? State, string? Reason)> CheckAsync(Candidate candidate, CancellationToken cancellation)
     {

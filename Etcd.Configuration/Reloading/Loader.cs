@@ -160,14 +160,12 @@ internal sealed class Loader(
         if (isNew)
         {
             ConfigurationLog.Loaded(context.Log, view.Revision, next.Values.Count, context.Provider.Name);
-            machine.Publish(State.Show(next).Use(view).Try(candidate), isNew: true);
+            machine.Publish(State.Show(next).Use(view, next).Try(candidate), isNew: true);
             others.CheckMerges(next);
         }
         else
         {
-            machine.Move(State.Use(view));
-            if (State.Attempt is not null)
-                machine.Publish(State.Try(candidate));
+            machine.Publish(State.Use(view, next).Try(candidate));
         }
 
         Telemetry.Loaded(activity, isNew, context.Provider.Status);

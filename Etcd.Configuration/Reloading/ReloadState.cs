@@ -71,10 +71,10 @@ internal sealed record ReloadState
     /// <summary>Other settings become visible: those of a new revision, or earlier ones as a fallback.</summary>
     public ReloadState Show(SettingsSnapshot settings) => this with { Settings = settings, Revision = settings.Revision, OptionsFailure = null, Problem = null };
 
-    /// <summary>The settings in use are those of this view.</summary>
-    public ReloadState Use(StoreView view) => this with
+    /// <summary>The settings in use are those built from this view, though other keys may supply them now.</summary>
+    public ReloadState Use(StoreView view, SettingsSnapshot built) => this with
     {
-        Settings = Settings with { View = view },
+        Settings = Settings with { View = view, Keys = built.Keys, Stored = built.Stored, Winners = built.Winners },
         IsLoaded = true,
         Revision = view.Revision,
         ClusterId = view.ClusterId,

@@ -14,12 +14,17 @@ internal sealed class StateMachine(ProviderContext context, StatusReporter? repo
     private const string Blocking = "A listener or validator did not return while it was in use.";
 
     private volatile ReloadState _state = new ReloadState().Link(new HostLink(IsAwaited: context.Source.HasHost));
+    private volatile Announcement? _announced;
     private long _version;
+    private long _notifiedAt;
 
     /// <summary>Held while settings are read, replaced and announced.</summary>
     public SemaphoreSlim Gate { get; } = new(1, 1);
 
     public ReloadState State => _state;
+
+    /// <summary>The latest state whose listeners have had their turn to read it.</summary>
+    public Announcement? Announced => _announced;
 
     /// <summary>Incremented before and after each replacement of the settings, so it is odd during one.</summary>
     public long Version => Volatile.Read(ref _version);
@@ -54,10 +59,13 @@ internal sealed class StateMachine(ProviderContext context, StatusReporter? repo
             State.Host.Health?.OnSettingsChanged(endsCandidate);
             Notify();
         }
+
+        _announced = new(State, _notifiedAt);
     }
 
     public void Notify()
     {
+        _notifiedAt = Version;
         // After disposal, notify no one: the listeners may be gone.
         if (context.Stopping.IsCancellationRequested)
             return;
@@ -94,6 +102,7 @@ internal sealed class StateMachine(ProviderContext context, StatusReporter? repo
     public void Report()
     {
         ReloadState state = State;
+        _announced = new(state, _notifiedAt);
         Exception? problem = context.CallOuts.Blockage ?? state.OptionsFailure;
         if (!state.Host.IsAwaited)
             reporter?.Report(state.Revision, state.View?.ContentRevision ?? 0, state.Rejection?.Message, problem?.Message);
@@ -110,4 +119,7 @@ internal sealed class StateMachine(ProviderContext context, StatusReporter? repo
 
         Report();
     }
+
+    /// <summary>A state, and the version at which the listeners were last notified.</summary>
+    public sealed record Announcement(ReloadState State, long Version);
 }

@@ -2,6 +2,7 @@ using System.Text.Json;
 using System.Threading.Channels;
 using Etcd.Client;
 using Etcd.Configuration.Diagnostics;
+using Etcd.Configuration.Effects;
 using Etcd.Configuration.Management;
 using Etcd.Configuration.Mapping;
 using Etcd.Configuration.Reading;
@@ -15,7 +16,8 @@ namespace Etcd.Configuration.Reporting;
 /// Keeps a provider's latest status in a leased key, in the background, so that reporting never delays or fails a reload.
 /// <para>Key: <c>config-status/{service}/{instance}/{random}</c>; an instance may have several providers. Value:
 /// <c>{"service":"Orders","instance":"host-7","layers":["config/"],"revision":41,"rejectedRevision":42,"reason":"..."}</c>. The last two
-/// properties are null unless a revision is rejected. <c>problem</c> says why the options fail with the revision in use, and <c>rollout</c> is a <see cref="RolloutReport"/>.</para>
+/// properties are null unless a revision is rejected. <c>problem</c> says why the options fail with the revision in use.
+/// <c>rollout</c> is a <see cref="RolloutReport"/>, and <c>effects</c> an <see cref="EffectsReport"/>.</para>
 /// </summary>
 internal sealed class StatusReporter : IAsyncDisposable
 {
@@ -33,11 +35,9 @@ internal sealed class StatusReporter : IAsyncDisposable
     private readonly ILogger _log;
     private readonly string _key;
     private readonly CancellationTokenSource _stopping = new();
-    private readonly Channel<EtcdInstanceReport> _latest =
-        Channel.CreateBounded<EtcdInstanceReport>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropOldest });
-
+    private readonly Channel<bool> _bell = Channel.CreateBounded<bool>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
     private readonly Task _running;
-    private EtcdInstanceReport _reported;
+    private volatile EtcdInstanceReport _reported;
 
     public StatusReporter(IEtcdClient client, EtcdConfigurationSource source, ILogger log)
     {
@@ -54,6 +54,16 @@ internal sealed class StatusReporter : IAsyncDisposable
     }
 
     public string ProviderId { get; } = Guid.NewGuid().ToString("N")[..8];
+
+    /// <summary>Called just before each write, so that effects travel with the status.</summary>
+    public Func<EffectsReport?>? DescribeEffects { private get; set; }
+
+    /// <summary>Writes the report again if it has changed. Nothing is reported before the first status.</summary>
+    public void Reconsider()
+    {
+        if (_reported.Revision >= 0)
+            _bell.Writer.TryWrite(true);
+    }
 
     /// <summary>Queues a status.</summary>
     /// <param name="revision">The revision in use.</param>
@@ -75,18 +85,18 @@ internal sealed class StatusReporter : IAsyncDisposable
 
     private void Queue(Func<EtcdInstanceReport, EtcdInstanceReport> change)
     {
-        lock (_latest)
+        lock (_bell)
         {
             (EtcdInstanceReport before, _reported) = (_reported, change(_reported));
-            // Nothing is reported before the first status.
-            if (_reported != before && _reported.Revision >= 0)
-                _latest.Writer.TryWrite(_reported);
+            if (_reported != before)
+                Reconsider();
         }
     }
 
     private async Task RunAsync(CancellationToken cancellation)
     {
-        EtcdInstanceReport status = await _latest.Reader.ReadAsync(cancellation).ConfigureAwait(false);
+        await _bell.Reader.WaitToReadAsync(cancellation).ConfigureAwait(false);
+        string? written = null;
         EtcdSession? session = null;
         try
         {
@@ -96,15 +106,18 @@ internal sealed class StatusReporter : IAsyncDisposable
                 {
                     session ??= await _client.Leases.CreateSessionAsync(TimeToLive, cancellation).ConfigureAwait(false);
                     using var leased = CancellationTokenSource.CreateLinkedTokenSource(cancellation, session.LostToken);
-                    status = _latest.Reader.TryRead(out EtcdInstanceReport? newer) ? newer : status;
+                    _bell.Reader.TryRead(out _);
+                    EtcdInstanceReport status = _reported with { Effects = DescribeEffects?.Invoke() };
                     string json = JsonSerializer.Serialize(status, SettingsJson.Stored.EtcdInstanceReport);
-                    await _client.Kv.PutAsync(_key, json, new EtcdPutOptions { Lease = session.LeaseId }, leased.Token).ConfigureAwait(false);
-                    failures = 0;
-                    await _latest.Reader.WaitToReadAsync(leased.Token).ConfigureAwait(false);
+                    if (json != written)
+                        await _client.Kv.PutAsync(_key, json, new EtcdPutOptions { Lease = session.LeaseId }, leased.Token).ConfigureAwait(false);
+                    (written, failures) = (json, 0);
+                    await _bell.Reader.WaitToReadAsync(leased.Token).ConfigureAwait(false);
                     await Task.Delay(Delay, _source.TimeProvider, leased.Token).ConfigureAwait(false);
                 }
                 catch (Exception e) when (!cancellation.IsCancellationRequested)
                 {
+                    written = null;
                     // Other failures keep the lease: an instance that dropped off the list would no longer be waited for.
                     if (session is not null && (session.IsLost || e is EtcdLeaseNotFoundException))
                     {

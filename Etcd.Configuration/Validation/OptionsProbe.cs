@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using Etcd.Configuration.Effects;
 using Etcd.Configuration.Mapping;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
@@ -47,7 +48,7 @@ internal abstract class OptionsProbe
             {
                 // Resolved outside the trial, so that no singleton is constructed from the candidate.
                 factory = services.GetRequiredService<IOptionsFactory<T>>();
-                validators = [.. services.GetServices<IValidateOptions<T>>()];
+                validators = [.. services.GetServices<IValidateOptions<T>>().Where(static validator => !OptionsBinding.IsHook(validator))];
                 names = [.. NamesIn(services).Distinct()];
             }
             catch (Exception e) when (e is not ObjectDisposedException)

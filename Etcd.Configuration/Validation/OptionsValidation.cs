@@ -1,4 +1,5 @@
 using Etcd.Configuration.Diagnostics;
+using Etcd.Configuration.Effects;
 using Etcd.Configuration.Flags;
 using Etcd.Configuration.Mapping;
 using Etcd.Configuration.Rollouts.Instance;
@@ -63,6 +64,11 @@ internal sealed class OptionsValidation
 
     public bool RunsCandidate => Array.Exists(_providers, static provider => provider.Status.RolloutId is not null);
 
+    /// <summary>Whether <c>IOptions</c> keeps an instance that is created now; see <see cref="OptionsCaches"/>.</summary>
+    public bool KeepsOptions => !(_rejects && (Trial.IsRunning || RunsCandidate));
+
+    public bool IsRoot(IServiceProvider services) => services == _services;
+
     /// <summary>Makes the providers reject invalid revisions.</summary>
     public static void AddRejecting(IServiceCollection registrations)
     {
@@ -86,6 +92,7 @@ internal sealed class OptionsValidation
         registrations.AddSingleton(services => new OptionsValidation(services, registrations));
         registrations.TryAddSingleton<EtcdRolloutSignals>();
         registrations.AddSingleton(static services => new HostHealth(services, services.GetRequiredService<EtcdRolloutSignals>()));
+        OptionsBinding.AddTo(registrations);
         registrations.Insert(0, ServiceDescriptor.Singleton(typeof(IConfigureOptions<>), typeof(BeforeBinding<>)));
     }
 

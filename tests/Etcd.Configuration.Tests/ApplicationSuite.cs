@@ -18,7 +18,8 @@ public abstract class ApplicationSuite(OurEtcd etcd) : ConfigurationSuite, IClas
 
     protected string[] Logged(int id) => [.. Log.GetSnapshot().Where(r => r.Id.Id == id && r.Category == "Etcd.Configuration").Select(static r => r.Message)];
 
-    protected WebApplication Build(Action<WebApplicationBuilder> configure, Action<EtcdConfigurationSource>? configureSource = null)
+    protected WebApplication Build(
+        Action<WebApplicationBuilder> configure, Action<EtcdConfigurationSource>? configureSource = null, Action<WebApplicationBuilder>? afterSource = null)
     {
         WebApplicationBuilder builder = WebApplication.CreateSlimBuilder(["--hostBuilder:reloadConfigOnChange=false", "--urls=http://127.0.0.1:0"]);
         builder.Logging.ClearProviders();
@@ -30,6 +31,7 @@ public abstract class ApplicationSuite(OurEtcd etcd) : ConfigurationSuite, IClas
             configureSource?.Invoke(source);
         });
         Keep(builder.Configuration.GetEtcdProviders().Single());
+        afterSource?.Invoke(builder);
         return Keep(builder.Build());
     }
 

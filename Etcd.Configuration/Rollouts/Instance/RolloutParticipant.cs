@@ -21,6 +21,9 @@ internal interface ICandidateTarget
     /// <returns>A null state if it does not fit the current settings, which may be older or newer than it.</returns>
     Task<(CandidateState? State, string? Reason)> CheckAsync(Candidate candidate, CancellationToken cancellation);
 
+    /// <summary>Fills in what the offered candidate does in this instance.</summary>
+    RolloutReport WithEffects(RolloutReport report);
+
     /// <summary>Goes back to the current settings.</summary>
     /// <param name="mayBeCommitted">Whether to read the settings first, so that a committed candidate stays in effect without a gap.</param>
     /// <param name="cancellation">Cancels the call.</param>
@@ -145,7 +148,7 @@ internal sealed class RolloutParticipant(
         }
         else if (state is not null)
         {
-            _report = _report with { Id = candidate.Id, State = state.Value };
+            _report = target.WithEffects(_report with { Id = candidate.Id, State = state.Value });
             if (_isSampled)
                 _report = _report with { WorseChecks = await FindWorseChecksAsync(sampler, timeout, cancellation).ConfigureAwait(false), Sample = _report.Sample + 1 };
             _report = sampler.WithSignals(_report);
