@@ -55,6 +55,7 @@ public abstract partial class SettingsStoreSuite
 
         Assert.Equal("Raw|Json|", Names(rollout));
         Assert.Contains(Prefix + "Limit", rollout.Rejected[0].Reason);
+        Assert.Equal(["not read", "unknown (the change was rejected)"], rollout.Effects.Select(static effect => effect.Description));
         Assert.Equal("Json,Raw||", Names(await Store.WaitForRolloutAsync(await RevertAsync(typo.Revision), Patience, Token)));
     }
 
