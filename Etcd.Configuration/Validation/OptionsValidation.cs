@@ -1,4 +1,5 @@
 using Etcd.Configuration.Diagnostics;
+using Etcd.Configuration.Effects;
 using Etcd.Configuration.Flags;
 using Etcd.Configuration.Mapping;
 using Etcd.Configuration.Rollouts.Instance;
@@ -63,6 +64,11 @@ internal sealed class OptionsValidation
 
     public bool RunsCandidate => Array.Exists(_providers, static provider => provider.Status.RolloutId is not null);
 
+    /// <summary>Whether <c>IOptions</c> keeps an instance that is created now; see <see cref="OptionsCaches"/>.</summary>
+    public bool KeepsOptions => !(_rejects && (Trial.IsRunning || RunsCandidate));
+
+    public bool IsRoot(IServiceProvider services) => services == _services;
+
     /// <summary>Makes the providers reject invalid revisions.</summary>
     public static void AddRejecting(IServiceCollection registrations)
     {
@@ -85,7 +91,8 @@ internal sealed class OptionsValidation
             return;
         registrations.AddSingleton(services => new OptionsValidation(services, registrations));
         registrations.TryAddSingleton<EtcdRolloutSignals>();
-        registrations.AddSingleton(static services => new HostHealth(services, services.GetRequiredService<EtcdRolloutSignals>()));
+        OptionsBinding.AddTo(registrations);
+        HostHealth.AddTo(registrations);
         registrations.Insert(0, ServiceDescriptor.Singleton(typeof(IConfigureOptions<>), typeof(BeforeBinding<>)));
     }
 
@@ -105,7 +112,7 @@ internal sealed class OptionsValidation
             if (_rejects)
                 Validate(providers, WithFlags(check), isBuilt, health);
             else
-                Array.ForEach(providers, provider => provider.ProtectFile(check, isBuilt, health));
+                Array.ForEach(providers, provider => provider.Startup.ProtectFile(check, isBuilt, health));
         }
         finally
         {
@@ -117,9 +124,9 @@ internal sealed class OptionsValidation
     {
         // Options may span providers, so each gets to fall back before any of them fails the start.
         foreach (EtcdConfigurationProvider provider in providers)
-            Fallbacks += provider.FallBackIfInvalid(check) ? 1 : 0;
+            Fallbacks += provider.Startup.FallBackIfInvalid(check) ? 1 : 0;
         foreach (EtcdConfigurationProvider provider in isBuilt ? providers : [])
-            Fallbacks += provider.StartValidating(check, health) ? 1 : 0;
+            Fallbacks += provider.Startup.StartValidating(check, health) ? 1 : 0;
         if (isBuilt)
             WarnOfAsyncValidators();
     }

@@ -17,6 +17,13 @@ internal interface ICandidateTarget
     /// <returns>A null state if it does not fit the current settings, which may be older or newer than it.</returns>
     Task<(CandidateState? State, string? Reason)> OfferAsync(Candidate candidate, Action? beforeUse, CancellationToken cancellation);
 
+    /// <summary>Validates a candidate over the stored settings, also while another one runs. It changes and remembers nothing.</summary>
+    /// <returns>A null state if it does not fit the current settings, which may be older or newer than it.</returns>
+    Task<(CandidateState? State, string? Reason)> CheckAsync(Candidate candidate, CancellationToken cancellation);
+
+    /// <summary>Fills in what the offered candidate does in this instance.</summary>
+    RolloutReport WithEffects(RolloutReport report);
+
     /// <summary>Goes back to the current settings.</summary>
     /// <param name="mayBeCommitted">Whether to read the settings first, so that a committed candidate stays in effect without a gap.</param>
     /// <param name="cancellation">Cancels the call.</param>
@@ -61,6 +68,8 @@ internal sealed class RolloutParticipant(
             return;
         }
 
+        // A canary whose report vanishes was scaled in. One that stops because of a failure must look like a crash.
+        reporter.KeepsReport = () => _sampler?.FailedWorker is not null;
         await Task.WhenAll(_feed.WatchAsync(cancellation), FollowAsync(cancellation)).ConfigureAwait(false);
     }
 
@@ -84,6 +93,8 @@ internal sealed class RolloutParticipant(
                 await RefuseAsync($"Trying it failed with {e.GetType()}.", cancellation).ConfigureAwait(false);
             }
 
+            if (IsRunning && _sampler?.FailedWorker is { } worker)
+                await RefuseAsync($"Its background service {worker} has failed.", cancellation).ConfigureAwait(false);
             if (IsRunning && _clock.GetElapsedTime(_confirmedAt) >= _candidate!.Patience)
                 await RefuseAsync("It lost contact with etcd, and went back to the current settings.", cancellation).ConfigureAwait(false);
 
@@ -141,7 +152,7 @@ internal sealed class RolloutParticipant(
         }
         else if (state is not null)
         {
-            _report = _report with { Id = candidate.Id, State = state.Value };
+            _report = target.WithEffects(_report with { Id = candidate.Id, State = state.Value });
             if (_isSampled)
                 _report = _report with { WorseChecks = await FindWorseChecksAsync(sampler, timeout, cancellation).ConfigureAwait(false), Sample = _report.Sample + 1 };
             _report = sampler.WithSignals(_report);
