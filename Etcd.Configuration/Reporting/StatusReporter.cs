@@ -49,6 +49,7 @@ internal sealed class StatusReporter : IAsyncDisposable
         _reported = new(source.ReportAs!, instance, [.. source.SelectKeys().Select(selection => selection.Layer)], Revision: -1)
         {
             Rollout = RolloutReport.Of(ProviderId) with { Obstacle = source.ReloadOnChange ? null : "reloading is off" },
+            Checks = [],
         };
         _running = source.TimeProvider.Track(() => RunAsync(_stopping.Token));
     }
@@ -78,6 +79,9 @@ internal sealed class StatusReporter : IAsyncDisposable
 
     /// <summary>Queues the provider's part in rollouts.</summary>
     public void Report(RolloutReport rollout) => Queue(report => report with { Rollout = rollout });
+
+    /// <summary>Queues the provider's verdicts on checks; null if it cannot read their requests.</summary>
+    public void Report(CheckVerdict[]? checks) => Queue(report => report with { Checks = checks });
 
     /// <summary>Revokes the lease, which deletes the report, or else leaves it to expire. May be called more than once.</summary>
     public async ValueTask DisposeAsync()

@@ -70,7 +70,8 @@ internal sealed class RolloutParticipant(
 
         // A canary whose report vanishes was scaled in. One that stops because of a failure must look like a crash.
         reporter.KeepsReport = () => _sampler?.FailedWorker is not null;
-        await Task.WhenAll(_feed.WatchAsync(cancellation), FollowAsync(cancellation)).ConfigureAwait(false);
+        var checks = new CheckResponder(client, layers, target, reporter, _clock);
+        await Task.WhenAll(_feed.WatchAsync(checks, cancellation), checks.RunAsync(cancellation), FollowAsync(cancellation)).ConfigureAwait(false);
     }
 
     private async Task FollowAsync(CancellationToken cancellation)
