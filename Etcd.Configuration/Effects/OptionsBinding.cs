@@ -11,8 +11,8 @@ internal sealed class OptionsBinding
     // Not thread-static: no hook runs if binding throws, and the thread's later work must not count as this binding.
     private static readonly AsyncLocal<OptionsBinding?> Innermost = new();
 
-    private readonly OptionsBinding? _outer = Current;
     private readonly int _thread = Environment.CurrentManagedThreadId;
+    private OptionsBinding? _outer;
     private object? _options;
 
     /// <summary>The binding that runs on this thread, if any.</summary>
@@ -48,9 +48,11 @@ internal sealed class OptionsBinding
 
         public void Configure(T options)
         {
-            bool isKept = validation.IsRoot(services) && (_isForIOptions ??= IsCalledByIOptions()) && validation.KeepsOptions;
+            bool isKept = _isForIOptions is not false && validation.IsRoot(services) && validation.KeepsOptions && (_isForIOptions ??= IsCalledByIOptions());
+            // An open binding of the same type has thrown, and this one repeats it.
+            OptionsBinding? outer = Current is { _options: T } failed ? failed._outer : Current;
             if (isKept || !Trial.IsRunning || Current is not null)
-                Innermost.Value = new OptionsBinding { _options = options, Keeper = isKept ? typeof(T) : null };
+                Innermost.Value = new OptionsBinding { _options = options, _outer = outer, Keeper = isKept ? typeof(T) : null };
         }
     }
 

@@ -143,6 +143,19 @@ public sealed class EffectTests(OurEtcd etcd) : ApplicationSuite(etcd)
     }
 
     [Fact]
+    public async Task A_failed_binding_does_not_claim_later_reads()
+    {
+        int attempts = 0;
+        WebApplication app = await StartAsync(b => b.Services.Configure<List<int>>(_ => ArgumentOutOfRangeException.ThrowIfZero(attempts++)));
+        IOptions<List<int>> options = app.Services.GetRequiredService<IOptions<List<int>>>();
+        Assert.Throws<ArgumentOutOfRangeException>(() => options.Value);
+
+        _ = (options.Value, app.Configuration["Color"]);
+
+        await ExpectAsync(("Color", "red", NotAgain));
+    }
+
+    [Fact]
     public async Task A_document_is_judged_by_the_settings_that_changed()
     {
         await PutAsync("Shop", """{"Limit":1,"Unused":1}""");

@@ -68,7 +68,7 @@ internal sealed class ChangeOutput(bool showsSecrets)
         }),
     };
 
-    private void Print(ByteOutput output, EtcdRunningRollout rollout, string note)
+    public void Print(ByteOutput output, EtcdRunningRollout rollout, string note)
     {
         EtcdRolloutProgress progress = rollout.Progress;
         output.WriteLine(ProgressOutput.Plain($"{rollout}  {progress.Comment}").TrimEnd());
@@ -77,7 +77,7 @@ internal sealed class ChangeOutput(bool showsSecrets)
             output.WriteLine("  " + LineOf(change));
     }
 
-    private void WriteRollout(GoJson json, EtcdRunningRollout rollout)
+    public void WriteRollout(GoJson json, EtcdRunningRollout rollout)
     {
         ProgressOutput.Write(json, rollout.Progress);
         json.Text("prefix", rollout.Prefix ?? "");

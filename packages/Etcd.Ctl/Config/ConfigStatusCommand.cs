@@ -7,12 +7,12 @@ namespace Etcd.Ctl.Config;
 
 /// <summary><c>config status PREFIX</c>.</summary>
 internal sealed class ConfigStatusCommand()
-    : ConfigCommand("status <prefix>", "Shows the revision that each instance runs; fails if one rejected the settings or fails with them", arguments: 1)
+    : ConfigCommand("status <prefix>", "Shows what each instance runs, and what is in effect; fails if one rejected the settings or fails with them", arguments: 1)
 {
     protected override async Task RunAsync(Invocation call, ServerConnection server, EtcdSettingsStore store, CancellationToken cancellation)
     {
         EtcdRollout rollout = await store.GetRolloutAsync(cancellation);
-        server.Answer(RolloutOutput.Of(rollout, listsApplied: true));
+        server.Answer(RolloutOutput.OfStatus(rollout, await store.GetRunningRolloutsAsync(cancellation)));
         if (rollout.Rejected.Count + rollout.Failing.Count > 0)
             throw new CommandFailedException(ExitCodes.Error);
         if (rollout.Total == 0)

@@ -13,7 +13,7 @@ internal abstract class ConfigWriteCommand : ConfigCommand
     private readonly Flag<bool> _dryRun = Flag.Switch("dry-run", "show the changes without writing them");
     private readonly Flag<string> _author = NewAuthorFlag();
     private readonly Flag<string> _comment = Flag.Text("comment", "comment for the history", letter: 'm');
-    private readonly Flag<bool> _wait = Flag.Switch("wait", "fail unless all reporting instances apply the change");
+    private readonly Flag<bool> _wait = Flag.Switch("wait", "fail unless all reporting instances accept the change, and show what is in effect");
     private readonly Flag<TimeSpan> _waitTimeout = Flag.Duration("wait-timeout", "timeout for --wait", TimeSpan.FromSeconds(30));
     private readonly Flag<bool> _showSecrets = ChangeOutput.NewShowSecretsFlag();
     private readonly RolloutFlags _rollout = new();
@@ -80,6 +80,9 @@ internal abstract class ConfigWriteCommand : ConfigCommand
             result = await store.ApplyAsync(plan, author, comment, cancellation);
             ChangeOutput.Warn(call, result.Warnings.Except(plan.Warnings));
             server.Answer(output.Of(review, result));
+            // Only for people: some pipelines fail on any output to stderr.
+            if (result.Changes.Count > 0 && !call.Get(_wait) && call.Terminal.IsOfProcess && !Console.IsErrorRedirected)
+                call.Terminal.Error.WriteLine($"Stored. To see what is in effect: {ProgramLine.Of(call)} config status {ShellWord.Of(store.Prefix)}");
         }
         else
         {
@@ -92,7 +95,7 @@ internal abstract class ConfigWriteCommand : ConfigCommand
             return;
 
         EtcdRollout rollout = await store.WaitForRolloutAsync(result, call.Get(_waitTimeout), cancellation);
-        server.Answer(RolloutOutput.Of(rollout, listsApplied: false));
+        server.Answer(RolloutOutput.OfWait(rollout));
         if (!rollout.IsComplete)
             throw new CommandFailedException(ExitCodes.Error, RolloutOutput.FailureOf(rollout) + await UndoHintAsync(call, store, result, rollout, cancellation));
     }

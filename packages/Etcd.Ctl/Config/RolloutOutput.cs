@@ -4,22 +4,43 @@ using Etcd.Ctl.Keys;
 
 namespace Etcd.Ctl.Config;
 
-/// <summary>Prints which instances applied the settings.</summary>
+/// <summary>Prints which instances applied the settings, and what the keys do there.</summary>
 internal static class RolloutOutput
 {
-    public static Answer Of(EtcdRollout rollout, bool listsApplied) => new()
+    private static readonly ChangeOutput Masked = new(showsSecrets: false);
+
+    public static Answer OfWait(EtcdRollout rollout) => Of(rollout, [], listsApplied: false, FaultOf(rollout)
+        ?? (rollout.IsComplete ? null : rollout.Total == 0 ? EtcdSettingsFailure.NoInstances : EtcdSettingsFailure.Timeout));
+
+    public static Answer OfStatus(EtcdRollout rollout, IReadOnlyList<EtcdRunningRollout> running) => Of(rollout, running, listsApplied: true, FaultOf(rollout));
+
+    private static EtcdSettingsFailure? FaultOf(EtcdRollout rollout) =>
+        rollout.Failing.Count > 0 ? EtcdSettingsFailure.Unhealthy : rollout.Rejected.Count > 0 ? EtcdSettingsFailure.Rejected : null;
+
+    private static Answer Of(EtcdRollout rollout, IReadOnlyList<EtcdRunningRollout> running, bool listsApplied, EtcdSettingsFailure? failure) => new()
     {
         Simple = output =>
         {
+            foreach (EtcdRunningRollout gradual in running)
+                Masked.Print(output, gradual, "not committed yet");
             foreach (EtcdInstanceReport report in listsApplied ? rollout.Applied : [])
                 output.WriteLine(LineOf(report));
+            foreach (EtcdInstanceReport report in listsApplied ? rollout.NeedsRestart : [])
+                output.WriteLine($"{LineOf(report)}, waiting for a restart");
             foreach (EtcdInstanceReport report in rollout.Pending)
                 output.WriteLine($"{LineOf(report)}, pending");
             foreach (EtcdInstanceReport report in rollout.Rejected)
                 output.WriteLine($"{LineOf(report)}, rejected {report.RejectedRevision}: {ReasonOf(report)}");
             foreach (EtcdInstanceReport report in rollout.Failing)
                 output.WriteLine($"{LineOf(report)}, and fails with it: {KeyText.Of(report.Problem!)}");
-            output.WriteLine($"{rollout.Applied.Count} of {rollout.Total} instances applied");
+            foreach (EtcdInstanceReport report in rollout.Stopped)
+                output.WriteLine($"{NameOf(report)}: stopped");
+            foreach (EtcdInstanceReport report in rollout.Vanished)
+                output.WriteLine($"{NameOf(report)}: vanished, and may still run revision {report.Revision}");
+            foreach (EtcdKeyEffect effect in rollout.Total == 0 ? [] : rollout.Effects)
+                output.WriteLine(EffectOutput.LineOf(effect));
+            string waiting = rollout.NeedsRestart.Count == 0 ? "" : $", {rollout.NeedsRestart.Count} waiting for a restart";
+            output.WriteLine($"{rollout.Applied.Count} of {rollout.Total} instances applied{waiting}");
         },
         Json = json => json.Object(null, () =>
         {
@@ -27,6 +48,12 @@ internal static class RolloutOutput
             json.List("pending", rollout.Pending, WriteReport, always: true);
             json.List("rejected", rollout.Rejected, WriteReport, always: true);
             json.List("failing", rollout.Failing, WriteReport);
+            json.List("needs_restart", rollout.NeedsRestart, WriteReport);
+            json.List("stopped", rollout.Stopped, WriteReport);
+            json.List("vanished", rollout.Vanished, WriteReport);
+            json.List("effects", rollout.Effects, EffectOutput.Write);
+            json.List("running_rollouts", running, Masked.WriteRollout);
+            FailureOutput.Write(json, failure);
         }),
     };
 
@@ -34,12 +61,14 @@ internal static class RolloutOutput
     {
         { Failing: [var first, ..] } => $"{rollout.Failing.Count} of {rollout.Total} instances use the settings, and fail with them: {KeyText.Of(first.Problem!)}",
         { Rejected: [var first, ..] } => $"{rollout.Rejected.Count} of {rollout.Total} instances rejected the settings: {ReasonOf(first)}",
+        { Vanished.Count: > 0 } => $"{rollout.Vanished.Count} of {rollout.Total} instances vanished, and may still use the earlier settings",
         { Total: 0 } => "no instance reports these settings; check the prefix, and set ReportStatus in the application",
         _ => $"timed out waiting for {rollout.Pending.Count} of {rollout.Total} instances",
     };
 
-    private static string LineOf(EtcdInstanceReport report) =>
-        $"{KeyText.Of(report.Service)} {KeyText.Of(report.Instance)}: runs revision {report.Revision}";
+    private static string NameOf(EtcdInstanceReport report) => $"{KeyText.Of(report.Service)} {KeyText.Of(report.Instance)}";
+
+    private static string LineOf(EtcdInstanceReport report) => $"{NameOf(report)}: runs revision {report.Revision}";
 
     private static string ReasonOf(EtcdInstanceReport report) => KeyText.Of(report.Reason ?? "");
 

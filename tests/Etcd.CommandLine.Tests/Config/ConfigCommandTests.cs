@@ -74,13 +74,28 @@ public sealed class ConfigCommandTests : IAsyncLifetime
         Assert.Contains("no instance reports", await RunAsync(1, $"{Import} --wait", "Limit=1"));
         await RunAsync(0, Report + "}");
         Assert.EndsWith("1 of 1 instances applied\n", await RunAsync(0, $"{Import} --wait", "Limit=1"));
-        Assert.Equal("Shop a: runs revision 2\n1 of 1 instances applied\n", await RunAsync(0, "config status app"));
+        Assert.Equal(
+            "Shop a: runs revision 2\napp/Db/Password: unknown (the instance does not report effects) on Shop a\n"
+            + "app/Limit: unknown (the instance does not report effects) on Shop a\n1 of 1 instances applied\n",
+            await RunAsync(0, "config status app"));
         Assert.Matches("(?s)pending.*timed out.*config revert app/ 4\n", await RunAsync(1, $"{Import} --wait --wait-timeout 1ms", "Limit=500"));
 
         await RunAsync(0, Report + ""","rejectedRevision":4,"reason":"Range"}""");
         Assert.Contains("1 of 1 instances rejected the settings: Range", await RunAsync(1, $"{Import} --wait", "Limit=500"));
         Assert.StartsWith("Shop a: runs revision 2, rejected 4: Range\n", await RunAsync(1, "config status app"));
-        Assert.Contains("\"rejected_revision\":4", await RunAsync(1, "config status app -w json"));
+        Assert.Matches("\"rejected_revision\":4.*\"failure\":\"rejected\"", await RunAsync(1, "config status app -w json"));
+    }
+
+    [Fact]
+    public async Task A_value_that_waits_for_a_restart_is_not_called_applied()
+    {
+        await RunAsync(0, """put config-status/Shop/a/1 {"service":"Shop","instance":"a","layers":["app/"],"revision":4,"effects":{"keys":"""
+            + """{"app/Limit":{"effect":"NeedsRestart","detail":"IOptions<Shop>"}}}}""");
+
+        Assert.EndsWith(
+            "app/Color: in effect on Shop a\napp/Limit: waiting for a restart (IOptions<Shop>) on Shop a\n0 of 1 instances applied, 1 waiting for a restart\n",
+            await RunAsync(0, $"{Import} --wait", "Limit=2\nColor=red"));
+        Assert.Matches("""^{"applied":\[\].*"needs_restart":\[{.*"key":"app/Limit","effect":"needs_restart",""", await RunAsync(0, "config status app -w json"));
     }
 
     [Fact]
