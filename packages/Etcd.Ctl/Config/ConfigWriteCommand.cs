@@ -13,7 +13,7 @@ internal abstract class ConfigWriteCommand : ConfigCommand
     private readonly Flag<bool> _dryRun = Flag.Switch("dry-run", "show the changes without writing them");
     private readonly Flag<string> _author = NewAuthorFlag();
     private readonly Flag<string> _comment = Flag.Text("comment", "comment for the history", letter: 'm');
-    private readonly Flag<bool> _wait = Flag.Switch("wait", "fail unless all reporting instances apply the change");
+    private readonly Flag<bool> _wait = Flag.Switch("wait", "fail unless all reporting instances accept the change, and show what is in effect");
     private readonly Flag<TimeSpan> _waitTimeout = Flag.Duration("wait-timeout", "timeout for --wait", TimeSpan.FromSeconds(30));
     private readonly Flag<bool> _showSecrets = ChangeOutput.NewShowSecretsFlag();
     private readonly RolloutFlags _rollout = new();
@@ -39,6 +39,8 @@ internal abstract class ConfigWriteCommand : ConfigCommand
 
     protected abstract string DefaultComment(Invocation call);
 
+    protected virtual bool KeepsManualEdits(Invocation call) => false;
+
     protected sealed override async Task RunAsync(Invocation call, ServerConnection server, EtcdSettingsStore store, CancellationToken cancellation)
     {
         if (call.Has(_waitTimeout) && !call.Get(_wait))
@@ -51,13 +53,22 @@ internal abstract class ConfigWriteCommand : ConfigCommand
 
         var output = new ChangeOutput(call.Get(_showSecrets));
         EtcdSettingsPlan plan = await PlanAsync(call, store, cancellation);
-        ChangeOutput.Warn(call, plan);
+        PlanReview review = await PlanReview.ReadAsync(call, store, plan, KeepsManualEdits(call), listsRollouts: isCheck || call.Get(_dryRun), cancellation);
+        if (KeepsManualEdits(call) && review.Overwritten.Count > 0)
+        {
+            server.Answer(output.Of(review));
+            throw new EtcdConfigurationException("Nothing was written: the file overwrites manual edits. Copy them into the file, or omit --if-no-manual-edits.")
+            {
+                Failure = EtcdSettingsFailure.ManualEdits,
+            };
+        }
+
         // A missing permission on the reports should fail the command before it writes.
         if (call.Get(_wait))
             await store.GetInstancesAsync(cancellation);
         if (call.Get(_dryRun))
         {
-            server.Answer(output.Of(plan));
+            server.Answer(output.Of(review));
             return;
         }
 
@@ -67,21 +78,24 @@ internal abstract class ConfigWriteCommand : ConfigCommand
         if (gradual is null)
         {
             result = await store.ApplyAsync(plan, author, comment, cancellation);
-            server.Answer(output.Of(result));
+            ChangeOutput.Warn(call, result.Warnings.Except(plan.Warnings));
+            server.Answer(output.Of(review, result));
+            // Only for people: some pipelines fail on any output to stderr.
+            if (result.Changes.Count > 0 && !call.Get(_wait) && call.Terminal.IsOfProcess && !Console.IsErrorRedirected)
+                call.Terminal.Error.WriteLine($"Stored. To see what is in effect: {ProgramLine.Of(call)} config status {ShellWord.Of(store.Prefix)}");
         }
         else
         {
-            server.Answer(output.Of(plan));
+            server.Answer(output.Of(review));
             gradual = gradual with { OnProgress = new ProgressOutput(call, server).Show };
             result = new(await RollOutAsync(stop => isCheck ? store.CheckAsync(plan, author, gradual, stop) : store.RollOutAsync(plan, author, comment, gradual, stop), cancellation), plan.Changes);
         }
-
 
         if (!call.Get(_wait))
             return;
 
         EtcdRollout rollout = await store.WaitForRolloutAsync(result, call.Get(_waitTimeout), cancellation);
-        server.Answer(RolloutOutput.Of(rollout, listsApplied: false));
+        server.Answer(RolloutOutput.OfWait(rollout));
         if (!rollout.IsComplete)
             throw new CommandFailedException(ExitCodes.Error, RolloutOutput.FailureOf(rollout) + await UndoHintAsync(call, store, result, rollout, cancellation));
     }
