@@ -77,7 +77,7 @@ public sealed class PipelineTests : ConfigurationSuite
         var editor = new EtcdSettingsStore(root, "config/", Time);
         var ci = new EtcdSettingsStore(NewClient(await AddUserAsync(root, "ci", ["config/", "config-status/"], ["config@rollout/doc@check"])), "config/", Time);
         IConfigurationRoot instance = Build(
-            static source => RejectPink(source.AddKey("config/doc")),
+            static source => RejectPink(source.AddKey("config/doc", section: "Color")),
             await AddUserAsync(root, "app", ["config/doc", "config@rollout/doc@candidate"], ["config-status/"]));
         await UntilAsync(async () => (await editor.GetInstancesAsync(Token)).Count == 1);
         const string Pink = "doc=pink", Blue = "doc=blue";
