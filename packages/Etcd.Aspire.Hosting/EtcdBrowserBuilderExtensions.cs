@@ -36,6 +36,7 @@ public static class EtcdBrowserBuilderExtensions
             .WithHttpEndpoint(name: EtcdBrowserResource.EndpointName, isProxied: false)
             .WithArgs([.. arguments])
             .WithArgs("--listen", ReferenceExpression.Create($"http://localhost:{resource.PrimaryEndpoint.Property(EndpointProperty.TargetPort)}"))
+            .WithArgs("--cluster-name", cluster.Resource.Name)
             // Not as an argument, which others on this machine could read: it has the password. A callback sees later With calls too.
             .WithEnvironment(context => context.EnvironmentVariables["ConnectionStrings__etcd"] = cluster.Resource.OwnConnectionString)
             .WithEnvironment("DOTNET_ROOT", PackagedProgram.DotnetRoot)

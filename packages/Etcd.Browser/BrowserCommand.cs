@@ -42,6 +42,11 @@ internal sealed class BrowserCommand : RootCommand
         AllowMultipleArgumentsPerToken = true,
     };
 
+    private readonly Option<string?> _clusterName = new("--cluster-name")
+    {
+        Description = "name to show in the header, such as production (default: the first endpoint's host and port)",
+    };
+
     public BrowserCommand()
         : base("A web UI for browsing and editing an etcd store.")
     {
@@ -52,6 +57,7 @@ internal sealed class BrowserCommand : RootCommand
         Add(_keyFile);
         Add(_listen);
         Add(_names);
+        Add(_clusterName);
         // The parser would quote them all, including the value of a misspelled --user.
         TreatUnmatchedTokensAsErrors = false;
         SetAction(RunAsync);
@@ -60,9 +66,9 @@ internal sealed class BrowserCommand : RootCommand
     /// <summary>Reads the options, or says what is wrong with them.</summary>
     internal BrowserOptions? Read(ParseResult values, out string? problem)
     {
-        // A list takes the words after it, including options that do not exist.
+        // An option takes the words after it, including options that do not exist.
         string? unknown = Split(values.GetValue(_endpoints)).Concat(Split(values.GetValue(_names))).Concat(values.UnmatchedTokens)
-            .FirstOrDefault(static word => word.StartsWith('-'));
+            .Append(values.GetValue(_clusterName) ?? "").FirstOrDefault(static word => word.StartsWith('-'));
         problem = unknown is not null ? $"Unrecognized option '{Redaction.OfUnknown(unknown)}'. See --help."
             : values.UnmatchedTokens.Count > 0 ? "An argument belongs to no option. See --help."
             : null;
@@ -86,7 +92,13 @@ internal sealed class BrowserCommand : RootCommand
             return null;
         }
 
-        return new BrowserOptions { Store = store, Listen = values.GetValue(_listen)!, HostNames = [.. Split(values.GetValue(_names))] };
+        return new BrowserOptions
+        {
+            Store = store,
+            Listen = values.GetValue(_listen)!,
+            HostNames = [.. Split(values.GetValue(_names))],
+            ClusterName = values.GetValue(_clusterName) is { Length: > 0 } name ? name : store.Endpoints[0].Split("://")[^1].TrimEnd('/'),
+        };
     }
 
     private static IEnumerable<string> Split(string[]? lists) =>

@@ -10,6 +10,9 @@ internal sealed record BrowserOptions
     /// <summary>How to reach the store. A user in it is everybody's who opens the page.</summary>
     public required EtcdClientOptions Store { get; init; }
 
+    /// <summary>The name in the header. etcd itself knows a cluster only by a number.</summary>
+    public string ClusterName { get; init; } = "";
+
     /// <summary>Where the page is.</summary>
     public Uri Listen { get; init; } = new(DefaultListen);
 

@@ -21,6 +21,13 @@ public sealed class BrowserCommandTests
         Assert.Equal(["a.example", "b.example"], options.HostNames);
     }
 
+    [Fact]
+    public void The_cluster_is_named_by_an_option_or_by_its_first_endpoint()
+    {
+        Assert.Equal("production", Read("--cluster-name", "production")!.ClusterName);
+        Assert.Equal("127.0.0.1:1001", Read("--endpoints", "http://127.0.0.1:1001,http://127.0.0.1:1002")!.ClusterName);
+    }
+
     [Theory]
     [InlineData("--user takes name:password. Leave it out to sign in on the page.", "--user", "ann")]
     [InlineData("Tls.CaFile 'none.pem' does not exist.", "--cacert", "none.pem")]
