@@ -71,6 +71,7 @@ await dialog.GetByLabel("Value").FillAsync("-5");
 await dialog.GetByText("Review").ClickAsync();
 await dialog.GetByLabel("Author").FillAsync("ann");
 await dialog.GetByText("Save").ClickAsync();
+await dialog.GetByText("Save anyway").ClickAsync();
 await settings.GetByText("6 of 6 instances rejected").WaitForAsync();
 await SaveAsync(settings, "settings");
 await settings.GetByRole(AriaRole.Button, new() { Name = "Revert" }).First.ClickAsync();

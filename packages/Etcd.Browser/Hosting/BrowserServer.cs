@@ -1,4 +1,5 @@
 using Etcd.Browser.Layout;
+using Etcd.Browser.Settings;
 using Etcd.Browser.Settings.Rollouts;
 using Etcd.Browser.SignIn;
 using Etcd.Browser.Stores;
@@ -30,7 +31,7 @@ internal static class BrowserServer
             .AddFilter("Microsoft.Extensions.Hosting", LogLevel.None);
         builder.Services.AddRazorComponents().AddInteractiveServerComponents().AddHubOptions(static hub => hub.MaximumReceiveMessageSize = MessageBytesMax);
         builder.Services.AddFluentUIComponents();
-        builder.Services.AddSingleton(options).AddSingleton<Sessions>().AddScoped<Store>().AddScoped<LocalTime>();
+        builder.Services.AddSingleton(options).AddSingleton<Sessions>().AddScoped<Store>().AddScoped<LocalTime>().AddScoped<BatchDraft>();
         builder.Services.AddScoped(static page =>
         {
             Store store = page.GetRequiredService<Store>();

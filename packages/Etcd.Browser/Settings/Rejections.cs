@@ -39,7 +39,7 @@ internal static class Rejections
     }
 
     // After a restore, an instance runs a revision of the old store, which means nothing in this one.
-    private static long RevisionOf(EtcdInstanceReport report) => report.RejectedRevision <= report.Revision ? 0 : report.Revision;
+    public static long RevisionOf(EtcdInstanceReport report) => report.RejectedRevision <= report.Revision ? 0 : report.Revision;
 
     private static bool Reads(EtcdInstanceReport report, EtcdEffectiveSetting setting) =>
         report.Layers.Any(layer => layer == "" || Layers.Contains(layer, setting.Item.Key.ToString()));

@@ -1,3 +1,4 @@
+using Etcd.Browser.Settings.Flags;
 using Etcd.Client;
 using Etcd.Configuration;
 using Etcd.Configuration.Mapping;
@@ -21,16 +22,28 @@ public sealed class SettingDraft : Draft
 
     public bool IsNew { get; private init; } = true;
 
+    public override string Subject => Folder + KeyPath.Of(SettingName);
+
     // People type a new setting as a name or as a key. Only in a name, which has a ':', is a slash part of the text.
     private string SettingName => !IsNew ? Name : Name.Contains(':', StringComparison.Ordinal) ? Name.Trim() : KeyPath.ToName(Name.Trim());
 
-    /// <summary>Starts from the current text of the key that holds a setting.</summary>
-    public static async Task<SettingDraft> OfAsync(IEtcdClient client, EtcdEffectiveSetting setting, CancellationToken cancellationToken)
+    public static SettingDraft Of(string folder, EtcdSettingChange change) =>
+        new(folder) { Name = KeyPath.ToName(change.Key[folder.Length..]), _originalText = change.OldValue, Text = change.NewValue, IsNew = false };
+
+    /// <summary>Starts from the text of the key that holds a setting: that in the batch, so that edits of a document add up, or the stored one.</summary>
+    public static async Task<SettingDraft> OfAsync(
+        IEtcdClient client, EtcdEffectiveSetting setting, BatchDraft? batch, CancellationToken cancellationToken)
     {
+        string key = setting.Item.Key.ToString();
+        Draft? waiting = batch?.Edits.Select(static edit => edit.Draft)
+            .FirstOrDefault(other => KeyPath.ToName(other.Subject) == KeyPath.ToName(key));
+        if ((waiting as SettingDraft ?? (waiting as FlagDraft)?.Document) is { Text: not null } earlier)
+            return Of(Layers.FolderOf(setting.Layer), new(key, earlier._originalText, earlier.Text));
+
         var draft = new SettingDraft(Layers.FolderOf(setting.Layer)) { Name = KeyNameOf(setting), Text = null, IsNew = false };
         // A planned deletion yields the text as providers decode it, whatever its encoding.
         EtcdSettingsPlan deletion = await draft.PlanAsync(client, cancellationToken);
-        draft._originalText = deletion.Changes.FirstOrDefault(change => change.Key == setting.Item.Key.ToString())?.OldValue;
+        draft._originalText = deletion.Changes.FirstOrDefault(change => change.Key == key)?.OldValue;
         draft.Text = draft._originalText ?? "";
         return draft;
     }

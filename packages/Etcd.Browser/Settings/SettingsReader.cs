@@ -39,11 +39,12 @@ internal sealed class SettingsReader(IEtcdClient client, IReadOnlyList<string> l
             && last.Settings.SelectMany(RevisionsOf).SequenceEqual(settings.SelectMany(RevisionsOf))
                 ? last.History
                 : await ReadHistoryAsync(cancellationToken);
-        Listing<Instance> instances = await ReadInstancesAsync(cancellationToken);
+        (Listing<Instance> instances, KeyEffects effects) =
+            await ReadInstancesAsync(HistoryItem.LatestOf(history)?.Entry.Changes ?? [], cancellationToken);
         IEnumerable<EtcdInstanceReport> rejecting = instances.Items.Where(static i => i.State == InstanceState.Rejected).Select(static i => i.Report);
         IReadOnlyList<RejectedSetting> rejected = await Rejections.FindAsync(client, source, settings, rejecting, cancellationToken);
         _forgottenAtLast = forgotten;
-        return _last = new(settings, instances, history) { Rejected = rejected, Flags = StoredFlag.In(settings) };
+        return _last = new(settings, instances, history) { Rejected = rejected, Effects = effects, Flags = StoredFlag.In(settings) };
     }
 
     /// <summary>Makes the next read load the history. An aborted rollout adds to it without changing a key.</summary>
@@ -58,16 +59,23 @@ internal sealed class SettingsReader(IEtcdClient client, IReadOnlyList<string> l
             throw new EtcdConfigurationException($"'{prefix}' has more than {keysMax} keys. Choose a narrower layer.");
     }
 
-    private async Task<Listing<Instance>> ReadInstancesAsync(CancellationToken cancellationToken)
+    private async Task<(Listing<Instance>, KeyEffects)> ReadInstancesAsync(IReadOnlyList<EtcdSettingChange> latest, CancellationToken cancellationToken)
     {
+        List<EtcdKeyEffect> effects = [];
         Listing<Instance> found = await ReadFoldersAsync<Instance>(async store =>
         {
             EtcdRollout rollout = await store.GetRolloutAsync(cancellationToken);
+            effects.AddRange(rollout.Effects);
+            // Those lack most deletions.
+            string[] missing = [.. latest.Select(static c => c.Key).Except(effects.Select(static e => e.Key)).Where(key => Layers.Contains(store.Prefix, key))];
+            if (missing.Length > 0)
+                effects.AddRange(await store.GetEffectsAsync(missing, cancellationToken));
             return
             [
                 .. rollout.Failing.Select(static report => new Instance(report, InstanceState.Failing)),
                 .. rollout.Rejected.Select(static report => new Instance(report, InstanceState.Rejected)),
                 .. rollout.Pending.Select(static report => new Instance(report, InstanceState.Pending)),
+                .. rollout.NeedsRestart.Select(static report => new Instance(report, InstanceState.NeedsRestart)),
                 .. rollout.Applied.Select(static report => new Instance(report, InstanceState.Applied)),
             ];
         }, cancellationToken);
@@ -75,7 +83,7 @@ internal sealed class SettingsReader(IEtcdClient client, IReadOnlyList<string> l
             .Where(i => i.Report.Layers.Any(read => read == "" || layers.Any(l => Layers.Contains(l, read) || Layers.Contains(read, l))))
             .OrderBy(static i => i.State)
             .DistinctBy(static i => (i.Report.Service, i.Report.Instance));
-        return found with { Items = [.. worst] };
+        return (found with { Items = [.. worst] }, new(effects));
     }
 
     private async Task<Listing<HistoryItem>> ReadHistoryAsync(CancellationToken cancellationToken)

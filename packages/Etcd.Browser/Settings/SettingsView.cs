@@ -9,13 +9,18 @@ public enum InstanceState
     Failing,
     Rejected,
     Pending,
+    NeedsRestart,
     Applied,
 }
 
 public sealed record Instance(EtcdInstanceReport Report, InstanceState State);
 
 /// <summary>A change, and the folder through which to revert it.</summary>
-public sealed record HistoryItem(string Folder, EtcdSettingsHistoryEntry Entry);
+public sealed record HistoryItem(string Folder, EtcdSettingsHistoryEntry Entry)
+{
+    /// <summary>The newest item that changed settings.</summary>
+    public static HistoryItem? LatestOf(Listing<HistoryItem> history) => history.Items.FirstOrDefault(static item => item.Entry.AbortReason is null);
+}
 
 /// <summary>A change of one setting that is not in effect, because instances rejected a revision that contains it.</summary>
 /// <param name="Stored">The setting in etcd; null if it was deleted.</param>
@@ -24,6 +29,9 @@ public sealed record HistoryItem(string Folder, EtcdSettingsHistoryEntry Entry);
 /// <param name="Instances">How many instances this applies to.</param>
 public sealed record RejectedSetting(EtcdEffectiveSetting? Stored, EtcdEffectiveSetting? InUse, bool IsKnown, int Instances);
 
+/// <summary>A change that this page has saved, and why not all instances checked it first, if they did not.</summary>
+internal sealed record SavedChange(EtcdSettingsResult Result, string? CheckGap);
+
 /// <summary>A list that needs its own permissions, and why it is incomplete if it is.</summary>
 public sealed record Listing<T>(IReadOnlyList<T> Items, string? Problem);
 
@@ -31,6 +39,8 @@ public sealed record Listing<T>(IReadOnlyList<T> Items, string? Problem);
 internal sealed record SettingsView(IReadOnlyList<EtcdEffectiveSetting> Settings, Listing<Instance> Instances, Listing<HistoryItem> History)
 {
     public IReadOnlyList<RejectedSetting> Rejected { get; init; } = [];
+
+    public KeyEffects Effects { get; init; } = KeyEffects.None;
 
     /// <summary>The settings that are feature flags.</summary>
     public IReadOnlyList<StoredFlag> Flags { get; init; } = [];

@@ -40,6 +40,8 @@ public sealed partial class ShopSettingsTests
         await dialog.GetByLabel("Author").FillAsync("ann");
         await dialog.GetByLabel("Comment").FillAsync("Winter sale");
         await dialog.GetByText("Save").ClickAsync();
+        await Expect(dialog.GetByRole(AriaRole.Alert)).ToContainTextAsync("between 1 and 999");
+        await dialog.GetByText("Save anyway").ClickAsync();
 
         foreach (string name in new[] { "orders-0", "orders-1", "orders-2", "scheduler-0", "scheduler-1", "shop" })
             await Expect(browser.Row(name)).ToContainTextAsync(Rejection);

@@ -54,6 +54,8 @@ public sealed class RolloutPageTests(ShownStore store) : IClassFixture<ShownStor
         await Expect(page.OpenDialog).ToContainTextAsync("This change affects 2 instances of shop.");
         await page.GetByLabel("Roll out gradually").CheckAsync();
         await page.GetByLabel("Bake time").FillAsync("3600");
+        await page.GetByLabel("More 4xx responses").CheckAsync();
+        await page.GetByLabel("Expected own signals").FillAsync("payments");
         await page.OpenDialog.GetByLabel("Stages").FillAsync("1,half");
         await page.Button("Start rollout").ClickAsync();
         await Expect(page.OpenDialog.GetByRole(AriaRole.Alert)).ToContainTextAsync("The stage 'half'");
@@ -63,7 +65,12 @@ public sealed class RolloutPageTests(ShownStore store) : IClassFixture<ShownStor
 
         page = await store.OpenAsync("settings?layer=flag/");
         await Expect(Rollout(page)).ToContainTextAsync("1 of 2 instances run the change");
+        await Expect(Rollout(page).Locator("ins:visible")).ToContainTextAsync("On: 30% of checks");
         Assert.Single(_hosts, static host => host.Services.GetRequiredService<IConfiguration>()[Percentage] == "30");
+        await Expect(Rollout(page)).ToContainTextAsync("not judged: 4xx, payments");
+        await page.GetByRole(AriaRole.Switch).ClickAsync();
+        await Expect(page.OpenDialog).ToContainTextAsync("Saving aborts it");
+        await page.Button("Cancel").ClickAsync();
         await page.Button("Promote").ClickAsync();
         await Expect(Rollout(page)).ToContainTextAsync("2 of 2 instances run the change");
         await page.Button("Promote to all").ClickAsync();
@@ -96,6 +103,9 @@ public sealed class RolloutPageTests(ShownStore store) : IClassFixture<ShownStor
         await Expect(Rollout(page)).ToContainTextAsync("1 of 1000 instances run the change");
         await Expect(Rollout(page).Locator("tbody tr")).ToHaveCountAsync(10);
         await Expect(Rollout(page).Locator("tbody tr").First).ToContainTextAsync(Markup);
+        await Expect(Rollout(page).Locator("ins")).ToHaveTextAsync(Markup);
+        await Expect(Rollout(page).GetByText("Reveal")).ToBeVisibleAsync();
+        Assert.DoesNotContain("hunter", await page.ContentAsync(), StringComparison.Ordinal);
         await page.Button("Show all 1000").ClickAsync();
         await Expect(Rollout(page).Locator("tbody tr")).ToHaveCountAsync(1000);
         await Expect(page.Locator("u")).ToHaveCountAsync(0);
@@ -150,7 +160,7 @@ public sealed class RolloutPageTests(ShownStore store) : IClassFixture<ShownStor
     private static async Task<EtcdRolloutProgress> RollOutAsync(ShownStore shown, string prefix)
     {
         var settings = new EtcdSettingsStore(shown.Client, prefix);
-        EtcdSettingsPlan plan = await settings.PlanEditAsync(new Dictionary<string, string?> { [Markup] = Markup }, Cancel);
+        EtcdSettingsPlan plan = await settings.PlanEditAsync(new Dictionary<string, string?> { [Markup] = Markup, ["Password"] = "hunter" }, Cancel);
         return await settings.RollOutAsync(plan, Markup, Markup, new() { Bake = TimeSpan.FromHours(1) }, Cancel);
     }
 

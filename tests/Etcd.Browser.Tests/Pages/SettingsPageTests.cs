@@ -163,6 +163,7 @@ public sealed class SettingsPageTests(ShownStore store) : IClassFixture<ShownSto
         await secured.Client.Auth.GrantPermissionAsync(role, EtcdPermissionType.ReadWrite, EtcdRange.Prefix("config@history/cart/"), null, Cancel);
         await page.Button("Save").ClickAsync();
         await Expect(page.Locator("article b").First).ToHaveTextAsync("ann");
+        await Expect(page.GetByText("without a complete check")).ToContainTextAsync("config-status/");
 
         await secured.Client.Auth.RevokeRoleAsync("ann", role, null, Cancel);
         await Expect(page.GetByText("Access denied")).ToBeVisibleAsync();

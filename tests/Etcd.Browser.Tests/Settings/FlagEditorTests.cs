@@ -97,7 +97,7 @@ public sealed class FlagEditorTests(FlagEditorTests.Member member) : IClassFixtu
         await EditAsync(static flag => flag.Remove(flag.Filters[0]));
         Assert.True(await IsOnAsync());
 
-        FlagDraft deletion = await FlagDraft.OfAsync(_client, await FindAsync(), Cancel);
+        FlagDraft deletion = await FlagDraft.OfAsync(_client, await FindAsync(), null, Cancel);
         deletion.IsDeleted = true;
         await SaveAsync(deletion);
         Assert.Equal(["feature_management:feature_flags:0:id"], (await ExportAsync()).Keys);
@@ -146,7 +146,7 @@ public sealed class FlagEditorTests(FlagEditorTests.Member member) : IClassFixtu
     public async Task Saving_to_a_higher_layer_overrides_the_flag(string json)
     {
         await ImportAsync(json);
-        FlagDraft draft = await FlagDraft.OfAsync(_client, await FindAsync(), Cancel);
+        FlagDraft draft = await FlagDraft.OfAsync(_client, await FindAsync(), null, Cancel);
         (draft.Folder, draft.Flag.IsOn) = ($"higher-{_layer}", false);
 
         await SaveAsync(draft);
@@ -160,7 +160,7 @@ public sealed class FlagEditorTests(FlagEditorTests.Member member) : IClassFixtu
     public async Task A_concurrent_change_of_another_part_of_the_flag_is_noticed()
     {
         await ImportAsync($$"""{"FeatureManagement":{"Beta":{{Dotnet}} } }""");
-        FlagDraft draft = await FlagDraft.OfAsync(_client, await FindAsync(), Cancel);
+        FlagDraft draft = await FlagDraft.OfAsync(_client, await FindAsync(), null, Cancel);
         draft.Flag.Add(FilterKind.Percentage);
 
         await _client.Kv.PutAsync($"{_layer}FeatureManagement/Beta/Owner", "bob", null, Cancel);
@@ -215,7 +215,7 @@ public sealed class FlagEditorTests(FlagEditorTests.Member member) : IClassFixtu
 
     private async Task EditAsync(Action<FlagDefinition> edit)
     {
-        FlagDraft draft = await FlagDraft.OfAsync(_client, await FindAsync(), Cancel);
+        FlagDraft draft = await FlagDraft.OfAsync(_client, await FindAsync(), null, Cancel);
         Assert.Empty((await draft.PlanAsync(_client, Cancel)).Changes);
         edit(draft.Flag);
         await SaveAsync(draft);

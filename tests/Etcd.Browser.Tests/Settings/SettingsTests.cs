@@ -1,4 +1,5 @@
 using Etcd.Browser.Settings;
+using Etcd.Browser.Settings.Flags;
 using Etcd.Browser.Stores;
 using Etcd.Client;
 using Etcd.Configuration;
@@ -36,7 +37,7 @@ public sealed class SettingsTests : IAsyncLifetime
     {
         await _client.Kv.PutAsync(key, before, null, Cancel);
         EtcdEffectiveSetting setting = (await ReadAsync(layer)).Settings.Single(s => s.Name == name);
-        SettingDraft draft = await SettingDraft.OfAsync(_client, setting, Cancel);
+        SettingDraft draft = await SettingDraft.OfAsync(_client, setting, null, Cancel);
 
         draft.Text = FlagSwitch.Flip(setting, draft.Text!);
 
@@ -127,7 +128,7 @@ public sealed class SettingsTests : IAsyncLifetime
         EtcdSettingsPlan added = await new SettingDraft("c/") { Name = typed, Text = "1" }.PlanAsync(_client, Cancel);
         await new EtcdSettingsStore(_client, "c/").ApplyAsync(added, "ann", null, Cancel);
         EtcdEffectiveSetting setting = Assert.Single((await ReadAsync("c/")).Settings);
-        SettingDraft draft = await SettingDraft.OfAsync(_client, setting, Cancel);
+        SettingDraft draft = await SettingDraft.OfAsync(_client, setting, null, Cancel);
         draft.Text = "2";
 
         Assert.Equal(("Types:text/css", false), (setting.Name, SettingDraft.IsInDocument(setting)));
@@ -159,6 +160,72 @@ public sealed class SettingsTests : IAsyncLifetime
         async Task<IEnumerable<string>> RejectedAsync() => (await ReadAsync("c/common/", "c/cart/")).Rejected
             .Select(static r => $"{(r.Stored ?? r.InUse)!.Name}: {(r.IsKnown ? r.InUse?.Value : "?")}>{r.Stored?.Value} on {r.Instances}")
             .Order(StringComparer.Ordinal);
+    }
+
+    [Fact]
+    public async Task Batched_edits_of_one_document_add_up_and_notice_another_change()
+    {
+        await _client.Kv.PutAsync("c/FeatureManagement.json", """{"A": true, "B": true}""", null, Cancel);
+        var batch = new BatchDraft();
+        foreach (StoredFlag flag in (await ReadAsync("c/")).Flags)
+        {
+            FlagDraft draft = await FlagDraft.OfAsync(_client, flag, batch, Cancel);
+            draft.Flag.IsOn = false;
+            batch.Add(draft, await draft.PlanAsync(_client, Cancel));
+        }
+
+        EtcdSettingsPlan plan = await batch.PlanAsync(_client, Cancel);
+
+        Assert.Equal(("""{"A": false, "B": false}""", false), (Assert.Single(plan.Changes).NewValue, batch.Overwrites(plan)));
+        await _client.Kv.PutAsync("c/FeatureManagement.json", """{"C": true}""", null, Cancel);
+        Assert.True(batch.Overwrites(await batch.PlanAsync(_client, Cancel)));
+    }
+
+    [Fact]
+    public async Task New_flags_of_a_batch_get_their_own_list_entries()
+    {
+        var batch = new BatchDraft();
+        foreach (string name in new[] { "A", "B" })
+        {
+            var draft = new FlagDraft("c/", batch) { Name = name, IsListed = true };
+            batch.Add(draft, await draft.PlanAsync(_client, Cancel));
+        }
+
+        await new EtcdSettingsStore(_client, "c/").ApplyAsync(await batch.PlanAsync(_client, Cancel), "ann", null, Cancel);
+
+        Assert.Equal(["A", "B"], (await ReadAsync("c/")).Flags.Select(static flag => flag.Name));
+    }
+
+    [Theory]
+    [InlineData("c/", "Two edits")]
+    [InlineData("other/", "no folder in common")]
+    public async Task Edits_that_cannot_be_one_change_are_refused(string folder, string reason)
+    {
+        var batch = new BatchDraft();
+        Draft[] drafts = [new FlagDraft("c/") { Name = "A" }, new SettingDraft(folder) { Name = "FeatureManagement:A", Text = "true" }];
+
+        EtcdConfigurationException refusal = await Assert.ThrowsAsync<EtcdConfigurationException>(async () =>
+        {
+            foreach (Draft draft in drafts)
+                batch.Add(draft, await draft.PlanAsync(_client, Cancel));
+            await batch.PlanAsync(_client, Cancel);
+        });
+
+        Assert.Contains(reason, refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_flags_change_has_the_name_that_the_flag_had_then()
+    {
+        const string Entry = "c/feature_management/feature_flags/1";
+        long then = (await _client.Kv.PutAsync($"{Entry}/id", "Beta", null, Cancel)).Revision;
+        long now = (await _client.Kv.PutAsync($"{Entry}/id", "Other", null, Cancel)).Revision;
+        IGrouping<string, EtcdSettingChange> flag = FlagChange.Group([new($"{Entry}/enabled", "true", "false"), new($"{Entry}0/id", "A", "B")]).First();
+
+        Assert.Single(flag);
+        Assert.Equal(new("Beta", "On", "Off"), await FlagChange.ReadAsync(_client, flag, then, Cancel));
+        await _client.Kv.CompactAsync(now, null, Cancel);
+        Assert.Equal(new("1", null, null), await FlagChange.ReadAsync(_client, flag, then, Cancel));
     }
 
     private Task<SettingsView> ReadAsync(params string[] layers) => new SettingsReader(_client, layers).ReadAsync(Cancel);

@@ -8,7 +8,7 @@ using Etcd.Configuration.Mapping;
 namespace Etcd.Browser.Settings.Flags;
 
 /// <summary>An unsaved edit of a feature flag. In its own layer the flag keeps its form; elsewhere it gets a key per setting.</summary>
-public sealed class FlagDraft(string folder) : Draft(folder)
+public sealed class FlagDraft(string folder, BatchDraft? batch = null) : Draft(folder)
 {
     private static readonly StringComparer Names = StringComparer.OrdinalIgnoreCase;
 
@@ -33,13 +33,18 @@ public sealed class FlagDraft(string folder) : Draft(folder)
 
     public bool IsDeleted { get; set; }
 
+    public override string Subject => Document?.Subject ?? $"flag {Name.Trim()} in {Folder}";
+
+    /// <summary>The edit of the JSON value that holds the flag, as last planned; null if the flag gets a key per setting.</summary>
+    internal SettingDraft? Document => IsInPlace ? _document : null;
+
     private bool IsInPlace => _stored is not null && Folder == Layers.FolderOf(_stored.Layer);
 
     /// <summary>Starts from the current text of a flag's keys.</summary>
     /// <exception cref="EtcdConfigurationException">The flag is gone or malformed.</exception>
-    public static async Task<FlagDraft> OfAsync(IEtcdClient client, StoredFlag flag, CancellationToken cancellationToken)
+    public static async Task<FlagDraft> OfAsync(IEtcdClient client, StoredFlag flag, BatchDraft? batch, CancellationToken cancellationToken)
     {
-        var draft = new FlagDraft(Layers.FolderOf(flag.Layer)) { _stored = flag, Name = flag.Name, IsListed = flag.IsListed };
+        var draft = new FlagDraft(Layers.FolderOf(flag.Layer), batch) { _stored = flag, Name = flag.Name, IsListed = flag.IsListed };
         JsonNode? node = flag.IsFlat ? await draft.ReadKeysAsync(client, flag, cancellationToken) : await draft.ReadJsonAsync(client, flag, cancellationToken);
         if (node is not JsonObject && Nodes.SwitchOf(node) is null)
             throw new EtcdConfigurationException($"The flag '{flag.Name}' is gone, or has a form that this editor cannot change. Edit its settings instead.");
@@ -89,7 +94,7 @@ public sealed class FlagDraft(string folder) : Draft(folder)
 
     private async Task<JsonNode?> ReadJsonAsync(IEtcdClient client, StoredFlag flag, CancellationToken cancellationToken)
     {
-        _document = await SettingDraft.OfAsync(client, flag.Settings[0], cancellationToken);
+        _document = await SettingDraft.OfAsync(client, flag.Settings[0], batch, cancellationToken);
         _text = JsonText.Cut(flag.Settings[0], _document.Text!, flag.Section);
         return Nodes.Parse(_text.Value);
     }
@@ -118,7 +123,8 @@ public sealed class FlagDraft(string folder) : Draft(folder)
 
         if (IsListed)
         {
-            section = Enumerable.Range(0, layer.Count + 1).Select(static index => $"{StoredFlag.MicrosoftSection}:{index}").First(entry => !layer.Any(s => IsBelow(s, entry)));
+            section = Enumerable.Range(0, int.MaxValue).Select(static index => $"{StoredFlag.MicrosoftSection}:{index}")
+                .Where(entry => !layer.Any(s => IsBelow(s, entry))).ElementAt(EntriesAddedBefore());
             node = node as JsonObject ?? new JsonObject { ["enabled"] = Flag.IsOn };
             node["id"] = name;
         }
@@ -127,6 +133,10 @@ public sealed class FlagDraft(string folder) : Draft(folder)
 
         static bool IsBelow(EtcdEffectiveSetting setting, string section) => $"{setting.Name}:".StartsWith($"{section}:", StringComparison.OrdinalIgnoreCase);
     }
+
+    // The new flags of a batch take the list's free indexes in their order.
+    private int EntriesAddedBefore() => (batch?.Edits ?? []).TakeWhile(edit => !Names.Equals(edit.Draft.Subject, Subject))
+        .Count(edit => edit.Draft is FlagDraft { IsListed: true, IsInPlace: false } other && other.Folder == Folder);
 
     /// <summary>Writes the flag on one line or several, as it was, and with the indentation of its place.</summary>
     private string Format(JsonNode node)

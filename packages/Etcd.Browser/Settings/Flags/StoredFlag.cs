@@ -47,6 +47,13 @@ public sealed record StoredFlag(string Section, IReadOnlyList<EtcdEffectiveSetti
             .OrderBy(static flag => flag.Name, StringComparer.OrdinalIgnoreCase),
     ];
 
+    /// <summary>Whether a value in a section of flags is a whole flag, rather than a patch of a lower layer's.</summary>
+    internal static bool Defines(JsonNode? node) => IsDotnet(node) || Nodes.SwitchOf(node) is not null
+        || Nodes.Find(node, "EnabledFor") is JsonValue || (Nodes.Find(node, "enabled") ?? Nodes.Find(node, "id")) is not null;
+
+    private static bool IsDotnet(JsonNode? node) => Nodes.Find(node, "EnabledFor") is { } filters
+        && (Nodes.SwitchOf(filters) is not null || Nodes.ItemsOf(filters).Any(static filter => Nodes.Find(filter, "Name") is not null));
+
     private static string SectionOf(string name) => string.Join(':', name.Split(':').Take(
         name.StartsWith(MicrosoftSection + ":", AnyCase) ? 3 : name.StartsWith(DotnetSection + ":", AnyCase) ? 2 : 1));
 
@@ -60,13 +67,11 @@ public sealed record StoredFlag(string Section, IReadOnlyList<EtcdEffectiveSetti
             return false;
 
         JsonNode? node = Node;
-        JsonNode? filters = Nodes.Find(node, "EnabledFor");
-        bool isDotnet = Nodes.SwitchOf(filters) is not null || Nodes.ItemsOf(filters).Any(static filter => Nodes.Find(filter, "Name") is not null);
         if (!IsMarked)
-            return isDotnet || (Nodes.Find(node, "enabled") is not null && Nodes.Find(node, "conditions:client_filters") is not null);
+            return IsDotnet(node) || (Nodes.Find(node, "enabled") is not null && Nodes.Find(node, "conditions:client_filters") is not null);
         if (IsListed && Section.Split(':')[^1].All(char.IsAsciiDigit))
             return Nodes.Find(node, "id") is JsonValue;
-        return isDotnet || Nodes.SwitchOf(node) is not null || filters is JsonValue || (Nodes.Find(node, "enabled") ?? Nodes.Find(node, "id")) is not null;
+        return Defines(node);
     }
 
     private bool IsEditable() => Layers.FolderOf(Layer) != ""

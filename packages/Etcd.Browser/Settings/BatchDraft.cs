@@ -1,0 +1,63 @@
+using Etcd.Client;
+using Etcd.Configuration;
+using Etcd.Configuration.Mapping;
+
+namespace Etcd.Browser.Settings;
+
+/// <summary>Several edits that are checked, saved and reverted as one change, through the folder that contains them all.</summary>
+public sealed class BatchDraft() : Draft("")
+{
+    private List<(Draft Draft, EtcdSettingsPlan Plan)> _edits = [];
+
+    /// <summary>The edits, as they were last planned.</summary>
+    public IReadOnlyList<(Draft Draft, EtcdSettingsPlan Plan)> Edits => _edits;
+
+    public IReadOnlyList<EtcdSettingChange> Changes => [.. _edits.SelectMany(static edit => edit.Plan.Changes)];
+
+    public override string Subject => "";
+
+    /// <summary>Adds an edit, in place of an earlier one of the same subject.</summary>
+    /// <exception cref="EtcdConfigurationException">It has no folder in common with the others.</exception>
+    public void Add(Draft draft, EtcdSettingsPlan plan)
+    {
+        if (_edits.Any(edit => Layers.CommonFolder(edit.Plan.Prefix, plan.Prefix) == ""))
+            throw new EtcdConfigurationException("These edits have no folder in common, so they cannot be one change.");
+
+        _edits = [.. Without(draft), (draft, plan)];
+    }
+
+    /// <summary>Removes the edit of a draft's subject, or all for the batch itself.</summary>
+    public void Remove(Draft draft) => _edits = draft == this ? [] : [.. Without(draft)];
+
+    public override async Task<EtcdSettingsPlan> PlanAsync(IEtcdClient client, CancellationToken cancellationToken)
+    {
+        // Planned again, each edit notices what others have changed while it waited.
+        List<(Draft Draft, EtcdSettingsPlan Plan)> current = [];
+        foreach ((Draft draft, _) in _edits)
+            current.Add((draft, await draft.PlanAsync(client, cancellationToken)));
+        (_edits, Folder) = (current, current.Select(static edit => edit.Plan.Prefix).Aggregate(Layers.CommonFolder));
+
+        var settings = new Dictionary<string, string?>(StringComparer.OrdinalIgnoreCase);
+        foreach (EtcdSettingChange change in Changes)
+        {
+            string name = KeyPath.ToName(change.Key[Folder.Length..]);
+            if (!settings.TryAdd(name, change.NewValue) && settings[name] != change.NewValue)
+                throw new EtcdConfigurationException($"Two edits of the batch change '{change.Key}'. Remove one of them.");
+        }
+
+        try
+        {
+            return await new EtcdSettingsStore(client, Folder).PlanEditAsync(settings, cancellationToken);
+        }
+        catch (EtcdAuthException e)
+        {
+            throw new EtcdConfigurationException($"One change of several layers needs permissions on their common folder '{Folder}'.", e);
+        }
+    }
+
+    public override bool Overwrites(EtcdSettingsPlan plan) =>
+        _edits.Any(static edit => edit.Draft.Overwrites(edit.Plan)) || plan.Changes.Except(Changes).Any();
+
+    private IEnumerable<(Draft, EtcdSettingsPlan)> Without(Draft draft) =>
+        _edits.Where(edit => !edit.Draft.Subject.Equals(draft.Subject, StringComparison.OrdinalIgnoreCase));
+}
