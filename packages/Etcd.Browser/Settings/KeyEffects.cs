@@ -1,3 +1,4 @@
+using Etcd.Browser.Settings.Flags;
 using Etcd.Configuration;
 
 namespace Etcd.Browser.Settings;
@@ -9,7 +10,21 @@ public sealed class KeyEffects(IEnumerable<EtcdKeyEffect> effects)
 
     public static KeyEffects None { get; } = new([]);
 
-    public IEnumerable<EtcdKeyEffect> Of(IEnumerable<EtcdSettingChange> changes) => changes.SelectMany(change => _byKey[change.Key]);
+    /// <summary>The effects of one key's or one flag's change. A flag that is off works although nobody reads its filters.</summary>
+    public IEnumerable<EtcdKeyEffect> Of(IEnumerable<EtcdSettingChange> changes)
+    {
+        EtcdKeyEffect[] all = [.. changes.SelectMany(change => _byKey[change.Key])];
+        HashSet<(string, string)> readers =
+            [.. from effect in all where effect.Effect == EtcdSettingEffect.InEffect from r in effect.Instances select (r.Service, r.Instance)];
+        return all.Where(e => e.Effect != EtcdSettingEffect.NotRead || !e.Instances.All(r => readers.Contains((r.Service, r.Instance))));
+    }
+
+    /// <summary>A flag that is off counts as not read only if none of its settings is.</summary>
+    public IEnumerable<EtcdKeyEffect> ProblemsOf(StoredFlag flag)
+    {
+        bool hasIdleFilters = !flag.Definition.IsOn && !flag.Settings.All(setting => ProblemsOf(setting).Any());
+        return flag.Settings.SelectMany(ProblemsOf).Where(effect => effect.Effect != EtcdSettingEffect.NotRead || !hasIdleFilters);
+    }
 
     /// <summary>The effects that a table points out. In a shared layer, it is normal that only some services read a setting.</summary>
     public IEnumerable<EtcdKeyEffect> ProblemsOf(EtcdEffectiveSetting setting)

@@ -228,5 +228,20 @@ public sealed class SettingsTests : IAsyncLifetime
         Assert.Equal(new("1", null, null), await FlagChange.ReadAsync(_client, flag, then, Cancel));
     }
 
+    [Fact]
+    public async Task A_flag_that_is_off_is_not_blamed_for_its_unread_filters()
+    {
+        const string Switch = "c/FeatureManagement/A/EnabledFor", Filter = "c/FeatureManagement/A/conditions/client_filters/0/Name";
+        await _client.Kv.PutAsync(Switch, "false", null, Cancel);
+        await _client.Kv.PutAsync(Filter, "Region", null, Cancel);
+        StoredFlag flag = Assert.Single((await ReadAsync("c/")).Flags);
+
+        Assert.Empty(Unread(Filter).ProblemsOf(flag));
+        Assert.NotEmpty(Unread(Filter, Switch).ProblemsOf(flag));
+
+        static KeyEffects Unread(params string[] keys) =>
+            new(keys.Select(static key => new EtcdKeyEffect { Key = key, Effect = EtcdSettingEffect.NotRead }));
+    }
+
     private Task<SettingsView> ReadAsync(params string[] layers) => new SettingsReader(_client, layers).ReadAsync(Cancel);
 }
