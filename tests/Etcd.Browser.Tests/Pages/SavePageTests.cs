@@ -93,7 +93,7 @@ public sealed class SavePageTests(ShownStore store) : IClassFixture<ShownStore>,
         await page.Button("Save").ClickAsync();
 
         await Expect(page.GetByRole(AriaRole.Article).First.Locator("del:visible, ins:visible"))
-            .ToHaveTextAsync(["10", "20", "On: 30% of checks", "Off. When on: 30% of checks"]);
+            .ToHaveTextAsync(["On: 30% of checks", "Off. When on: 30% of checks", "10", "20"]);
         await Expect(page.GetByText("without a complete check")).ToContainTextAsync("No running instance");
         await Expect(page.Button("Review batch")).ToHaveCountAsync(0);
     }
