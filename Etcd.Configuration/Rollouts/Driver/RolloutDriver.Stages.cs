@@ -33,12 +33,12 @@ internal sealed partial class RolloutDriver
             if (waited > options.Patience / 2 && pending.Where(static i => i.IsInAnotherRollout).ToArray() is [_, ..] busy)
                 throw new RolloutFailedException($"Another rollout is in progress on {Names(busy)}. An instance takes part in one at a time.", EtcdSettingsFailure.Busy);
             if (waited > options.CheckTimeout)
-                throw new RolloutFailedException($"{Names(pending)} did not validate the candidate within {options.CheckTimeout.TotalSeconds:0.#} s.");
+                throw new RolloutFailedException($"{Names(pending)} did not validate the candidate within {options.CheckTimeout.TotalSeconds:0.#} s.", EtcdSettingsFailure.Timeout);
             waited += await PollAsync(cancellation).ConfigureAwait(false);
         }
 
         if (!Participants.Any())
-            throw new RolloutFailedException("All instances have stopped during the check.");
+            throw new RolloutFailedException("All instances have stopped during the check.", EtcdSettingsFailure.NoInstances);
         Say($"{Instances(Participants.Count())} accepted the candidate.");
     }
 
@@ -60,9 +60,6 @@ internal sealed partial class RolloutDriver
         {
             Say($"{name} adds no instance, and is skipped.");
         }
-
-        if (stage == options.Stages.Count || _promotion == RolloutKeys.PromoteAll)
-            NameUntried();
     }
 
     private bool IsPromoted(int stage) => _promotion == RolloutKeys.PromoteAll || _promotion == $"{stage}";
@@ -155,6 +152,8 @@ internal sealed partial class RolloutDriver
 
     private void NameUntried()
     {
+        if (options.CallsMin > 0 && _canaries.Count == 0)
+            throw new RolloutFailedException($"No instance has run the candidate, and {options.CallsMin} calls are required.", EtcdSettingsFailure.Inconclusive);
         if (Untried.Work(Participants).ToArray() is [_, ..] work)
             Say($"Warning: no canary has run {string.Join(", ", work)}.");
         if (Untried.Keys(_progress.Keys, [.. Participants]).ToArray() is not [_, ..] keys)
@@ -189,7 +188,7 @@ internal sealed partial class RolloutDriver
             // After the reports: if these show no other cause, a canary went back for its own reasons.
             (bool isOn, _promotion) = await _session.ReadAsync(cancellation).ConfigureAwait(false);
             if (!isOn)
-                throw new RolloutFailedException(options.Stages.Count == 0 ? "The check was aborted." : RolloutRecords.DriverGone);
+                throw new RolloutFailedException(RolloutRecords.DriverGone, EtcdSettingsFailure.Unavailable);
             _plan.ChangesFor(await FolderSnapshot.ReadAsync(client.Kv, _prefix, 0, cancellation).ConfigureAwait(false));
             _fleet = FleetInstance.Of(reports, _progress.Id, _progress.Keys);
         }

@@ -142,6 +142,8 @@ internal sealed partial class RolloutDriver(IEtcdClient client, EtcdSettingsStor
             await CheckAsync(either.Token).ConfigureAwait(false);
             for (int stage = 1; stage <= options.Stages.Count && _promotion != RolloutKeys.PromoteAll; stage++)
                 await RunStageAsync(stage, either.Token).ConfigureAwait(false);
+            if (options.Stages.Count > 0)
+                NameUntried();
             mayHaveCommitted = true;
             end = await CommitAsync(either.Token).ConfigureAwait(false);
         }

@@ -6,10 +6,11 @@ namespace Etcd.Configuration.Rollouts.Driver;
 /// <param name="Read">Reads the calls, of which those that went wrong count as failed.</param>
 internal sealed record Signal(string Title, string Effect, Func<RolloutReport, SignalReport> Read)
 {
+    public const string Errors = "errors";
     public const string Traffic = "traffic";
     public const string Latency = "latency";
 
-    public static readonly string[] Effects = ["errors", SignalNames.Refused, SignalNames.Redirected, Latency, Traffic, SignalNames.Outgoing, "work"];
+    public static readonly string[] Effects = [Errors, SignalNames.Refused, SignalNames.Redirected, Latency, Traffic, SignalNames.Outgoing, "work"];
 
     private static readonly Signal[] Symptoms =
     [
@@ -27,6 +28,9 @@ internal sealed record Signal(string Title, string Effect, Func<RolloutReport, S
     /// <summary>Reads what it is compared with.</summary>
     public Func<RolloutReport, SignalReport> ReadReference { get; init; } = Read;
 
+    /// <summary>Its key in <see cref="RolloutReport.Work"/>, if it has one.</summary>
+    public string Work { get; init; } = "";
+
     public string Verb { get; init; } = "failed";
 
     /// <summary>False for what a healthy service does too, so that only a lasting jump counts.</summary>
@@ -41,11 +45,12 @@ internal sealed record Signal(string Title, string Effect, Func<RolloutReport, S
     public static IEnumerable<Signal> Of(IReadOnlyList<RolloutReport> reports) =>
     [
         .. reports.SelectMany(static r => r.Signals.Keys).Distinct().Order(StringComparer.Ordinal).Select(static name =>
-            new Signal(name, name switch { SignalNames.Http => "errors", SignalNames.SlowHttp => Latency, _ => name }, r => r.Signals.GetValueOrDefault(name))
+            new Signal(name, name switch { SignalNames.Http => Errors, SignalNames.SlowHttp => Latency, _ => name }, r => r.Signals.GetValueOrDefault(name))
             {
                 IsTraffic = name != SignalNames.SlowHttp,
             }),
-        .. reports.SelectMany(static r => r.Work?.Keys ?? []).Distinct().Select(static work => new Signal($"Runs of {work}", "work", Detail(work)) { IsTraffic = true }),
+        .. reports.SelectMany(static r => r.Work?.Keys ?? []).Distinct()
+            .Select(static work => new Signal($"Runs of {work}", "work", Detail(work)) { IsTraffic = true, Work = work }),
         .. reports.Any(static r => r.Details is not null) ? Symptoms : [],
     ];
 

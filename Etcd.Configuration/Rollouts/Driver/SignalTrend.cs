@@ -18,6 +18,7 @@ internal sealed class SignalTrend(Signal signal)
 
     // Among few calls, nothing is significant. This share of errors still needs an explanation.
     private const double QuietJump = 0.2;
+    private const double QuietSymptomJump = 0.8;
 
     private static readonly TimeSpan Window = TimeSpan.FromSeconds(5);
 
@@ -43,7 +44,8 @@ internal sealed class SignalTrend(Signal signal)
     /// <param name="subject">Whose calls these are.</param>
     /// <param name="before">The calls of the canaries and of the controls before the rollout.</param>
     /// <param name="hasBaked">Whether the stage is about to end, so that it is also judged as a whole.</param>
-    public Doubt? Find(string subject, (Calls Canaries, Calls Controls) before, bool hasBaked)
+    /// <param name="repaired">The share of requests that no longer fail. The past does not tell what is normal for those.</param>
+    public Doubt? Find(string subject, (Calls Canaries, Calls Controls) before, bool hasBaked, double repaired)
     {
         Calls all = before.Canaries + before.Controls;
         bool isKnown = all.Total >= BaselineMin;
@@ -53,21 +55,22 @@ internal sealed class SignalTrend(Signal signal)
 
         Doubt? Compare(Calls canaries, Calls controls, double jump, bool isFinal)
         {
-            // Without a past, the controls tell what is normal. Without those either, only errors are never normal.
-            Calls reference = isKnown || signal.IsError ? all : all + _controls.All;
+            // Without a past, the controls tell what is normal, unless they look harmed too. Without those either, only errors are never normal.
+            Calls reference = isKnown || signal.IsError || (!signal.NeedsBaseline && _controls.All.FailureRate >= 0.5) ? all : all + _controls.All;
             if (reference.Total < BaselineMin && !signal.IsError)
                 jump = signal.NeedsBaseline ? double.PositiveInfinity : 0.5;
             else if (!isKnown && signal.Effect == Signal.Latency)
                 jump = 0.5;
+            jump += signal.IsError ? 0 : repaired;
 
             bool IsNew(Calls now, Calls own) => Math.Max(own.FailureRate, reference.FailureRate) is var usual
                 && ((now.Exceeds(usual, 2, jump) && now.Failed >= (signal.IsTraffic ? 3 : 5) && now.DiffersFrom(reference))
-                    || (isFinal && signal.IsTraffic && now.Exceeds(usual, 2, QuietJump)));
+                    || (isFinal && (signal.IsTraffic ? now.Exceeds(usual, 2, QuietJump) : now.Failed >= 3 && now.Exceeds(usual, 2, Math.Max(jump, QuietSymptomJump)))));
 
             // The baseline spans a minute, so it understates a fault that began just before its fix.
             bool helps = controls.Exceeds(canaries.FailureRate, 1.5, 0.01) && canaries.Total > 0;
             bool isWorse = IsNew(canaries, before.Canaries)
-                ? !(helps && controls.DiffersFrom(canaries) && (!isKnown || all.FailureRate >= 0.01))
+                ? !(helps && controls.DiffersFrom(canaries) && (!isKnown || all.FailureRate >= Math.Max(0.01, canaries.FailureRate / 10)))
                 : isKnown && IsNew(controls, before.Controls) && !(helps && all.FailureRate >= canaries.FailureRate + 0.01);
             return !isWorse ? null : new Doubt(
                 $"{signal.Title} of {subject}: {canaries} {signal.Verb} with the candidate, against {all} before{(controls.Total == 0 ? "" : $" and {controls} on unchanged instances")}.",

@@ -30,7 +30,9 @@ internal sealed class StageJudge(string service, IEnumerable<FleetInstance> atSt
     /// <summary>Why the stage must not pass yet; null if it may.</summary>
     public Doubt? Doubt { get; private set; }
 
-    public Calls Calls => Calls.Sum(_signals.Values.Where(static s => s.Signal.IsTraffic).Select(static s => s.Trend.Canaries));
+    /// <summary>The canaries' traffic. A service that just keeps running is none.</summary>
+    public Calls Calls => Calls.Sum(_signals.Values
+        .Where(s => s.Signal.IsTraffic && !_canaries.Any(i => i.Health!.Work?.GetValueOrDefault(s.Signal.Work) == true)).Select(static s => s.Trend.Canaries));
 
     public bool LacksReference => Judged.Any(static s => s.Signal.NeedsBaseline && s.Trend.LacksReference);
 
@@ -50,8 +52,10 @@ internal sealed class StageJudge(string service, IEnumerable<FleetInstance> atSt
         List<Doubt?> doubts = [JudgeChecks(controls)];
         if (canaries.Any(static i => !i.IsOlder))
         {
-            doubts.AddRange(Judged.Select(s => s.Trend.Find(Subject, (BeforeRollout(canaries, s.Signal), BeforeRollout(controls, s.Signal)), hasBaked)));
-            doubts.Add(IsExpected(Signal.Traffic) ? null : FindVanishedTraffic());
+            double repaired = FindRepairedShare();
+            doubts.AddRange(Judged.Select(s => s.Trend.Find(Subject, (BeforeRollout(canaries, s.Signal), BeforeRollout(controls, s.Signal)), hasBaked, repaired)));
+            // Retries end with their cause.
+            doubts.Add(IsExpected(Signal.Traffic) || repaired >= 0.5 ? null : FindVanishedTraffic());
         }
 
         if (hasBaked && Calls.Total < options.CallsMin)
@@ -120,6 +124,10 @@ internal sealed class StageJudge(string service, IEnumerable<FleetInstance> atSt
         static string Describe(FleetInstance[] some) =>
             $"The health check '{string.Join("', '", some[0].Health!.WorseChecks)}' became worse on {some[0]}{(some.Length > 1 ? $" and {some.Length - 1} more" : "")}.";
     }
+
+    private double FindRepairedShare() => Math.Max(0, _signals.Values
+        .Where(static s => s.Signal.Effect is Signal.Errors or SignalNames.Refused && s.Trend.Canaries.Total > 0)
+        .Sum(s => BeforeRollout(_canaries, s.Signal).FailureRate - s.Trend.Canaries.FailureRate));
 
     private Doubt? FindVanishedTraffic() => (
         from rate in _canaries.SelectMany(static i => i.Health!.Rates?.AsEnumerable() ?? [])

@@ -6,9 +6,15 @@ namespace Etcd.Configuration.Rollouts.Instance;
 /// <param name="health">The host's health; null without a host.</param>
 internal sealed class HealthSampler(HostHealth? health)
 {
+    // Traffic also varies with the time of day.
+    private const int RateSamplesMax = 300;
+
     private readonly Split _signals = new(health?.Signals);
     private readonly Split _details = new(health?.Details);
+    private readonly Dictionary<string, int> _running = health?.Work.ReadRunning() ?? [];
     private Dictionary<string, long>? _steadyRates;
+    private Dictionary<string, int> _runningAtSwitch = [];
+    private int _rateSamples;
     private string[] _failedBefore = [];
     private Dictionary<string, HealthStatus> _before = [];
 
@@ -30,6 +36,7 @@ internal sealed class HealthSampler(HostHealth? health)
         health?.IgnoreOpenRequests();
         _signals.Switch();
         _details.Switch();
+        _runningAtSwitch = health?.Work.ReadRunning() ?? [];
         _failedBefore = health?.FailedWorkers ?? [];
         // The median, so that a batch does not count as traffic that must continue.
         _steadyRates = (health?.Signals.ReadSeconds() ?? []).Select(static s => (s.Key, Median: s.Value.Order().ElementAt(s.Value.Length / 2)))
@@ -44,10 +51,11 @@ internal sealed class HealthSampler(HostHealth? health)
         {
             WasUnhealthy = _before.Count > 0,
             // The details first: they are counted after their requests, and must not outnumber them.
-            Details = _details.Read(),
+            Details = ReadDetails(),
             Signals = _signals.Read(),
-            Rates = _steadyRates?.ToDictionary(static rate => rate.Key, rate => new CallRate(rate.Value, seconds![rate.Key].Take(5).Average())),
-            Work = health?.Work,
+            Rates = _steadyRates is null || ++_rateSamples > RateSamplesMax ? null
+                : _steadyRates.ToDictionary(static rate => rate.Key, rate => new CallRate(rate.Value, seconds![rate.Key].Take(5).Average())),
+            Work = health?.Work.ReadRunning().ToDictionary(static work => work.Key, static work => work.Value > 0),
             IsStopping = health?.IsStopping == true && FailedWorker is null,
         };
     }
@@ -58,6 +66,19 @@ internal sealed class HealthSampler(HostHealth? health)
         .. (await health.CheckAsync(timeout, cancellation).ConfigureAwait(false))
             .Where(check => check.Value < _before.GetValueOrDefault(check.Key, HealthStatus.Healthy)).Select(static check => check.Key),
     ];
+
+    // A service that keeps running never has a result. It counts as one success, or a single restart would be a failure rate of 100%.
+    private Dictionary<string, SignalReport> ReadDetails()
+    {
+        Dictionary<string, SignalReport> details = _details.Read();
+        foreach ((string work, int count) in _running)
+        {
+            (Calls current, Calls candidate) = details.GetValueOrDefault(work);
+            details[work] = new(current + new Calls(count, 0), candidate + new Calls(_runningAtSwitch.GetValueOrDefault(work), 0));
+        }
+
+        return details;
+    }
 
     /// <summary>Divides counts into those before and with the candidate.</summary>
     private sealed class Split(EtcdRolloutSignals? signals)

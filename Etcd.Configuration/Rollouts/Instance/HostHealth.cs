@@ -1,7 +1,5 @@
-using System.Collections.Concurrent;
 using Etcd.Protocol.Hosting;
 using Etcd.Protocol.Testing;
-using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
@@ -11,30 +9,29 @@ using Microsoft.Extensions.Options;
 namespace Etcd.Configuration.Rollouts.Instance;
 
 /// <summary>What a host is judged by: its health checks, its requests, its own signals and its background work.</summary>
-internal sealed class HostHealth : IWorkObserver, IDisposable
+internal sealed class HostHealth : IDisposable
 {
     private readonly IServiceProvider _services;
     private readonly IHostApplicationLifetime? _lifetime;
     private readonly RequestSignals _requests;
     private readonly TimeProvider _time;
     private readonly Dictionary<string, Task<HealthStatus>> _running = [];
-    private readonly ConcurrentDictionary<string, int> _work = new();
     private BackgroundService[]? _workers;
 
     public HostHealth(IServiceProvider services, EtcdRolloutSignals signals)
     {
         (_services, Signals, _lifetime) = (services, signals, services.GetService<IHostApplicationLifetime>());
+        Work = services.GetService<IWorkObserver>() as WorkSignals ?? new();
         _time = signals.Time = Details.Time = services.DeadlineClock;
         _requests = new RequestSignals(services, signals, Details, _time);
     }
 
     public EtcdRolloutSignals Signals { get; }
 
-    /// <summary>See <see cref="RolloutReport.Details"/>. The host's registrations bound their names.</summary>
-    public EtcdRolloutSignals Details { get; } = new() { NamesMax = int.MaxValue };
+    /// <summary>See <see cref="RolloutReport.Details"/>.</summary>
+    public EtcdRolloutSignals Details => Work.Results;
 
-    /// <summary>See <see cref="RolloutReport.Work"/>.</summary>
-    public Dictionary<string, bool> Work => _work.ToDictionary(static work => work.Key, static work => work.Value > 0);
+    public WorkSignals Work { get; }
 
     public bool IsStopping => _lifetime?.ApplicationStopping.IsCancellationRequested == true;
 
@@ -53,15 +50,9 @@ internal sealed class HostHealth : IWorkObserver, IDisposable
     public static void AddTo(IServiceCollection registrations)
     {
         registrations.AddSingleton(static services => new HostHealth(services, services.GetRequiredService<EtcdRolloutSignals>()));
-        // Without reports, nothing is counted.
-        registrations.AddSingleton<IWorkObserver>(static services =>
-            services.GetService<IConfiguration>()?.GetEtcdProviders().Any(static p => p.NeedsHealth) == true ? services.GetRequiredService<HostHealth>() : null!);
+        registrations.AddSingleton<IWorkObserver>(static _ => new WorkSignals());
         registrations.TryAddSingleton<IOptions<HealthCheckServiceOptions>, Probes>();
     }
-
-    public void OnRunning(string work, int change) => _work.AddOrUpdate(work, change, (_, count) => count + change);
-
-    public void OnResult(string work, bool succeeded) => Details.Record(work, succeeded);
 
     /// <summary>Counts the requests that have become slow.</summary>
     public void Flush() => _requests.Slow.Flush();
@@ -103,6 +94,7 @@ internal sealed class HostHealth : IWorkObserver, IDisposable
 
     private async Task<HealthStatus> RunAsync(string name, TimeSpan timeout)
     {
+        RequestSignals.BeginOwnProbe();
         using var limit = new CancellationTokenSource(timeout, _time);
         try
         {

@@ -19,6 +19,7 @@ internal sealed class RequestSignals : IObserver<KeyValuePair<string, object?>>,
 
     // Measurements do not name their request, but they are made in its flow.
     private static readonly AsyncLocal<SlowRequests.Request> Current = new();
+    private static readonly AsyncLocal<bool> IsOwnProbe = new();
 
     private readonly EtcdRolloutSignals _signals;
     private readonly EtcdRolloutSignals _details;
@@ -51,6 +52,9 @@ internal sealed class RequestSignals : IObserver<KeyValuePair<string, object?>>,
 
     /// <summary>The request in this flow, if any, is no traffic.</summary>
     public static void MarkProbe() => Current.Value?.IsProbe = true;
+
+    /// <summary>This flow runs a health check for a sample, so its outgoing requests are not the application's.</summary>
+    public static void BeginOwnProbe() => IsOwnProbe.Value = true;
 
     public void Dispose()
     {
@@ -112,7 +116,7 @@ internal sealed class RequestSignals : IObserver<KeyValuePair<string, object?>>,
     {
         if (instrument.Name == Requests && Current.Value is { } request && Slow.IsCurrent(request))
             OnResponse(request, tags);
-        else if (instrument.Name == OutgoingRequests && Current.Value?.IsProbe != true)
+        else if (instrument.Name == OutgoingRequests && Current.Value?.IsProbe != true && !IsOwnProbe.Value)
             _details.Record(SignalNames.Outgoing, Tag(tags, "error.type") is null);
         else if (instrument.Name == Connections)
             OnConnectionEnd(Tag(tags, "error.type"));

@@ -23,13 +23,14 @@ public sealed partial class RolloutTests
     }
 
     [Theory]
-    [InlineData(500, 0)]
-    [InlineData(404, 0)]
-    [InlineData(500, 8)]
-    public async Task A_fix_for_a_service_that_fails_gets_through(int status, int healthySeconds)
+    [InlineData(500, 200, 0)]
+    [InlineData(404, 200, 0)]
+    [InlineData(500, 302, 0)]
+    [InlineData(500, 200, 8)]
+    public async Task A_fix_for_a_service_that_fails_gets_through(int status, int normal, int healthySeconds)
     {
         long start = Time.GetTimestamp();
-        WebApplication[] apps = await StartFleetAsync(3, color => color == "blue" || Time.GetElapsedTime(start).TotalSeconds < healthySeconds ? 200 : status);
+        WebApplication[] apps = await StartFleetAsync(3, color => color == "blue" || Time.GetElapsedTime(start).TotalSeconds < healthySeconds ? normal : status);
 
         Assert.Null((await RollOutUnderTrafficAsync(apps, Short)).AbortReason);
     }
@@ -42,6 +43,18 @@ public sealed partial class RolloutTests
         WebApplication[] apps = await StartFleetAsync(2, static color => color == "blue" ? 404 : 200);
 
         Assert.Equal(end, (await RollOutUnderTrafficAsync(apps, Short with { ExpectedEffects = [effect] })).Phase);
+    }
+
+    [Fact]
+    public async Task A_quiet_service_that_refuses_its_few_requests_does_not_pass()
+    {
+        using HttpClient http = (await StartFleetAsync(1, static color => color == "blue" ? 400 : 200))[0].GetTestClient();
+        Task<EtcdRolloutProgress> rollout = RollOutAsync("blue", "1", Short.Bake);
+        await UntilStageAsync(1);
+        for (int i = 0; i < 3; i++)
+            (await http.GetAsync(new Uri("/status", UriKind.Relative), Token)).Dispose();
+
+        Assert.Contains("3 of 3 got 4xx", (await rollout).AbortReason);
     }
 
     [Fact]
