@@ -47,8 +47,8 @@ public sealed class EtcdSettingsPlan
     {
         ArgumentNullException.ThrowIfNull(rollout);
         string[] keys = [.. rollout.Changes.Select(static change => change.Key).Where(key => key.StartsWith(Prefix, StringComparison.Ordinal))];
-        // If a rollout only adds settings, the previous file names none of them. It is known by changing nothing in the rollout's folder.
-        return keys.Any(Decides) || (Imported is not null && Changes.Count == 0 && keys.Length > 0 && !keys.Any(_basis.Items.ContainsKey)
+        // If a rollout only adds settings, the previous file names none of them. Any file for the rollout's folder may be that one.
+        return keys.Any(Decides) || (Imported is not null && keys.Length > 0 && !keys.Any(_basis.Items.ContainsKey)
             && _basis.Items.Keys.Any(key => key.StartsWith(rollout.Prefix ?? Prefix, StringComparison.Ordinal) && Decides(key)));
     }
 

@@ -25,6 +25,8 @@ internal sealed partial class RolloutDriver(IEtcdClient client, EtcdSettingsStor
 
     public async Task<EtcdRolloutProgress> RunAsync(EtcdSettingsPlan plan, string author, string? comment, CancellationToken cancellation)
     {
+        if (plan.Changes.Count > 0 && options.Stages.Count > 0)
+            await EndSupersededAsync(plan, author, cancellation).ConfigureAwait(false);
         (FolderSnapshot now, HistorySnapshot history) = await HistorySnapshot.ReadAsync(client.Kv, _prefix, cancellation).ConfigureAwait(false);
         _plan = plan.Narrow(now);
         _progress = _progress with
@@ -63,6 +65,19 @@ internal sealed partial class RolloutDriver(IEtcdClient client, EtcdSettingsStor
     private static string Instances(int count) => count == 1 ? "1 instance" : $"{count} instances";
 
     public static bool IsPassing(EtcdException e) => e is EtcdUnavailableException or EtcdTimeoutException or EtcdCompactedException || e.IsTransient;
+
+    /// <summary>The previous file ends a rollout even if it has changes of its own, because another setting was edited meanwhile.</summary>
+    private async Task EndSupersededAsync(EtcdSettingsPlan plan, string author, CancellationToken cancellation)
+    {
+        foreach (EtcdRunningRollout rollout in (await store.GetRunningRolloutsAsync(cancellation).ConfigureAwait(false)).Where(plan.Ends))
+        {
+            if (rollout.Prefix is { } prefix && !rollout.Changes.IntersectBy(plan.Changes.Select(static c => c.Key), static c => c.Key, StringComparer.OrdinalIgnoreCase).Any()
+                && await new EtcdSettingsStore(client, prefix, clock).AbortRolloutAsync(author, "a later import keeps the stored values", rollout.Progress.Id, cancellation).ConfigureAwait(false))
+            {
+                Say($"Warning: {rollout} was ended, and its instances go back.");
+            }
+        }
+    }
 
     // Each layer gets only the changes that it may read.
     private IEnumerable<string> ScopesOf(IEnumerable<string> layers) => layers.Distinct()

@@ -41,7 +41,9 @@ internal abstract class ConfigCommand(string usage, string summary, int argument
         }
         catch (Exception e) when (e is not (CommandFailedException or OperationCanceledException))
         {
-            server.Answer(FailureOutput.Of(e));
+            // An export's output is a settings file, which the next command in a pipe would import.
+            if (this is not ConfigExportCommand)
+                server.Answer(FailureOutput.Of(e));
             if (e is EtcdConfigurationException or EtcdSettingsConflictException)
                 throw new CommandFailedException(ExitCodes.Error, e.Message, e);
             throw;

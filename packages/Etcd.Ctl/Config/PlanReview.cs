@@ -21,7 +21,9 @@ internal sealed record PlanReview(EtcdSettingsPlan Plan, IReadOnlyList<EtcdSetti
         }
         catch (EtcdConfigurationException e) when (e.Failure == EtcdSettingsFailure.Denied && !needsEdits)
         {
-            ChangeOutput.Warn(call, [$"manual edits are not named without read access to {store.HistoryPrefix}"]);
+            // Only for people: read-only pipelines lack that access by design.
+            if (call.Terminal.IsOfProcess && !Console.IsErrorRedirected)
+                ChangeOutput.Warn(call, [$"manual edits are not named without read access to {store.HistoryPrefix}"]);
         }
 
         ChangeOutput.Warn(call, edits.SelectMany(static edit => edit.Changes, WarningOf));

@@ -93,6 +93,17 @@ public sealed class RolloutCommandTests : IAsyncLifetime
         await RunAsync(0, $"{Import} --if-no-manual-edits", "Limit=3");
     }
 
+    [Fact]
+    public async Task An_export_that_fails_prints_nothing_that_could_be_imported()
+    {
+        await RunAsync(0, "user add root:pw");
+        await RunAsync(0, "auth enable");
+
+        CommandResult result = await _member.RunAsync("config export app/ -w json".Split(' '), "");
+
+        Assert.Equal((1, ""), (result.ExitCode, result.Stdout));
+    }
+
     private async Task<string?> FailureAsync(string line, string input = "Limit=2")
     {
         CommandResult result = await _member.RunAsync($"{line} -w json".Split(' '), input);

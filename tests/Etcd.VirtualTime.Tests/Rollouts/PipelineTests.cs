@@ -119,6 +119,25 @@ public sealed class PipelineTests : ConfigurationSuite
         Assert.Empty(await own.GetOverwrittenEditsAsync(await ImportOfAsync(own, "Color=green"), Token));
     }
 
+    [Theory]
+    [InlineData("Color=blue", true)]
+    [InlineData("Added=1", true)]
+    [InlineData("Added=1", false)]
+    public async Task The_previous_file_ends_a_rollout_although_another_setting_has_drifted(string candidate, bool isGradual)
+    {
+        await PutTogetherAsync(("Color", "red"), ("Size", "2"));
+        Follow(RejectPink);
+        await UntilAsync(async () => (await Store.GetInstancesAsync(Token)).Count == 1);
+        Task<EtcdRolloutProgress> rollout = Store.RollOutAsync(await ImportOfAsync(Store, candidate), "ann", null, Endless, Token);
+        await UntilAsync(async () => await Store.GetRolloutProgressAsync(Token) is { BakesUntil: not null });
+        EtcdSettingsPlan previous = await ImportOfAsync(Store, "Color=red Size=1");
+
+        await (isGradual ? Store.RollOutAsync(previous, "bob", null, new() { Bake = TimeSpan.Zero }, Token) : (Task)Store.ApplyAsync(previous, "bob", null, Token));
+
+        Assert.Equal(EtcdRolloutPhase.Aborted, (await rollout).Phase);
+        Assert.Equal(["1", "red"], (await Store.ExportAsync(Token)).Values.Order());
+    }
+
     [Fact]
     public async Task Of_a_commit_and_an_import_of_the_previous_file_exactly_one_succeeds()
     {

@@ -85,7 +85,7 @@ internal static class BasicHarms
 
     private static Harm Work(Action<IServiceCollection, string> add, string reason)
     {
-        (var output, string name) = (new Output(), $"{Guid.NewGuid():N}");
+        (Output output, string name) = (new Output(), $"{Guid.NewGuid():N}");
         return Mode with { Add = builder => add(builder.Services.AddSingleton(output), name), IsServed = (_, _) => Task.FromResult(output.IsComplete()), Reason = reason };
     }
 
