@@ -27,7 +27,7 @@ public sealed partial class EtcdSettingsStore
     public async Task<EtcdRollout> GetRolloutAsync(CancellationToken cancellationToken = default)
     {
         FleetSnapshot fleet = await ReadFleetAsync(cancellationToken).ConfigureAwait(false);
-        return WithEffects(RolloutOf(fleet), fleet.EffectsOf(fleet.NotableKeys()));
+        return WithEffects(RolloutOf(fleet, []), fleet.EffectsOf(fleet.NotableKeys()));
     }
 
     /// <summary>Returns what the stored values of some keys do in the instances that select them.</summary>
@@ -59,7 +59,7 @@ public sealed partial class EtcdSettingsStore
         {
             FleetSnapshot? fleet = result.Changes.Count == 0 ? await ReadFleetAsync(cancellationToken).ConfigureAwait(false) : null;
             IReadOnlyList<EtcdInstanceReport> reports = fleet?.Reports ?? await GetInstancesAsync(cancellationToken).ConfigureAwait(false);
-            EtcdRollout rollout = fleet is null ? RolloutOf(result, reports) : RolloutOf(fleet);
+            EtcdRollout rollout = fleet is null ? RolloutOf(result, reports) : RolloutOf(fleet, result.EndedRollouts);
             departures.Note(reports, rollout);
             if (rollout.Pending.Count == 0 || (timeout != Timeout.InfiniteTimeSpan && _clock.GetElapsedTime(start) >= timeout))
             {
@@ -92,9 +92,14 @@ public sealed partial class EtcdSettingsStore
         return rollout with { Applied = [.. waits[false]], NeedsRestart = [.. waits[true]], Effects = effects };
     }
 
-    private static EtcdRollout RolloutOf(FleetSnapshot fleet)
+    // A canary has the stored revision, but not its values.
+    private static bool RunsCandidateOf(IReadOnlyList<string> rollouts, EtcdInstanceReport report) =>
+        report.Rollout is { State: Rollouts.CandidateState.Running, Id: { } id } && rollouts.Contains(id);
+
+    private static EtcdRollout RolloutOf(FleetSnapshot fleet, IReadOnlyList<string> ended)
     {
-        ILookup<bool, EtcdInstanceReport> isBehind = fleet.Reports.Where(static report => report.Reason is null).ToLookup(fleet.IsBehind);
+        ILookup<bool, EtcdInstanceReport> isBehind = fleet.Reports.Where(static report => report.Reason is null)
+            .ToLookup(report => fleet.IsBehind(report) || RunsCandidateOf(ended, report));
         return ByInstance([.. isBehind[false]], [.. fleet.Reports.Where(static report => report.Reason is not null)], [.. isBehind[true]]);
     }
 
@@ -119,11 +124,11 @@ public sealed partial class EtcdSettingsStore
     private static EtcdRollout RolloutOf(EtcdSettingsResult result, IEnumerable<EtcdInstanceReport> reports)
     {
         List<EtcdInstanceReport> applied = [], rejected = [], pending = [];
-        foreach (EtcdInstanceReport report in reports.Where(report => result.Changes.Any(change => report.Reads(change.Key))))
+        foreach (EtcdInstanceReport report in reports.Where(report => RunsCandidateOf(result.EndedRollouts, report) || result.Changes.Any(change => report.Reads(change.Key))))
         {
             // After a restore, an instance that rejects the new data still runs a revision of the old store, which may be higher.
             bool isFromOldStore = report.RejectedRevision <= report.Revision;
-            bool isApplied = !isFromOldStore && report.Revision >= result.Revision;
+            bool isApplied = !isFromOldStore && report.Revision >= result.Revision && !RunsCandidateOf(result.EndedRollouts, report);
             (isApplied ? applied : report.RejectedRevision >= result.Revision ? rejected : pending).Add(report);
         }
 

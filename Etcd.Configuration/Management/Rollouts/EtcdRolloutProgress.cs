@@ -80,6 +80,9 @@ public sealed record EtcdRolloutProgress(string Id, EtcdRolloutPhase Phase)
     /// <summary>When that stage will have baked, by the driver's clock; null until all its instances run the candidate.</summary>
     public DateTimeOffset? BakesUntil { get; init; }
 
+    /// <summary>What has become worse, and keeps the stage from passing; null if nothing has.</summary>
+    public string? Doubt { get; init; }
+
     /// <summary>What has happened so far, as sentences for people. The list only grows. Warnings start with <c>Warning:</c>.</summary>
     public IReadOnlyList<string> Events { get; init; } = [];
 

@@ -102,12 +102,13 @@ internal sealed partial class RolloutDriver
                 judge.Observe(observed, canaries, controls, hasBaked);
             }
 
+            _progress = _progress with { Doubt = judges.Values.Select(static judge => judge.Doubt?.Text).FirstOrDefault(static doubt => doubt is not null) };
             if (!hasBaked)
                 continue;
-            if (judges.Values.Select(static judge => judge.Doubt).FirstOrDefault(static doubt => doubt is not null) is not { } open)
+            if (_progress.Doubt is not { } open)
                 return judges;
             if (!hasSaidDoubt)
-                Say($"Stage {stage} is inconclusive, and waits for up to {options.DoubtTimeout.TotalSeconds:0} s. {open.Text}");
+                Say($"Stage {stage} is inconclusive, and waits for up to {options.DoubtTimeout.TotalSeconds:0} s. {open}");
             hasSaidDoubt = true;
         }
     }
@@ -176,7 +177,7 @@ internal sealed partial class RolloutDriver
         {
             // An instance that has started since may read another layer.
             bool isNew = _published.Candidate != Template() || Scopes.Except(_session.Scopes).Any();
-            if (isNew || _published.Progress?.Events != _progress.Events || _published.Progress.BakesUntil != _progress.BakesUntil)
+            if (isNew || _published.Progress?.Events != _progress.Events || (_published.Progress.BakesUntil, _published.Progress.Doubt) != (_progress.BakesUntil, _progress.Doubt))
             {
                 Tell();
                 await _session.PublishAsync(_progress, isNew ? Template() : null, Scopes, null, cancellation).ConfigureAwait(false);

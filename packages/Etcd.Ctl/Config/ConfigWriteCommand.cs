@@ -87,8 +87,12 @@ internal abstract class ConfigWriteCommand : ConfigCommand
         else
         {
             server.Answer(output.Of(review));
+            string[] ended = call.Get(_wait) ? [.. (await store.GetRunningRolloutsAsync(cancellation)).Where(plan.Ends).Select(static r => r.Progress.Id)] : [];
             gradual = gradual with { OnProgress = new ProgressOutput(call, server).Show };
-            result = new(await RollOutAsync(stop => isCheck ? store.CheckAsync(plan, author, gradual, stop) : store.RollOutAsync(plan, author, comment, gradual, stop), cancellation), plan.Changes);
+            result = new(await RollOutAsync(stop => isCheck ? store.CheckAsync(plan, author, gradual, stop) : store.RollOutAsync(plan, author, comment, gradual, stop), cancellation), plan.Changes)
+            {
+                EndedRollouts = ended,
+            };
         }
 
         if (!call.Get(_wait))

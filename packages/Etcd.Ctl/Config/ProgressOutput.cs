@@ -48,6 +48,8 @@ internal sealed class ProgressOutput(Invocation call, ServerConnection server)
     {
         EtcdRolloutInstance[] canaries = [.. progress.Instances.Where(static i => i.Role == EtcdRolloutRole.Canary)];
         double left = Math.Max(0, (progress.BakesUntil!.Value - DateTimeOffset.UtcNow).TotalSeconds);
+        if (progress.Doubt is { } doubt)
+            return $"  {left:0} s left, in doubt: {doubt}";
         return $"  {left:0} s left: {canaries.Count(static i => i.Problem is null)} of {canaries.Length} canaries healthy, "
             + $"{canaries.Sum(static i => i.Failures)} of {canaries.Sum(static i => i.Calls)} calls failed";
     }
@@ -60,6 +62,7 @@ internal sealed class ProgressOutput(Invocation call, ServerConnection server)
         json.Number("stage", progress.Stage);
         json.Text("bakes_until", progress.BakesUntil is { } time ? $"{time.UtcDateTime:s}Z" : "");
         json.Texts("events", progress.Events);
+        json.Text("doubt", progress.Doubt ?? "");
         json.Text("abort_reason", progress.AbortReason ?? "");
         FailureOutput.Write(json, progress.Failure);
         json.Number("revision", progress.Revision);

@@ -27,7 +27,7 @@ internal sealed class RolloutFlags
     {
         string? staged = call.Has(Bake) ? Bake.Name : call.Has(MinCalls) ? MinCalls.Name : call.Has(Expect) ? Expect.Name : call.Has(RequireTried) ? RequireTried.Name : null;
         if (staged is not null && !call.Has(Stages))
-            throw new CommandFailedException(ExitCodes.BadArguments, $"--{staged} needs --stages, such as --stages 1,25%,100%");
+            throw new CommandFailedException(ExitCodes.BadArguments, $"{staged} needs --stages, such as --stages 1,25%,100%");
         if (call.Get(MinCalls) is < 0 or > int.MaxValue)
             throw new CommandFailedException(ExitCodes.BadArguments, $"--min-calls must be between 0 and {int.MaxValue}");
         if (call.Get(Bake) < TimeSpan.Zero || call.Get(Bake) > TimeSpan.FromDays(7))

@@ -61,7 +61,7 @@ internal static class RolloutOutput
     {
         { Failing: [var first, ..] } => $"{rollout.Failing.Count} of {rollout.Total} instances use the settings, and fail with them: {KeyText.Of(first.Problem!)}",
         { Rejected: [var first, ..] } => $"{rollout.Rejected.Count} of {rollout.Total} instances rejected the settings: {ReasonOf(first)}",
-        { Vanished.Count: > 0 } => $"{rollout.Vanished.Count} of {rollout.Total} instances vanished, and may still use the earlier settings",
+        { Vanished.Count: > 0 } => $"{rollout.Vanished.Count} of {rollout.Total} instances vanished, and may still use the earlier settings. A retry will not see them",
         { Total: 0 } => "no instance reports these settings; check the prefix, and set ReportStatus in the application",
         _ => $"timed out waiting for {rollout.Pending.Count} of {rollout.Total} instances",
     };

@@ -139,6 +139,23 @@ public sealed class PipelineTests : ConfigurationSuite
     }
 
     [Fact]
+    public async Task A_canary_has_not_applied_the_previous_file_until_it_has_gone_back()
+    {
+        await PutAsync("Color", "red");
+        VirtualPort port = NewPort();
+        Follow(RejectPink, port.Url);
+        await UntilAsync(async () => (await Store.GetInstancesAsync(Token)).Count == 1);
+        Task<EtcdRolloutProgress> rollout = Store.RollOutAsync(await ImportOfAsync(Store, "Color=blue"), "ann", null, Endless, Token);
+        await UntilAsync(async () => await Store.GetRolloutProgressAsync(Token) is { BakesUntil: not null });
+        port.Hold();
+
+        EtcdSettingsResult result = await Store.ApplyAsync(await ImportOfAsync(Store, "Color=red"), "bob", null, Token);
+
+        Assert.Single((await Store.WaitForRolloutAsync(result, TimeSpan.FromMinutes(1), Token)).Vanished);
+        Assert.Equal(EtcdRolloutPhase.Aborted, (await rollout).Phase);
+    }
+
+    [Fact]
     public async Task Of_a_commit_and_an_import_of_the_previous_file_exactly_one_succeeds()
     {
         Follow(RejectPink);

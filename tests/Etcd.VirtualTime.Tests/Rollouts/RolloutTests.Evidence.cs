@@ -19,7 +19,10 @@ public sealed partial class RolloutTests
         WebApplication[] apps = [];
         apps = await StartFleetAsync(3, _ => apps.Any(static app => app.Configuration["Color"] == "blue") ? 500 : 200);
 
-        Assert.StartsWith("Inconclusive: HTTP requests of orders i0: ", (await RollOutUnderTrafficAsync(apps, Short)).AbortReason);
+        EtcdRolloutProgress end = await RollOutUnderTrafficAsync(apps, Short);
+
+        Assert.StartsWith("Inconclusive: HTTP requests of orders i0: ", end.AbortReason);
+        Assert.Equal(EtcdSettingsFailure.Inconclusive, end.Failure);
     }
 
     [Theory]
@@ -54,6 +57,7 @@ public sealed partial class RolloutTests
         for (int i = 0; i < 3; i++)
             (await http.GetAsync(new Uri("/status", UriKind.Relative), Token)).Dispose();
 
+        await UntilAsync(async () => await Store.GetRolloutProgressAsync(Token) is { Doubt: not null });
         Assert.Contains("3 of 3 got 4xx", (await rollout).AbortReason);
     }
 
