@@ -80,11 +80,18 @@ public sealed record EtcdRolloutProgress(string Id, EtcdRolloutPhase Phase)
     /// <summary>When that stage will have baked, by the driver's clock; null until all its instances run the candidate.</summary>
     public DateTimeOffset? BakesUntil { get; init; }
 
+    /// <summary>What has become worse, and keeps the stage from passing; null if nothing has.</summary>
+    public string? Doubt { get; init; }
+
     /// <summary>What has happened so far, as sentences for people. The list only grows. Warnings start with <c>Warning:</c>.</summary>
     public IReadOnlyList<string> Events { get; init; } = [];
 
     /// <summary>Why it was aborted; null otherwise.</summary>
     public string? AbortReason { get; init; }
+
+    /// <summary>The kind of <see cref="AbortReason"/>, for programs; null unless it was aborted.</summary>
+    [JsonIgnore]
+    public EtcdSettingsFailure? Failure { get; init; }
 
     /// <summary>The revision of the commit; 0 otherwise.</summary>
     public long Revision { get; init; }

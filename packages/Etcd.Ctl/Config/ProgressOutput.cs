@@ -48,11 +48,13 @@ internal sealed class ProgressOutput(Invocation call, ServerConnection server)
     {
         EtcdRolloutInstance[] canaries = [.. progress.Instances.Where(static i => i.Role == EtcdRolloutRole.Canary)];
         double left = Math.Max(0, (progress.BakesUntil!.Value - DateTimeOffset.UtcNow).TotalSeconds);
+        if (progress.Doubt is { } doubt)
+            return $"  {left:0} s left, in doubt: {doubt}";
         return $"  {left:0} s left: {canaries.Count(static i => i.Problem is null)} of {canaries.Length} canaries healthy, "
             + $"{canaries.Sum(static i => i.Failures)} of {canaries.Sum(static i => i.Calls)} calls failed";
     }
 
-    private static void Write(GoJson json, EtcdRolloutProgress progress)
+    public static void Write(GoJson json, EtcdRolloutProgress progress)
     {
         json.Text("id", progress.Id);
         json.Text("phase", progress.Phase.ToString().ToLowerInvariant());
@@ -60,7 +62,9 @@ internal sealed class ProgressOutput(Invocation call, ServerConnection server)
         json.Number("stage", progress.Stage);
         json.Text("bakes_until", progress.BakesUntil is { } time ? $"{time.UtcDateTime:s}Z" : "");
         json.Texts("events", progress.Events);
+        json.Text("doubt", progress.Doubt ?? "");
         json.Text("abort_reason", progress.AbortReason ?? "");
+        FailureOutput.Write(json, progress.Failure);
         json.Number("revision", progress.Revision);
         json.List("instances", progress.Instances, (_, instance) =>
         {
