@@ -2,7 +2,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Etcd.Server.Snapshots.OfflineRestore;
 
-/// <summary>Log lines of a restore; the texts are etcdutl's. Event ids 1080-1089.</summary>
+/// <summary>Log lines of a restore; all but the warning have etcdutl's texts. Event ids 1080-1089.</summary>
 internal static partial class RestoreLog
 {
     [LoggerMessage(1080, LogLevel.Information, "restoring snapshot")]
@@ -19,4 +19,9 @@ internal static partial class RestoreLog
 
     [LoggerMessage(1084, LogLevel.Information, "marking revision compacted")]
     public static partial void MarkingCompacted(ILogger log, long revision);
+
+    [LoggerMessage(1085, LogLevel.Warning,
+        "the revision is lower than the old cluster's if that had later writes, and a database that checks fencing tokens then refuses "
+        + "every fenced write; to prevent that, restore all members with --bump-revision 1000000000 --mark-compacted")]
+    public static partial void RevisionMayFall(ILogger log, string dataDir);
 }

@@ -89,6 +89,8 @@ internal static class SnapshotRestore
             RestoreLog.AddedMember(log, Hex(bootstrap.ClusterId), Hex(member.Id.Value), member.PeerUrls);
 
         RestoreLog.Restored(log, options.File, walDir, dataDir, snapDir);
+        if (raised is null)
+            RestoreLog.RevisionMayFall(log, dataDir);
     }
 
     /// <summary>Checks the options and the target folder, for callers that have long work to do before the snapshot exists.</summary>

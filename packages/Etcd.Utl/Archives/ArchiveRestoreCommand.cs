@@ -50,6 +50,17 @@ internal sealed class ArchiveRestoreCommand : ConsoleCommand
             call.Terminal.Error.WriteLine($"Warning: {damage}; this restore did not need it");
     }
 
+    // Unlike a snapshot, the archive shows how far clients have got, and so whether a bump is too small.
+    private static void WarnOfLowerRevision(Invocation call, long restored, long bump, long highest)
+    {
+        if (restored + bump < highest)
+        {
+            call.Terminal.Error.WriteLine(
+                $"Warning: this lowers the revision from {highest} to {restored + bump}, so fenced writes will be refused; "
+                + $"--bump-revision must exceed {highest - restored}");
+        }
+    }
+
     private RestoredPoint SaveSnapshot(Invocation call, ArchiveReader archive, ArchivePoint point, string file, CancellationToken cancellation)
     {
         if (_member.OptionsOf(call).BumpRevision > 0)
@@ -76,10 +87,12 @@ internal sealed class ArchiveRestoreCommand : ConsoleCommand
         }
 
         string between = Path.TrimEndingDirectorySeparator(Path.GetFullPath(folder)) + ".archive-part";
+        long highest = archive.List().Select(static timeline => timeline.LastRevision).DefaultIfEmpty().Max();
         RestoredPoint restored = archive.Save(point, between, cancellation);
         try
         {
             SnapshotRestore.Run(options with { File = between }, OsFileSystem.Instance, new ConsoleLog(call.Terminal.Error));
+            WarnOfLowerRevision(call, restored.Revision, (long)options.BumpRevision, highest);
             return restored;
         }
         finally

@@ -25,6 +25,34 @@ public sealed class ArchiveTests : IDisposable
     public void Dispose() => _temp.Dispose();
 
     [Fact]
+    public async Task A_restore_warns_of_fenced_writes_unless_the_revision_is_bumped_far_enough()
+    {
+        (long old, long last) = await WriteAsync("data", 20);
+        string[] archive = ["archive", "restore", Archive, "--to", $"{old}"];
+        string[] snapshot = ["snapshot", "restore", _temp.File("old.db")];
+        string[] advised = ["--bump-revision", "1000000000", "--mark-compacted"];
+        await Utl.SucceedAsync([.. archive, "--snapshot", snapshot[^1]]);
+
+        foreach (string[] command in new[] { archive, snapshot })
+        {
+            Assert.Matches($"fenced write.*{string.Join(' ', advised)}", await StderrAsync(command));
+            Assert.DoesNotContain("fenced write", await StderrAsync([.. command, .. advised]), StringComparison.Ordinal);
+        }
+
+        Assert.Contains(
+            $"from {last} to {old + 1}, so fenced writes will be refused; --bump-revision must exceed {last - old}\n",
+            await StderrAsync([.. archive, "--bump-revision=1", "--mark-compacted"]),
+            StringComparison.Ordinal);
+
+        async Task<string> StderrAsync(string[] command)
+        {
+            CommandResult result = await Utl.RunAsync([.. command, "--data-dir", _temp.File(Path.GetRandomFileName())]);
+            Assert.True(result.ExitCode == 0, result.ToString());
+            return result.Stderr;
+        }
+    }
+
+    [Fact]
     public async Task A_member_is_restored_to_a_revision_and_goes_on_in_the_same_archive()
     {
         (long old, long last) = await WriteAsync("data", 20);
