@@ -29,6 +29,16 @@ public sealed record EtcdConfigurationStatus
     /// none is known.
     /// </summary>
     public Exception? Problem { get; init; }
+
+    /// <summary>Why the settings are not known to match etcd; null if they are.</summary>
+    internal string? DescribeProblem(TimeSpan? staleAfter)
+    {
+        if (Problem is not null)
+            return $"{Problem.Message} (in use: {Origin}, revision {Revision})";
+        if (Origin != EtcdConfigurationOrigin.Etcd)
+            return "nothing was loaded";
+        return Age > staleAfter ? $"no contact with etcd for {Age}" : null;
+    }
 }
 
 /// <summary>The states of a provider.</summary>

@@ -18,10 +18,18 @@ internal static class Telemetry
     static Telemetry()
     {
         Meter.CreateObservableGauge(
-            "etcd.configuration.revision", () => Observe<long>(s => s.Revision), "{revision}", "The revision of the settings in use.");
+            "etcd.configuration.revision", () => Observe<long>(p => p.Status.Revision), "{revision}", "The revision of the settings in use.");
         Meter.CreateObservableGauge(
-            "etcd.configuration.age", () => Observe<double>(s => s.Age?.TotalSeconds), "s", "Time since the last contact with etcd.");
-        Meter.CreateObservableGauge("etcd.configuration.settings", () => Observe<long>(s => s.Count), "{setting}", "Number of settings in use.");
+            "etcd.configuration.age", () => Observe<double>(p => p.Status.Age?.TotalSeconds), "s", "Time since the last contact with etcd.");
+        Meter.CreateObservableGauge(
+            "etcd.configuration.settings", () => Observe<long>(p => p.Status.Count), "{setting}", "Number of settings in use.");
+        Meter.CreateObservableGauge(
+            "etcd.configuration.rejected", () => Observe<long>(p => IsInvalid(p.Status) ? 1 : 0), "{source}", "1 while the stored settings are invalid.");
+        Meter.CreateObservableGauge(
+            "etcd.configuration.stale",
+            () => Observe<long>(p => IsStale(p.Status, p.StaleAfter) ? 1 : 0),
+            "{source}",
+            "1 while the settings may differ from etcd for another reason.");
     }
 
     public static void Add(EtcdConfigurationProvider provider) => Providers[provider] = true;
@@ -44,14 +52,20 @@ internal static class Telemetry
         activity?.SetStatus(ActivityStatusCode.Error, failure.Message);
     }
 
+    private static bool IsInvalid(EtcdConfigurationStatus status) => status.State is EtcdConfigurationState.Rejected or EtcdConfigurationState.Failing;
+
+    // The age alone does not tell: it grows forever if the source does not reload, and is unknown if etcd was never reached.
+    private static bool IsStale(EtcdConfigurationStatus status, TimeSpan? staleAfter) =>
+        !IsInvalid(status) && status.DescribeProblem(staleAfter) is not null;
+
     private static void Count(string outcome) => Loads.Add(1, new KeyValuePair<string, object?>("outcome", outcome));
 
-    private static IEnumerable<Measurement<T>> Observe<T>(Func<EtcdConfigurationStatus, T?> value)
+    private static IEnumerable<Measurement<T>> Observe<T>(Func<EtcdConfigurationProvider, T?> value)
         where T : struct
     {
         foreach (EtcdConfigurationProvider provider in Providers.Keys)
         {
-            if (value(provider.Status) is { } known)
+            if (value(provider) is { } known)
                 yield return new Measurement<T>(known, new KeyValuePair<string, object?>("keys", provider.Name));
         }
     }

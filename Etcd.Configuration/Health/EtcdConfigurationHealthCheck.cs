@@ -22,7 +22,7 @@ internal sealed class EtcdConfigurationHealthCheck(IConfiguration configuration)
             data[provider.Name + ":origin"] = status.Origin.ToString();
             if (status.Age is { } age)
                 data[provider.Name + ":age"] = age;
-            if (Describe(status, provider.StaleAfter) is { } problem)
+            if (status.DescribeProblem(provider.StaleAfter) is { } problem)
                 problems.Add($"{provider.Name}: {problem}");
             cause ??= status.Problem;
         }
@@ -30,14 +30,5 @@ internal sealed class EtcdConfigurationHealthCheck(IConfiguration configuration)
         return Task.FromResult(problems.Count == 0
             ? HealthCheckResult.Healthy(data: data)
             : new HealthCheckResult(context.Registration.FailureStatus, string.Join("; ", problems), cause, data));
-    }
-
-    private static string? Describe(EtcdConfigurationStatus status, TimeSpan? staleAfter)
-    {
-        if (status.Problem is not null)
-            return $"{status.Problem.Message} (in use: {status.Origin}, revision {status.Revision})";
-        if (status.Origin != EtcdConfigurationOrigin.Etcd)
-            return "nothing was loaded";
-        return status.Age > staleAfter ? $"no contact with etcd for {status.Age}" : null;
     }
 }
