@@ -13,6 +13,9 @@ switch (args)
     case ["--partitions", string instance, string url, string count]:
         await PartitionWorker.RunAsync(instance, url, int.Parse(count, CultureInfo.InvariantCulture));
         return;
+    case ["--deployed", string instance, string url]:
+        await DeployedWorker.RunAsync(instance, url);
+        return;
 }
 
 // A worker as the README shows it, for WorkerProofTests: it takes the lock "job", writes, releases the lock, and begins again. The locks go one way
