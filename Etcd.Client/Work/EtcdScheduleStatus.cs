@@ -12,13 +12,25 @@ public sealed class EtcdScheduleStatus
     /// <summary>The instances that take part, oldest first. Without any, nothing runs.</summary>
     public IReadOnlyList<string> Instances { get; init; } = [];
 
+    /// <summary>Those of <see cref="Instances"/> that run version 0.2.0, and so ignore pauses and cancellations.</summary>
+    public IReadOnlyList<string> OutdatedInstances { get; init; } = [];
+
+    /// <summary>Whether occurrences are skipped until the schedule is resumed.</summary>
+    public bool IsPaused { get; init; }
+
+    /// <summary>The latest 50 outcomes, newest occurrence first. A repeat replaces the outcome of the run that it repeats.</summary>
+    public IReadOnlyList<EtcdScheduleRun> History { get; init; } = [];
+
+    /// <summary>When a run last succeeded; null if none is known to have.</summary>
+    public DateTimeOffset? LastSuccess { get; init; }
+
     /// <summary>The runs in progress, oldest first.</summary>
     public IReadOnlyList<EtcdScheduleRun> Running { get; init; } = [];
 
-    /// <summary>The run that ended last; null if none has.</summary>
+    /// <summary>The run that ended last; null if none has. An unknown result shows as interrupted here.</summary>
     public EtcdScheduleRun? LastRun { get; init; }
 
-    /// <summary>The latest occurrence that was skipped, because it was missed or overlapped a run; null if none was.</summary>
+    /// <summary>The latest occurrence that was skipped; null if none was.</summary>
     public DateTimeOffset? LastSkipped { get; init; }
 
     /// <summary>The next occurrence, which is in the past if it is overdue; null if there is a <see cref="Problem"/>.</summary>
@@ -31,16 +43,16 @@ public sealed class EtcdScheduleStatus
     public string? Problem { get; init; }
 }
 
-/// <summary>One run of a scheduled job.</summary>
+/// <summary>One run of a scheduled job or, in a history, a span of skipped occurrences.</summary>
 /// <param name="Occurrence">When it was due. For a triggered run, when it was claimed.</param>
-/// <param name="Instance">The instance that claimed it.</param>
+/// <param name="Instance">The instance that claimed or skipped it.</param>
 /// <param name="Started">When it was claimed, by that instance's clock.</param>
 public sealed record EtcdScheduleRun(DateTimeOffset Occurrence, string Instance, DateTimeOffset Started)
 {
     /// <summary>Whether it was triggered rather than scheduled.</summary>
     public bool IsTriggered { get; init; }
 
-    /// <summary>Whether it repeats an interrupted run.</summary>
+    /// <summary>Whether it repeats an interrupted run, or a request that a restore brought back.</summary>
     public bool IsRepeat { get; init; }
 
     /// <summary>How it ended.</summary>
@@ -51,6 +63,12 @@ public sealed record EtcdScheduleRun(DateTimeOffset Occurrence, string Instance,
 
     /// <summary>The type of the exception that it failed with. The message may hold secrets, so it is only in the instance's log.</summary>
     public string? Error { get; init; }
+
+    /// <summary>The inclusive end of a skipped span, which begins at <see cref="Occurrence"/>; null for a run.</summary>
+    public DateTimeOffset? SkippedUntil { get; init; }
+
+    /// <summary>Why the span was skipped: <c>missed</c>, <c>overlap</c>, <c>paused</c> or <c>redefined</c>; null for a run.</summary>
+    public string? SkipReason { get; init; }
 }
 
 /// <summary>How a run ended.</summary>
@@ -70,4 +88,13 @@ public enum EtcdRunResult
 
     /// <summary>Its instance crashed, shut down or lost the claim. Any part of the work may have been done.</summary>
     Interrupted,
+
+    /// <summary>An operator cancelled it. It is not repeated.</summary>
+    Cancelled,
+
+    /// <summary>Its instance has not reported a result. If it still does, that replaces this one. Only in a history.</summary>
+    Unknown,
+
+    /// <summary>The job was not started. Only in a history.</summary>
+    Skipped,
 }

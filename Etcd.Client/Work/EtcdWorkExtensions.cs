@@ -1,6 +1,6 @@
 namespace Etcd.Client;
 
-/// <summary>Shows and triggers the schedules and partitions that Etcd.Client.Hosting runs, from any client.</summary>
+/// <summary>Shows and controls the schedules and partitions that Etcd.Client.Hosting runs, from any client.</summary>
 public static class EtcdWorkExtensions
 {
     /// <summary>Gets the owners of a group's partitions; null if no instance takes part.</summary>
@@ -55,6 +55,38 @@ public static class EtcdWorkExtensions
         var keys = new ScheduleKeys(name);
         EtcdTxn request = new EtcdTxn().If(EtcdCompare.Exists(keys.State)).Then(EtcdOp.Put(keys.Trigger, ""));
         return (await client.Kv.CommitAsync(request, null, cancellationToken).ConfigureAwait(false)).Succeeded;
+    }
+
+    /// <summary>Skips a schedule's occurrences until it is resumed. Runs in progress continue, repeats wait, and triggers still work.</summary>
+    /// <returns>Null if there is no such schedule. Check <see cref="EtcdScheduleChange.IgnoredBy"/>.</returns>
+    public static ValueTask<EtcdScheduleChange?> PauseScheduleAsync(this IEtcdClient client, string name, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(client);
+        ArgumentException.ThrowIfNullOrEmpty(name);
+        return ScheduleControl.SetPausedAsync(client, name, isPaused: true, cancellationToken);
+    }
+
+    /// <summary>Ends a pause. The occurrences that it skipped are not made up for.</summary>
+    /// <returns>Null if there is no such schedule.</returns>
+    public static ValueTask<EtcdScheduleChange?> ResumeScheduleAsync(this IEtcdClient client, string name, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(client);
+        ArgumentException.ThrowIfNullOrEmpty(name);
+        return ScheduleControl.SetPausedAsync(client, name, isPaused: false, cancellationToken);
+    }
+
+    /// <summary>Fires the tokens of a schedule's runs in progress, and returns without waiting for them. They are not repeated.</summary>
+    /// <param name="client">The client.</param>
+    /// <param name="name">The schedule's name.</param>
+    /// <param name="occurrence">The run's occurrence, to the second; null (the default) for all runs.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <returns>Null if there is no such schedule. Check <see cref="EtcdScheduleChange.IgnoredBy"/>.</returns>
+    public static ValueTask<EtcdScheduleChange?> CancelScheduleRunAsync(
+        this IEtcdClient client, string name, DateTimeOffset? occurrence = null, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(client);
+        ArgumentException.ThrowIfNullOrEmpty(name);
+        return ScheduleControl.CancelAsync(client, name, occurrence, cancellationToken);
     }
 
     private static ValueTask<List<EtcdKeyValue>> ReadAsync(IEtcdClient client, string prefix, CancellationToken cancellation) =>

@@ -56,14 +56,25 @@ internal static class WorkStatus
             return null;
         ScheduleState? state = WorkJson.Read(stored, WorkJson.Default.ScheduleState);
         // If the last instance crashed, none has recorded it yet.
-        EtcdScheduleRun? crashed = state?.Running.FirstOrDefault(run => !found.ContainsKey(run.Key)).Value;
+        EtcdScheduleRun[] crashed = [.. state?.Running.Where(run => !found.ContainsKey(run.Key)).Select(static run => run.Value) ?? []];
+        EtcdScheduleRun[] history = [.. crashed.Select(static run => run with { Result = EtcdRunResult.Unknown })
+            .Concat(found.Values.Where(key => key.Key.StartsWith(keys.History)).Select(static key => WorkJson.Read(key, WorkJson.Default.EtcdScheduleRun)))
+            .OfType<EtcdScheduleRun>().DistinctBy(keys.Outcome).OrderByDescending(static run => run.Occurrence).Take(ScheduleKeys.HistoryMax)];
+        EtcdScheduleRun? last = crashed is [var first, ..] ? first with { Result = EtcdRunResult.Interrupted } : state?.LastRun;
+        ScheduleMember[] members = [.. Leased(found, keys.Members).Select(static key => WorkJson.Read(key, WorkJson.Default.ScheduleMember)).OfType<ScheduleMember>()];
         return new EtcdScheduleStatus
         {
             Name = name,
             Schedule = state?.Schedule ?? "",
-            Instances = [.. Leased(found, keys.Members).Select(static key => WorkJson.Read(key, WorkJson.Default.ScheduleMember)?.Instance).OfType<string>()],
+            Instances = [.. members.Select(static member => member.Instance)],
+            OutdatedInstances = [.. members.Where(static member => member.Joined is null).Select(static member => member.Instance)],
+            IsPaused = WorkJson.Read(found.GetValueOrDefault(keys.Pause), WorkJson.Default.SchedulePause) is { IsPaused: true },
+            History = history,
+            LastSuccess = last is { Result: EtcdRunResult.Succeeded }
+                ? last.Ended
+                : WorkJson.Read(found.GetValueOrDefault(keys.Summary), WorkJson.Default.ScheduleSummary)?.LastSuccess,
             Running = [.. Leased(found, keys.Runs).Select(static key => WorkJson.Read(key, WorkJson.Default.EtcdScheduleRun)).OfType<EtcdScheduleRun>()],
-            LastRun = crashed is null ? state?.LastRun : crashed with { Result = EtcdRunResult.Interrupted },
+            LastRun = history.FirstOrDefault(run => run.Result == EtcdRunResult.Cancelled && run with { Result = EtcdRunResult.Interrupted } == last) ?? last,
             LastSkipped = state?.LastSkipped,
             NextRun = state?.Next,
             IsTriggered = found.ContainsKey(keys.Trigger),

@@ -1,17 +1,27 @@
+using System.Globalization;
+
 namespace Etcd.Client;
 
 /// <summary>
-/// The keys of a schedule.
+/// The keys of a schedule. Version 0.2.0 knows the first four. It drops unknown fields when it rewrites the state, and cannot read results after
+/// Interrupted, so everything else has a key of its own.
 /// <code language="text">
 /// schedules/report/state                      ScheduleState
 /// schedules/report/trigger                    exists until a requested run starts
 /// schedules/report/members/694d77aa9e38260f   ScheduleMember, on the instance's lease
 /// schedules/report/runs/694d77aa9e38260f-1    EtcdScheduleRun, on the instance's lease; the run's fence
+/// schedules/report/cancel/694d77aa9e38260f-1  exists until that run has ended
+/// schedules/report/pause                      SchedulePause
+/// schedules/report/summary                    ScheduleSummary, written with the state
+/// schedules/report/history/OCCURRENCE         EtcdScheduleRun, the outcome; written with the state
 /// </code>
 /// </summary>
 internal sealed class ScheduleKeys(string name)
 {
     public const string Root = "schedules/";
+
+    // Replacing all outcomes must fit into a transaction's 128 operations.
+    public const int HistoryMax = 50;
 
     public string All { get; } = $"{Root}{WorkNames.Escape(name)}/";
 
@@ -23,16 +33,42 @@ internal sealed class ScheduleKeys(string name)
 
     public string Runs => $"{All}runs/";
 
+    public string Cancels => $"{All}cancel/";
+
+    public string Pause => $"{All}pause";
+
+    public string Summary => $"{All}summary";
+
+    public string History => $"{All}history/";
+
     public string Unreadable => $"The key {State} is not a schedule's state. Delete it to restart the schedule from now.";
 
     public EtcdKey Member(EtcdLeaseId lease) => $"{Members}{lease}";
+
+    public string Cancel(string runKey) => $"{Cancels}{runKey[Runs.Length..]}";
+
+    public string Outcome(EtcdScheduleRun run) =>
+        string.Create(CultureInfo.InvariantCulture, $"{History}{run.Occurrence.UtcDateTime:O}{(run.IsTriggered ? "-triggered" : "")}");
 }
 
 /// <summary>The value of a member key.</summary>
 /// <param name="Instance">The instance's name.</param>
 /// <param name="Schedule">Its expression and time zone, or its interval.</param>
 /// <param name="Reached">A time that its clock has passed.</param>
-internal sealed record ScheduleMember(string Instance, string Schedule, DateTimeOffset Reached);
+/// <param name="Joined">When its process first took part; null for version 0.2.0.</param>
+internal sealed record ScheduleMember(string Instance, string Schedule, DateTimeOffset Reached, DateTimeOffset? Joined = null);
+
+/// <summary>The value of the pause key. A resume keeps the key, so that instances can tell it from a restore.</summary>
+/// <param name="IsPaused">Whether occurrences are skipped.</param>
+/// <param name="Serial">Higher for each request.</param>
+internal sealed record SchedulePause(bool IsPaused, long Serial);
+
+/// <summary>The value of the summary key.</summary>
+/// <param name="Since">When it was created.</param>
+/// <param name="LastSuccess">When a run last succeeded.</param>
+/// <param name="Last">The state's Last, with the UTC offset that it was computed for. Stale if it is another instant.</param>
+/// <param name="Next">The same for the state's Next.</param>
+internal sealed record ScheduleSummary(DateTimeOffset Since, DateTimeOffset? LastSuccess = null, DateTimeOffset? Last = null, DateTimeOffset? Next = null);
 
 /// <summary>The value of the state key. Each write is conditional on the revision that it was read at.</summary>
 /// <param name="Schedule">The expression and time zone, or the interval, in effect.</param>

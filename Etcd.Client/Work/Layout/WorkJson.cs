@@ -14,7 +14,9 @@ namespace Etcd.Client;
 [JsonSerializable(typeof(PartitionMember))]
 [JsonSerializable(typeof(PartitionOwner))]
 [JsonSerializable(typeof(ScheduleMember))]
+[JsonSerializable(typeof(SchedulePause))]
 [JsonSerializable(typeof(ScheduleState))]
+[JsonSerializable(typeof(ScheduleSummary))]
 internal sealed partial class WorkJson : JsonSerializerContext
 {
     public static EtcdValue Write<T>(T value, JsonTypeInfo<T> type) => JsonSerializer.SerializeToUtf8Bytes(value, type);
