@@ -12,7 +12,7 @@ internal static class ScheduleControl
             if (!found.Items.Any(key => key.Key == keys.State))
                 return null;
             EtcdKeyValue? stored = found.Items.FirstOrDefault(key => key.Key == keys.Pause);
-            long serial = Math.Max(found.Revision, WorkJson.Read(stored, WorkJson.Default.SchedulePause)?.Serial ?? 0) + 1;
+            long serial = Math.Max(found.Header.Revision, WorkJson.Read(stored, WorkJson.Default.SchedulePause)?.Serial ?? 0) + 1;
             // A run may have started since the first read.
             EtcdOp<EtcdRangeResult> read = EtcdOp.Get(EtcdRange.Prefix(keys.All));
             EtcdTxn write = new EtcdTxn()
