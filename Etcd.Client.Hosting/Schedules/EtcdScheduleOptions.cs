@@ -18,6 +18,12 @@ public sealed class EtcdScheduleOptions : EtcdWorkOptions
     /// <summary>How long a run may take before it is cancelled, up to 30 days; null (the default) for no limit.</summary>
     public TimeSpan? Timeout { get; set; }
 
+    /// <summary>
+    /// How long a run may continue once the application stops, up to 30 days; <see cref="System.Threading.Timeout.InfiniteTimeSpan"/> for as long as
+    /// the host's shutdown timeout allows. With the default, zero, it is cancelled immediately.
+    /// </summary>
+    public TimeSpan ShutdownGrace { get; set; }
+
     internal override IEnumerable<string> FindProblems()
     {
         foreach (string problem in base.FindProblems())
@@ -28,6 +34,8 @@ public sealed class EtcdScheduleOptions : EtcdWorkOptions
             yield return "MissedAfter must be at least a second.";
         if (Timeout <= TimeSpan.Zero || Timeout > TimeSpan.FromDays(30))
             yield return "Timeout must be positive and at most 30 days, or null.";
+        if (ShutdownGrace != System.Threading.Timeout.InfiniteTimeSpan && (ShutdownGrace < TimeSpan.Zero || ShutdownGrace > TimeSpan.FromDays(30)))
+            yield return "ShutdownGrace must be between zero and 30 days, or infinite.";
     }
 }
 

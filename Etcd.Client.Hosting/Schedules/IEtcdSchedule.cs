@@ -1,6 +1,6 @@
 namespace Etcd.Client.Hosting;
 
-/// <summary>Shows and triggers a schedule. Registered as a keyed service, with the schedule's name as key. Safe for concurrent use.</summary>
+/// <summary>Shows and controls a schedule. Registered as a keyed service, with the schedule's name as key. Safe for concurrent use.</summary>
 public interface IEtcdSchedule
 {
     /// <summary>The schedule's name.</summary>
@@ -12,4 +12,19 @@ public interface IEtcdSchedule
     /// <summary>Requests an extra run on any instance; see <see cref="EtcdWorkExtensions.TriggerScheduleAsync"/>.</summary>
     /// <exception cref="InvalidOperationException">No instance has taken part yet.</exception>
     ValueTask TriggerAsync(CancellationToken cancellationToken = default);
+
+    /// <summary>Skips occurrences on all instances; see <see cref="EtcdWorkExtensions.PauseScheduleAsync"/>.</summary>
+    /// <exception cref="InvalidOperationException">No instance has taken part yet.</exception>
+    ValueTask<EtcdScheduleChange> PauseAsync(CancellationToken cancellationToken = default) =>
+        throw new NotSupportedException($"{GetType()} does not implement PauseAsync.");
+
+    /// <summary>Ends a pause; see <see cref="EtcdWorkExtensions.ResumeScheduleAsync"/>.</summary>
+    /// <exception cref="InvalidOperationException">No instance has taken part yet.</exception>
+    ValueTask<EtcdScheduleChange> ResumeAsync(CancellationToken cancellationToken = default) =>
+        throw new NotSupportedException($"{GetType()} does not implement ResumeAsync.");
+
+    /// <summary>Cancels the run of an occurrence, or all runs; see <see cref="EtcdWorkExtensions.CancelScheduleRunAsync"/>.</summary>
+    /// <exception cref="InvalidOperationException">No instance has taken part yet.</exception>
+    ValueTask<EtcdScheduleChange> CancelRunAsync(DateTimeOffset? occurrence = null, CancellationToken cancellationToken = default) =>
+        throw new NotSupportedException($"{GetType()} does not implement CancelRunAsync.");
 }

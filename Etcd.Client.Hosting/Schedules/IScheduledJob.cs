@@ -15,8 +15,8 @@ public interface IScheduledJob
     /// <summary>Runs the job. Returning counts as success, unless its token has fired. An exception is logged and recorded, and the run is not repeated.</summary>
     /// <param name="occurrence">The occurrence, with its fence.</param>
     /// <param name="stoppingToken">
-    /// Fires when the application stops, the run times out, or the claim is or may soon be lost. The run then counts as timed out or
-    /// interrupted.
+    /// Fires when the application stops and <see cref="EtcdScheduleOptions.ShutdownGrace"/> has passed, the run times out or is cancelled, or the claim
+    /// is or may soon be lost. The run then does not count as a success.
     /// </param>
     Task RunAsync(EtcdOccurrence occurrence, CancellationToken stoppingToken);
 }

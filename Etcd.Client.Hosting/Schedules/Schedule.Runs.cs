@@ -4,97 +4,120 @@ using Microsoft.Extensions.Logging;
 
 namespace Etcd.Client.Hosting;
 
-/// <summary>The runs of a schedule, from the claim to the recorded result.</summary>
+/// <summary>The runs of a schedule, from the claim to the report of the result.</summary>
 internal sealed partial class Schedule
 {
     private static readonly ActivitySource Source = new(EtcdTelemetry.ActivitySourceName);
 
-    // This instance's runs, each with its result once it has one.
-    private readonly Dictionary<EtcdKey, EtcdScheduleRun> _runs = [];
+    // The results that the store may lack, each with the watch that its run began under. They outlive the session.
+    private readonly Dictionary<string, (RunReport Report, object? Watch)> _reports = [];
 
-    // Those that were cancelled before their job was called.
-    private readonly HashSet<EtcdKey> _uncalled = [];
+    private string[] _cancelled = [];
+
+    // The last attempt to claim, until its run starts.
+    private (string Key, long TriggerRevision)? _claim;
 
     // Numbers the run keys. Invariant: a key is started at most once, even if an exact restore revives it.
     private long _started;
 
-    private int RunsMax => _options.Overlap == EtcdOverlapPolicy.Allow ? OverlappingRunsMax : 1;
+    private string NextRunKey => $"{_keys.Runs}{Lease}-{_started + 1}";
 
-    private EtcdKey NextRunKey => $"{_keys.Runs}{Lease}-{_started + 1}";
-
-    private EtcdScheduleRun NewRun(DateTimeOffset occurrence, DateTimeOffset now) => new(occurrence, Options.Instance, now);
-
-    private WorkStep Claim(ScheduleState state, EtcdScheduleRun run)
+    private EtcdTxn Claim(ScheduleSnapshot found, StoredSchedule wanted, ScheduleDecision decision, EtcdScheduleRun run)
     {
-        EtcdKey key = NextRunKey;
+        _claim = (NextRunKey, decision.TakesTrigger ? found.Trigger!.Value.Revision : 0);
         // A restore can bring back the state's revision, so that alone does not prove that no run has started since the view.
         long newest = View.All.Select(static known => known.CreateRevision).Max();
-        return new(Write(state with { Running = new(state.Running) { [key.ToString()] = run } })
+        return _store.Write(View, found, wanted.WithRunning(NextRunKey, run), decision)
             .If(EtcdCompare.CreateRevision(EtcdRange.Prefix(_keys.Runs)).LessThan(newest + 1))
-            .Then(PutLeased(key, WorkJson.Write(run, WorkJson.Default.EtcdScheduleRun))));
+            .Then(PutLeased(NextRunKey, WorkJson.Write(run, WorkJson.Default.EtcdScheduleRun)));
     }
 
-    private void StartClaimed(EtcdKeyValue[] runs)
+    private Dictionary<string, RunReport> CollectReports(ScheduleSnapshot found)
     {
-        foreach (EtcdKey ended in _runs.Keys.Where(key => !Works.ContainsKey(key)).ToArray())
+        // The claim succeeded, but was lost before this instance saw it.
+        if (_claim is (var claimed, _) && !(claimed == NextRunKey && found.Runs.ContainsKey(claimed)) && found.State?.Running.GetValueOrDefault(claimed) is { } run)
         {
-            _runs.Remove(ended);
-            _uncalled.Remove(ended);
+            _reports[claimed] = (new(run with { Result = EtcdRunResult.Interrupted }, WasCalled: false), null);
+            (_claim, _started) = (null, _started + 1);
         }
 
-        if (runs.FirstOrDefault(key => key.Key == NextRunKey) is not { } claimed || WorkJson.Read(claimed, WorkJson.Default.EtcdScheduleRun) is not { } run)
+        // A key that went while this instance was watching was taken from it, so the fence may have refused the job's last writes.
+        foreach ((string key, (RunReport report, object? watch)) in _reports.ToArray())
+        {
+            bool isRecorded = found.State?.LastRun == report.Run || found.History.Contains(report.Run);
+            if (report.Run.Result == EtcdRunResult.Succeeded && watch == View.Watch && !found.Runs.ContainsKey(key) && !isRecorded)
+                _reports[key] = (report with { Run = report.Run with { Result = EtcdRunResult.Interrupted } }, watch);
+        }
+
+        return _reports.Where(entry => Works.GetValueOrDefault(entry.Key)?.HasStopped != false)
+            .ToDictionary(static entry => entry.Key, static entry => entry.Value.Report);
+    }
+
+    private void StartAndCancel(ScheduleSnapshot found)
+    {
+        _cancelled = found.Cancelled;
+        foreach (string key in _cancelled)
+            Works.GetValueOrDefault(key)?.Stop();
+        if (found.Runs.GetValueOrDefault(NextRunKey) is not { } run)
             return;
-        _started++;
-        _runs[claimed.Key] = run;
-        Work work = Add(claimed, $"the run of '{Name}' for {run.Occurrence:u}");
-        work.Start(() => RunAsync(work, run), endsByItself: true);
+
+        StoredSchedule known = _memory.Known!;
+        // A claim that was on its way during a restore can succeed for an occurrence that has run meanwhile.
+        run = run with { IsRepeat = run.IsRepeat || known.OutcomeOf(run) is not null };
+        Work work = Add(View.Find(NextRunKey)!, $"the run of '{Name}' for {run.Occurrence:u}");
+        if (_cancelled.Contains(NextRunKey))
+            work.Stop();
+        var occurrence = new EtcdOccurrence(
+            work, Name, known.Local(run.Occurrence, _timetable), run.IsTriggered, run.IsRepeat, _memory.MayHaveRun(run, _claim?.TriggerRevision ?? 0));
+        (_claim, _started) = (null, _started + 1);
+        object watch = View.Watch;
+        work.Start(() => RunAsync(work, run, occurrence, watch), endsByItself: true);
     }
 
     // Not under the gate.
-    private async Task RunAsync(Work work, EtcdScheduleRun run)
+    private async Task RunAsync(Work work, EtcdScheduleRun run, EtcdOccurrence occurrence, object watch)
     {
-        using Activity? activity = Source.StartActivity($"schedule {Name}", ActivityKind.Internal, parentContext: default, [_tag]);
+        using Activity? activity = Source.StartActivity($"schedule {Name}", ActivityKind.Internal, parentContext: default, [_metrics.Tag]);
         WorkLog.RunStarts(Log, work.Title, work.FencingRevision);
         long started = Time.GetTimestamp();
         using var limit = new CancellationTokenSource(_options.Timeout ?? Timeout.InfiniteTimeSpan, Time);
         using CancellationTokenRegistration timeout = limit.Token.Register(work.Stop);
-        Exception? error = await RunJobAsync(work, run).ConfigureAwait(false);
-        EtcdRunResult result = error switch
+        bool isCalled = !work.StoppingToken.IsCancellationRequested;
+        Exception? error = isCalled ? await RunJobAsync(occurrence, work.StoppingToken).ConfigureAwait(false) : null;
+        EtcdRunResult result;
+        lock (Gate)
         {
-            // A job that returns after its cancellation may have left a loop halfway.
-            null when !work.StoppingToken.IsCancellationRequested => EtcdRunResult.Succeeded,
-            _ when limit.IsCancellationRequested => EtcdRunResult.TimedOut,
-            // Libraries report a cancellation in their own ways.
-            _ when work.IsEnding => EtcdRunResult.Interrupted,
-            _ => EtcdRunResult.Failed,
-        };
+            result = error switch
+            {
+                // A job that returns after its cancellation may have left a loop halfway.
+                null when !work.StoppingToken.IsCancellationRequested && !work.IsLost => EtcdRunResult.Succeeded,
+                _ when _cancelled.Contains(work.Key.ToString()) => EtcdRunResult.Cancelled,
+                _ when limit.IsCancellationRequested => EtcdRunResult.TimedOut,
+                // Libraries report a cancellation in their own ways.
+                _ when work.IsEnding => EtcdRunResult.Interrupted,
+                _ => EtcdRunResult.Failed,
+            };
+            run = run with { Result = result, Ended = Time.GetUtcNow(), Error = result == EtcdRunResult.Failed ? error!.GetType().FullName : null };
+            _reports[work.Key.ToString()] = (new(run, isCalled || result != EtcdRunResult.Interrupted, IsLeaving), watch);
+        }
 
-        if (result != EtcdRunResult.Interrupted)
+        bool wasStopped = result is EtcdRunResult.Interrupted or EtcdRunResult.Cancelled;
+        if (!wasStopped)
             CountResult(result == EtcdRunResult.Succeeded);
         TimeSpan duration = Time.GetElapsedTime(started);
-        lock (Gate)
-            _runs[work.Key] = run with { Result = result, Ended = Time.GetUtcNow(), Error = result == EtcdRunResult.Failed ? error!.GetType().FullName : null };
         activity?.SetStatus(result == EtcdRunResult.Succeeded ? ActivityStatusCode.Unset : ActivityStatusCode.Error, result.ToString());
-        _durations.Record(duration.TotalSeconds, _tag, ResultTag(result));
-        LogLevel level = result switch { EtcdRunResult.Succeeded => LogLevel.Information, EtcdRunResult.Interrupted => LogLevel.Warning, _ => LogLevel.Error };
+        _metrics.RecordDuration(duration, result);
+        LogLevel level = result == EtcdRunResult.Succeeded ? LogLevel.Information : wasStopped ? LogLevel.Warning : LogLevel.Error;
         WorkLog.RunEnded(Log, level, work.Title, duration, result, error);
     }
 
-    private async Task<Exception?> RunJobAsync(Work work, EtcdScheduleRun run)
+    private async Task<Exception?> RunJobAsync(EtcdOccurrence occurrence, CancellationToken stopping)
     {
         try
         {
-            if (work.StoppingToken.IsCancellationRequested)
-            {
-                lock (Gate)
-                    _uncalled.Add(work.Key);
-                return new OperationCanceledException(work.StoppingToken);
-            }
-
-            var occurrence = new EtcdOccurrence(work, TimeZoneInfo.ConvertTime(run.Occurrence, _timetable.Zone), run.IsTriggered, run.IsRepeat);
             AsyncServiceScope scope = Scopes.CreateAsyncScope();
             await using (scope.ConfigureAwait(false))
-                await ((IScheduledJob)scope.ServiceProvider.GetRequiredService(_jobType)).RunAsync(occurrence, work.StoppingToken).ConfigureAwait(false);
+                await ((IScheduledJob)scope.ServiceProvider.GetRequiredService(_jobType)).RunAsync(occurrence, stopping).ConfigureAwait(false);
             return null;
         }
         catch (Exception e)
@@ -102,47 +125,4 @@ internal sealed partial class Schedule
             return e;
         }
     }
-
-    /// <summary>Writes the result of a run that has ended here, under its fence.</summary>
-    private WorkStep? Finish(EtcdKeyValue[] runs, DateTimeOffset now)
-    {
-        foreach (EtcdKeyValue key in runs.Where(key => key.Lease == Lease))
-        {
-            if (!Works.TryGetValue(key.Key, out Work? work) || !work.Holds(key))
-                return WorkStep.Delete(key);
-            if (!work.HasStopped)
-                continue;
-            EtcdScheduleRun run = _runs[key.Key];
-            ScheduleState state = Ended(Including(_state ?? new(_timetable.Text, _timetable.After(now), []), run), key.Key.ToString(), run, isOrderly: IsLeaving);
-            // Whatever the policy, an occurrence that nobody has begun goes to another instance.
-            if (_uncalled.Contains(key.Key) && run.Result == EtcdRunResult.Interrupted)
-                state = state with { LastRun = _state?.LastRun, Repeats = [.. _state?.Repeats ?? [], run] };
-            return new(Write(state).If(work.StillHeld).Then(EtcdOp.Delete(key.Key)), () => _results.Add(1, _tag, ResultTag(run.Result)));
-        }
-
-        return null;
-    }
-
-    private WorkStep? RecordCrash(ScheduleState state)
-    {
-        if (state.Running.FirstOrDefault(entry => View.Find(entry.Key) is null or { Lease.IsNone: true }) is not ({ } key, { } run))
-            return null;
-        return new(Write(Ended(state, key, run with { Result = EtcdRunResult.Interrupted }, isOrderly: false)), () =>
-        {
-            _results.Add(1, _tag, ResultTag(EtcdRunResult.Interrupted));
-            WorkLog.RunCrashed(Log, Name, run.Occurrence, run.Instance);
-        });
-    }
-
-    // Only a shutdown repeats a repeat: a job that crashes its process would take down one instance after another.
-    private ScheduleState Ended(ScheduleState state, string key, EtcdScheduleRun run, bool isOrderly) => state with
-    {
-        Running = state.Running.Where(entry => entry.Key != key).ToDictionary(),
-        LastRun = run,
-        Repeats = run.Result == EtcdRunResult.Interrupted && (isOrderly || !run.IsRepeat) && _options.Interruption == EtcdInterruptionPolicy.RunAgain
-            ? [.. state.Repeats ?? [], run with { IsRepeat = true }]
-            : state.Repeats,
-    };
-
-    private static KeyValuePair<string, object?> ResultTag(EtcdRunResult result) => new("etcd.schedule.result", result.ToString());
 }

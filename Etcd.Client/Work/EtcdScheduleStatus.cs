@@ -67,7 +67,9 @@ public sealed record EtcdScheduleRun(DateTimeOffset Occurrence, string Instance,
     /// <summary>The inclusive end of a skipped span, which begins at <see cref="Occurrence"/>; null for a run.</summary>
     public DateTimeOffset? SkippedUntil { get; init; }
 
-    /// <summary>Why the span was skipped: <c>missed</c>, <c>overlap</c>, <c>paused</c> or <c>redefined</c>; null for a run.</summary>
+    /// <summary>
+    /// Why the span was skipped: <c>missed</c>, <c>overlap</c>, <c>paused</c> or <c>redefined</c>; <c>restored</c> if its result is unknown; null for a run.
+    /// </summary>
     public string? SkipReason { get; init; }
 }
 

@@ -2,11 +2,12 @@ using Cronos;
 
 namespace Etcd.Client.Hosting;
 
-/// <summary>The occurrences of a cron expression or an interval, in UTC.</summary>
+/// <summary>The occurrences of a cron expression or an interval, in local time.</summary>
 /// <param name="Text">Equal for equal timetables, and shown to operators.</param>
 /// <param name="Zone">The time zone in which jobs see their occurrence.</param>
 /// <param name="After">The first occurrence after a time; the greatest time if there is none.</param>
-internal sealed record Timetable(string Text, TimeZoneInfo Zone, Func<DateTimeOffset, DateTimeOffset> After)
+/// <param name="IsHourly">Whether all hours are alike.</param>
+internal sealed record Timetable(string Text, TimeZoneInfo Zone, Func<DateTimeOffset, DateTimeOffset> After, bool IsHourly = true)
 {
     public static Timetable OfCron(string cron, TimeZoneInfo zone)
     {
@@ -23,9 +24,12 @@ internal sealed record Timetable(string Text, TimeZoneInfo Zone, Func<DateTimeOf
             throw new ArgumentException($"'{cron}' is not a valid cron expression: {e.Message}", nameof(cron), e);
         }
 
-        if (expression.GetNextOccurrence(DateTimeOffset.UnixEpoch, zone) is null)
+        if (expression.GetNextOccurrence(DateTime.UnixEpoch) is null)
             throw new ArgumentException($"The cron expression '{cron}' never occurs.", nameof(cron));
-        return new($"{text} ({zone.Id})", zone, time => expression.GetNextOccurrence(time, zone)?.ToUniversalTime() ?? DateTimeOffset.MaxValue);
+        bool isMacro = fields.Length == 1;
+        bool isHourly = isMacro ? text.ToUpperInvariant() is "@HOURLY" or "@EVERY_MINUTE" or "@EVERY_SECOND" : fields[^4] is "*" or "?";
+        bool isPeriodic = isHourly || (!isMacro && fields[..^3].Any(static field => field.AsSpan().ContainsAny("*?-/")));
+        return new($"{text} ({zone.Id})", zone, new ZonedCron(expression, zone, isPeriodic).After, isHourly);
     }
 
     public static Timetable OfInterval(TimeSpan interval)
@@ -36,12 +40,24 @@ internal sealed record Timetable(string Text, TimeZoneInfo Zone, Func<DateTimeOf
             DateTimeOffset.UnixEpoch.AddTicks((((time - DateTimeOffset.UnixEpoch).Ticks / interval.Ticks) + 1) * interval.Ticks));
     }
 
+    public DateTimeOffset Local(DateTimeOffset time) => TimeZoneInfo.ConvertTime(time, Zone);
+
+    /// <summary>
+    /// The occurrence after one that any instance has computed. If that instance has other rules for the zone, the same local time may still be ahead
+    /// here, and is not another occurrence.
+    /// </summary>
+    public DateTimeOffset Following(DateTimeOffset occurrence)
+    {
+        TimeSpan shift = occurrence.Offset - Zone.GetUtcOffset(occurrence);
+        return After(IsHourly || shift <= TimeSpan.Zero ? occurrence : occurrence + shift);
+    }
+
     /// <summary>The latest occurrence up to a time, or <paramref name="first"/> if there is none after that. It bisects, as years may be missed.</summary>
     public DateTimeOffset Latest(DateTimeOffset first, DateTimeOffset until)
     {
         // Invariant: there is no occurrence after "end" up to "until".
         (DateTimeOffset latest, DateTimeOffset end) = (first, until);
-        while (After(latest) is var next && next <= until)
+        while (Following(latest) is var next && next <= until)
         {
             DateTimeOffset middle = next + ((end - next) / 2);
             (latest, end) = After(middle) is var later && later <= until ? (later, end) : (next, middle);

@@ -1,0 +1,82 @@
+namespace Etcd.Client.Hosting;
+
+/// <summary>Puts back what a restore, a rollback or a deletion took from the store, and adds the runs of version 0.2.0 to the history.</summary>
+internal sealed partial class SchedulePlanner
+{
+    private (StoredSchedule Schedule, bool IsRepair) Recover(ScheduleFacts facts, StoredSchedule stored)
+    {
+        // Deleting the state is how an operator takes back a future that a fast clock has claimed.
+        DateTimeOffset future = facts.Now + options.MissedAfter;
+        StoredSchedule? known = facts.Memory.Known?.State.Last > future ? null : facts.Memory.Known;
+        if (facts.Keys.State is null)
+        {
+            stored = stored with
+            {
+                History = [.. stored.History.Where(run => (run.SkippedUntil ?? run.Occurrence) <= facts.Now)],
+                Summary = new(Times.Min(facts.Now, stored.Summary.Since), stored.Summary.LastSuccess > future ? null : stored.Summary.LastSuccess),
+            };
+            stored = stored.WithNext(timetable.After(facts.Now));
+        }
+
+        // Version 0.2.0 records its results only in the state.
+        if (stored.State.LastRun is { } last)
+            stored = stored.WithOutcome(last.Ended is null ? last with { Result = EtcdRunResult.Unknown } : last, timetable).Normalized();
+        (stored, bool isRepair) = known is null ? (stored, false) : Merge(facts, stored, known);
+
+        // A live restore keeps the keys of the runs in progress.
+        foreach ((string key, EtcdScheduleRun run) in facts.Keys.Runs.OrderBy(static entry => entry.Value.Occurrence))
+        {
+            if (!stored.State.Running.ContainsKey(key))
+                (stored, isRepair) = (Including(stored, run, facts.Now).WithRunning(key, run), true);
+        }
+
+        return (stored.Normalized(), isRepair);
+    }
+
+    private (StoredSchedule Schedule, bool IsRepair) Merge(ScheduleFacts facts, StoredSchedule stored, StoredSchedule known)
+    {
+        StoredSchedule merged = WithSuccess(known.History.Aggregate(stored, Remember), known.Summary.LastSuccess).Normalized();
+        bool lacksOutcomes = merged.History.Except(stored.History).Any(static run => run.Result != EtcdRunResult.Unknown);
+        int order = Nullable.Compare(known.State.Last, stored.State.Last);
+        bool isRewound = order > 0 || (order == 0 && (lacksOutcomes || facts.Keys.State is null));
+        (StoredSchedule newer, StoredSchedule older) = isRewound ? (known, stored) : (stored, known);
+        merged = newer with
+        {
+            History = merged.History,
+            Summary = newer.Summary with { LastSuccess = merged.Summary.LastSuccess },
+            Pause = known.Pause?.Serial > (stored.Pause?.Serial ?? 0) ? known.Pause : stored.Pause,
+        };
+
+        // No claim may vanish without an outcome.
+        foreach (EtcdScheduleRun run in older.Unfinished)
+        {
+            if (merged.OutcomeOf(run) is null && !merged.Unfinished.Concat(facts.Keys.Runs.Values).Any(other => StoredSchedule.IsSameOccurrence(other, run)))
+                merged = merged.WithOutcome(run with { Result = EtcdRunResult.Unknown }, timetable);
+        }
+
+        return (merged, isRewound || lacksOutcomes || merged.Pause != stored.Pause);
+    }
+
+    // The store has an outcome for all up to its Last, so only the rest of a span is missing.
+    private StoredSchedule Remember(StoredSchedule stored, EtcdScheduleRun outcome)
+    {
+        if (outcome.SkippedUntil is not { } until)
+            return stored.WithOutcome(outcome, timetable);
+        if (until <= stored.State.Last)
+            return stored;
+        return outcome.Occurrence <= stored.State.Last
+            ? stored.WithSpan(outcome with { Occurrence = Times.Min(stored.State.Next, until) })
+            : stored.Replacing(null, [outcome]);
+    }
+
+    /// <summary>Moves the state past a run that it has lost. What became of the occurrences before that is unknown.</summary>
+    private StoredSchedule Including(StoredSchedule stored, EtcdScheduleRun run, DateTimeOffset now)
+    {
+        if (run.IsTriggered || run.Occurrence <= stored.State.Last)
+            return stored;
+        DateTimeOffset first = stored.Local(stored.State.Next, timetable);
+        if (first < run.Occurrence)
+            stored = stored.WithSpan(NewSpan(first, timetable.Latest(first, run.Occurrence.AddTicks(-1)), "restored", now) with { Result = EtcdRunResult.Unknown });
+        return (stored with { State = stored.State with { Schedule = timetable.Text } }).Past(timetable.Local(run.Occurrence), timetable);
+    }
+}
