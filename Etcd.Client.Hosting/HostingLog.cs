@@ -41,6 +41,9 @@ internal static partial class HostingLog
     [LoggerMessage(111, LogLevel.Warning, "Service {Service} of '{Election}' has not started within {Time}, and the services after it are waiting.")]
     public static partial void StartsSlowly(ILogger log, string service, string election, TimeSpan time);
 
+    [LoggerMessage(112, LogLevel.Warning, "Cannot detect other services in the election '{Election}' without permission to read and write the prefix {Prefix}.")]
+    public static partial void CannotDetectClash(ILogger log, string election, string prefix);
+
     [LoggerMessage(120, LogLevel.Warning, "Failed to watch the endpoints of '{Service}'; keeping the known ones and retrying: {Reason}")]
     public static partial void DiscoveryFailed(ILogger log, EtcdKey service, string reason);
 

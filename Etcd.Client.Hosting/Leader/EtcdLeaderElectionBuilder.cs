@@ -8,7 +8,7 @@ namespace Etcd.Client.Hosting;
 /// <summary>Adds the services that run on the leader of an election; see <c>AddEtcdLeaderElection</c>.</summary>
 /// <example>
 /// <code>
-/// builder.Services.AddEtcdLeaderElection("scheduler").AddHostedService&lt;Scheduler&gt;().AddLeaderService&lt;Cleaner&gt;();
+/// builder.Services.AddEtcdLeaderElection("elections/[service]/scheduler").AddHostedService&lt;Scheduler&gt;().AddLeaderService&lt;Cleaner&gt;();
 /// </code>
 /// </example>
 public sealed class EtcdLeaderElectionBuilder

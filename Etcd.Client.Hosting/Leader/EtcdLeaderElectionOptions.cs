@@ -1,7 +1,7 @@
 namespace Etcd.Client.Hosting;
 
 /// <summary>Options for taking part in an election.</summary>
-public sealed class EtcdLeaderElectionOptions
+public sealed class EtcdLeaderElectionOptions : ISessionOptions
 {
     private const int StopPart = 6;
 
@@ -33,4 +33,25 @@ public sealed class EtcdLeaderElectionOptions
 
     /// <summary>The service key of the client to use; null (the default) for the client without a key.</summary>
     public string? ClientKey { get; set; }
+
+    /// <summary>Whether other services use the same name on purpose. Unless all of them set this, logs, health and status report a clash.</summary>
+    public bool IsShared { get; set; }
+
+    /// <summary>
+    /// How long to wait for the application to start before taking part anyway: up to a day, or <see cref="Timeout.InfiniteTimeSpan"/>.
+    /// Set zero if its startup waits for a leader. With null (the default), the limit is 15 seconds, so that such a startup cannot deadlock.
+    /// </summary>
+    public TimeSpan? StartupWait { get; set; }
+
+    IEnumerable<string> ISessionOptions.FindProblems()
+    {
+        if (Candidate is null)
+            yield return "Candidate must not be null.";
+        if (TimeToLive < TimeSpan.FromSeconds(1))
+            yield return "TimeToLive must be at least a second.";
+        if (StopTimeout <= TimeSpan.Zero || StopTimeout > TimeToLive * 2 / 3)
+            yield return "StopTimeout must be positive, and at most two thirds of TimeToLive.";
+        if (RetryDelay < TimeSpan.Zero)
+            yield return "RetryDelay must not be negative.";
+    }
 }

@@ -6,15 +6,15 @@ namespace Etcd.Client.Hosting;
 /// <example>
 /// <code>
 /// builder.AddEtcdClient("etcd");
-/// builder.Services.AddEtcdLeaderElection("scheduler").AddHostedService&lt;Scheduler&gt;();
+/// builder.Services.AddEtcdLeaderElection("elections/[service]/scheduler").AddHostedService&lt;Scheduler&gt;();
 ///
-/// app.MapGet("/leader", async ([FromKeyedServices("scheduler")] IEtcdLeaderElection election) =>
+/// app.MapGet("/leader", async (IEtcdLeaderElection election) =>
 ///     election.IsLeader ? "this instance" : (await election.GetLeaderAsync())?.Value.ToString() ?? "nobody");
 /// </code>
 /// </example>
 public interface IEtcdLeaderElection
 {
-    /// <summary>The election's name.</summary>
+    /// <summary>The election's name, with <c>[service]</c> replaced.</summary>
     string Name { get; }
 
     /// <summary>Whether this instance leads and its services are not being stopped.</summary>

@@ -1,8 +1,5 @@
-using Etcd.Protocol.Hosting;
-using Etcd.Protocol.Testing;
+using System.Diagnostics.Metrics;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
-using Microsoft.Extensions.Logging;
 
 namespace Etcd.Client.Hosting;
 
@@ -11,132 +8,146 @@ namespace Etcd.Client.Hosting;
 /// leadership can be lost, and the leadership is released only after they have stopped. So the services of two instances never run at the same time,
 /// unless one exceeds its stop timeout or the leader's key is deleted, which gives no notice.
 /// </summary>
-internal sealed class LeaderElectionService(
-    LeaderElectionState state, IServiceScopeFactory scopes, IEnumerable<LeaderServiceFactory> factories, TimeProvider time, ILogger log, IWorkObserver? observer)
-    : BackgroundService
+internal sealed class LeaderElectionService : SessionService, IEtcdLeaderElection
 {
-    private static readonly TimeSpan TimerPrecision = TimeSpan.FromMilliseconds(1);
+    private readonly LeaderServiceFactory[] _factories;
+    private volatile EtcdLeadership? _leadership;
+    private CancellationTokenSource? _term;
+    private bool _wasRefused;
 
-    // Timers are limited to about 49 days, but a leadership may last for years.
-    private static readonly TimeSpan LongestWait = TimeSpan.FromDays(1);
-
-    private readonly CandidacyLog _candidacy = new(state.Name, log);
-
-    private readonly string _title = $"the election '{state.Name}'";
-
-    private EtcdLeaseId _lastLease;
-
-    private EtcdLeaderElectionOptions Options => state.Options;
-
-    public override Task StartAsync(CancellationToken cancellationToken) => time.Track(() => base.StartAsync(cancellationToken));
-
-    protected override async Task ExecuteAsync(CancellationToken stoppingToken)
+    /// <param name="key">The name as it was registered.</param>
+    /// <param name="options">The validated options.</param>
+    /// <param name="services">The application's services.</param>
+    public LeaderElectionService(string key, EtcdLeaderElectionOptions options, IServiceProvider services)
+        : base($"the election '{ServiceNames.Expand(key, services)}'", options, services)
     {
-        observer?.OnRunning(_title, 0);
-        while (!stoppingToken.IsCancellationRequested && !state.ApplicationStopping.IsCancellationRequested)
-        {
-            if (await CampaignAsync(stoppingToken).ConfigureAwait(false))
-                continue;
-            await Task.Delay(Options.RetryDelay, time, stoppingToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
+        (Name, Options, _factories) = (ServiceNames.Expand(key, services), options, [.. services.GetKeyedServices<LeaderServiceFactory>(key)]);
+        KeyValuePair<string, object?> tag = new("etcd.election.name", Name);
+        Meter.CreateObservableGauge("etcd.client.election.leading", () => new Measurement<int>(IsLeader ? 1 : 0, tag), "{leader}", "Whether this instance leads.");
+        // A startup can wait for its leader in ways that do not show here, such as a task that one of the services completes.
+        NoteUse();
     }
 
-    /// <returns>Whether there was no failure, so that the next campaign can start immediately.</returns>
-    private async Task<bool> CampaignAsync(CancellationToken stopping)
+    public string Name { get; }
+
+    public EtcdLeaderElectionOptions Options { get; }
+
+    public bool IsLeader => Leadership is { IsLost: false };
+
+    public EtcdLeadership? Leadership => _leadership;
+
+    public ValueTask<EtcdKeyValue?> GetLeaderAsync(CancellationToken cancellationToken) => EtcdElection.GetLeaderAsync(Client, Name, cancellationToken);
+
+    public IAsyncEnumerable<EtcdKeyValue> ObserveAsync(CancellationToken cancellationToken) => EtcdElection.ObserveAsync(Client, Name, cancellationToken);
+
+    protected override async Task<bool> TakePartAsync(EtcdSession session)
     {
-        try
-        {
-            await EndLastSessionAsync(stopping).ConfigureAwait(false);
-            EtcdSession session = await state.Client.Leases.CreateSessionAsync(Options.TimeToLive, stopping).ConfigureAwait(false);
-            _lastLease = session.LeaseId;
-            await using (session.ConfigureAwait(false))
-            {
-                _candidacy.Succeeded();
-                EtcdLeadership leadership = await new EtcdElection(session, state.Name)
-                    .CampaignAsync(Options.Candidate, stopping).ConfigureAwait(false);
-                await using (leadership.ConfigureAwait(false))
-                    return await LeadAsync(session, leadership, stopping).ConfigureAwait(false);
-            }
-        }
-        catch (OperationCanceledException) when (stopping.IsCancellationRequested)
-        {
+        // Other users may have kept a session that was cut off.
+        while (session.Remaining <= Options.StopTimeout && !session.IsLost)
+            await Task.Delay(TickInterval, Time, HostStopping).ConfigureAwait(false);
+        if (session.IsLost)
             return true;
-        }
-        catch (Exception e)
-        {
-            _candidacy.Failed(e, Options.RetryDelay);
-            return false;
-        }
-    }
-
-    // During an outage, a session cannot be ended. A cluster that comes back grants all leases their whole time to live again, so without this the next
-    // leadership would wait for this instance's last one.
-    private async Task EndLastSessionAsync(CancellationToken stopping)
-    {
-        if (_lastLease.IsNone)
-            return;
+        if (ReportSuccess())
+            HostingLog.TakesPartAgain(Log, Name);
+        using var ending = new CancellationTokenSource();
+        Task following = FollowMembersAsync(session.LeaseId, ending.Token);
         try
         {
-            await state.Client.Leases.RevokeAsync(_lastLease, null, stopping).ConfigureAwait(false);
+            EtcdLeadership leadership = await new EtcdElection(session, Name).CampaignAsync(Options.Candidate, HostStopping).ConfigureAwait(false);
+            await using (leadership.ConfigureAwait(false))
+                return await LeadAsync(leadership).ConfigureAwait(false);
         }
-        catch (EtcdException e) when (!e.IsTransient)
+        finally
         {
-            // It has ended or expired already. If it must not be revoked, it expires.
+            await Task.WhenAll(ending.CancelAsync(), following).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
-
-        _lastLease = default;
     }
+
+    protected override bool Owns(EtcdKey key, EtcdLeaseId lease) => key == MemberKey(lease) || key == $"{Name}/{lease.Value:x}";
+
+    protected override void OnCutOff(TimeSpan remaining)
+    {
+        lock (Gate)
+        {
+            if (_term is not { IsCancellationRequested: false })
+                return;
+            ReportCutOff();
+            HostingLog.MayBeLost(Log, Name, TimeSpan.FromSeconds(Math.Round(remaining.TotalSeconds)));
+            _ = _term.CancelAsync();
+        }
+    }
+
+    protected override string LogFailure(Exception error, bool isOutage, bool isRepeat)
+    {
+        if (isRepeat)
+            HostingLog.FailedAgain(Log, Name, error.Message);
+        else if (isOutage)
+            HostingLog.CutOff(Log, Name, error.Message);
+        else
+            HostingLog.CandidacyFailed(Log, Name, Options.RetryDelay, error);
+        return error.Message;
+    }
+
+    // A key that ends in a bare lease id would be listed as a lock.
+    private EtcdKey MemberKey(EtcdLeaseId lease) => $"{WorkMember.OfElection(Name)}lease-{lease}";
 
     /// <returns>Whether no service has failed.</returns>
-    private async Task<bool> LeadAsync(EtcdSession session, EtcdLeadership leadership, CancellationToken stopping)
+    private async Task<bool> LeadAsync(EtcdLeadership leadership)
     {
-        HostingLog.Leads(log, state.Name, leadership.FencingRevision);
-        // Set before the services start: they may ask whether this instance leads.
-        state.Leadership = leadership;
-        using var ending = CancellationTokenSource.CreateLinkedTokenSource(stopping, leadership.LostToken);
-        using var term = new LeaderTerm(state, leadership, scopes.CreateAsyncScope(), time, log, ending.Token);
-        var watching = Task.WhenAll(EndInTimeAsync(leadership, ending), RenewAsync(session, ending));
-        observer?.OnRunning(_title, 1);
+        using var ending = CancellationTokenSource.CreateLinkedTokenSource(HostStopping, leadership.LostToken);
+        lock (Gate)
+        {
+            if (leadership.Remaining <= Options.StopTimeout)
+                return true;
+            // Set before the services start: they may ask whether this instance leads.
+            (_leadership, _term) = (leadership, ending);
+        }
+
+        HostingLog.Leads(Log, Name, leadership.FencingRevision);
+        using var term = new LeaderTerm(this, leadership, Scopes.CreateAsyncScope(), ending.Token);
+        CountRunning(1);
         try
         {
-            bool succeeded = await term.RunAsync(factories).ConfigureAwait(false);
-            observer?.OnResult(_title, succeeded);
+            bool succeeded = await term.RunAsync(_factories).ConfigureAwait(false);
+            CountResult(succeeded);
             return succeeded;
         }
         finally
         {
-            observer?.OnRunning(_title, -1);
-            state.Leadership = null;
-            Task cancelling = ending.CancelAsync();
+            CountRunning(-1);
+            lock (Gate)
+                (_leadership, _term) = (null, null);
             // Not on the cancelling thread, which has yet to tell the services.
-            await Task.Run(term.StopAsync, CancellationToken.None).ConfigureAwait(false);
-            await Task.WhenAll(cancelling, watching).ConfigureAwait(false);
-            HostingLog.HasLed(log, state.Name);
+            await Task.WhenAll(ending.CancelAsync(), Task.Run(term.StopAsync, CancellationToken.None)).ConfigureAwait(false);
+            HostingLog.HasLed(Log, Name);
         }
     }
 
-    // A renewal may extend the time meanwhile, so check again after each wait.
-    private async Task EndInTimeAsync(EtcdLeadership leadership, CancellationTokenSource ending)
+    // A candidate's value belongs to the application, so its service is in a key of its own. The election works without it.
+    private async Task FollowMembersAsync(EtcdLeaseId lease, CancellationToken ending)
     {
-        while (!ending.IsCancellationRequested)
+        EtcdValue member = WorkJson.Write(Stamp(new WorkMember()), WorkJson.Default.WorkMember);
+        string prefix = WorkMember.OfElection(Name);
+        while (true)
         {
-            TimeSpan remaining = leadership.Remaining;
-            TimeSpan left = remaining - Options.StopTimeout;
-            if (left <= TimeSpan.Zero)
+            try
             {
-                _candidacy.CutOff(remaining);
-                await ending.CancelAsync().ConfigureAwait(false);
+                await Client.Kv.PutAsync(MemberKey(lease), member, new() { Lease = lease }, ending).ConfigureAwait(false);
+                await new WorkView(Gate, NoteClash).FollowAsync(Client, EtcdRange.Prefix(prefix), WaitAsync, ending).ConfigureAwait(false);
+            }
+            catch (EtcdException e) when (e.Code == Grpc.Core.StatusCode.PermissionDenied)
+            {
+                if (!_wasRefused)
+                    HostingLog.CannotDetectClash(Log, Name, prefix);
+                _wasRefused = true;
                 return;
             }
-
-            TimeSpan wait = left < LongestWait ? left + TimerPrecision : LongestWait;
-            await Task.Delay(wait, time, ending.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            catch (EtcdException)
+            {
+                await WaitAsync(ending).ConfigureAwait(false);
+            }
         }
-    }
 
-    private async Task RenewAsync(EtcdSession session, CancellationTokenSource ending)
-    {
-        if (!await EagerRenewals.RunAsync(session, Options.TimeToLive, time, ending.Token).ConfigureAwait(false))
-            await ending.CancelAsync().ConfigureAwait(false);
+        Task WaitAsync(CancellationToken cancellation) => Task.Delay(TickInterval, Time, cancellation);
     }
 }

@@ -9,7 +9,7 @@ namespace Etcd.Client.Hosting;
 /// </summary>
 internal sealed class LeaderTerm : IDisposable
 {
-    private readonly LeaderElectionState _state;
+    private readonly LeaderElectionService _election;
     private readonly EtcdLeadership _leadership;
     private readonly AsyncServiceScope _scope;
     private readonly TimeProvider _time;
@@ -21,9 +21,9 @@ internal sealed class LeaderTerm : IDisposable
     private readonly TaskCompletionSource _callbacks = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <summary>Create it before anything else waits for <paramref name="ending"/>: callbacks run last to first, and those of services may block.</summary>
-    public LeaderTerm(LeaderElectionState state, EtcdLeadership leadership, AsyncServiceScope scope, TimeProvider time, ILogger log, CancellationToken ending)
+    public LeaderTerm(LeaderElectionService election, EtcdLeadership leadership, AsyncServiceScope scope, CancellationToken ending)
     {
-        (_state, _leadership, _scope, _time, _log, _ending) = (state, leadership, scope, time, log, ending);
+        (_election, _leadership, _scope, _time, _log, _ending) = (election, leadership, scope, election.Time, election.Log, ending);
         // On the cancelling thread, which needs no thread pool when the lease is lost.
         _link = ending.Register(CancelServices);
     }
@@ -39,7 +39,7 @@ internal sealed class LeaderTerm : IDisposable
             var service = new Running(factory, _scope.ServiceProvider, _leadership, _stopping.Token);
             _running.Add(service);
             open.Add(service);
-            using ITimer slow = After(_state.Options.TimeToLive, () => HostingLog.StartsSlowly(_log, service.Name, _state.Name, _state.Options.TimeToLive));
+            using ITimer slow = After(_election.Options.TimeToLive, () => HostingLog.StartsSlowly(_log, service.Name, _election.Name, _election.Options.TimeToLive));
             if (await WatchAsync(open, end, until: service.Started).ConfigureAwait(false) is { } well)
                 return well;
         }
@@ -51,12 +51,12 @@ internal sealed class LeaderTerm : IDisposable
     public async Task StopAsync()
     {
         (string Name, Task Task)[] stops = [("callbacks of their token", _callbacks.Task), .. Enumerable.Reverse(_running).Select(s => (s.Name, StopAsync(s)))];
-        using ITimer slow = After(_state.Options.StopTimeout, () => HostingLog.StopsSlowly(
-            _log, _state.Name, _state.Options.StopTimeout, string.Join(", ", stops.Where(static s => !s.Task.IsCompleted).Select(static s => s.Name).DefaultIfEmpty("their disposal"))));
+        using ITimer slow = After(_election.Options.StopTimeout, () => HostingLog.StopsSlowly(
+            _log, _election.Name, _election.Options.StopTimeout, string.Join(", ", stops.Where(static s => !s.Task.IsCompleted).Select(static s => s.Name).DefaultIfEmpty("their disposal"))));
         var stopping = Task.WhenAll(stops.Select(static s => s.Task));
         await stopping.WaitAsync(_leadership.LostToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (!stopping.IsCompleted)
-            HostingLog.StoppedTooLate(_log, _state.Name);
+            HostingLog.StoppedTooLate(_log, _election.Name);
         await stopping.ConfigureAwait(false);
         await ReportStopAsync("disposal", () => _scope.DisposeAsync().AsTask()).ConfigureAwait(false);
     }
@@ -78,7 +78,7 @@ internal sealed class LeaderTerm : IDisposable
         }
         catch (AggregateException e)
         {
-            HostingLog.StopFailed(_log, "callback", _state.Name, e.GetBaseException());
+            HostingLog.StopFailed(_log, "callback", _election.Name, e.GetBaseException());
         }
 
         _callbacks.SetResult();
@@ -107,7 +107,7 @@ internal sealed class LeaderTerm : IDisposable
                 {
                     // This includes a cancellation that the term did not ask for, such as the timeout of an HttpClient.
                     service.IsReported = true;
-                    HostingLog.ServiceFailed(_log, service.Name, _state.Name, e);
+                    HostingLog.ServiceFailed(_log, service.Name, _election.Name, e);
                     return false;
                 }
                 catch (OperationCanceledException)
@@ -121,7 +121,7 @@ internal sealed class LeaderTerm : IDisposable
     }
 
     // A service may see these tokens fire before the term ends.
-    private bool IsEnding => _ending.IsCancellationRequested || _leadership.IsLost || _state.ApplicationStopping.IsCancellationRequested;
+    private bool IsEnding => _ending.IsCancellationRequested || _leadership.IsLost || _election.IsLeaving;
 
     private async Task StopAsync(Running service)
     {
@@ -144,7 +144,7 @@ internal sealed class LeaderTerm : IDisposable
         }
         catch (Exception e)
         {
-            HostingLog.StopFailed(_log, name, _state.Name, e);
+            HostingLog.StopFailed(_log, name, _election.Name, e);
         }
     }
 

@@ -11,7 +11,7 @@ public static class EtcdPartitionsExtensions
     /// <c>Etcd.Partitions_NAME</c>, and <see cref="IEtcdPartitions"/> with the name as key; the first group is also available without a key.
     /// </summary>
     /// <param name="services">The application's services.</param>
-    /// <param name="name">The group's name. Its keys are below <c>partitions/NAME/</c>.</param>
+    /// <param name="name">The group's name, in which <c>[service]</c> stands for the service's. Its keys are below <c>partitions/NAME/</c>.</param>
     /// <param name="count">The number of partitions, at most 4,096. An instance waits while others run with a different count.</param>
     /// <param name="configure">Sets the options; null to keep the defaults.</param>
     /// <returns>A builder for adding the services. The application does not start without one.</returns>
@@ -21,7 +21,7 @@ public static class EtcdPartitionsExtensions
     /// <example>
     /// <code>
     /// builder.AddEtcdClient("etcd");
-    /// builder.Services.AddEtcdPartitions("outbox", 64).AddPartitionService&lt;OutboxSender&gt;();
+    /// builder.Services.AddEtcdPartitions("[service]/outbox", 64).AddPartitionService&lt;OutboxSender&gt;();
     /// </code>
     /// </example>
     public static EtcdPartitionsBuilder AddEtcdPartitions(
@@ -37,7 +37,7 @@ public static class EtcdPartitionsExtensions
 
     /// <summary>Shares named partitions, such as regions, evenly among the running instances.</summary>
     /// <param name="services">The application's services.</param>
-    /// <param name="name">The group's name. Its keys are below <c>partitions/NAME/</c>.</param>
+    /// <param name="name">The group's name, in which <c>[service]</c> stands for the service's. Its keys are below <c>partitions/NAME/</c>.</param>
     /// <param name="partitions">Up to 4,096 distinct names of up to 128 bytes, in any order. An instance waits while others run with different names.</param>
     /// <param name="configure">Sets the options; null to keep the defaults.</param>
     /// <returns>A builder for adding the services. The application does not start without one.</returns>
@@ -59,7 +59,12 @@ public static class EtcdPartitionsExtensions
         ArgumentException.ThrowIfNullOrEmpty(name);
         PartitionSet set = create();
         WorkRegistration.AddService<IEtcdPartitions, PartitionGroup>(services, name, $"{set.Id} partitions", "Etcd.Partitions", provider =>
-            new PartitionGroup(name, set, provider.GetRequiredService<IOptionsMonitor<EtcdPartitionOptions>>().Get(name), provider));
+            new PartitionGroup(
+                ServiceNames.Expand(name, provider),
+                set,
+                provider.GetKeyedServices<PartitionServiceType>(name),
+                provider.GetRequiredService<IOptionsMonitor<EtcdPartitionOptions>>().Get(name),
+                provider));
         WorkRegistration.AddOptions(services, name, configure);
         return new EtcdPartitionsBuilder(services, name);
     }

@@ -3,7 +3,7 @@ namespace Etcd.Client.Hosting;
 /// <summary>A group of partitions as seen by this instance. Registered as a keyed service, with the group's name as key. Safe for concurrent use.</summary>
 public interface IEtcdPartitions
 {
-    /// <summary>The group's name.</summary>
+    /// <summary>The group's name, with <c>[service]</c> replaced.</summary>
     string Name { get; }
 
     /// <summary>The partitions that this instance owns and is not handing over, in order.</summary>

@@ -1,5 +1,4 @@
 using System.Diagnostics.Metrics;
-using Microsoft.Extensions.DependencyInjection;
 
 namespace Etcd.Client.Hosting;
 
@@ -30,18 +29,19 @@ internal sealed partial class PartitionGroup : WorkService, IEtcdPartitions
     private string[] _unowned = [];
     private int _loggedCount = -1;
 
-    public PartitionGroup(string name, PartitionSet set, EtcdPartitionOptions options, IServiceProvider services)
+    public PartitionGroup(string name, PartitionSet set, IEnumerable<PartitionServiceType> types, EtcdPartitionOptions options, IServiceProvider services)
         : base($"the partitions '{name}'", PartitionKeys.Of(name), options, services)
     {
         (Name, _set, _options, _keys) = (name, set, options, new PartitionKeys(name, set.Id));
         _slots = [.. set.Names.Select((partition, index) => new Slot(index, partition, _keys.Owner(partition)))];
-        _serviceTypes = [.. services.GetKeyedServices<PartitionServiceType>(name).Select(static service => service.Type).Distinct()];
+        _serviceTypes = [.. types.Select(static service => service.Type).Distinct()];
         if (_serviceTypes is [])
             throw new InvalidOperationException($"The partitions '{name}' have no service. Call AddPartitionService.");
 
         _tag = new("etcd.partitions.group", name);
         _failures = Meter.CreateCounter<long>("etcd.client.partitions.failures", "{failure}", "Failures of partition services.");
-        Observe("owned", "Partitions that this instance works on.", () => Owned.Count);
+        Observe("count", "Partitions of the group.", () => _slots.Length);
+        Observe("owned", "Partitions that this instance works on.", () => Works.Values.Count(static work => !work.IsEnding));
         Observe("unowned", "Partitions of the group that no instance owns.", () => IsConnected ? _unowned.Length : null);
         Observe("failing", "Partitions whose service on this instance fails or does not stop.", () => Works.Values.Count(static w => w.Problem is not null));
     }
@@ -52,10 +52,15 @@ internal sealed partial class PartitionGroup : WorkService, IEtcdPartitions
     {
         get
         {
+            NoteUse();
             lock (Gate)
                 return [.. _slots.Where(slot => WorkOf(slot) is { IsEnding: false }).Select(static slot => slot.Partition!)];
         }
     }
+
+    protected override TimeSpan NextPlanIn => TimeSpan.FromDays(1);
+
+    protected override bool IsIdle => _unowned is [] && _slots.All(static slot => slot.AdoptedAt is null);
 
     public ValueTask<EtcdPartitionGroupStatus?> GetStatusAsync(CancellationToken cancellationToken) =>
         Client.GetPartitionGroupAsync(Name, cancellationToken);
@@ -124,7 +129,7 @@ internal sealed partial class PartitionGroup : WorkService, IEtcdPartitions
                 : $"The leased key {other.Key} does not belong to the group. Delete it.");
         }
 
-        var member = new PartitionMember(Options.Instance, _set.IsNamed ? _set.Names : null);
+        PartitionMember member = Stamp(new PartitionMember(Options.Instance, _set.IsNamed ? _set.Names : null));
         return new(new EtcdTxn()
             .If(HasNoLeases(all.Start, own.Start), HasNoLeases(own.End, all.End))
             .Then(PutLeased(_keys.Member(Lease), WorkJson.Write(member, WorkJson.Default.PartitionMember))));

@@ -1,7 +1,7 @@
 namespace Etcd.Client.Hosting;
 
 /// <summary>The options that schedules and partitions share.</summary>
-public abstract class EtcdWorkOptions
+public abstract class EtcdWorkOptions : ISessionOptions
 {
     private const int StopPart = 6;
 
@@ -35,6 +35,18 @@ public abstract class EtcdWorkOptions
 
     /// <summary>The service key of the client to use; null (the default) for the client without a key.</summary>
     public string? ClientKey { get; set; }
+
+    /// <summary>Whether other services use the same name on purpose. Unless all of them set this, logs, health and status report a clash.</summary>
+    public bool IsShared { get; set; }
+
+    /// <summary>
+    /// How long to wait for the application to start before taking part anyway: up to a day, or <see cref="Timeout.InfiniteTimeSpan"/>.
+    /// Set zero if its startup waits for this work. With null (the default) there is no limit, or one of 15 seconds if the starting application
+    /// reads <see cref="IEtcdPartitions.Owned"/> or triggers the schedule.
+    /// </summary>
+    public TimeSpan? StartupWait { get; set; }
+
+    IEnumerable<string> ISessionOptions.FindProblems() => FindProblems();
 
     internal virtual IEnumerable<string> FindProblems()
     {

@@ -2,7 +2,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Etcd.Client.Hosting;
 
-/// <summary>Log messages of partitions and schedules. Event ids: 130-139 both, 140-149 partitions, 150-159 schedules.</summary>
+/// <summary>Log messages of partitions and schedules. Event ids: 130-139 both (from 137 also elections), 140-149 partitions, 150-159 schedules.</summary>
 internal static partial class WorkLog
 {
     [LoggerMessage(EventId = 130, Message = "This instance cannot take part in {Group}; retrying: {Reason}")]
@@ -25,6 +25,15 @@ internal static partial class WorkLog
 
     [LoggerMessage(136, LogLevel.Warning, "The watch of {Group} has not delivered a known change within {Timeout}; reading its keys again.")]
     public static partial void WatchStalled(ILogger log, string group, TimeSpan timeout);
+
+    [LoggerMessage(137, LogLevel.Error, "Name clash in {Group}: {Clash}")]
+    public static partial void Clash(ILogger log, string group, string clash);
+
+    [LoggerMessage(138, LogLevel.Warning, "This instance takes no part in {Group} until the application has started. If its startup waits for that work, set StartupWait to zero.")]
+    public static partial void WaitsForStartup(ILogger log, string group);
+
+    [LoggerMessage(139, LogLevel.Warning, "The application has not started yet, but joins {Group} in case its startup waits for that. Set StartupWait to zero if it does, or to infinite if not.")]
+    public static partial void JoinsDuringStartup(ILogger log, string group);
 
     [LoggerMessage(140, LogLevel.Information, "This instance owns {Owned} of the {Count} partitions of '{Group}', which has {Instances} instances.")]
     public static partial void Owns(ILogger log, int owned, int count, string group, int instances);

@@ -7,12 +7,12 @@ using Microsoft.Extensions.Options;
 
 namespace Etcd.Client.Hosting;
 
-/// <summary>Registers what schedules and partitions have in common.</summary>
+/// <summary>Registers what elections, schedules and partitions have in common.</summary>
 internal static class WorkRegistration
 {
     public static void AddOptions<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicParameterlessConstructor)] TOptions>(
         IServiceCollection services, string name, Action<TOptions>? configure)
-        where TOptions : EtcdWorkOptions
+        where TOptions : class, ISessionOptions
     {
         services.TryAddEnumerable(ServiceDescriptor.Singleton<IValidateOptions<TOptions>>(new Validator<TOptions>()));
         OptionsBuilder<TOptions> options = services.AddOptions<TOptions>(name).ValidateOnStart();
@@ -25,7 +25,7 @@ internal static class WorkRegistration
     public static bool AddService<TView, TService>(
         IServiceCollection services, string name, string definition, string healthCheck, Func<IServiceProvider, TService> create)
         where TView : class
-        where TService : WorkService, TView
+        where TService : SessionService, TView
     {
         if (services.FirstOrDefault(s => s.ServiceType == typeof(Definition<TView>) && Equals(s.ServiceKey, name)) is { } earlier)
         {
@@ -34,24 +34,32 @@ internal static class WorkRegistration
         }
 
         services.AddKeyedSingleton(name, new Definition<TView>(definition));
-        services.AddKeyedSingleton<TView>(name, (provider, _) => create(provider));
-        services.TryAddSingleton<TView>(Find);
+        services.TryAddSingleton<SharedLease.Pool>();
+        services.AddKeyedSingleton(name, (provider, _) => create(provider));
+        services.AddKeyedSingleton<TView>(name, (provider, _) => Find(provider));
+        // A container resolves the last registration, which must be the one that was added first.
+        services.Insert(services.TakeWhile(static s => s.ServiceType != typeof(TView)).Count(), ServiceDescriptor.Singleton<TView>(Find));
         services.AddSingleton<IHostedService>(Find);
         // Degraded, because all instances see the same trouble: Unhealthy would take them all out of their load balancer.
         services.AddHealthChecks().Add(new HealthCheckRegistration($"{healthCheck}_{name}", Find, HealthStatus.Degraded, tags: null));
         return true;
 
-        TService Find(IServiceProvider provider) => (TService)provider.GetRequiredKeyedService<TView>(name);
+        TService Find(IServiceProvider provider) => provider.GetRequiredKeyedService<TService>(name);
     }
 
     private sealed record Definition<TView>(string Text);
 
     private sealed class Validator<TOptions> : IValidateOptions<TOptions>
-        where TOptions : EtcdWorkOptions
+        where TOptions : class, ISessionOptions
     {
         public ValidateOptionsResult Validate(string? name, TOptions options) =>
-            options.FindProblems().Select(problem => $"{typeof(TOptions).Name} of '{name}': {problem}").ToArray() is [_, ..] problems
+            FindProblems(options).Select(problem => $"{typeof(TOptions).Name} of '{name}': {problem}").ToArray() is [_, ..] problems
                 ? ValidateOptionsResult.Fail(problems)
                 : ValidateOptionsResult.Success;
+
+        private static IEnumerable<string> FindProblems(TOptions options) =>
+            options.StartupWait is { Ticks: < 0 or > TimeSpan.TicksPerDay } wait && wait != Timeout.InfiniteTimeSpan
+                ? options.FindProblems().Append("StartupWait must be between zero and a day, or infinite.")
+                : options.FindProblems();
     }
 }

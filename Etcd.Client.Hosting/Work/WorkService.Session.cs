@@ -1,100 +1,56 @@
 namespace Etcd.Client.Hosting;
 
-/// <summary>The sessions of a group. Work is told to stop before its lease can expire, and a lease is revoked only after its work has stopped or is lost.</summary>
+/// <summary>A group's time with one session: its view, and the end of its work when the lease or a key is lost.</summary>
 internal abstract partial class WorkService
 {
-    private EtcdLeaseId _lastLease;
+    private bool _wasCutOff;
 
-    protected sealed override async Task ExecuteAsync(CancellationToken stoppingToken)
+    protected sealed override async Task<bool> TakePartAsync(EtcdSession session)
     {
-        _hostStopping = stoppingToken;
-        using var leaving = CancellationTokenSource.CreateLinkedTokenSource(stoppingToken, _applicationStopping);
-        using CancellationTokenRegistration stop = leaving.Token.Register(() => StopAll());
-        while (!IsLeaving)
+        var view = new WorkView(Gate, changed =>
         {
-            try
-            {
-                await EndLastSessionAsync(leaving.Token).ConfigureAwait(false);
-                EtcdSession session = await Client.Leases.CreateSessionAsync(Options.TimeToLive, leaving.Token).ConfigureAwait(false);
-                _lastLease = session.LeaseId;
-                await using (session.ConfigureAwait(false))
-                    await TakePartAsync(session).ConfigureAwait(false);
-            }
-            catch (Exception e)
-            {
-                if (!IsLeaving)
-                    Report(e);
-                await IdleAsync(PauseAsync(leaving.Token)).ConfigureAwait(false);
-            }
-        }
-
-        await IdleAsync(StopAll()).ConfigureAwait(false);
-    }
-
-    // A cluster that comes back from an outage resets all TTLs, so the keys of a lost session would block their work for that long.
-    private async Task EndLastSessionAsync(CancellationToken cancellation)
-    {
-        try
-        {
-            if (!_lastLease.IsNone)
-                await Client.Leases.RevokeAsync(_lastLease, null, cancellation).ConfigureAwait(false);
-        }
-        catch (EtcdException e) when (!e.IsTransient)
-        {
-            // It has ended already. If it must not be revoked, it expires.
-        }
-
-        _lastLease = default;
-    }
-
-    private async Task TakePartAsync(EtcdSession session)
-    {
-        var view = new WorkView(Gate, () => Lose(work => !work.Holds(View.Find(work.Key))));
+            Lose(work => !work.Holds(changed.Find(work.Key)));
+            NoteClash(changed);
+        });
         lock (Gate)
             (_session, _view) = (session, view);
         using var ending = new CancellationTokenSource();
         using CancellationTokenRegistration loss = session.LostToken.Register(() => Lose(static _ => true));
-        Task following = view.FollowAsync(Client, _range, PauseAsync, ending.Token);
-        Task renewing = EagerRenewals.RunAsync(session, Options.TimeToLive, Time, ending.Token);
-        Task guarding = StopInTimeAsync(session, ending.Token);
-        _ = Task.WhenAny(following, renewing).ContinueWith(_ => Wake(), TaskScheduler.Default);
+        Task following = view.FollowAsync(Client, _range, ShowAndPauseAsync, ending.Token);
+        _ = following.ContinueWith(_ => Wake(), TaskScheduler.Default);
         try
         {
-            await StepAsync(session, following, renewing).ConfigureAwait(false);
+            await StepAsync(session, following).ConfigureAwait(false);
+            return true;
         }
         finally
         {
             lock (Gate)
                 IsConnected = false;
-            if (!renewing.IsCompleted)
-                await IdleAsync(StopAll(exceptLost: true).WaitAsync(Options.TimeToLive, Time, session.LostToken)).ConfigureAwait(false);
+            await IdleAsync(StopAll(exceptLost: true).WaitAsync(Options.TimeToLive, Time, session.LostToken)).ConfigureAwait(false);
             Lose(static _ => true);
-            await ending.CancelAsync().ConfigureAwait(false);
-            await Task.WhenAll(following, renewing, guarding).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.WhenAll(ending.CancelAsync(), following).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        Task ShowAndPauseAsync(CancellationToken cancellation)
+        {
+            Wake();
+            return PauseAsync(cancellation);
         }
     }
 
-    // Apart from the steps, which may be waiting for a response. If the lease survives, the stopped work is released and claimed again.
-    private async Task StopInTimeAsync(EtcdSession session, CancellationToken ending)
-    {
-        bool wasCutOff = false;
-        while (!session.IsLost)
-        {
-            TimeSpan remaining = session.Remaining;
-            bool isCutOff = remaining <= Options.StopTimeout;
-            if (isCutOff)
-                _ = StopAll();
-            if (isCutOff && !wasCutOff)
-            {
-                WorkLog.CutOff(Log, _title, remaining);
-                lock (Gate)
-                    _hindrance = ("outage", "Its lease cannot be renewed.");
-            }
+    protected sealed override bool Owns(EtcdKey key, EtcdLeaseId lease) => _range.Contains(key);
 
-            wasCutOff = isCutOff;
-            TimeSpan wait = isCutOff ? Options.TimeToLive / PlansPerTimeToLive : remaining - Options.StopTimeout + TimeSpan.FromMilliseconds(1);
-            await Task.Delay(wait, Time, ending).ConfigureAwait(false);
-        }
+    // If the lease survives, the stopped work is released and claimed again.
+    protected sealed override void OnCutOff(TimeSpan remaining)
+    {
+        _ = StopAll();
+        if (_wasCutOff)
+            return;
+        _wasCutOff = true;
+        WorkLog.CutOff(Log, Title, remaining);
+        lock (Gate)
+            ReportCutOff();
     }
 
     /// <returns>Completes when the work has stopped.</returns>
@@ -115,7 +71,7 @@ internal abstract partial class WorkService
         {
             Work[] lost = [.. _works.Values.Where(work => isLost(work) && work.Lose())];
             if (lost is [var first, ..])
-                WorkLog.Lost(Log, lost.Length, _title, first.Title);
+                WorkLog.Lost(Log, lost.Length, Title, first.Title);
             Wake();
         }
     }

@@ -1,75 +1,34 @@
-using System.Diagnostics.Metrics;
-using Etcd.Protocol.Hosting;
-using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Diagnostics.HealthChecks;
-using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
 namespace Etcd.Client.Hosting;
 
 /// <summary>
-/// Takes part in a group of instances that share work. It keeps a session and a view of the group's keys, and commits one transaction at a time, as
+/// Takes part in a group of instances that share work. It keeps a view of the group's keys, and commits one transaction at a time, as
 /// <see cref="Plan"/> derives it from the view. Work starts only once the view shows its key, and is lost when the view no longer does. So a write
-/// whose outcome is unknown needs no special handling. All state, also that of subclasses, is guarded by <see cref="Gate"/>.
+/// whose outcome is unknown needs no special handling. All state, also that of subclasses, is guarded by <see cref="SessionService.Gate"/>.
 /// </summary>
-internal abstract partial class WorkService : BackgroundService, IHealthCheck
+internal abstract partial class WorkService : SessionService
 {
-    // Plans are repeated this often in a time to live, which notices timeouts and changes of the clock. It costs no request.
-    private const int PlansPerTimeToLive = 12;
-
-    private readonly string _title;
-    private readonly IWorkObserver? _observer;
     private readonly EtcdRange _range;
-    private readonly CancellationToken _applicationStopping;
     private readonly Dictionary<EtcdKey, Work> _works = [];
     private TaskCompletionSource _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private CancellationToken _hostStopping;
     private EtcdSession? _session;
     private WorkView? _view;
-
-    // The kind of the failure that was reported last, and its message; null while all is well.
-    private (string Kind, string Message)? _hindrance;
 
     /// <param name="title">Names the group in log messages.</param>
     /// <param name="prefix">The prefix of the group's keys.</param>
     /// <param name="options">The validated options.</param>
     /// <param name="services">The application's services.</param>
     protected WorkService(string title, string prefix, EtcdWorkOptions options, IServiceProvider services)
-    {
-        (_title, _range, Options) = (title, EtcdRange.Prefix(prefix), options);
-        _applicationStopping = services.GetService<IHostApplicationLifetime>()?.ApplicationStopping ?? default;
-        Client = options.ClientKey is { } key ? services.GetRequiredKeyedService<IEtcdClient>(key) : services.GetRequiredService<IEtcdClient>();
-        Scopes = services.GetRequiredService<IServiceScopeFactory>();
-        Time = services.GetService<TimeProvider>() ?? TimeProvider.System;
-        Log = services.GetRequiredService<ILoggerFactory>().CreateLogger("Etcd.Client.Hosting");
-        _observer = services.GetService<IWorkObserver>();
-        CountRunning(0);
-    }
+        : base(title, options, services) => (_range, Options) = (EtcdRange.Prefix(prefix), options);
 
     public EtcdWorkOptions Options { get; }
-
-    public TimeProvider Time { get; }
-
-    public ILogger Log { get; }
-
-    public bool IsLeaving => _hostStopping.IsCancellationRequested || _applicationStopping.IsCancellationRequested;
-
-    protected Lock Gate { get; } = new();
-
-    protected IEtcdClient Client { get; }
-
-    protected IServiceScopeFactory Scopes { get; }
-
-    protected Meter Meter { get; } = new(EtcdTelemetry.MeterName);
 
     /// <summary>The work that is running or still has its key, including what an earlier session left running.</summary>
     protected IReadOnlyDictionary<EtcdKey, Work> Works => _works;
 
     /// <summary>Whether this instance has a session, and has planned on its view.</summary>
     protected bool IsConnected { get; private set; }
-
-    /// <summary>Whether its last attempt to read or write the group's keys failed.</summary>
-    protected bool IsHindered => _hindrance is not null;
 
     /// <summary>The group's keys. Valid in <see cref="Plan"/>.</summary>
     protected WorkView View => _view!;
@@ -80,31 +39,20 @@ internal abstract partial class WorkService : BackgroundService, IHealthCheck
     /// <summary>Whether new work may be claimed and started. Valid in <see cref="Plan"/>.</summary>
     protected bool MayWork => !IsLeaving && !IsCutOff;
 
-    /// <summary>How soon to plan again, if that is sooner than usual.</summary>
-    protected virtual TimeSpan NextPlanIn => TimeSpan.MaxValue;
-
     private bool IsCutOff => _session!.Remaining <= Options.StopTimeout;
 
     /// <summary>Causes a new plan. Any thread may call it.</summary>
     public void Wake() => Volatile.Read(ref _changed).TrySetResult();
 
-    public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken)
-    {
-        string[] problems;
-        lock (Gate)
-        {
-            IEnumerable<string> own = _works.Values.Select(static work => work.Problem is { } problem ? $"{work.Title}: {problem}." : null).OfType<string>();
-            problems = [.. _hindrance is { } hindrance ? [hindrance.Message] : IsConnected ? FindProblems() : ["Not connected."], .. own.Take(5)];
-        }
+    protected sealed override IEnumerable<string> DescribeHealth() => (IsHindered ? [] : IsConnected ? FindProblems() : ["Not connected."]).Concat(
+        _works.Values.Select(static work => work.Problem is { } problem ? $"{work.Title}: {problem}." : null).OfType<string>().Take(5));
 
-        return Task.FromResult(problems is [] ? HealthCheckResult.Healthy() : new(context.Registration.FailureStatus, string.Join(' ', problems)));
-    }
-
-    public override void Dispose()
+    protected sealed override string LogFailure(Exception error, bool isOutage, bool isRepeat)
     {
-        base.Dispose();
-        Meter.Dispose();
-        _clockHold?.Dispose();
+        string message = error is EtcdAuthException ? $"{error.Message} (it needs to read and write the prefix {_range.Start})" : error.Message;
+        LogLevel level = isRepeat ? LogLevel.Debug : isOutage ? LogLevel.Warning : LogLevel.Error;
+        WorkLog.Hindered(Log, level, Title, message, error is EtcdException or WorkBlockedException ? null : error);
+        return message;
     }
 
     /// <summary>Starts and stops work as the view requires.</summary>
@@ -125,23 +73,19 @@ internal abstract partial class WorkService : BackgroundService, IHealthCheck
         return work;
     }
 
-    protected void CountRunning(int change) => _observer?.OnRunning(_title, change);
-
-    protected void CountResult(bool succeeded) => _observer?.OnResult(_title, succeeded);
-
     protected EtcdOp PutLeased(EtcdKey key, EtcdValue value) => EtcdOp.Put(key, value, new EtcdPutOptions { Lease = Lease });
 
     /// <summary>Plans and commits until this instance has left the group.</summary>
     /// <param name="session">The session.</param>
     /// <param name="following">Ends only with a failure.</param>
-    /// <param name="renewing">Ends if the lease is gone.</param>
-    private async Task StepAsync(EtcdSession session, Task following, Task renewing)
+    private async Task StepAsync(EtcdSession session, Task following)
     {
         while (true)
         {
             var changed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             Interlocked.Exchange(ref _changed, changed);
-            if (session.IsLost || renewing.IsCompleted)
+            _rest = null;
+            if (session.IsLost)
                 throw new WorkBlockedException("Its lease has expired or was revoked.");
             if (following.IsCompleted)
                 await following.ConfigureAwait(false);
@@ -151,13 +95,15 @@ internal abstract partial class WorkService : BackgroundService, IHealthCheck
             long plannedAt;
             lock (Gate)
             {
+                DateTimeOffset now = Time.GetUtcNow();
                 (step, plannedAt) = (TryPlan(), View.Revision);
                 if (View.RereadIfStalled(Options.TimeToLive / 2, Time))
-                    WorkLog.WatchStalled(Log, _title, Options.TimeToLive / 2);
-                // Leaving ends with a revoke, which also deletes the keys that could not be released. A view that is behind may hide a claim.
-                if (IsLeaving && (_hindrance is not null || IsCutOff ? _works.Values.All(static work => work.HasStopped) : _works.Count == 0 && !View.IsBehind))
+                    WorkLog.WatchStalled(Log, Title, Options.TimeToLive / 2);
+                // The keys that could not be released are removed afterwards. A view that is behind may hide a claim.
+                bool isDone = IsHindered || IsCutOff ? _works.Values.All(static work => work.HasStopped) : _works.Count == 0 && !View.IsBehind;
+                if (IsLeaving && isDone && !MustRecord)
                     return;
-                wait = TimeSpan.FromTicks(Math.Clamp(NextPlanIn.Ticks, TimeSpan.TicksPerMillisecond, Options.TimeToLive.Ticks / PlansPerTimeToLive));
+                wait = step is null ? RestAfterPlan(now) : TickInterval;
             }
 
             // A failed condition means that the view is behind, so a change is on its way.
@@ -180,8 +126,8 @@ internal abstract partial class WorkService : BackgroundService, IHealthCheck
             IsConnected = true;
             if (View.WatchFailure is { } refusal)
                 Report(refusal);
-            else if (step is null && !IsCutOff)
-                ReportSuccess();
+            else if (step is null && !IsCutOff && ReportSuccess())
+                WorkLog.TakesPartAgain(Log, Title);
             return step;
         }
         catch (WorkBlockedException e)
@@ -215,36 +161,19 @@ internal abstract partial class WorkService : BackgroundService, IHealthCheck
         {
             return false;
         }
-        catch (EtcdException e) when (e is not EtcdLeaseNotFoundException)
+        catch (EtcdLeaseNotFoundException)
+        {
+            // Tells the other users of the lease too.
+            await _session!.DisposeAsync().ConfigureAwait(false);
+            throw;
+        }
+        catch (EtcdException e)
         {
             // A full store refuses new claims, but the work that has its keys continues.
             Report(e);
-            using var either = CancellationTokenSource.CreateLinkedTokenSource(lost, _hostStopping);
+            using var either = CancellationTokenSource.CreateLinkedTokenSource(lost, HostStopping);
             await IdleAsync(PauseAsync(either.Token)).ConfigureAwait(false);
             return false;
         }
-    }
-
-    private Task PauseAsync(CancellationToken cancellation) => Task.Delay(Options.RetryDelay, Time, cancellation);
-
-    // An outage is logged once, however many attempts fail.
-    private void Report(Exception error)
-    {
-        bool isOutage = error is EtcdException { IsTransient: true };
-        string kind = isOutage ? "outage" : error.Message;
-        string message = error is EtcdAuthException ? $"{error.Message} (it needs to read and write the prefix {_range.Start})" : error.Message;
-        lock (Gate)
-        {
-            LogLevel level = kind == _hindrance?.Kind ? LogLevel.Debug : isOutage ? LogLevel.Warning : LogLevel.Error;
-            _hindrance = (kind, message);
-            WorkLog.Hindered(Log, level, _title, message, error is EtcdException or WorkBlockedException ? null : error);
-        }
-    }
-
-    private void ReportSuccess()
-    {
-        if (_hindrance is not null && !IsLeaving)
-            WorkLog.TakesPartAgain(Log, _title);
-        _hindrance = null;
     }
 }

@@ -3,7 +3,7 @@ namespace Etcd.Client.Hosting;
 /// <summary>A copy of a group's keys at one revision, which one watch keeps current. Use it only under the gate.</summary>
 /// <param name="gate">Guards the copy.</param>
 /// <param name="changed">Called under the gate after each change, so that no change goes unseen.</param>
-internal sealed class WorkView(Lock gate, Action changed)
+internal sealed class WorkView(Lock gate, Action<WorkView> changed)
 {
     private static readonly EtcdWatchOptions Changes = new() { ReportCreated = true };
 
@@ -117,7 +117,7 @@ internal sealed class WorkView(Lock gate, Action changed)
                 if (batch.EndsSnapshot || batch.Kind == EtcdWatchBatchKind.Events)
                 {
                     (_keys, _revision, Failure) = (keys, batch.Revision, null);
-                    changed();
+                    changed(this);
                 }
             }
         }

@@ -9,6 +9,9 @@ public sealed class EtcdPartitionGroupStatus
     /// <summary>The instances that share the partitions, oldest first.</summary>
     public IReadOnlyList<string> Instances { get; init; } = [];
 
+    /// <summary>Which services use this name without all declaring it shared; null if none do.</summary>
+    public string? Clash { get; init; }
+
     /// <summary>All partitions, in order.</summary>
     public IReadOnlyList<EtcdPartitionStatus> Partitions { get; init; } = [];
 }

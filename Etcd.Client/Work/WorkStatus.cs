@@ -31,6 +31,7 @@ internal static class WorkStatus
         {
             Name = name,
             Instances = [.. members.Select(static member => member.Instance)],
+            Clash = WorkMember.FindClash(found.Values),
             Partitions = [.. names.Select(partition => Partition(partition, found.GetValueOrDefault(keys.Owner(partition))))],
         };
     }

@@ -3,7 +3,7 @@ namespace Etcd.Client;
 /// <summary>
 /// The keys of a group of partitions. All are on the lease of the instance that wrote them.
 /// <code language="text">
-/// partitions/outbox/64/members/694d77aa9e38260f   {"instance":"host/17"}
+/// partitions/outbox/64/members/694d77aa9e38260f   {"instance":"host/17","version":1,"service":"Orders","isShared":false}
 /// partitions/outbox/64/owners/0                   {"instance":"host/17"}
 /// </code>
 /// </summary>
@@ -28,7 +28,7 @@ internal sealed class PartitionKeys(string group, string set)
 /// <summary>The value of a member key.</summary>
 /// <param name="Instance">The instance's name.</param>
 /// <param name="Names">The partitions, unless they are numbered.</param>
-internal sealed record PartitionMember(string Instance, IReadOnlyList<string>? Names = null);
+internal sealed record PartitionMember(string Instance, IReadOnlyList<string>? Names = null) : WorkMember;
 
 /// <summary>The value of an owner key.</summary>
 /// <param name="Instance">The instance's name.</param>

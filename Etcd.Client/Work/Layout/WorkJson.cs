@@ -11,6 +11,7 @@ namespace Etcd.Client;
     UseStringEnumConverter = true,
     RespectNullableAnnotations = true,
     RespectRequiredConstructorParameters = true)]
+[JsonSerializable(typeof(WorkMember))]
 [JsonSerializable(typeof(PartitionMember))]
 [JsonSerializable(typeof(PartitionOwner))]
 [JsonSerializable(typeof(ScheduleMember))]

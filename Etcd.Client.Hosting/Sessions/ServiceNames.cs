@@ -1,0 +1,16 @@
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+
+namespace Etcd.Client.Hosting;
+
+/// <summary>The service that a host belongs to. It is named as <c>WithEtcdService</c> names it for its grants.</summary>
+internal static class ServiceNames
+{
+    public static string Of(IServiceProvider services) =>
+        services.GetService<IConfiguration>()?["Aspire:Etcd:Configuration:ServiceName"] is { Length: > 0 } configured ? configured
+        : services.GetService<IHostEnvironment>()?.ApplicationName is { Length: > 0 } application ? application
+        : AppDomain.CurrentDomain.FriendlyName;
+
+    public static string Expand(string name, IServiceProvider services) => name.Replace("[service]", Of(services), StringComparison.OrdinalIgnoreCase);
+}

@@ -1,0 +1,76 @@
+using Etcd.Protocol.Hosting;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+
+namespace Etcd.Client.Hosting;
+
+/// <summary>Reports failures and name clashes. Each is logged when it begins, and shown by the health check while it lasts.</summary>
+internal abstract partial class SessionService : IHealthCheck
+{
+    private const string Outage = "outage";
+
+    private readonly string _service;
+    private readonly IWorkObserver? _observer;
+    private string? _clash;
+
+    // The kind of the failure that was reported last, and its message; null while all is well.
+    private (string Kind, string Message)? _hindrance;
+
+    /// <summary>Whether its last attempt to read or write its keys failed.</summary>
+    protected bool IsHindered => _hindrance is not null;
+
+    public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken)
+    {
+        // Healthy, because the startup may be waiting for that.
+        if (IsWaitingForStartup && _lifetime is { ApplicationStarted.IsCancellationRequested: false })
+            return Task.FromResult(HealthCheckResult.Healthy("Waiting for the application to start."));
+        string problems;
+        lock (Gate)
+            problems = string.Join(' ', new[] { _clash, _hindrance?.Message }.OfType<string>().Concat(DescribeHealth()));
+        return Task.FromResult(problems is "" ? HealthCheckResult.Healthy() : new(context.Registration.FailureStatus, problems));
+    }
+
+    /// <summary>Further problems. Called under the gate.</summary>
+    protected virtual IEnumerable<string> DescribeHealth() => [];
+
+    /// <returns>The message for the health check.</returns>
+    protected abstract string LogFailure(Exception error, bool isOutage, bool isRepeat);
+
+    protected void CountRunning(int change) => _observer?.OnRunning(Title, change);
+
+    protected void CountResult(bool succeeded) => _observer?.OnResult(Title, succeeded);
+
+    /// <summary>Adds this instance's service and version to the value of its member key.</summary>
+    protected T Stamp<T>(T member)
+        where T : WorkMember => member with { Version = WorkMember.CurrentVersion, Service = _service, IsShared = _options.IsShared };
+
+    /// <summary>Call it under the gate, whenever the keys have changed.</summary>
+    protected void NoteClash(WorkView view)
+    {
+        string? clash = WorkMember.FindClash(view.All, Stamp(new WorkMember()));
+        if (clash is not null && clash != _clash)
+            WorkLog.Clash(Log, Title, clash);
+        _clash = clash;
+    }
+
+    protected void Report(Exception error)
+    {
+        bool isOutage = error is EtcdException { IsTransient: true } or EtcdSessionLostException;
+        string kind = isOutage ? Outage : error.Message;
+        lock (Gate)
+            _hindrance = (kind, LogFailure(error, isOutage, isRepeat: kind == _hindrance?.Kind));
+    }
+
+    /// <summary>Call it under the gate.</summary>
+    protected void ReportCutOff() => _hindrance = (Outage, "Its lease cannot be renewed.");
+
+    /// <returns>Whether that is news to log.</returns>
+    protected bool ReportSuccess()
+    {
+        lock (Gate)
+        {
+            bool isNews = IsHindered && !IsLeaving;
+            _hindrance = null;
+            return isNews;
+        }
+    }
+}

@@ -1,0 +1,187 @@
+using System.Diagnostics.Metrics;
+using Etcd.Protocol.Hosting;
+using Etcd.Protocol.Testing;
+using Grpc.Core;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+
+namespace Etcd.Client.Hosting;
+
+/// <summary>
+/// Supervises an election, a schedule or a group of partitions: once the application has started, it takes part with one session after another.
+/// Work is told to stop before its lease can expire, and its keys are removed only after it has stopped or is lost.
+/// </summary>
+internal abstract partial class SessionService : BackgroundService
+{
+    // Half of the 30 s after which Kubernetes' default probes restart a container.
+    private static readonly TimeSpan DefaultStartupWait = TimeSpan.FromSeconds(15);
+
+    private readonly ISessionOptions _options;
+    private readonly SharedLease.Pool _leases;
+    private readonly IHostApplicationLifetime? _lifetime;
+    private volatile bool _isUsed;
+
+    /// <param name="title">Names it in log messages.</param>
+    /// <param name="options">The validated options.</param>
+    /// <param name="services">The application's services.</param>
+    protected SessionService(string title, ISessionOptions options, IServiceProvider services)
+    {
+        (Title, _options, _service) = (title, options, ServiceNames.Of(services));
+        _leases = services.GetRequiredService<SharedLease.Pool>();
+        _lifetime = services.GetService<IHostApplicationLifetime>();
+        _observer = services.GetService<IWorkObserver>();
+        Client = options.ClientKey is { } key ? services.GetRequiredKeyedService<IEtcdClient>(key) : services.GetRequiredService<IEtcdClient>();
+        Scopes = services.GetRequiredService<IServiceScopeFactory>();
+        Time = services.GetService<TimeProvider>() ?? TimeProvider.System;
+        Log = services.GetRequiredService<ILoggerFactory>().CreateLogger("Etcd.Client.Hosting");
+        CountRunning(0);
+    }
+
+    public TimeProvider Time { get; }
+
+    public ILogger Log { get; }
+
+    public bool IsLeaving => HostStopping.IsCancellationRequested || _lifetime is { ApplicationStopping.IsCancellationRequested: true };
+
+    protected string Title { get; }
+
+    protected Lock Gate { get; } = new();
+
+    protected IEtcdClient Client { get; }
+
+    protected IServiceScopeFactory Scopes { get; }
+
+    protected Meter Meter { get; } = new(EtcdTelemetry.MeterName);
+
+    /// <summary>Fires when it is this service's turn to stop.</summary>
+    protected CancellationToken HostStopping { get; private set; }
+
+    protected TimeSpan TickInterval => SharedLease.IntervalOf(_options.TimeToLive);
+
+    private bool IsWaitingForStartup { get; set; } = true;
+
+    public override Task StartAsync(CancellationToken cancellationToken) => Time.Track(() => base.StartAsync(cancellationToken));
+
+    /// <summary>Called by the lease's timer, so also while this service waits for a response.</summary>
+    /// <returns>How soon it must be called again.</returns>
+    public TimeSpan Tick(TimeSpan remaining)
+    {
+        TimeSpan left = remaining - _options.StopTimeout;
+        if (left > TimeSpan.Zero)
+            OnTick();
+        else
+            OnCutOff(remaining);
+        return left > TimeSpan.Zero ? left + TimeSpan.FromMilliseconds(1) : TimeSpan.MaxValue;
+    }
+
+    public override void Dispose()
+    {
+        base.Dispose();
+        Meter.Dispose();
+    }
+
+    protected sealed override async Task ExecuteAsync(CancellationToken stoppingToken)
+    {
+        HostStopping = stoppingToken;
+        using var leaving = CancellationTokenSource.CreateLinkedTokenSource(stoppingToken, _lifetime?.ApplicationStopping ?? default);
+        await WaitForStartupAsync(leaving.Token).ConfigureAwait(false);
+        IsWaitingForStartup = false;
+        await SuperviseAsync(leaving.Token).ConfigureAwait(false);
+    }
+
+    protected virtual async Task SuperviseAsync(CancellationToken leaving)
+    {
+        while (!IsLeaving)
+            await AttemptAsync(leaving).ConfigureAwait(false);
+    }
+
+    /// <summary>Returns or throws only once its work has stopped or is lost.</summary>
+    /// <returns>False to pause before the next attempt.</returns>
+    protected abstract Task<bool> TakePartAsync(EtcdSession session);
+
+    /// <summary>Whether a key of the shared lease is this service's.</summary>
+    protected abstract bool Owns(EtcdKey key, EtcdLeaseId lease);
+
+    /// <summary>The lease may expire within the stop timeout, so the work must stop. Repeated while that lasts. Must not block.</summary>
+    protected abstract void OnCutOff(TimeSpan remaining);
+
+    protected virtual void OnTick()
+    {
+    }
+
+    /// <summary>Every wait of the main loop for the clock goes through here. Never throws.</summary>
+    protected virtual async Task IdleAsync(Task wait) => await wait.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
+    protected Task PauseAsync(CancellationToken cancellation) => Task.Delay(_options.RetryDelay, Time, cancellation);
+
+    /// <summary>Notes that the application's startup may be waiting for this service, which therefore must not wait for it forever.</summary>
+    protected void NoteUse() => _isUsed = true;
+
+    /// <summary>Takes part with one session, and pauses if that fails. Never throws.</summary>
+    protected async Task AttemptAsync(CancellationToken cancellation)
+    {
+        SharedLease lease = _leases.Join(this, Client, _options.TimeToLive);
+        EtcdSession? session = null;
+        bool succeeded = false;
+        try
+        {
+            session = await lease.OpenAsync(cancellation).ConfigureAwait(false);
+            succeeded = await TakePartAsync(session).ConfigureAwait(false);
+        }
+        catch (Exception e)
+        {
+            if (!IsLeaving)
+                Report(e);
+        }
+
+        // The next attempt must not find these keys: a delete that is still on its way would take them from running work.
+        while (session is { IsLost: false } && lease.HasOtherUsers && !await TryRemoveKeysAsync(lease, session).ConfigureAwait(false) && !IsLeaving)
+            await IdleAsync(Task.Delay(TickInterval, Time, cancellation)).ConfigureAwait(false);
+        await lease.LeaveAsync(this).ConfigureAwait(false);
+        if (!succeeded)
+            await IdleAsync(PauseAsync(cancellation)).ConfigureAwait(false);
+    }
+
+    // The other users keep the lease alive, and with it any claim that is left behind.
+    private async Task<bool> TryRemoveKeysAsync(SharedLease lease, EtcdSession session)
+    {
+        try
+        {
+            EtcdLeaseInfo? info = await Client.Leases.TimeToLiveAsync(session.LeaseId, keys: true, null, session.LostToken).ConfigureAwait(false);
+            foreach (EtcdKey key in info?.Keys.Where(key => Owns(key, session.LeaseId)) ?? [])
+            {
+                if (await Client.Kv.GetAsync(key, null, session.LostToken).ConfigureAwait(false) is { } found && found.Lease == session.LeaseId)
+                    await Client.Kv.CommitAsync(WorkStep.Delete(found).Transaction, null, session.LostToken).ConfigureAwait(false);
+            }
+
+            return true;
+        }
+        catch (Exception e)
+        {
+            if (e is EtcdException { Code: StatusCode.PermissionDenied } && !IsLeaving)
+                lease.Abandon();
+            return false;
+        }
+    }
+
+    private async Task WaitForStartupAsync(CancellationToken leaving)
+    {
+        using var over = CancellationTokenSource.CreateLinkedTokenSource(leaving, _lifetime?.ApplicationStarted ?? new(canceled: true));
+        TimeSpan wait = _options.StartupWait ?? DefaultStartupWait;
+        for (bool isFirst = true; wait != TimeSpan.Zero; isFirst = false)
+        {
+            await IdleAsync(Task.Delay(wait, Time, over.Token)).ConfigureAwait(false);
+            if (over.IsCancellationRequested)
+                return;
+            if (_isUsed || _options.StartupWait is not null)
+            {
+                WorkLog.JoinsDuringStartup(Log, Title);
+                return;
+            }
+
+            if (isFirst)
+                WorkLog.WaitsForStartup(Log, Title);
+        }
+    }
+}

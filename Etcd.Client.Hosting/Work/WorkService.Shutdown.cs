@@ -1,0 +1,66 @@
+namespace Etcd.Client.Hosting;
+
+/// <summary>How a group leaves: work may finish within its grace, and its results get one more TTL to be recorded.</summary>
+internal abstract partial class WorkService
+{
+    private readonly CancellationTokenSource _graceOver = new();
+    private volatile bool _hasGivenUp;
+
+    /// <summary>Whether the shutdown has cancelled the work, or is about to.</summary>
+    public bool IsStoppingWork => IsLeaving && ShutdownGrace == TimeSpan.Zero;
+
+    /// <summary>How long running work may continue once the application stops. The host's shutdown timeout ends it too.</summary>
+    protected virtual TimeSpan ShutdownGrace => TimeSpan.Zero;
+
+    /// <summary>Whether <see cref="Plan"/> still has a result to write, with this session or a later one. Read under the gate.</summary>
+    protected virtual bool HasUnrecorded => false;
+
+    private bool MustRecord
+    {
+        get
+        {
+            lock (Gate)
+                return HasUnrecorded && !_hasGivenUp;
+        }
+    }
+
+    public sealed override async Task StopAsync(CancellationToken cancellationToken)
+    {
+        await base.StopAsync(cancellationToken).ConfigureAwait(false);
+        await _graceOver.CancelAsync().ConfigureAwait(false);
+        // Work that was cancelled only now needs a moment to stop and to say so.
+        if (ShutdownGrace != TimeSpan.Zero && ExecuteTask is { } running)
+            await running.WaitAsync(Options.StopTimeout, Time, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    public override void Dispose()
+    {
+        _hasGivenUp = true;
+        _graceOver.Cancel();
+        base.Dispose();
+        _clockHold?.Dispose();
+    }
+
+    protected sealed override async Task SuperviseAsync(CancellationToken leaving)
+    {
+        using var patience = new CancellationTokenSource(Timeout.InfiniteTimeSpan, Time);
+        using CancellationTokenRegistration giveUp = patience.Token.Register(() => _hasGivenUp = true);
+        var draining = new Lazy<Task>(() => DrainAsync(patience));
+        using (leaving.Register(() => _ = draining.Value))
+            await base.SuperviseAsync(leaving).ConfigureAwait(false);
+        await IdleAsync(draining.Value).ConfigureAwait(false);
+        while (MustRecord)
+            await AttemptAsync(patience.Token).ConfigureAwait(false);
+    }
+
+    private async Task DrainAsync(CancellationTokenSource patience)
+    {
+        Task finished;
+        lock (Gate)
+            finished = Task.WhenAll(_works.Values.Select(static work => work.Stopped));
+        Wake();
+        await finished.WaitAsync(ShutdownGrace, Time, _graceOver.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await StopAll().ConfigureAwait(false);
+        patience.CancelAfter(Options.TimeToLive);
+    }
+}

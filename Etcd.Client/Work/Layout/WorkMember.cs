@@ -1,0 +1,34 @@
+namespace Etcd.Client;
+
+/// <summary>What every member key of an election, a schedule or a group of partitions says about its instance. 0.2.0 writes none of it.</summary>
+internal record WorkMember
+{
+    public const int CurrentVersion = 1;
+
+    /// <summary>Which stored formats and requests the instance understands.</summary>
+    public int Version { get; init; }
+
+    public string? Service { get; init; }
+
+    /// <summary>Whether the service shares the name on purpose.</summary>
+    public bool IsShared { get; init; }
+
+    /// <summary>The prefix of an election's member keys. It is beside the election's folder, in which every key counts as a candidate.</summary>
+    public static string OfElection(string name) => $"{name}@hosted/members/";
+
+    /// <summary>Describes the use of one name by several services; null if there is one service, or all declare the sharing.</summary>
+    /// <param name="keys">Keys of one name. Only its member keys count.</param>
+    /// <param name="self">An instance that may not have joined yet.</param>
+    public static string? FindClash(IEnumerable<EtcdKeyValue> keys, WorkMember? self = null)
+    {
+        WorkMember[] members = [.. keys
+            .Where(static key => !key.Lease.IsNone && key.Key.Span.IndexOf("/members/"u8) >= 0)
+            .Select(static key => WorkJson.Read(key, WorkJson.Default.WorkMember))
+            .Append(self).OfType<WorkMember>().Where(static member => member.Service is not null)];
+        string[] services = [.. members.Select(static member => member.Service!).Distinct().Order(StringComparer.Ordinal)];
+        return services.Length < 2 || members.All(static member => member.IsShared)
+            ? null
+            : $"The services {string.Join(" and ", services)} use the same name, so they take work from each other. "
+                + "Put [service] in the name, or set IsShared in all of them.";
+    }
+}
