@@ -35,7 +35,25 @@ public static class EtcdWorkFakes
     /// <param name="lostToken">Cancel it to lose the claim.</param>
     public static EtcdOccurrence Occurrence(
         DateTimeOffset time, bool isTriggered = false, bool isRepeat = false, long fencingRevision = 1, CancellationToken lostToken = default) =>
-        new(new Claim(ScheduleKeys.Root, fencingRevision, lostToken), time, isTriggered, isRepeat);
+        new(new Claim(ScheduleKeys.Root, fencingRevision, lostToken), "", time, isTriggered, isRepeat, mayBeRepeat: false);
+
+    /// <summary>Creates an occurrence of a named schedule.</summary>
+    /// <param name="scheduleName">The schedule's name.</param>
+    /// <param name="time">When it was due.</param>
+    /// <param name="isTriggered">Whether an operator requested it.</param>
+    /// <param name="isRepeat">Whether it repeats an interrupted run.</param>
+    /// <param name="mayBeRepeat">Whether an earlier run cannot be ruled out.</param>
+    /// <param name="fencingRevision">Its fencing token.</param>
+    /// <param name="lostToken">Cancel it to lose the claim.</param>
+    public static EtcdOccurrence OccurrenceOf(
+        string scheduleName,
+        DateTimeOffset time,
+        bool isTriggered = false,
+        bool isRepeat = false,
+        bool mayBeRepeat = false,
+        long fencingRevision = 1,
+        CancellationToken lostToken = default) =>
+        new(new Claim(ScheduleKeys.Root, fencingRevision, lostToken), scheduleName, time, isTriggered, isRepeat, mayBeRepeat);
 
     // No create revision is negative, whatever keys the server has.
     private sealed record Claim(EtcdKey Key, long FencingRevision, CancellationToken LostToken) : IClaim

@@ -18,6 +18,9 @@ internal sealed class WorkView(Lock gate, Action<WorkView> changed)
 
     public long Revision => _revision;
 
+    /// <summary>Identifies the last read. While it stays the same, no change has gone unseen.</summary>
+    public object Watch { get; private set; } = new();
+
     /// <summary>Whether the copy is loaded, but lacks this instance's last write.</summary>
     public bool IsBehind => _revision != 0 && _revision < _written;
 
@@ -108,7 +111,7 @@ internal sealed class WorkView(Lock gate, Action<WorkView> changed)
             {
                 Apply(batch, keys);
                 if (batch.EndsSnapshot)
-                    _reread = reread;
+                    (_reread, Watch) = (reread, new());
                 else if (batch.Kind != EtcdWatchBatchKind.Snapshot)
                     WatchFailure = null;
                 // The read includes all earlier writes, even if a restore has rewound the revision.
