@@ -15,7 +15,7 @@ public static class EtcdScheduleExtensions
     /// <c>Etcd.Schedule_NAME</c>, and <see cref="IEtcdSchedule"/> with the name as key; the first schedule is also available without a key.
     /// </summary>
     /// <param name="services">The application's services.</param>
-    /// <param name="name">The schedule's name. Its keys are below <c>schedules/NAME/</c>.</param>
+    /// <param name="name">The schedule's name, in which <c>[service]</c> stands for the service's. Its keys are below <c>schedules/NAME/</c>.</param>
     /// <param name="cron">Five fields, six with seconds first, or a macro such as <c>@daily</c>, as Cronos parses them.</param>
     /// <param name="timeZone">The time zone of the expression; null (the default) for UTC.</param>
     /// <param name="configure">Sets the options; null (the default) to keep the defaults.</param>
@@ -23,7 +23,7 @@ public static class EtcdScheduleExtensions
     /// <example>
     /// <code>
     /// builder.AddEtcdClient("etcd");
-    /// builder.Services.AddEtcdSchedule&lt;NightlyReport&gt;("report", "0 3 * * *", TimeZoneInfo.FindSystemTimeZoneById("Europe/Berlin"));
+    /// builder.Services.AddEtcdSchedule&lt;NightlyReport&gt;("[service]/report", "0 3 * * *", TimeZoneInfo.FindSystemTimeZoneById("Europe/Berlin"));
     /// </code>
     /// </example>
     public static IServiceCollection AddEtcdSchedule<[DynamicallyAccessedMembers(Constructors)] TJob>(
@@ -32,7 +32,7 @@ public static class EtcdScheduleExtensions
 
     /// <summary>Runs a job at an interval, each time on one of the running instances.</summary>
     /// <param name="services">The application's services.</param>
-    /// <param name="name">The schedule's name. Its keys are below <c>schedules/NAME/</c>.</param>
+    /// <param name="name">The schedule's name, in which <c>[service]</c> stands for the service's. Its keys are below <c>schedules/NAME/</c>.</param>
     /// <param name="interval">From a second to 366 days. The occurrences are its multiples since 1970 UTC, so restarts do not shift them.</param>
     /// <param name="configure">Sets the options; null to keep the defaults.</param>
     public static IServiceCollection AddEtcdSchedule<[DynamicallyAccessedMembers(Constructors)] TJob>(
@@ -52,7 +52,10 @@ public static class EtcdScheduleExtensions
         ArgumentException.ThrowIfNullOrEmpty(name);
         Timetable timetable = parse();
         WorkRegistration.AddService<IEtcdSchedule, Schedule>(services, name, $"{typeof(TJob)} at {timetable.Text}", "Etcd.Schedule", provider =>
-            new Schedule(name, timetable, typeof(TJob), provider.GetRequiredService<IOptionsMonitor<EtcdScheduleOptions>>().Get(name), provider));
+        {
+            EtcdScheduleOptions options = provider.GetRequiredService<IOptionsMonitor<EtcdScheduleOptions>>().Get(name);
+            return new Schedule(ServiceNames.Expand(name, provider), timetable, typeof(TJob), options, provider);
+        });
         WorkRegistration.AddOptions(services, name, configure);
         services.TryAddScoped<TJob>();
         return services;

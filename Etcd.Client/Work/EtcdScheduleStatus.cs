@@ -39,6 +39,9 @@ public sealed class EtcdScheduleStatus
     /// <summary>Whether a triggered run is waiting to start.</summary>
     public bool IsTriggered { get; init; }
 
+    /// <summary>Says which services use this name without having declared that they share it; null if none do.</summary>
+    public string? Clash { get; init; }
+
     /// <summary>Why the stored state cannot be read; null if it can.</summary>
     public string? Problem { get; init; }
 }

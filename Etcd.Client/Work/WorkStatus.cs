@@ -68,8 +68,9 @@ internal static class WorkStatus
             Name = name,
             Schedule = state?.Schedule ?? "",
             Instances = [.. members.Select(static member => member.Instance)],
-            OutdatedInstances = [.. members.Where(static member => member.Joined is null).Select(static member => member.Instance)],
+            OutdatedInstances = [.. members.Where(static member => member.Version == 0).Select(static member => member.Instance)],
             IsPaused = WorkJson.Read(found.GetValueOrDefault(keys.Pause), WorkJson.Default.SchedulePause) is { IsPaused: true },
+            Clash = WorkMember.FindClash(found.Values),
             History = history,
             LastSuccess = last is { Result: EtcdRunResult.Succeeded }
                 ? last.Ended

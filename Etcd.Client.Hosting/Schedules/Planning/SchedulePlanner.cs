@@ -52,7 +52,7 @@ internal sealed partial class SchedulePlanner(Timetable timetable, EtcdScheduleO
     private string? FindConcern(ScheduleMemory memory, ScheduleMember[] members, string ruling, DateTimeOffset agreed, DateTimeOffset now)
     {
         ScheduleState state = memory.Known!.State;
-        if (memory.Known.IsPaused && members.FirstOrDefault(static member => member.Joined is null) is { } outdated)
+        if (memory.Known.IsPaused && members.FirstOrDefault(static member => member.Version == 0) is { } outdated)
             return $"It is paused, but {outdated.Instance} runs version 0.2.0 and ignores that.";
         if (ruling != timetable.Text)
             return $"This instance has {timetable.Text}, but {ruling} applies until the older instances have stopped.";

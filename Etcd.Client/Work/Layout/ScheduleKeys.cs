@@ -56,7 +56,7 @@ internal sealed class ScheduleKeys(string name)
 /// <param name="Schedule">Its expression and time zone, or its interval.</param>
 /// <param name="Reached">A time that its clock has passed.</param>
 /// <param name="Joined">When its process first took part; null for version 0.2.0.</param>
-internal sealed record ScheduleMember(string Instance, string Schedule, DateTimeOffset Reached, DateTimeOffset? Joined = null);
+internal sealed record ScheduleMember(string Instance, string Schedule, DateTimeOffset Reached, DateTimeOffset? Joined = null) : WorkMember;
 
 /// <summary>The value of the pause key. A resume keeps the key, so that instances can tell it from a restore.</summary>
 /// <param name="IsPaused">Whether occurrences are skipped.</param>
