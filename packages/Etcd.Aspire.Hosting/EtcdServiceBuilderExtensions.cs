@@ -25,7 +25,7 @@ public static class EtcdServiceBuilderExtensions
     /// <param name="readWrite">Further prefixes that it may also write.</param>
     /// <param name="locks">
     /// Prefixes of the names of the locks, semaphores, elections, schedules and partitions that it may use; null (the default) for all, or empty
-    /// for none.
+    /// for none. <c>[service]</c> stands for the name of its settings layer, as it does in the names of its hosted work.
     /// </param>
     /// <param name="settingsPrefix">The prefix above the settings layers, <c>config/</c> by default.</param>
     /// <param name="connectionName">The name of the connection string; null (the default) for the cluster's name.</param>

@@ -1,7 +1,6 @@
 using Etcd.Client;
 using Etcd.DistributedLock;
 using Medallion.Threading;
-using Microsoft.Extensions.DependencyInjection.Extensions;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
@@ -10,7 +9,8 @@ public static class EtcdDistributedLockServiceCollectionExtensions
 {
     /// <summary>
     /// Adds <see cref="IDistributedLockProvider"/>, <see cref="IDistributedReaderWriterLockProvider"/> and
-    /// <see cref="IDistributedSemaphoreProvider"/> on the client that <c>AddEtcdClient</c> registers.
+    /// <see cref="IDistributedSemaphoreProvider"/> on the client that <c>AddEtcdClient</c> registers. With several clients, the first one's providers
+    /// are the default, and those of a keyed client also have its key.
     /// </summary>
     /// <param name="services">The application's services.</param>
     /// <param name="clientKey">The service key of the client to use; null (the default) for the client without a key.</param>
@@ -23,14 +23,33 @@ public static class EtcdDistributedLockServiceCollectionExtensions
     public static IServiceCollection AddEtcdDistributedLock(this IServiceCollection services, string? clientKey = null)
     {
         ArgumentNullException.ThrowIfNull(services);
-        services.TryAddSingleton(provider => new EtcdDistributedSynchronizationProvider(
+        var mark = new Added(clientKey);
+        if (services.Any(service => mark.Equals(service.ServiceKey)))
+            return services;
+        services.AddKeyedSingleton(mark, (provider, _) => new EtcdDistributedSynchronizationProvider(
             clientKey is null ? provider.GetRequiredService<IEtcdLocks>() : provider.GetRequiredKeyedService<IEtcdLocks>(clientKey)));
-        services.TryAddSingleton<IDistributedLockProvider>(Get);
-        services.TryAddSingleton<IDistributedReaderWriterLockProvider>(Get);
-        services.TryAddSingleton<IDistributedSemaphoreProvider>(Get);
+        bool isFirst = services.Count(static service => service.ServiceKey is Added) == 1;
+        Add<EtcdDistributedSynchronizationProvider>(Own);
+        // The application may have supplied the default provider itself.
+        Func<IServiceProvider, EtcdDistributedSynchronizationProvider> find =
+            isFirst ? static provider => provider.GetRequiredService<EtcdDistributedSynchronizationProvider>() : Own;
+        Add<IDistributedLockProvider>(find);
+        Add<IDistributedReaderWriterLockProvider>(find);
+        Add<IDistributedSemaphoreProvider>(find);
         return services;
+
+        EtcdDistributedSynchronizationProvider Own(IServiceProvider provider) => provider.GetRequiredKeyedService<EtcdDistributedSynchronizationProvider>(mark);
+
+        void Add<T>(Func<IServiceProvider, T> get)
+            where T : class
+        {
+            // A container resolves the last registration, which must be the one that was added first.
+            int first = services.TakeWhile(static service => service.ServiceType != typeof(T)).Count();
+            services.Insert(first, ServiceDescriptor.Singleton(get));
+            if (clientKey is not null)
+                services.Insert(first, ServiceDescriptor.KeyedSingleton(typeof(T), clientKey, (provider, _) => Own(provider)));
+        }
     }
 
-    private static EtcdDistributedSynchronizationProvider Get(IServiceProvider provider) =>
-        provider.GetRequiredService<EtcdDistributedSynchronizationProvider>();
+    private sealed record Added(string? ClientKey);
 }

@@ -20,8 +20,9 @@ internal sealed record ServiceKeys(string SettingsName, string HostName, string 
         return [layer, layer.Insert(layer.IndexOf('/', StringComparison.Ordinal), "@rollout")];
     }
 
-    private static string[] Locks(string name)
+    private string[] Locks(string prefix)
     {
+        string name = prefix.Replace("[service]", SettingsName, StringComparison.OrdinalIgnoreCase);
         // As EtcdLocks escapes the names of read-write locks and semaphores; partitions and schedules do the same.
         string escaped = name.Replace("%", "%25", StringComparison.Ordinal).Replace("/", "%2F", StringComparison.Ordinal);
         return [$"locks/{name}", $"elections/{name}", $"rwlocks/{escaped}", $"semaphores/{escaped}", $"partitions/{escaped}", $"schedules/{escaped}"];

@@ -62,6 +62,14 @@ public sealed class ServiceGrantTests : IDisposable
     }
 
     [Fact]
+    public void A_service_can_be_limited_to_its_own_names()
+    {
+        _builder.AddExecutable("cart", "cart", _directory).WithEtcdService(_etcd, "Cart", locks: ["[service]/"]);
+
+        Assert.Equivalent((string[])["elections/Cart/", "partitions/Cart%2F", "schedules/Cart%2F"], Granted(EtcdPermissionType.ReadWrite));
+    }
+
+    [Fact]
     public async Task A_program_that_is_not_a_project_is_told_its_name() =>
         Assert.Equal("cart", (await _builder.AddExecutable("cart", "cart", _directory).WithEtcdService(_etcd).EnvironmentAsync())[ServiceName]);
 

@@ -294,13 +294,15 @@ public sealed class RegistrationTests(OurMember member) : ClientSuite, IClassFix
         services.AddEtcdClient($"Endpoints={Url};Namespace={Prefix}1/");
         services.AddKeyedEtcdClient("other", $"Endpoints={Url};Namespace={Prefix}2/");
         services.Configure<EtcdLocksOptions>("other", options => options.TimeToLive = TimeSpan.FromSeconds(77));
-        services.AddEtcdDistributedLock("other");
+        services.AddEtcdDistributedLock("other").AddEtcdDistributedLock().AddEtcdDistributedLock("other");
         await using ServiceProvider provider = services.BuildServiceProvider();
 
         await using EtcdLock one = await provider.GetRequiredService<IEtcdLocks>().AcquireAsync("lock", Token);
         await using EtcdLock two = await provider.GetRequiredKeyedService<IEtcdLocks>("other").AcquireAsync("lock", Token);
 
         Assert.Null(provider.GetRequiredService<IDistributedLockProvider>().TryAcquireLock("lock", cancellationToken: Token));
+        Assert.Same(provider.GetRequiredKeyedService<IDistributedLockProvider>("other"), provider.GetService<IDistributedLockProvider>());
+        Assert.True(provider.GetServices<IDistributedLockProvider>().ToArray() is [var a, var b] && a != b);
         Assert.Same(provider.GetService<IDistributedSemaphoreProvider>(), provider.GetService<IDistributedReaderWriterLockProvider>());
         await using EtcdClient client = NewClient();
         EtcdKeyValue[] keys = [.. (await client.Kv.GetRangeAsync(EtcdRange.Prefix(Prefix), cancellationToken: Token)).Items];
