@@ -280,8 +280,8 @@ internal static partial class Examples
             options => options.Timeout = TimeSpan.FromSeconds(3));
         builder.AddKeyedEtcdClient("orders");
         builder.AddKeyedEtcdClient("stock");
-        builder.Services.AddEtcdLeaderElection("elections/scheduler").AddHostedService<Scheduler>();
-        builder.Services.AddEtcdLeaderElection("elections/reports", election => election.TimeToLive = TimeSpan.FromSeconds(30));
+        builder.Services.AddEtcdLeaderElection("elections/[service]/scheduler").AddHostedService<Scheduler>();
+        builder.Services.AddEtcdLeaderElection("elections/[service]/reports", election => election.TimeToLive = TimeSpan.FromSeconds(30));
     }
 
     private static int Number(EtcdValue? value) => int.Parse(value.ToString()!, System.Globalization.CultureInfo.InvariantCulture);

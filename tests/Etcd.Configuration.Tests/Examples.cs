@@ -31,13 +31,13 @@ internal static class Examples
     public static void Lead(WebApplicationBuilder builder)
     {
         builder.Services.AddEtcdClient("http://localhost:2379");
-        builder.Services.AddEtcdLeaderElection("elections/report").AddHostedService<ReportService>();
+        builder.Services.AddEtcdLeaderElection("elections/[service]/report").AddHostedService<ReportService>();
     }
 
     public static void Share(WebApplicationBuilder builder)
     {
-        builder.Services.AddEtcdSchedule<NightlyReport>("report", "0 3 * * *");
-        builder.Services.AddEtcdPartitions("outbox", 64).AddPartitionService<OutboxSender>();
+        builder.Services.AddEtcdSchedule<NightlyReport>("[service]/report", "0 3 * * *");
+        builder.Services.AddEtcdPartitions("[service]/outbox", 64).AddPartitionService<OutboxSender>();
     }
 
     public static void Connect(WebApplicationBuilder builder)

@@ -24,7 +24,7 @@ internal static class Examples
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
         builder.Services.AddSingleton<TimeProvider>(clock);
         builder.Services.AddEtcdClient(etcd.ConnectionString);
-        builder.Services.AddEtcdSchedule<NightlyReport>("report", "0 3 * * *");
+        builder.Services.AddEtcdSchedule<NightlyReport>("[service]/report", "0 3 * * *");
         using IHost host = builder.Build();
         await host.StartAsync();
 

@@ -27,6 +27,6 @@ internal static class ServicesPageExamples
         });
         builder.Services.AddEtcdServiceRegistration("orders");
         builder.Services.AddServiceDiscovery().AddEtcdServiceEndpointProvider();
-        builder.Services.AddEtcdLeaderElection("elections/reports");
+        builder.Services.AddEtcdLeaderElection("elections/[service]/reports");
     }
 }
