@@ -21,7 +21,7 @@ internal sealed class LeaderElectionService : SessionService, IEtcdLeaderElectio
     public LeaderElectionService(string key, EtcdLeaderElectionOptions options, IServiceProvider services)
         : base($"the election '{ServiceNames.Expand(key, services)}'", options, services)
     {
-        (Name, Options, _factories) = (ServiceNames.Expand(key, services), options, [.. services.GetKeyedServices<LeaderServiceFactory>(key)]);
+        (Name, Options, _factories) = (ServiceNames.Expand(key, services), options, [.. services.GetKeyedServices<LeaderServiceFactory>(key).Distinct()]);
         KeyValuePair<string, object?> tag = new("etcd.election.name", Name);
         Meter.CreateObservableGauge("etcd.client.election.leading", () => new Measurement<int>(IsLeader ? 1 : 0, tag), "{leader}", "Whether this instance leads.");
         // A startup can wait for its leader in ways that do not show here, such as a task that one of the services completes.

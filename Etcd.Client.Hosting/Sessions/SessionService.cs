@@ -14,6 +14,8 @@ namespace Etcd.Client.Hosting;
 /// </summary>
 internal abstract partial class SessionService : BackgroundService
 {
+    private const int RemovalsAtOnce = 32;
+
     // Half of the 30 s after which Kubernetes' default probes restart a container.
     private static readonly TimeSpan DefaultStartupWait = TimeSpan.FromSeconds(15);
 
@@ -61,15 +63,17 @@ internal abstract partial class SessionService : BackgroundService
 
     private bool IsWaitingForStartup { get; set; } = true;
 
-    public override Task StartAsync(CancellationToken cancellationToken) => Time.Track(() => base.StartAsync(cancellationToken));
+    public override Task StartAsync(CancellationToken cancellationToken) => _leases.Titles.GetOrAdd(Title, this) == this
+        ? Time.Track(() => base.StartAsync(cancellationToken))
+        : throw new InvalidOperationException($"Two names stand for {Title}. Write both the same way.");
 
     /// <summary>Called by the lease's timer, so also while this service waits for a response.</summary>
     /// <returns>How soon it must be called again.</returns>
-    public TimeSpan Tick(TimeSpan remaining)
+    public TimeSpan Tick(TimeSpan remaining, DateTimeOffset now)
     {
         TimeSpan left = remaining - _options.StopTimeout;
         if (left > TimeSpan.Zero)
-            OnTick();
+            OnTick(now);
         else
             OnCutOff(remaining);
         return left > TimeSpan.Zero ? left + TimeSpan.FromMilliseconds(1) : TimeSpan.MaxValue;
@@ -106,7 +110,7 @@ internal abstract partial class SessionService : BackgroundService
     /// <summary>The lease may expire within the stop timeout, so the work must stop. Repeated while that lasts. Must not block.</summary>
     protected abstract void OnCutOff(TimeSpan remaining);
 
-    protected virtual void OnTick()
+    protected virtual void OnTick(DateTimeOffset now)
     {
     }
 
@@ -149,12 +153,8 @@ internal abstract partial class SessionService : BackgroundService
         try
         {
             EtcdLeaseInfo? info = await Client.Leases.TimeToLiveAsync(session.LeaseId, keys: true, null, session.LostToken).ConfigureAwait(false);
-            foreach (EtcdKey key in info?.Keys.Where(key => Owns(key, session.LeaseId)) ?? [])
-            {
-                if (await Client.Kv.GetAsync(key, null, session.LostToken).ConfigureAwait(false) is { } found && found.Lease == session.LeaseId)
-                    await Client.Kv.CommitAsync(WorkStep.Delete(found).Transaction, null, session.LostToken).ConfigureAwait(false);
-            }
-
+            foreach (EtcdKey[] batch in (info?.Keys ?? []).Where(key => Owns(key, session.LeaseId)).Chunk(RemovalsAtOnce))
+                await Task.WhenAll(batch.Select(RemoveAsync)).ConfigureAwait(false);
             return true;
         }
         catch (Exception e)
@@ -163,16 +163,24 @@ internal abstract partial class SessionService : BackgroundService
                 lease.Abandon();
             return false;
         }
+
+        async Task RemoveAsync(EtcdKey key)
+        {
+            if (await Client.Kv.GetAsync(key, null, session.LostToken).ConfigureAwait(false) is { } found && found.Lease == session.LeaseId)
+                await Client.Kv.CommitAsync(WorkStep.Delete(found).Transaction, null, session.LostToken).ConfigureAwait(false);
+        }
     }
 
     private async Task WaitForStartupAsync(CancellationToken leaving)
     {
-        using var over = CancellationTokenSource.CreateLinkedTokenSource(leaving, _lifetime?.ApplicationStarted ?? new(canceled: true));
+        CancellationToken started = _lifetime?.ApplicationStarted ?? new(canceled: true);
+        using var over = CancellationTokenSource.CreateLinkedTokenSource(leaving, started);
         TimeSpan wait = _options.StartupWait ?? DefaultStartupWait;
         for (bool isFirst = true; wait != TimeSpan.Zero; isFirst = false)
         {
-            await IdleAsync(Task.Delay(wait, Time, over.Token)).ConfigureAwait(false);
-            if (over.IsCancellationRequested)
+            // Not by a fake clock, which a test would advance only after the start.
+            await IdleAsync(Task.Delay(wait, Time.ForDeadlines, over.Token)).ConfigureAwait(false);
+            if (started.IsCancellationRequested || IsLeaving)
                 return;
             if (_isUsed || _options.StartupWait is not null)
             {

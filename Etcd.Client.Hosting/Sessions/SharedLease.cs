@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Diagnostics.CodeAnalysis;
 using OpenTelemetry;
 
@@ -100,10 +101,11 @@ internal sealed class SharedLease
 
     private void Tick()
     {
+        DateTimeOffset now = _time.GetUtcNow();
         lock (_gate)
         {
             if (!_isClosed && _session is { IsLost: false, Remaining: var remaining })
-                _ticks.Change(_users.Select(user => user.Tick(remaining)).Append(Interval).Min(), Timeout.InfiniteTimeSpan);
+                _ticks.Change(_users.Select(user => user.Tick(remaining, now)).Append(Interval).Min(), Timeout.InfiniteTimeSpan);
         }
     }
 
@@ -139,6 +141,9 @@ internal sealed class SharedLease
     internal sealed class Pool
     {
         private readonly Dictionary<(IEtcdClient, TimeSpan), SharedLease> _leases = [];
+
+        /// <summary>The user of each name. Two with one lease would take each other's claims for their own.</summary>
+        public ConcurrentDictionary<string, SessionService> Titles { get; } = [];
 
         /// <summary>The user must open and leave the result.</summary>
         public SharedLease Join(SessionService user, IEtcdClient client, TimeSpan timeToLive)

@@ -23,10 +23,9 @@ internal abstract partial class WorkService
         return base.StartAsync(cancellationToken);
     }
 
-    protected sealed override void OnTick()
+    protected sealed override void OnTick(DateTimeOffset now)
     {
         _wasCutOff = false;
-        DateTimeOffset now = Time.GetUtcNow();
         if (_rest is not { } rest || now < rest.Since || now - rest.Since + TickInterval >= rest.Length)
             Wake();
     }

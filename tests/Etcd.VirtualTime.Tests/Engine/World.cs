@@ -43,6 +43,9 @@ public sealed class World : IAsyncDisposable, IThreadPoolWorkItem
     /// <summary>A hash of the time and size of every message so far.</summary>
     public long Trace { get; private set; }
 
+    /// <summary>How many messages have been sent.</summary>
+    public int Messages { get; private set; }
+
     internal TimerQueue Timers { get; } = new();
 
     public static async Task<World> StartAsync(int seed = 1, DateTimeOffset? start = null)
@@ -131,6 +134,7 @@ public sealed class World : IAsyncDisposable, IThreadPoolWorkItem
     /// <summary>Runs an action after a network's latency: mostly below a millisecond, and sometimes long enough to be overtaken by a whole call.</summary>
     internal void Send(int bytes, Action arrive)
     {
+        Messages++;
         Trace = unchecked((((Trace * 31) + Timers.Now) * 31) + bytes);
         After(TimeSpan.FromMicroseconds(Random.Next(100, Random.Next(20) == 0 ? 20_000 : 1000)), arrive);
     }
