@@ -34,7 +34,7 @@ internal static class Examples
         await clock.AdvanceAsync(TimeSpan.FromDays(1));
 
         Assert.Null(await client.Leases.TimeToLiveAsync(lease.Id));
-        Assert.Equal(EtcdRunResult.Succeeded, (await client.GetScheduleAsync("report"))?.LastRun?.Result);
+        Assert.Equal(EtcdRunResult.Succeeded, (await client.GetScheduleAsync($"{builder.Environment.ApplicationName}/report"))?.LastRun?.Result);
         await host.StopAsync();
     }
 
