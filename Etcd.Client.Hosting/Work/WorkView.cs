@@ -3,7 +3,7 @@ namespace Etcd.Client.Hosting;
 /// <summary>A copy of a group's keys at one revision, which one watch keeps current. Use it only under the gate.</summary>
 /// <param name="gate">Guards the copy.</param>
 /// <param name="changed">Called under the gate after each change, so that no change goes unseen.</param>
-internal sealed class WorkView(Lock gate, Action changed)
+internal sealed class WorkView(Lock gate, Action<WorkView> changed)
 {
     private static readonly EtcdWatchOptions Changes = new() { ReportCreated = true };
 
@@ -17,6 +17,9 @@ internal sealed class WorkView(Lock gate, Action changed)
     private CancellationTokenSource? _reread;
 
     public long Revision => _revision;
+
+    /// <summary>Identifies the last read. While it stays the same, no change has gone unseen.</summary>
+    public object Watch { get; private set; } = new();
 
     /// <summary>Whether the copy is loaded, but lacks this instance's last write.</summary>
     public bool IsBehind => _revision != 0 && _revision < _written;
@@ -108,7 +111,7 @@ internal sealed class WorkView(Lock gate, Action changed)
             {
                 Apply(batch, keys);
                 if (batch.EndsSnapshot)
-                    _reread = reread;
+                    (_reread, Watch) = (reread, new());
                 else if (batch.Kind != EtcdWatchBatchKind.Snapshot)
                     WatchFailure = null;
                 // The read includes all earlier writes, even if a restore has rewound the revision.
@@ -117,7 +120,7 @@ internal sealed class WorkView(Lock gate, Action changed)
                 if (batch.EndsSnapshot || batch.Kind == EtcdWatchBatchKind.Events)
                 {
                     (_keys, _revision, Failure) = (keys, batch.Revision, null);
-                    changed();
+                    changed(this);
                 }
             }
         }
