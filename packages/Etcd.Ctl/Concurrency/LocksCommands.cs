@@ -48,6 +48,8 @@ internal static class LocksCommands
             }
 
             server.Answer(LocksOutput.Of(locks, times, prefix, DateTimeOffset.UtcNow));
+            foreach ((EtcdLockInfo info, string clash) in await ElectionClashes.FindAsync(server.Client, locks, cancellation))
+                call.Terminal.Error.WriteLine($"Warning: {KeyText.Of(info.Name)}: {KeyText.Of(clash)}");
         }
     }
 

@@ -24,6 +24,9 @@ internal sealed class PartitionListCommand() : WorkCommand("list [group]", "Show
             Table = () => new TextTable(Columns, groups.SelectMany(static group => group.Partitions, CellsOf)),
             Json = json => json.Object(null, () => json.List("groups", groups, Write, always: true)),
         });
+        // The table has no row for the group.
+        foreach (EtcdPartitionGroupStatus group in groups.Where(group => group.Clash is not null && server.Style.Format == "table"))
+            call.Terminal.Error.WriteLine($"Warning: {KeyText.Of(group.Name)}: {KeyText.Of(group.Clash!)}");
     }
 
     private static string[] CellsOf(EtcdPartitionGroupStatus group, EtcdPartitionStatus partition) =>
@@ -45,6 +48,8 @@ internal sealed class PartitionListCommand() : WorkCommand("list [group]", "Show
                 output.WriteLine($"  {KeyText.Of(owner ?? "unowned")} ({GoText.Number(owned[owner].Count())}): {string.Join(' ', owned[owner])}".TrimEnd());
             foreach (EtcdPartitionStatus partition in group.Partitions.Where(static partition => partition.Problem is not null))
                 output.WriteLine($"  partition {KeyText.Of(partition.Name)}: {KeyText.Of(partition.Problem!)}");
+            if (group.Clash is { } clash)
+                output.WriteLine($"  clash: {KeyText.Of(clash)}");
         }
     }
 
@@ -52,6 +57,7 @@ internal sealed class PartitionListCommand() : WorkCommand("list [group]", "Show
     {
         json.Text("name", group.Name);
         json.Texts("instances", group.Instances);
+        json.Text("clash", group.Clash ?? "");
         json.List("partitions", group.Partitions, static (json, partition) =>
         {
             json.Text("name", partition.Name);

@@ -1,5 +1,4 @@
 using Etcd.Client;
-using Etcd.CommandLine;
 using Etcd.CommandLine.Commands;
 using Etcd.CommandLine.Output;
 using Etcd.Ctl.Connection;
@@ -12,12 +11,10 @@ internal sealed class ScheduleTriggerCommand() : WorkCommand("trigger <name>", "
 {
     protected override async Task RunAsync(Invocation call, ServerConnection server, string? name, CancellationToken cancellation)
     {
-        // Checked before anything is written.
-        if (server.Style.Format is not ("simple" or "json"))
-            throw new CommandFailedException(ExitCodes.BadFeature, $"{server.Style.Format} not supported as output format");
+        RequireSimpleOrJson(server);
         EtcdScheduleStatus? status = await server.Client.GetScheduleAsync(name!, cancellation);
         if (status is null || !await server.Client.TriggerScheduleAsync(name!, cancellation))
-            throw ScheduleListCommand.NotFound(name!);
+            throw NoSchedule(name!);
 
         server.Answer(new Answer
         {

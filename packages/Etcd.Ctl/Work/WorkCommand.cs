@@ -10,7 +10,8 @@ internal abstract class WorkCommand(string usage, string summary, bool needsName
     public static IEnumerable<ConsoleCommand> All =>
     [
         new CommandFamily(
-            "schedule <subcommand>", "Shows and triggers scheduled jobs", CommandGroups.Concurrency, new ScheduleListCommand(), new ScheduleTriggerCommand())
+            "schedule <subcommand>", "Shows and controls scheduled jobs", CommandGroups.Concurrency, new ScheduleListCommand(), new ScheduleHistoryCommand(),
+            new ScheduleTriggerCommand(), new SchedulePauseCommand(), new ScheduleResumeCommand(), new ScheduleCancelCommand())
         {
             RejectsUnknownCommands = true,
         },
@@ -26,6 +27,15 @@ internal abstract class WorkCommand(string usage, string summary, bool needsName
             throw new CommandFailedException(ExitCodes.BadArguments, $"expected: {Usage}");
         await using var server = ServerConnection.Open(call);
         await RunAsync(call, server, call.Arguments.SingleOrDefault(), cancellation);
+    }
+
+    protected static CommandFailedException NoSchedule(string name) => new(ExitCodes.Error, $"there is no schedule {name}");
+
+    /// <summary>For commands that write, which must fail before they do.</summary>
+    protected static void RequireSimpleOrJson(ServerConnection server)
+    {
+        if (server.Style.Format is not ("simple" or "json"))
+            throw new CommandFailedException(ExitCodes.BadFeature, $"{server.Style.Format} not supported as output format");
     }
 
     protected abstract Task RunAsync(Invocation call, ServerConnection server, string? name, CancellationToken cancellation);

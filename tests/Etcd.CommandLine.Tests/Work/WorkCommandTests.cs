@@ -8,6 +8,11 @@ namespace Etcd.CommandLine.Tests.Work;
 /// </summary>
 public sealed class WorkCommandTests : IAsyncLifetime
 {
+    private const string State = """{"schedule":"daily","next":"2130-01-06T03:00:00Z","running":{}}""";
+
+    // The fields that a member of 0.2.0 lacks.
+    private const string Current = ""","version":1,"joined":"2130-01-01T00:00:00Z" """;
+
     private AskedMember _member = null!;
 
     public async ValueTask InitializeAsync() => _member = await AskedMember.StartAsync();
@@ -38,6 +43,89 @@ public sealed class WorkCommandTests : IAsyncLifetime
             "\"result\":\"failed\",\"error\":\"System.IO.IOException\"},\"next_run\":\"2130-01-02T03:00:00Z\",\"triggered\":true}]}\n",
             await _member.AskAsync("schedule", "list", "a/b", "-w", "json"));
         Assert.Contains("NEXT RUN", await _member.AskAsync("schedule", "list", "-w", "table"));
+    }
+
+    [Fact]
+    public async Task A_pause_shows_until_the_schedule_is_resumed()
+    {
+        await AddRunsAsync(Current);
+
+        CommandResult paused = await _member.RunAsync(["schedule", "pause", "a"]);
+
+        Assert.Equal((0, "Paused a\n"), (paused.ExitCode, paused.Stdout));
+        Assert.Contains("the run on host continues", paused.Stderr);
+        Assert.Contains("next run:     paused\n", await _member.AskAsync("schedule", "list"));
+        Assert.NotEqual(0, (await _member.RunAsync(["schedule", "resume", "a", "-w", "table"])).ExitCode);
+        Assert.Contains("\"paused\":true", await _member.AskAsync("schedule", "list", "-w", "json"));
+        Assert.Equal("Resumed a\n", await _member.AskAsync("schedule", "resume", "a"));
+        Assert.DoesNotContain("paused", await _member.AskAsync("schedule", "list"));
+    }
+
+    [Fact]
+    public async Task Cancel_asks_only_the_named_run_to_stop()
+    {
+        await AddRunsAsync(Current);
+
+        Assert.Equal(
+            new CommandResult(1, "", "Error: a has no such run in progress\n"),
+            await _member.RunAsync(["schedule", "cancel", "a", "--occurrence=2130-01-09T03:00:00Z"]));
+        Assert.Equal(
+            "Asked host to cancel the run of 2130-01-05T03:00:00Z\n",
+            await _member.AskAsync("schedule", "cancel", "a", "--occurrence=2130-01-05T03:00:00Z"));
+        Assert.Equal("schedules/a/cancel/1-5\n\n", await _member.AskAsync("get", "schedules/a/cancel/", "--prefix", "--keys-only"));
+        Assert.Equal(2, (await _member.AskAsync("schedule", "cancel", "a")).Count(static c => c == '\n'));
+    }
+
+    [Fact]
+    public async Task A_request_that_an_old_instance_ignores_fails()
+    {
+        const string Ignored = "is stored, but instances of version 0.2.0 ignore it; upgrade or stop host\n";
+        await AddRunsAsync("");
+
+        Assert.Equal(new CommandResult(1, "", $"Error: the pause {Ignored}"), await _member.RunAsync(["schedule", "pause", "a"]));
+        Assert.Equal(new CommandResult(1, "", $"Error: the cancellation {Ignored}"), await _member.RunAsync(["schedule", "cancel", "a"]));
+        Assert.Contains(Ignored, await _member.AskAsync("schedule", "list"));
+        Assert.Contains("runs may be missing", (await _member.RunAsync(["schedule", "history", "a"])).Stderr);
+    }
+
+    [Fact]
+    public async Task The_history_lists_runs_and_skipped_spans_newest_first()
+    {
+        await AddRunsAsync(Current);
+        await _member.AskAsync("put", "schedules/a/history/1", Run(1, ""","result":"Failed","ended":"2130-01-01T03:00:04Z","error":"\u001b" """));
+        await _member.AskAsync(
+            "put", "schedules/a/history/2", Run(2, ""","result":"Skipped","skippedUntil":"2130-01-03T03:00:00Z","skipReason":"paused" """));
+
+        Assert.Equal(
+            [
+                "2130-01-05T03:00:00Z on host, running",
+                "2130-01-04T03:00:00Z on host, running",
+                "2130-01-02T03:00:00Z to 2130-01-03T03:00:00Z on host, skipped (paused)",
+                @"2130-01-01T03:00:00Z on host, failed after 4 s with \x1b",
+                "",
+            ],
+            (await _member.AskAsync("schedule", "history", "a")).Split('\n'));
+        Assert.Contains("\"skip_reason\":\"paused\"", await _member.AskAsync("schedule", "history", "a", "-w", "json"));
+        Assert.Contains(@"with \x1b", await _member.AskAsync("schedule", "history", "a", "-w", "table"));
+    }
+
+    [Fact]
+    public async Task Every_list_reports_a_clash_in_every_format()
+    {
+        await _member.AskAsync("put", "schedules/a/state", State);
+        foreach (string service in new[] { "Orders", "Billing" })
+        {
+            string lease = (await _member.AskAsync("lease", "grant", "3600")).Split(' ')[1];
+            await _member.AskAsync("put", "--lease=" + lease, $"elections/a/{lease}", service);
+            foreach (string prefix in new[] { "schedules/a/members/", "partitions/a/1/members/", "elections/a@hosted/members/lease-" })
+                await _member.AskAsync("put", "--lease=" + lease, prefix + lease, Member($",\"service\":\"{service}\"{Current}"));
+        }
+
+        foreach (string command in new[] { "schedule", "partition", "locks" })
+        {
+            foreach (string format in new[] { "simple", "table", "json" })
+                Assert.Contains("Billing and Orders", (await _member.RunAsync([command, "list", "-w", format])).Output);
+        }
     }
 
     [Fact]
@@ -76,11 +164,31 @@ public sealed class WorkCommandTests : IAsyncLifetime
     [Theory]
     [InlineData("schedule trigger typo", 1, "there is no schedule typo")]
     [InlineData("schedule list typo", 1, "there is no schedule typo")]
+    [InlineData("schedule pause typo", 1, "there is no schedule typo")]
+    [InlineData("schedule resume typo", 1, "there is no schedule typo")]
+    [InlineData("schedule cancel typo", 1, "there is no schedule typo")]
+    [InlineData("schedule history typo", 1, "there is no schedule typo")]
+    [InlineData("schedule cancel a --occurrence=", 128, "--occurrence must be a time such as 2030-01-01T03:00:00Z")]
     [InlineData("partition list typo", 1, "no instance runs the partitions typo")]
     [InlineData("schedule trigger", 128, "expected: trigger <name>")]
     public async Task A_wrong_name_fails_and_writes_nothing(string line, int exitCode, string error)
     {
         Assert.Equal(new CommandResult(exitCode, "", $"Error: {error}\n"), await _member.RunAsync(line.Split(' ')));
         Assert.Empty(await _member.AskAsync("get", "", "--prefix"));
+    }
+
+    private static string Member(string more) => $$"""{"instance":"host","schedule":"daily","reached":"2130-01-01T00:00:00Z"{{more}}}""";
+
+    private static string Run(int day, string more = "") =>
+        $$"""{"occurrence":"2130-01-0{{day}}T03:00:00Z","instance":"host","started":"2130-01-0{{day}}T03:00:00Z"{{more}}}""";
+
+    /// <summary>Adds the schedule "a" with one instance, which has two runs in progress.</summary>
+    private async Task AddRunsAsync(string memberFields)
+    {
+        string lease = "--lease=" + (await _member.AskAsync("lease", "grant", "3600")).Split(' ')[1];
+        await _member.AskAsync("put", "schedules/a/state", State);
+        await _member.AskAsync("put", lease, "schedules/a/members/1", Member(memberFields));
+        await _member.AskAsync("put", lease, "schedules/a/runs/1-4", Run(4));
+        await _member.AskAsync("put", lease, "schedules/a/runs/1-5", Run(5));
     }
 }

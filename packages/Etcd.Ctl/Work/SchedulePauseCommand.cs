@@ -1,0 +1,34 @@
+using Etcd.Client;
+using Etcd.CommandLine;
+using Etcd.CommandLine.Commands;
+using Etcd.CommandLine.Output;
+using Etcd.Ctl.Connection;
+using Etcd.Ctl.Keys;
+
+namespace Etcd.Ctl.Work;
+
+/// <summary><c>schedule pause NAME</c>.</summary>
+internal sealed class SchedulePauseCommand() : WorkCommand("pause <name>", "Skips a schedule's occurrences until it is resumed", needsName: true)
+{
+    public override string Details => """
+        Skips a schedule's occurrences until "schedule resume". Runs in progress continue, and "schedule trigger" still works.
+
+        Exits with 1 if an instance of version 0.2.0 would still run the job. The pause is stored even then.
+        """;
+
+    protected override async Task RunAsync(Invocation call, ServerConnection server, string? name, CancellationToken cancellation)
+    {
+        RequireSimpleOrJson(server);
+        EtcdScheduleChange change = await server.Client.PauseScheduleAsync(name!, cancellation) ?? throw NoSchedule(name!);
+        if (change.IgnoredBy is not [])
+            throw new CommandFailedException(ExitCodes.Error, KeyText.Of(ScheduleText.Ignored("pause", change.IgnoredBy)));
+
+        server.Answer(new Answer
+        {
+            Simple = output => output.WriteLine($"Paused {name}"),
+            Json = json => json.Object(null, () => json.Text("paused", name!)),
+        });
+        foreach (EtcdScheduleRun run in change.Runs)
+            call.Terminal.Error.WriteLine($"Warning: the run on {KeyText.Of(run.Instance)} continues; \"schedule cancel\" stops it");
+    }
+}

@@ -1,0 +1,21 @@
+using Etcd.Client;
+using Etcd.CommandLine.Commands;
+using Etcd.CommandLine.Output;
+using Etcd.Ctl.Connection;
+
+namespace Etcd.Ctl.Work;
+
+/// <summary><c>schedule resume NAME</c>.</summary>
+internal sealed class ScheduleResumeCommand() : WorkCommand("resume <name>", "Ends a pause, without running what it skipped", needsName: true)
+{
+    protected override async Task RunAsync(Invocation call, ServerConnection server, string? name, CancellationToken cancellation)
+    {
+        RequireSimpleOrJson(server);
+        _ = await server.Client.ResumeScheduleAsync(name!, cancellation) ?? throw NoSchedule(name!);
+        server.Answer(new Answer
+        {
+            Simple = output => output.WriteLine($"Resumed {name}"),
+            Json = json => json.Object(null, () => json.Text("resumed", name!)),
+        });
+    }
+}
