@@ -3,10 +3,8 @@ namespace Etcd.Browser.Settings;
 /// <summary>Phrases that stay short for a fleet of any size.</summary>
 internal static class Wording
 {
-    private const int NamesShown = 3;
-
-    public static string Names(IEnumerable<string> all) =>
-        string.Join(", ", all.Take(NamesShown)) + (all.Count() - NamesShown is > 0 and int more ? $" and {more} more" : "");
+    public static string Names(IEnumerable<string> all, int shown = 3) =>
+        string.Join(", ", all.Take(shown)) + (all.Count() - shown is > 0 and int more ? $" and {more} more" : "");
 
     /// <summary>Such as "3 instances of Orders, Shop", from the service of each instance.</summary>
     public static string Instances(IEnumerable<string> services) =>

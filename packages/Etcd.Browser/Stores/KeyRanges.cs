@@ -32,6 +32,9 @@ public sealed class KeyRanges
     /// <summary>The ranges in order.</summary>
     public IReadOnlyList<EtcdRange> Ranges => _ranges;
 
+    /// <summary>Whether it has every key with this prefix.</summary>
+    public bool Covers(string prefix) => Within(EtcdRange.Prefix(prefix)).Contains(EtcdRange.Prefix(prefix));
+
     /// <summary>The parts of a range that belong to the set, in order.</summary>
     public IEnumerable<EtcdRange> Within(EtcdRange range)
     {

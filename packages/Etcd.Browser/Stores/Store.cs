@@ -76,18 +76,21 @@ internal sealed class Store(BrowserOptions options, Sessions sessions, Authentic
     /// <summary>Returns the first prefix that the person may not write, if that is known. It only decides what to offer: the store enforces it.</summary>
     public async Task<string?> FindReadOnlyAsync(IEnumerable<string> prefixes, CancellationToken cancellationToken)
     {
+        KeyRanges writable = await FindWritableAsync(cancellationToken);
+        return prefixes.FirstOrDefault(prefix => !writable.IsAll && !writable.Covers(prefix));
+    }
+
+    /// <summary>Returns the keys that the person may write; all keys if that is not known.</summary>
+    public async Task<KeyRanges> FindWritableAsync(CancellationToken cancellationToken)
+    {
         try
         {
-            if (User is null)
-                return null;
-
-            KeyRanges writable = await FindRangesAsync(User, EtcdPermissionType.Write, cancellationToken);
-            return prefixes.FirstOrDefault(prefix => !writable.Within(EtcdRange.Prefix(prefix)).Contains(EtcdRange.Prefix(prefix)));
+            return User is null ? KeyRanges.All : await FindRangesAsync(User, EtcdPermissionType.Write, cancellationToken);
         }
         catch (EtcdException)
         {
             // For example, authentication is off and the user does not exist.
-            return null;
+            return KeyRanges.All;
         }
     }
 
