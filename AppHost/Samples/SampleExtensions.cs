@@ -9,7 +9,7 @@ internal static class SampleExtensions
     /// <summary>The resource with the page.</summary>
     public const string ShopName = "shop";
 
-    // Several instances show what they share: locks, partitions, and the stages of a rollout.
+    // Several instances show what they share: locks, partitions, a schedule, and the stages of a rollout.
     private const int OrdersInstances = 3;
     private const int SchedulerInstances = 2;
 
@@ -19,7 +19,7 @@ internal static class SampleExtensions
 
         IResourceBuilder<ProjectResource> shop = builder
             .AddSample<Projects.Shop>(
-                ShopName, cluster, read: ["orders/", "partitions/shipping/", "shipped"], readWrite: ["config/common/Shop/"], locks: [])
+                ShopName, cluster, read: ["orders/", "partitions/Scheduler%2Fshipping/", "shipped"], readWrite: ["config/common/Shop/"], locks: [])
             .WithIconName("BuildingShop")
             .WithServer()
             .WithUrlForEndpoint("http", url => url.DisplayText = "page")
@@ -39,7 +39,9 @@ internal static class SampleExtensions
 
         for (int i = 0; i < SchedulerInstances; i++)
         {
-            builder.AddSample<Projects.Scheduler>($"scheduler-{i}", cluster, read: [], readWrite: ["outbox/", "shipped"], locks: ["shipping"])
+            builder
+                .AddSample<Projects.Scheduler>(
+                    $"scheduler-{i}", cluster, read: ["orders/"], readWrite: ["outbox/", "shipped", "reports/"], locks: ["[service]/"])
                 .WithIconName("CalendarClock");
         }
     }

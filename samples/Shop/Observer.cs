@@ -108,7 +108,7 @@ internal sealed class Observer(
 
     private async ValueTask AskSchedulersAsync(CancellationToken cancellationToken)
     {
-        IReadOnlyList<EtcdPartitionStatus> partitions = (await etcd.GetPartitionGroupAsync("shipping", cancellationToken))?.Partitions ?? [];
+        IReadOnlyList<EtcdPartitionStatus> partitions = (await etcd.GetPartitionGroupAsync("Scheduler/shipping", cancellationToken))?.Partitions ?? [];
         _shippers = [.. partitions.GroupBy(p => p.Owner, p => p.Name).OrderBy(g => g.Key, StringComparer.Ordinal).Select(g => new Shipper(g.Key, [.. g]))];
         EtcdRangeResult counters = await etcd.Kv.GetRangeAsync(EtcdRange.Prefix("shipped"), cancellationToken: cancellationToken);
         _shipped = counters.Items.Sum(counter => long.Parse(counter.Value.ToString(), CultureInfo.InvariantCulture));

@@ -133,9 +133,12 @@ public sealed class SampleTests
 
         await OwnsAsync("scheduler-1", 8);
         await ShippedAsync(client, moreThan: shipped + 10);
+        await client.Kv.DeleteAsync("reports/sales", null, Cancel);
+        Assert.True(await client.TriggerScheduleAsync("Scheduler/sales-report", Cancel));
+        await UntilAsync(async () => await client.Kv.GetAsync("reports/sales", null, Cancel) is not null);
 
         Task OwnsAsync(string instance, int count) => UntilAsync(
-            async () => (await client.GetPartitionGroupAsync("shipping", Cancel))?.Partitions.Count(p => p.Owner == instance) == count,
+            async () => (await client.GetPartitionGroupAsync("Scheduler/shipping", Cancel))?.Partitions.Count(p => p.Owner == instance) == count,
             $"{instance} to own {count} partitions");
     }
 
