@@ -4,6 +4,7 @@ global:
 
 rule_files:
   - etcd-alerts.yml
+  - application-alerts.yml
 
 scrape_configs:
   # The alerts need "etcd" in the name of the job.

@@ -18,6 +18,7 @@ public sealed class MonitoringTests
     [Theory]
     [InlineData("check", "config", "prometheus.yml")]
     [InlineData("test", "rules", "etcd-alerts.test.yml")]
+    [InlineData("test", "rules", "application-alerts.test.yml")]
     public async Task Prometheus_takes_the_alerts(params string[] command)
     {
         CommandResult result = await RunAsync(command);

@@ -45,6 +45,7 @@ public sealed class ReferenceTests
 
             The SDK has its own metrics, for [the client](../../Etcd.Client/README.md#telemetry),
             [schedules and partitions](../work.md#monitoring), and [settings](../../Etcd.Configuration/README.md#monitoring).
+            The [application alerts](../monitoring.md#application-alerts) use them.
 
             {Table("Metric | Type | Meaning | OpenTelemetry", rows.OrderBy(row => row[0], StringComparer.Ordinal))}
             """);

@@ -1,0 +1,79 @@
+# Prometheus alerts for applications that export the meters Etcd.Client and Etcd.Configuration through OpenTelemetry.
+# Services can share work, so its rules ignore the label job. Two environments must differ in the label namespace or cluster.
+groups:
+  - name: etcd-applications
+    rules:
+      # The limit must exceed the longest run. An instance that is cut off reports an old state, so the lowest value counts.
+      - alert: EtcdAppJobNotSucceeding
+        expr: >-
+          min by (namespace, cluster, etcd_schedule_name) (etcd_client_schedule_behind_seconds) > 2 * 3600
+          unless min by (namespace, cluster, etcd_schedule_name) (etcd_client_schedule_paused) == 1
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The job {{ $labels.etcd_schedule_name }} does not succeed"
+          description: It was due over two hours ago. "etcdctl schedule history" shows whether it fails, hangs or is skipped.
+
+      # Metrics vanish with the last instance. This rule, and those for partitions and leaders, remember a name for a day.
+      - alert: EtcdAppScheduleAbsent
+        expr: >-
+          group by (namespace, cluster, etcd_schedule_name) (last_over_time(etcd_client_schedule_behind_seconds[1d]))
+          unless group by (namespace, cluster, etcd_schedule_name) (etcd_client_schedule_behind_seconds)
+        for: 10m
+        labels:
+          severity: critical
+        annotations:
+          summary: "No instance reports the schedule {{ $labels.etcd_schedule_name }}"
+          description: Its instances are down, have not finished starting, or cannot read its state. Read their logs.
+
+      # A pause silences EtcdAppJobNotSucceeding, so it must not be forgotten.
+      - alert: EtcdAppSchedulePaused
+        expr: min by (namespace, cluster, etcd_schedule_name) (etcd_client_schedule_paused) == 1
+        for: 1d
+        labels:
+          severity: warning
+        annotations:
+          summary: "The schedule {{ $labels.etcd_schedule_name }} has been paused for a day"
+          description: Its occurrences are skipped until "etcdctl schedule resume".
+
+      # Only instances that are connected report "unowned", so it is absent if none is.
+      - alert: EtcdAppPartitionsUnowned
+        expr: >-
+          group by (namespace, cluster, etcd_partitions_group) (last_over_time(etcd_client_partitions_count[1d]))
+          unless min by (namespace, cluster, etcd_partitions_group) (etcd_client_partitions_unowned) == 0
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Partitions of {{ $labels.etcd_partitions_group }} have no owner"
+          description: Their work is not being done. See "etcdctl partition list", and the health checks of the instances.
+
+      - alert: EtcdAppNoLeader
+        expr: >-
+          group by (namespace, cluster, etcd_election_name) (last_over_time(etcd_client_election_leading[1d]))
+          unless max by (namespace, cluster, etcd_election_name) (etcd_client_election_leading) == 1
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "No instance leads {{ $labels.etcd_election_name }}"
+          description: Its services do not run. See "etcdctl locks list", and the health checks of the instances.
+
+      - alert: EtcdAppSettingsRejected
+        expr: max by (job, namespace, cluster, keys) (etcd_configuration_rejected) == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.job }} rejects its settings in {{ $labels.keys }}"
+          description: The stored settings are invalid. The logs and "etcdctl config status" say why. Fix or revert the change.
+
+      - alert: EtcdAppSettingsStale
+        expr: max by (job, namespace, cluster, keys) (etcd_configuration_stale) == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.job }} may have old settings from {{ $labels.keys }}"
+          description: An instance cannot reach etcd, or cannot apply changes. Its health check and its log say why.
