@@ -117,7 +117,7 @@ internal abstract partial class SessionService : BackgroundService
     /// <summary>Every wait of the main loop for the clock goes through here. Never throws.</summary>
     protected virtual async Task IdleAsync(Task wait) => await wait.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
-    protected Task PauseAsync(CancellationToken cancellation) => Task.Delay(_options.RetryDelay, Time, cancellation);
+    protected Task RetryDelayAsync(CancellationToken cancellation) => Task.Delay(_options.RetryDelay, Time, cancellation);
 
     /// <summary>Notes that the application's startup may be waiting for this service, which therefore must not wait for it forever.</summary>
     protected void NoteUse() => _isUsed = true;
@@ -144,7 +144,7 @@ internal abstract partial class SessionService : BackgroundService
             await IdleAsync(Task.Delay(TickInterval, Time, cancellation)).ConfigureAwait(false);
         await lease.LeaveAsync(this).ConfigureAwait(false);
         if (!succeeded)
-            await IdleAsync(PauseAsync(cancellation)).ConfigureAwait(false);
+            await IdleAsync(RetryDelayAsync(cancellation)).ConfigureAwait(false);
     }
 
     // The other users keep the lease alive, and with it any claim that is left behind.

@@ -35,7 +35,7 @@ internal abstract partial class WorkService
         Task ShowAndPauseAsync(CancellationToken cancellation)
         {
             Wake();
-            return PauseAsync(cancellation);
+            return RetryDelayAsync(cancellation);
         }
     }
 

@@ -172,7 +172,7 @@ internal abstract partial class WorkService : SessionService
             // A full store refuses new claims, but the work that has its keys continues.
             Report(e);
             using var either = CancellationTokenSource.CreateLinkedTokenSource(lost, HostStopping);
-            await IdleAsync(PauseAsync(either.Token)).ConfigureAwait(false);
+            await IdleAsync(RetryDelayAsync(either.Token)).ConfigureAwait(false);
             return false;
         }
     }
