@@ -39,7 +39,8 @@ public sealed class EtcdLeaderElectionOptions : ISessionOptions
 
     /// <summary>
     /// How long to wait for the application to start before taking part anyway: up to a day, or <see cref="Timeout.InfiniteTimeSpan"/>.
-    /// Set zero if its startup waits for a leader. With null (the default), the limit is 15 seconds, so that such a startup cannot deadlock.
+    /// Set zero if its startup waits for a leader. With null (the default), it campaigns after 15 seconds once nobody leads,
+    /// so that such a startup cannot deadlock.
     /// </summary>
     public TimeSpan? StartupWait { get; set; }
 

@@ -24,8 +24,6 @@ internal sealed class LeaderElectionService : SessionService, IEtcdLeaderElectio
         (Name, Options, _factories) = (ServiceNames.Expand(key, services), options, [.. services.GetKeyedServices<LeaderServiceFactory>(key).Distinct()]);
         KeyValuePair<string, object?> tag = new("etcd.election.name", Name);
         Meter.CreateObservableGauge("etcd.client.election.leading", () => new Measurement<int>(IsLeader ? 1 : 0, tag), "{leader}", "Whether this instance leads.");
-        // A startup can wait for its leader in ways that do not show here, such as a task that one of the services completes.
-        NoteUse();
     }
 
     public string Name { get; }
@@ -60,6 +58,21 @@ internal sealed class LeaderElectionService : SessionService, IEtcdLeaderElectio
         finally
         {
             await Task.WhenAll(ending.CancelAsync(), following).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    // A startup can wait for its leader in ways that do not show here, such as a task that one of the services completes.
+    // But while another instance leads, a campaign would only get ahead of instances that have started.
+    protected override async Task<bool> MayBlockStartupAsync(CancellationToken cancellation)
+    {
+        try
+        {
+            return await GetLeaderAsync(cancellation).ConfigureAwait(false) is null;
+        }
+        catch (Exception e)
+        {
+            // The campaign reports a refusal.
+            return e is EtcdException { IsTransient: false };
         }
     }
 

@@ -22,7 +22,6 @@ internal abstract partial class SessionService : BackgroundService
     private readonly ISessionOptions _options;
     private readonly SharedLease.Pool _leases;
     private readonly IHostApplicationLifetime? _lifetime;
-    private volatile bool _isUsed;
 
     /// <param name="title">Names it in log messages.</param>
     /// <param name="options">The validated options.</param>
@@ -119,8 +118,8 @@ internal abstract partial class SessionService : BackgroundService
 
     protected Task RetryDelayAsync(CancellationToken cancellation) => Task.Delay(_options.RetryDelay, Time, cancellation);
 
-    /// <summary>Notes that the application's startup may be waiting for this service, which therefore must not wait for it forever.</summary>
-    protected void NoteUse() => _isUsed = true;
+    /// <summary>Whether a slow startup may be waiting for this service, which must then join to avoid a deadlock. Never throws.</summary>
+    protected abstract Task<bool> MayBlockStartupAsync(CancellationToken cancellation);
 
     /// <summary>Takes part with one session, and pauses if that fails. Never throws.</summary>
     protected async Task AttemptAsync(CancellationToken cancellation)
@@ -179,10 +178,10 @@ internal abstract partial class SessionService : BackgroundService
         for (bool isFirst = true; wait != TimeSpan.Zero; isFirst = false)
         {
             // Not by a fake clock, which a test would advance only after the start.
-            await IdleAsync(Task.Delay(wait, Time.ForDeadlines, over.Token)).ConfigureAwait(false);
+            await IdleAsync(Task.Delay(isFirst ? wait : TimeSpan.FromSeconds(1), Time.ForDeadlines, over.Token)).ConfigureAwait(false);
             if (started.IsCancellationRequested || IsLeaving)
                 return;
-            if (_isUsed || _options.StartupWait is not null)
+            if (_options.StartupWait is not null || await MayBlockStartupAsync(over.Token).ConfigureAwait(false))
             {
                 WorkLog.JoinsDuringStartup(Log, Title);
                 return;

@@ -14,6 +14,7 @@ internal abstract partial class WorkService : SessionService
     private TaskCompletionSource _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private EtcdSession? _session;
     private WorkView? _view;
+    private volatile bool _isUsed;
 
     /// <param name="title">Names the group in log messages.</param>
     /// <param name="prefix">The prefix of the group's keys.</param>
@@ -43,6 +44,11 @@ internal abstract partial class WorkService : SessionService
 
     /// <summary>Causes a new plan. Any thread may call it.</summary>
     public void Wake() => Volatile.Read(ref _changed).TrySetResult();
+
+    /// <summary>Notes that the application has asked for this work, so its startup may be waiting for it.</summary>
+    protected void NoteUse() => _isUsed = true;
+
+    protected sealed override Task<bool> MayBlockStartupAsync(CancellationToken cancellation) => Task.FromResult(_isUsed);
 
     protected sealed override IEnumerable<string> DescribeHealth() => (IsHindered ? [] : IsConnected ? FindProblems() : ["Not connected."]).Concat(
         _works.Values.Select(static work => work.Problem is { } problem ? $"{work.Title}: {problem}." : null).OfType<string>().Take(5));

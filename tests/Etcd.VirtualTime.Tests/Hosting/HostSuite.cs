@@ -66,7 +66,7 @@ public abstract class HostSuite : WorkSuite
 
         public Func<Task> Startup { get; set; } = static () => Task.CompletedTask;
 
-        public Func<EtcdOccurrence, Task> Job { get; set; } = static _ => Task.CompletedTask;
+        public Func<CancellationToken, Task> Job { get; set; } = static _ => Task.CompletedTask;
 
         public List<EtcdLeadership> Terms { get; } = [];
 
@@ -93,7 +93,7 @@ public abstract class HostSuite : WorkSuite
         Task IScheduledJob.RunAsync(EtcdOccurrence occurrence, CancellationToken stoppingToken)
         {
             Runs.Add(occurrence);
-            return Job(occurrence);
+            return Job(stoppingToken);
         }
 
         private static async Task HoldAsync<T>(List<T> held, T claim, CancellationToken stopping)

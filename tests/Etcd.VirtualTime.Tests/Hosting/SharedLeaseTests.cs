@@ -93,6 +93,23 @@ public sealed class SharedLeaseTests : HostSuite
         Assert.Single(await Client.Leases.ListAsync(cancellationToken: Token));
     }
 
+    [Fact]
+    public async Task The_shutdown_timeout_ends_a_grace_and_the_result_is_recorded()
+    {
+        App app = await StartAsync("Orders", services =>
+            AddAll(services.ConfigureAll<EtcdScheduleOptions>(static options => options.ShutdownGrace = TimeSpan.FromHours(1)), Name));
+        app.Job = static stopping => Task.Delay(Timeout.Infinite, stopping);
+        await UntilAsync(() => app.Runs.Count == 1);
+        using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(30), Time);
+
+        Task stopping = app.Host.StopAsync(timeout.Token);
+        await PassAsync(29);
+        Assert.True(app.Partitions is [] && await HoldsAsync(app.Runs[0]));
+        await stopping;
+
+        Assert.Equal(EtcdRunResult.Interrupted, (await Client.GetScheduleAsync(Name, Token))!.LastRun!.Result);
+    }
+
     [Theory]
     [InlineData(6, true)]
     [InlineData(9.5, false)]

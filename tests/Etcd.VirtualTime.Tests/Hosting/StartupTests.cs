@@ -75,6 +75,25 @@ public sealed class StartupTests : HostSuite
     }
 
     [Fact]
+    public async Task A_starting_instance_leads_only_if_no_started_one_can()
+    {
+        App old = await StartAsync("Orders", services => AddAll(services, Name));
+        App slow = Build("Orders", services => AddAll(services, Name));
+        slow.Startup = () => UntilAsync(() => slow.Terms.Count == 1);
+        Task starting = slow.Host.StartAsync(Token);
+        await PassAsync(18);
+        App quick = await StartAsync("Orders", services => AddAll(services, Name));
+        await PassAsync(1);
+
+        await old.Host.StopAsync(Token);
+        await PassAsync(2);
+
+        Assert.Equal((1, 4, 0), (quick.Terms.Count, quick.Partitions.Count, slow.Runs.Count));
+        await quick.Host.StopAsync(Token);
+        await starting;
+    }
+
+    [Fact]
     public async Task A_startup_wait_of_zero_joins_at_once()
     {
         App app = Build("Orders", services => AddAll(
