@@ -101,7 +101,7 @@ public sealed class WorkCommandTests : IAsyncLifetime
                 "2130-01-05T03:00:00Z on host, running",
                 "2130-01-04T03:00:00Z on host, running",
                 "2130-01-02T03:00:00Z to 2130-01-03T03:00:00Z on host, skipped (paused)",
-                @"2130-01-01T03:00:00Z on host, failed after 4 s with \x1b",
+                "\"2130-01-01T03:00:00Z on host, failed after 4 s with \\x1b\"",
                 "",
             ],
             (await _member.AskAsync("schedule", "history", "a")).Split('\n'));

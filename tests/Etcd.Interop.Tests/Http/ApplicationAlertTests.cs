@@ -54,7 +54,7 @@ public sealed class ApplicationAlertTests
         await SettingsAreAsync(rejected: 1, stale: 0);
         await client.Kv.PutAsync(Name + "a", "2", null, Token);
         await SettingsAreAsync(rejected: 0, stale: 0);
-        await etcd.StopAsync(Token);
+        await etcd.StopAsync();
         await SettingsAreAsync(rejected: 0, stale: 1);
 
         static Task SettingsAreAsync(int rejected, int stale) => UntilAsync(

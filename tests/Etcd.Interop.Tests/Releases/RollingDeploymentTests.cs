@@ -56,6 +56,27 @@ public sealed class RollingDeploymentTests(Worker020 release, ITestOutputHelper 
             output.WriteLine($"{work.Key}: {work.Value}");
     }
 
+    [Fact]
+    public async Task An_old_instance_continues_after_a_cancelled_run_and_a_pause_names_it()
+    {
+        string old = await release.GetExecutableAsync();
+        _url = Keep(await ServerProcess.StartAsync(ServerProgram.Ours, [], Token)).ClientUrl;
+        EtcdClient client = NewClient();
+        await AddAsync(Worker.Executable);
+        Assert.Empty((await client.PauseScheduleAsync("billing", Token))!.IgnoredBy);
+        await UntilAsync(async () =>
+        {
+            await client.TriggerScheduleAsync("billing", Token);
+            await client.CancelScheduleRunAsync("billing", null, Token);
+            return await client.GetScheduleAsync("billing", Token) is { LastRun.Result: EtcdRunResult.Cancelled };
+        });
+
+        await AddAsync(old);
+
+        Assert.Equal(["old-1"], (await client.PauseScheduleAsync("billing", Token))!.IgnoredBy);
+        Assert.Empty(_live[1].Errors);
+    }
+
     private Task AddAsync(string program)
     {
         _all.Add(Keep(new DeployedInstance(program, $"{(program == Worker.Executable ? "new" : "old")}-{_all.Count}", Url)));
