@@ -57,16 +57,20 @@ internal sealed partial class SchedulePlanner
         return (merged, isRewound || lacksOutcomes || merged.Pause != stored.Pause);
     }
 
-    // The store has an outcome for all up to its Last, so only the rest of a span is missing.
     private StoredSchedule Remember(StoredSchedule stored, EtcdScheduleRun outcome)
     {
         if (outcome.SkippedUntil is not { } until)
             return stored.WithOutcome(outcome, timetable);
-        if (until <= stored.State.Last)
-            return stored;
-        return outcome.Occurrence <= stored.State.Last
-            ? stored.WithSpan(outcome with { Occurrence = Times.Min(stored.State.Next, until) })
-            : stored.Replacing(null, [outcome]);
+        EtcdScheduleRun[] within = [.. stored.History.Where(other =>
+            !other.IsTriggered && other.Occurrence <= until && (other.SkippedUntil ?? other.Occurrence) >= outcome.Occurrence)];
+        if (within.All(other => other.SkippedUntil < until && other with { SkippedUntil = until } == outcome))
+            return stored.Replacing(null, [outcome]);
+
+        // Others have recorded a part of the span in their own way.
+        DateTimeOffset recorded = within[^1].SkippedUntil ?? within[^1].Occurrence;
+        return recorded >= until
+            ? stored
+            : stored.Replacing(null, [outcome with { Occurrence = Times.Min(timetable.After(recorded), until).ToUniversalTime() }]);
     }
 
     /// <summary>Moves the state past a run that it has lost. What became of the occurrences before that is unknown.</summary>

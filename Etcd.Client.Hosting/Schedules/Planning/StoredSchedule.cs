@@ -47,7 +47,7 @@ internal sealed record StoredSchedule(ScheduleState State, ScheduleSummary Summa
         EtcdScheduleRun? before = History.LastOrDefault(other => other.SkipReason == span.SkipReason && other.SkippedUntil == State.Last);
         return Replacing(before, [before is null ? span : before with { SkippedUntil = span.SkippedUntil }]) with
         {
-            State = State with { Last = span.SkippedUntil, LastSkipped = span.Result == EtcdRunResult.Skipped ? span.SkippedUntil : State.LastSkipped },
+            State = State with { LastSkipped = span.Result == EtcdRunResult.Skipped ? span.SkippedUntil : State.LastSkipped },
         };
     }
 
