@@ -86,6 +86,33 @@ public abstract class PartitionSuite : WorkSuite
         Assert.False(claims[moved.Index].LostToken.IsCancellationRequested);
     }
 
+    [Fact]
+    public async Task Other_work_leaves_the_lease_that_a_stuck_service_keeps()
+    {
+        var released = new TaskCompletionSource();
+        WorkInstance instance = await StartAsync(
+            services => services
+                .AddEtcdSchedule<WorkInstance.Job>(Name, "@yearly", configure: static options => options.TimeToLive = TimeToLive)
+                .AddEtcdLeaderElection(Name, static options => options.TimeToLive = TimeToLive).Services
+                .AddEtcdPartitions(Name, 1, Configure),
+            (_, _) => released.Task);
+        await BalancedAsync(1);
+        EtcdPartition partition = instance.Owned[0];
+        EtcdLeaseId lease = (await Client.Kv.GetAsync($"{Keys}1/owners/0", null, Token))!.Lease;
+        // Three member keys, the owner's and the leader's.
+        await UntilLeasedAsync(5);
+
+        Task stopping = instance.StopAsync();
+
+        await UntilLeasedAsync(1);
+        Assert.True(await HoldsAsync(partition));
+        released.SetResult();
+        await stopping.WaitAsync(Patience, Token);
+        await UntilLeasedAsync(null);
+
+        Task UntilLeasedAsync(int? keys) => UntilAsync(async () => (await Client.Leases.TimeToLiveAsync(lease, true, null, Token))?.Keys.Count == keys);
+    }
+
     // JasperFx/wolverine#3341: partitions that nobody owns.
     [Fact]
     public async Task The_share_of_a_member_that_claims_nothing_is_reported_and_then_adopted()
