@@ -52,8 +52,11 @@ public static class EtcdWorkFakes
         bool isRepeat = false,
         bool mayBeRepeat = false,
         long fencingRevision = 1,
-        CancellationToken lostToken = default) =>
-        new(new Claim(ScheduleKeys.Root, fencingRevision, lostToken), scheduleName, time, isTriggered, isRepeat, mayBeRepeat);
+        CancellationToken lostToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(scheduleName);
+        return new(new Claim(ScheduleKeys.Root, fencingRevision, lostToken), scheduleName, time, isTriggered, isRepeat, mayBeRepeat);
+    }
 
     // No create revision is negative, whatever keys the server has.
     private sealed record Claim(EtcdKey Key, long FencingRevision, CancellationToken LostToken) : IClaim
