@@ -27,6 +27,8 @@ public sealed class RollingDeploymentTests(Worker020 release, ITestOutputHelper 
 
     private IEnumerable<LedgerEntry> Runs => Ledger.Where(static entry => entry.Subject == "schedule");
 
+    private string Errors => string.Join('\n', _all.SelectMany(static instance => instance.Errors));
+
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
@@ -43,7 +45,7 @@ public sealed class RollingDeploymentTests(Worker020 release, ITestOutputHelper 
                 await RemoveOldestAsync();
         }
 
-        Assert.Empty(_all.SelectMany(static instance => instance.Errors));
+        Assert.True(Errors.Length == 0, Errors);
         await RemoveOldestAsync();
         await RemoveOldestAsync();
         await KillInRunAsync(successor: current);
@@ -110,7 +112,7 @@ public sealed class RollingDeploymentTests(Worker020 release, ITestOutputHelper 
             () => _live.All(TakesPart) && Ledger.Any(static e => e is { Subject: "leader", End: null })
                 && Runs.Count(run => run.IsDone && run.Start > since) >= 3,
             $"{string.Join(", ", _live.Select(static instance => instance.Name))} to share the work",
-            () => string.Join('\n', [.. _all.SelectMany(static instance => instance.Errors), .. Ledger.Where(static e => e.End is null), Runs.LastOrDefault()]));
+            () => string.Join('\n', [Errors, .. Ledger.Where(static e => e.End is null), Runs.LastOrDefault()]));
 
         bool TakesPart(DeployedInstance instance) => instance.Ledger.Any(e => e.Subject == "lock" && e.Start > since)
             && instance.Ledger.Count(static e => e.End is null && e.Subject.StartsWith("partition", StringComparison.Ordinal)) == Partitions / _live.Count;
