@@ -6,7 +6,7 @@ using Microsoft.Extensions.DependencyInjection;
 namespace Etcd.Client.Tests.Suites;
 
 /// <summary>Goal: each occurrence runs once in the cluster, the policies apply, and every trouble shows. Method: see <see cref="WorkSuite"/>.</summary>
-public abstract class ScheduleSuite : WorkSuite
+public abstract partial class ScheduleSuite : WorkSuite
 {
     private const string Hourly = "0 * * * *";
     private const int RunEnded = 151;

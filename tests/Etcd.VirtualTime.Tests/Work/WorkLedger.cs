@@ -11,7 +11,6 @@ internal sealed class WorkLedger
     private readonly List<(EtcdPartition Partition, Func<bool> IsFrozen)> _serving = [];
     private readonly List<EtcdClaim> _claims = [];
     private readonly HashSet<EtcdClaim> _refused = [];
-    private readonly List<(long From, long To)> _rewound = [];
     private readonly List<string> _violations = [];
     private readonly Dictionary<string, int> _counts = [];
 
@@ -20,13 +19,6 @@ internal sealed class WorkLedger
     public IReadOnlyDictionary<string, int> Counts => _counts;
 
     public void Count(string what) => _counts[what] = _counts.GetValueOrDefault(what) + 1;
-
-    /// <summary>Notes that a restore has undone the revisions between these.</summary>
-    public void Rewound(long from, long to)
-    {
-        _rewound.Add((from, to));
-        Count("restores");
-    }
 
     /// <summary>A partition's service. Its predecessor must have stopped or know of its loss, unless that one's process is frozen or dead.</summary>
     public async Task ServeAsync(EtcdPartition partition, Func<bool> isFrozen, CancellationToken stopping)
@@ -73,22 +65,5 @@ internal sealed class WorkLedger
         }
 
         return passing;
-    }
-
-    /// <summary>Each occurrence has one first run, apart from those whose claims a restore has undone.</summary>
-    public void CheckOccurrences()
-    {
-        EtcdOccurrence[] runs = [.. _claims.OfType<EtcdOccurrence>().Where(static run => !run.IsTriggered && !run.IsRepeat).OrderBy(static run => run.FencingRevision)];
-        Assert.All(runs, static run => Assert.Equal(0, run.Time.Second % 30));
-        foreach (IGrouping<DateTimeOffset, EtcdOccurrence> same in runs.GroupBy(static run => run.Time))
-        {
-            foreach ((EtcdOccurrence first, EtcdOccurrence again) in same.Zip(same.Skip(1)))
-            {
-                Assert.True(
-                    _rewound.Any(span => span.From < first.FencingRevision && first.FencingRevision < span.To && span.To < again.FencingRevision),
-                    $"{same.Key} was claimed at revisions {first.FencingRevision} and {again.FencingRevision}");
-                Count("claimed again after a restore");
-            }
-        }
     }
 }

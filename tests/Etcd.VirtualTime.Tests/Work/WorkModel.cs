@@ -3,28 +3,31 @@ using Etcd.Client.Hosting;
 using Etcd.Client.Tests.Suites;
 using Etcd.TestKit;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Hosting.Internal;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Etcd.VirtualTime.Tests.Work;
 
 /// <summary>
 /// Instances with the real SDK share partitions and a schedule on a real member, around a change of daylight saving time. Their clocks are
-/// skewed. Instances are killed, paused, cut off and redeployed, and the store is restored and compacted.
-/// <see cref="WorkLedger"/> judges what their services see.
+/// skewed. Instances start slowly, fail their jobs, and are killed, paused, cut off and redeployed with other expressions. The store goes down, and is
+/// restored and compacted. <see cref="WorkLedger"/> judges their claims, and <see cref="JobLedger"/> the recorded outcomes.
 /// </summary>
 internal sealed class WorkModel : IAsyncDisposable
 {
-    private const int Faults = 10;
+    private const int Faults = 12;
     private const int InstancesMax = 4;
 
     // A TTL for dead leases to expire, half of one until adoption, and the rest for retries.
     private const int OwnershipTicks = 6 + 3 + 6;
 
-    // A TTL each for dead leases, a missed occurrence, a repeated run, the next occurrence, and skew with retries.
-    private const int ScheduleTicks = 5 * 6;
+    // A TTL each for dead leases, a missed occurrence, a late result, a repeated run, the next occurrence, and skew with retries.
+    private const int ScheduleTicks = 6 * 6;
 
     private static readonly TimeSpan TimeToLive = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan Tick = TimeToLive / 6;
-    private static readonly string[] Expressions = ["* * * * *", "*/30 * * * * *", "0-2,57-59 1-3 * * *"];
+    private static readonly string[] Expressions = ["* * * * *", "*/30 * * * * *", "30 * * * * *", "0-2,57-59 1-3 * * *"];
 
     private readonly Random _random;
     private readonly World _world;
@@ -33,12 +36,15 @@ internal sealed class WorkModel : IAsyncDisposable
     private readonly List<Node> _everStarted = [];
     private readonly List<string> _history = [];
     private readonly WorkLedger _ledger = new();
+    private readonly JobLedger _jobs;
+    private readonly HashSet<string> _deployed = [];
     private readonly int _partitions;
     private readonly Action<EtcdScheduleOptions> _policies;
     private readonly VirtualMember _member;
     private readonly EtcdClient _operator;
     private (byte[] Bytes, long Revision)? _snapshot;
     private string _expression;
+    private bool _isEnding;
 
     private WorkModel(World world, VirtualMember member)
     {
@@ -49,6 +55,7 @@ internal sealed class WorkModel : IAsyncDisposable
         (int missed, int overlap, int interruption) = (_random.Next(2), _random.Next(3), _random.Next(2));
         _policies = options => (options.Missed, options.Overlap, options.Interruption) =
             ((EtcdMissedPolicy)missed, (EtcdOverlapPolicy)overlap, (EtcdInterruptionPolicy)interruption);
+        _jobs = new(_ledger.Count, mayRepeat: (EtcdInterruptionPolicy)interruption == EtcdInterruptionPolicy.RunAgain);
         _ledger.AllowsOverlap = (EtcdOverlapPolicy)overlap == EtcdOverlapPolicy.Allow;
     }
 
@@ -62,6 +69,9 @@ internal sealed class WorkModel : IAsyncDisposable
         Deploy,
         Restore,
         Compact,
+        Outage,
+        Suspend,
+        Cancel,
         Trigger,
     }
 
@@ -97,6 +107,8 @@ internal sealed class WorkModel : IAsyncDisposable
         for (int i = _random.Next(1, 4); i > 0; i--)
             await StartAsync();
         await RecoverAsync("start", OwnershipTicks, static () => ValueTask.FromResult(true));
+        await TickAsync();
+        DateTimeOffset first = (await StatusAsync()).NextRun!.Value;
 
         for (int i = 0; i < Faults; i++)
         {
@@ -114,14 +126,25 @@ internal sealed class WorkModel : IAsyncDisposable
         }
 
         _nodes.ForEach(Heal);
+        _nodes.ForEach(static node => node.Lifetime.NotifyStarted());
+        await _operator.ResumeScheduleAsync("job", Token);
         await _ledger.CheckFencesAsync(_operator, Token);
         await RecoverAsync("ownership", OwnershipTicks, static () => ValueTask.FromResult(true));
         DateTimeOffset since = _clock.GetUtcNow() - TimeToLive;
         // The last expression has no occurrence for most of the day.
         await RecoverAsync("schedule", ScheduleTicks, async () => (await _operator.GetScheduleAsync("job", Token))?.NextRun > since
             && (_expression == Expressions[^1] || _ledger.HasRunSince(since + TimeToLive)));
-        _ledger.CheckOccurrences();
+
+        // Lets the runs end, and the last crashes be recorded.
+        _isEnding = true;
+        await _world.PassAsync(2 * TimeToLive);
+        EtcdScheduleStatus status = await StatusAsync();
+        _jobs.CheckRepeats();
+        _jobs.CheckOutcomes(status, [.. _nodes.Select(static node => node.Instance.Name)], _clock.GetUtcNow() - Tick);
+        _jobs.CheckCoverage(status, _deployed, first);
     }
+
+    private async Task<EtcdScheduleStatus> StatusAsync() => (await _operator.GetScheduleAsync("job", Token))!;
 
     private async Task InjectAsync(Fault fault, Node node)
     {
@@ -138,9 +161,11 @@ internal sealed class WorkModel : IAsyncDisposable
                 break;
             case Fault.Pause:
                 node.Process.Pause();
+                node.WasAway = true;
                 break;
             case Fault.CutOff:
                 node.Port.Hold();
+                node.WasAway = true;
                 break;
             case Fault.Heal:
                 _nodes.ForEach(Heal);
@@ -155,6 +180,18 @@ internal sealed class WorkModel : IAsyncDisposable
                 await _operator.Kv.CompactAsync((await _operator.Kv.PutAsync("compacted", "", null, Token)).Revision, null, Token);
                 _nodes.ForEach(static node => node.Port.Reset());
                 break;
+            case Fault.Outage:
+                await _member.KillAsync();
+                await _world.PassAsync(Tick * _random.Next(1, 10));
+                await _member.StartAsync();
+                _nodes.ForEach(static node => node.WasAway = true);
+                break;
+            case Fault.Suspend:
+                await ((await StatusAsync()).IsPaused ? _operator.ResumeScheduleAsync("job", Token) : _operator.PauseScheduleAsync("job", Token));
+                break;
+            case Fault.Cancel:
+                await _operator.CancelScheduleRunAsync("job", null, Token);
+                break;
             case Fault.Trigger:
                 await _operator.TriggerScheduleAsync("job", Token);
                 break;
@@ -167,22 +204,30 @@ internal sealed class WorkModel : IAsyncDisposable
         VirtualPort port = _world.NewPort(_member);
         EtcdClient client = clock.NewClient(port.Url);
         string name = $"i{_everStarted.Count}";
+        var lifetime = new ApplicationLifetime(NullLogger<ApplicationLifetime>.Instance);
+        (bool isSlow, bool fails, TimeSpan grace) = (_history is not [] && _random.Next(3) == 0, _random.Next(6) == 0, Tick * _random.Next(2) * 0.8);
+        _deployed.Add(_expression);
         var instance = new WorkInstance(name, client, clock, services =>
         {
+            services.AddSingleton<IHostApplicationLifetime>(lifetime).Configure<EtcdScheduleOptions>("job", options => options.ShutdownGrace = grace);
             services.AddEtcdPartitions("work", _partitions, Configure).AddPartitionService<WorkInstance.Service>();
             services.AddEtcdSchedule<WorkInstance.Job>("job", _expression, WorkSuite.Berlin, _policies + Configure);
         });
-        var node = new Node(instance, port, clock);
+        var node = new Node(instance, port, clock, lifetime);
         var duration = TimeSpan.FromSeconds(_random.Next(3) * 20);
         instance.Serve = (partition, stopping) => _ledger.ServeAsync(partition, () => node.Process.IsPaused || node.IsDead, stopping);
         instance.Run = (occurrence, stopping) =>
         {
             _ledger.Ran(occurrence, _clock.GetUtcNow());
-            return Task.Delay(duration, clock, stopping);
+            if (!lifetime.ApplicationStarted.IsCancellationRequested)
+                _world.Fail(new InvalidOperationException($"{name} ran a job during its startup."));
+            return _jobs.RunAsync(occurrence, name, _clock, () => Task.Delay(_isEnding ? default : duration, clock, stopping), fails, stopping);
         };
         _nodes.Add(node);
         _everStarted.Add(node);
         await instance.StartAsync();
+        _world.After(isSlow ? Tick * _random.Next(1, 10) : default, lifetime.NotifyStarted);
+        _ledger.Count(isSlow ? "slow starts" : "quick starts");
 
         void Configure(EtcdWorkOptions options) => (options.Instance, options.TimeToLive) = (name, TimeToLive);
     }
@@ -217,7 +262,11 @@ internal sealed class WorkModel : IAsyncDisposable
             return;
         using var snapshot = new MemoryStream(bytes);
         await using EtcdPreparedRestore prepared = await _operator.Maintenance.PrepareRestoreAsync(snapshot, cancellationToken: Token);
-        _ledger.Rewound(revision, (await prepared.SwitchKeepingLeasesAsync(cancellationToken: Token)).Revision);
+        IReadOnlyList<string> members = (await StatusAsync()).Instances;
+        bool hasWitness = _random.Next(4) > 0 && _nodes.Any(node => !node.WasAway && members.Contains(node.Instance.Name));
+        _jobs.Rewound(revision, (await prepared.SwitchKeepingLeasesAsync(cancellationToken: Token)).Revision, hasWitness);
+        if (hasWitness)
+            await TickAsync();
         _snapshot = null;
     }
 
@@ -251,13 +300,18 @@ internal sealed class WorkModel : IAsyncDisposable
         Assert.Fail($"no {what} within {Tick * ticksMax}");
     }
 
-    private sealed class Node(WorkInstance instance, VirtualPort port, VirtualProcess process) : IAsyncDisposable
+    private sealed class Node(WorkInstance instance, VirtualPort port, VirtualProcess process, ApplicationLifetime lifetime) : IAsyncDisposable
     {
         public WorkInstance Instance => instance;
 
         public VirtualPort Port => port;
 
         public VirtualProcess Process => process;
+
+        public ApplicationLifetime Lifetime => lifetime;
+
+        /// <summary>Whether it may have missed changes.</summary>
+        public bool WasAway { get; set; }
 
         public bool IsDead { get; private set; }
 

@@ -1,8 +1,10 @@
 namespace Etcd.VirtualTime.Tests.Work;
 
 /// <summary>
-/// Goal: under any faults, no two owners pass the fence, every partition is owned again within a bound, and no occurrence is claimed twice unless a
-/// restore has rewound its claim. Method: <see cref="WorkModel"/>.
+/// Goal: under any faults, no two owners pass the fence, every partition is owned again within a bound, every occurrence has one
+/// recorded outcome, and a repeat says that it is one. Method: <see cref="WorkModel"/>.
 /// </summary>
 public sealed class WorkModelTests() : ModelSuite(
-    WorkModel.RunAsync, quickSeeds: 4, new() { ["occurrences"] = 1000, ["refused by the fence"] = 1000, ["restores"] = 100 });
+    WorkModel.RunAsync,
+    quickSeeds: 4,
+    new() { ["certain first runs"] = 1000, ["owed occurrences"] = 1000, ["repeats"] = 100, ["slow starts"] = 100, ["refused by the fence"] = 1000, ["restores"] = 100 });

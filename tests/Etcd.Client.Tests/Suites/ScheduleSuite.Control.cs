@@ -1,0 +1,86 @@
+using Etcd.Client.Hosting;
+
+namespace Etcd.Client.Tests.Suites;
+
+/// <content>What operators do, and the history.</content>
+public abstract partial class ScheduleSuite
+{
+    [Fact]
+    public async Task A_pause_skips_occurrences_in_one_record_and_lets_triggers_through()
+    {
+        Assert.Null(await Client.PauseScheduleAsync(Name, Token));
+        IEtcdSchedule schedule = (await JoinAsync()).Get<IEtcdSchedule>();
+
+        Assert.Empty((await schedule.PauseAsync(Token)).IgnoredBy);
+        await schedule.TriggerAsync(Token);
+        await StatusAsync(static status => status is { IsPaused: true, LastRun: not null });
+        for (int hour = 0; hour < 2; hour++)
+        {
+            await SetTimeAsync(Noon.AddHours(hour));
+            await StatusAsync(status => status.LastSkipped == _now);
+        }
+
+        await schedule.ResumeAsync(Token);
+        await SetTimeAsync(Noon.AddHours(2));
+
+        EtcdScheduleRun span = Assert.Single((await EndedAsync(2)).History, static run => run.Result == EtcdRunResult.Skipped);
+        Assert.Equal((Noon, Noon.AddHours(1), "paused"), (span.Occurrence, span.SkippedUntil, span.SkipReason));
+        Assert.Equal([-0.5, 2], Hours);
+        Assert.All(_runs, run => Assert.Equal(Name, run.Occurrence.ScheduleName));
+    }
+
+    [Fact]
+    public async Task A_cancelled_run_is_recorded_and_not_repeated()
+    {
+        _job = static stopping => Task.Delay(Timeout.Infinite, stopping);
+        IEtcdSchedule schedule = (await JoinAsync(configure: static options => options.Interruption = EtcdInterruptionPolicy.RunAgain)).Get<IEtcdSchedule>();
+        await SetTimeAsync(Noon);
+        await UntilAsync(() => _runs.Count == 1);
+        _job = static _ => Task.CompletedTask;
+
+        Assert.Empty((await schedule.CancelRunAsync(Noon.AddHours(-1), Token)).Runs);
+        Assert.Single((await schedule.CancelRunAsync(Noon, Token)).Runs);
+
+        Assert.Equal(EtcdRunResult.Cancelled, (await EndedAsync(0)).LastRun!.Result);
+        // Version 0.2.0 could not read it.
+        Assert.DoesNotContain("Cancelled", (await Client.Kv.GetAsync($"{Keys}state", null, Token))!.Value.ToString(), StringComparison.Ordinal);
+        await UntilKeysAsync($"{Keys}cancel/", 0);
+        await SetTimeAsync(Noon.AddHours(1));
+        await EndedAsync(1);
+        Assert.Equal([0, 1], Hours);
+    }
+
+    [Fact]
+    public async Task A_released_instance_is_named_as_ignoring_requests_and_its_runs_enter_the_history()
+    {
+        const string Run = """ "occurrence":"2030-01-01T11:00:00Z","instance":"old","started":"2030-01-01T11:00:00Z" """;
+        const string State = """ "schedule":"0 * * * * (UTC)","next":"2030-01-01T12:00:00Z","last":"2030-01-01T11:00:00Z" """;
+        var leased = new EtcdPutOptions { Lease = Keep(await Client.Leases.CreateSessionAsync(TimeToLive, Token)).LeaseId };
+        await Client.Kv.PutAsync($"{Keys}members/1", """{"instance":"old","schedule":"0 * * * * (UTC)","reached":"2030-01-01T11:00:00Z"}""", leased, Token);
+        await Client.Kv.PutAsync($"{Keys}runs/1-1", $"{{{Run}}}", leased, Token);
+        await Client.Kv.PutAsync($"{Keys}state", $$"""{ {{State}},"running":{"{{Keys}}runs/1-1":{ {{Run}} } } }""", null, Token);
+        WorkInstance instance = await JoinAsync();
+
+        Assert.Equal(["old"], (await Client.PauseScheduleAsync(Name, Token))!.IgnoredBy);
+        Assert.Equal(["old"], (await Client.CancelScheduleRunAsync(Name, null, Token))!.IgnoredBy);
+        await ComplainsAsync(instance, "old runs version 0.2.0");
+
+        string ended = $$"""{ {{State}},"running":{},"lastRun":{ {{Run}},"result":"Succeeded","ended":"2030-01-01T11:20:00Z"} }""";
+        await Client.Kv.CommitAsync(new EtcdTxn().Then(EtcdOp.Put($"{Keys}state", ended), EtcdOp.Delete($"{Keys}runs/1-1")), null, Token);
+        await StatusAsync(static status => status is { IsPaused: true, History: [{ Instance: "old", Result: EtcdRunResult.Succeeded }] });
+    }
+
+    [Fact]
+    public async Task A_rollback_repeats_nothing()
+    {
+        await JoinAsync();
+        long before = (await Client.Kv.PutAsync($"{Keys}nudge", "", null, Token)).Revision;
+        await SetTimeAsync(Noon);
+        await EndedAsync(0);
+
+        await Client.RollbackAsync(EtcdRange.Prefix(Keys), EtcdPointInTime.AtRevision(before), new() { KeepLeases = true }, Token);
+
+        await StatusAsync(static status => status is { History: [{ Result: EtcdRunResult.Succeeded }], LastRun: not null });
+        Assert.Equal([0], Hours);
+    }
+}
