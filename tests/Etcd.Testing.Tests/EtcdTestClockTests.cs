@@ -88,7 +88,7 @@ public sealed class EtcdTestClockTests
         builder.Services.AddEtcdPartitions("work", 1).AddPartitionService<Ticker>();
         using IHost host = builder.Build();
         await host.StartAsync(Cancel);
-        await UntilAsync(async () => await LeasesAsync() is [_, _, _]);
+        await UntilAsync(async () => await LeasesAsync() is [_, _]);
         long[] leases = await LeasesAsync();
         await UntilAsync(() => events.Count == 2);
 

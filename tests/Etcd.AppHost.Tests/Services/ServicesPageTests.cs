@@ -61,7 +61,7 @@ public sealed partial class ServicesPageTests : IDisposable
         Assert.All(["common", "Testing", "Orders"], layer => Assert.Equal(layer, service.Configuration[layer]));
         await UntilKeysAsync(root, "config-status/Orders/", 2);
         await UntilKeysAsync(root, "services/orders/", 2);
-        await UntilKeysAsync(root, "elections/reports/", 1);
+        await UntilKeysAsync(root, "elections/Orders/reports/", 1);
         IEtcdLocks locks = service.Services.GetRequiredService<IEtcdLocks>();
         await (await locks.AcquireAsync("a/b", Cancel)).DisposeAsync();
         await (await locks.AcquireWriteAsync("a/b", Cancel)).DisposeAsync();
