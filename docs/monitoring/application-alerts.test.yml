@@ -18,6 +18,10 @@ tests:
         values: 0+60x130
       - series: etcd_client_schedule_paused{etcd_schedule_name="paused"}
         values: 1x1450
+      - series: etcd_client_schedule_behind_seconds{etcd_schedule_name="resumed"}
+        values: 0+60x130
+      - series: etcd_client_schedule_paused{etcd_schedule_name="resumed"}
+        values: 1x99 0x30
       - series: etcd_client_schedule_behind_seconds{etcd_schedule_name="one-cut-off", instance="a"}
         values: 0+60x130
       - series: etcd_client_schedule_behind_seconds{etcd_schedule_name="one-cut-off", instance="b"}

@@ -4,10 +4,11 @@ groups:
   - name: etcd-applications
     rules:
       # The limit must exceed the longest run. An instance that is cut off reports an old state, so the lowest value counts.
+      # After a pause, the job gets the same time to succeed.
       - alert: EtcdAppJobNotSucceeding
         expr: >-
           min by (namespace, cluster, etcd_schedule_name) (etcd_client_schedule_behind_seconds) > 2 * 3600
-          unless min by (namespace, cluster, etcd_schedule_name) (etcd_client_schedule_paused) == 1
+          unless max by (namespace, cluster, etcd_schedule_name) (max_over_time(etcd_client_schedule_paused[2h])) == 1
         for: 5m
         labels:
           severity: critical
@@ -15,10 +16,10 @@ groups:
           summary: "The job {{ $labels.etcd_schedule_name }} does not succeed"
           description: It was due over two hours ago. "etcdctl schedule history" shows whether it fails, hangs or is skipped.
 
-      # Metrics vanish with the last instance. This rule, and those for partitions and leaders, remember a name for a day.
+      # Metrics vanish with the last instance. This rule, and those for partitions and leaders, remember a name for a week.
       - alert: EtcdAppScheduleAbsent
         expr: >-
-          group by (namespace, cluster, etcd_schedule_name) (last_over_time(etcd_client_schedule_behind_seconds[1d]))
+          group by (namespace, cluster, etcd_schedule_name) (last_over_time(etcd_client_schedule_behind_seconds[7d]))
           unless group by (namespace, cluster, etcd_schedule_name) (etcd_client_schedule_behind_seconds)
         for: 10m
         labels:
@@ -40,7 +41,7 @@ groups:
       # Only instances that are connected report "unowned", so it is absent if none is.
       - alert: EtcdAppPartitionsUnowned
         expr: >-
-          group by (namespace, cluster, etcd_partitions_group) (last_over_time(etcd_client_partitions_count[1d]))
+          group by (namespace, cluster, etcd_partitions_group) (last_over_time(etcd_client_partitions_count[7d]))
           unless min by (namespace, cluster, etcd_partitions_group) (etcd_client_partitions_unowned) == 0
         for: 5m
         labels:
@@ -51,7 +52,7 @@ groups:
 
       - alert: EtcdAppNoLeader
         expr: >-
-          group by (namespace, cluster, etcd_election_name) (last_over_time(etcd_client_election_leading[1d]))
+          group by (namespace, cluster, etcd_election_name) (last_over_time(etcd_client_election_leading[7d]))
           unless max by (namespace, cluster, etcd_election_name) (etcd_client_election_leading) == 1
         for: 5m
         labels:

@@ -88,7 +88,9 @@ public sealed class ApplicationAlertTests
         {
             if (instrument is ObservableGauge<int> or ObservableGauge<long> or ObservableGauge<double>
                 && instrument.Meter.Name is EtcdTelemetry.MeterName or EtcdConfigurationTelemetry.MeterName)
+            {
                 self.EnableMeasurementEvents(instrument);
+            }
         };
         listener.SetMeasurementEventCallback<int>((gauge, value, tags, _) => Add(gauge, value, tags));
         listener.SetMeasurementEventCallback<long>((gauge, value, tags, _) => Add(gauge, value, tags));

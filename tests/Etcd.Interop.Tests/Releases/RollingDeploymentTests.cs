@@ -54,8 +54,8 @@ public sealed class RollingDeploymentTests(Worker020 release, ITestOutputHelper 
 
         RequireOneHolderAtATime();
         RequireEachOccurrenceOnce(await ReadSkipsAsync());
-        foreach (var work in Ledger.CountBy(static e => $"{e.Subject.Split('-')[0]}{(e.IsRepeat ? " repeat" : "")} on {e.Instance.Split('-')[0]}"))
-            output.WriteLine($"{work.Key}: {work.Value}");
+        foreach ((string work, int count) in Ledger.CountBy(static e => $"{e.Subject.Split('-')[0]}{(e.IsRepeat ? " repeat" : "")} on {e.Instance.Split('-')[0]}"))
+            output.WriteLine($"{work}: {count}");
     }
 
     [Fact]
