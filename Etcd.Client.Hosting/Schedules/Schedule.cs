@@ -48,7 +48,7 @@ internal sealed partial class Schedule : WorkService, IEtcdSchedule
             throw NotStored();
     }
 
-    async ValueTask<EtcdScheduleChange> IEtcdSchedule.PauseAsync(CancellationToken cancellationToken) =>
+    public async ValueTask<EtcdScheduleChange> PauseAsync(CancellationToken cancellationToken) =>
         await Client.PauseScheduleAsync(Name, cancellationToken).ConfigureAwait(false) ?? throw NotStored();
 
     public async ValueTask<EtcdScheduleChange> ResumeAsync(CancellationToken cancellationToken) =>

@@ -14,7 +14,7 @@ internal static class ScheduleControl
             EtcdKeyValue? stored = found.Items.FirstOrDefault(key => key.Key == keys.Pause);
             long serial = Math.Max(found.Header.Revision, WorkJson.Read(stored, WorkJson.Default.SchedulePause)?.Serial ?? 0) + 1;
             // A run may have started since the first read.
-            EtcdOp<EtcdRangeResult> read = EtcdOp.Get(EtcdRange.Prefix(keys.All));
+            var read = EtcdOp.Get(EtcdRange.Prefix(keys.All));
             EtcdTxn write = new EtcdTxn()
                 .If(EtcdCompare.Exists(keys.State), EtcdCompare.ModRevision(keys.Pause).EqualTo(stored?.ModRevision ?? 0))
                 .Then(EtcdOp.Put(keys.Pause, WorkJson.Write(new(isPaused, serial), WorkJson.Default.SchedulePause)), read);
@@ -38,7 +38,10 @@ internal static class ScheduleControl
         {
             if (WorkJson.Read(key, WorkJson.Default.EtcdScheduleRun) is not { } run
                 || (occurrence ?? run.Occurrence).ToUnixTimeSeconds() != run.Occurrence.ToUnixTimeSeconds())
+            {
                 continue;
+            }
+
             // Not on the run's lease, which would need permission to write all of that lease's keys.
             EtcdTxn request = new EtcdTxn().If(EtcdCompare.Exists(key.Key)).Then(EtcdOp.Put(keys.Cancel(key.Key.ToString()), ""));
             if ((await client.Kv.CommitAsync(request, null, cancellation).ConfigureAwait(false)).Succeeded)
