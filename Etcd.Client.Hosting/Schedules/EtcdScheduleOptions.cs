@@ -65,7 +65,7 @@ public enum EtcdOverlapPolicy
 /// <summary>What a schedule does after a run was interrupted.</summary>
 public enum EtcdInterruptionPolicy
 {
-    /// <summary>Record it and continue with the next occurrence, so that the job starts at most once for each.</summary>
+    /// <summary>Record it and continue with the next occurrence, so that the job starts at most once for each, unless the store is restored.</summary>
     Skip,
 
     /// <summary>Run the occurrence again, on any instance: once after a crash, and after each shutdown. The job must be idempotent.</summary>

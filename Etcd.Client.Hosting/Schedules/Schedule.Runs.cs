@@ -55,7 +55,8 @@ internal sealed partial class Schedule
 
     private void StartAndCancel(ScheduleSnapshot found)
     {
-        _cancelled = found.Cancelled;
+        // A restore can remove the request while the job is still stopping.
+        _cancelled = [.. found.Cancelled.Union(_cancelled.Where(key => Works.ContainsKey(key)))];
         foreach (string key in _cancelled)
             Works.GetValueOrDefault(key)?.Stop();
         if (found.Runs.GetValueOrDefault(NextRunKey) is not { } run)

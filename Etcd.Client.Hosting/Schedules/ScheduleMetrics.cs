@@ -20,10 +20,10 @@ internal sealed class ScheduleMetrics
             description: "Duration of this instance's runs.",
             advice: new InstrumentAdvice<double> { HistogramBucketBoundaries = [0.1, 1, 10, 60, 300, 1800, 3600, 14400] });
         Gauge("etcd.client.schedule.overdue", "s", "How long the next occurrence has been due.", stored => SecondsSince(stored.State.Next));
-        Gauge("etcd.client.schedule.last_success", "s", "When a run last succeeded, in Unix time; 0 if none has.", static stored =>
-            stored.Summary.LastSuccess?.ToUnixTimeSeconds() ?? 0);
+        Gauge("etcd.client.schedule.last_success", "s", "When a run last succeeded, in Unix time; 0 if none has.", stored =>
+            LastSuccess(stored, time.GetUtcNow())?.ToUnixTimeSeconds() ?? 0);
         Gauge("etcd.client.schedule.behind", "s", "How long ago the first occurrence after the last success was due.", stored =>
-            SecondsSince(FirstWithoutSuccess(stored, timetable)));
+            SecondsSince(FirstWithoutSuccess(stored, LastSuccess(stored, time.GetUtcNow()), timetable)));
         Gauge("etcd.client.schedule.paused", "{schedule}", "1 while the schedule is paused, else 0.", static stored => stored.IsPaused ? 1 : 0);
 
         double SecondsSince(DateTimeOffset due) => Math.Max(0, (time.GetUtcNow() - due).TotalSeconds);
@@ -44,10 +44,14 @@ internal sealed class ScheduleMetrics
 
     public void RecordDuration(TimeSpan duration, EtcdRunResult result) => _durations.Record(duration.TotalSeconds, Tag, ResultTag(result));
 
+    // A success that a fast clock has dated in the future would hide all failures until then.
+    private static DateTimeOffset? LastSuccess(StoredSchedule stored, DateTimeOffset now) => stored.History
+        .Where(static run => run.Result == EtcdRunResult.Succeeded).Select(run => run.Ended <= now ? run.Ended : run.Occurrence)
+        .Append(stored.Summary.LastSuccess).Where(success => success <= now).Max();
+
     // The records come first, because the timetable may have changed since. What a new timetable skips was not owed.
-    private static DateTimeOffset FirstWithoutSuccess(StoredSchedule stored, Timetable timetable)
+    private static DateTimeOffset FirstWithoutSuccess(StoredSchedule stored, DateTimeOffset? success, Timetable timetable)
     {
-        DateTimeOffset? success = stored.Summary.LastSuccess;
         DateTimeOffset first = stored.History.Concat(stored.Unfinished)
             .Where(run => !run.IsTriggered && run.SkipReason != SchedulePlanner.Redefined && !((run.SkippedUntil ?? run.Occurrence) <= success))
             .Select(run => run.Occurrence <= success ? timetable.After(success.Value) : run.Occurrence)

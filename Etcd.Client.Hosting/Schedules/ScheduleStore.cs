@@ -9,6 +9,9 @@ internal sealed class ScheduleStore(ScheduleKeys keys)
     // The value of a trigger that may have been answered before a restore.
     private const string Restored = "restored";
 
+    // Of a transaction's 128 operations, this leaves enough for the state and 32 run keys.
+    private const int HistoryWritesMax = 90;
+
     // Most keys are history, which would otherwise be parsed for each plan.
     private readonly ConditionalWeakTable<EtcdKeyValue, object?> _parsed = [];
 
@@ -19,6 +22,7 @@ internal sealed class ScheduleStore(ScheduleKeys keys)
         return new(
             view.Revision,
             view.Find(keys.State) is { } state ? Parse(state, json.ScheduleState) ?? throw new WorkBlockedException(keys.Unreadable) : null,
+            view.Find(keys.State)?.Version ?? 0,
             Parse(view.Find(keys.Summary), json.ScheduleSummary),
             Parse(view.Find(keys.Pause), json.SchedulePause),
             StoredSchedule.Sorted(Runs(Below(view, keys.History)).Where(found => found.Key == keys.Outcome(found.Run)).Select(static found => found.Run)),
@@ -38,10 +42,11 @@ internal sealed class ScheduleStore(ScheduleKeys keys)
             EtcdOp.Put(keys.Summary, WorkJson.Write(wanted.Summary, json.ScheduleSummary)));
         if (wanted.Pause is { } pause && pause != found.Pause)
             write.Then(EtcdOp.Put(keys.Pause, WorkJson.Write(pause, json.SchedulePause)));
-        foreach (EtcdScheduleRun outcome in wanted.History.Except(found.History))
+        EtcdScheduleRun[] added = [.. wanted.History.Except(found.History)];
+        foreach (EtcdScheduleRun outcome in added)
             write.Then(EtcdOp.Put(keys.Outcome(outcome), WorkJson.Write(outcome, json.EtcdScheduleRun)));
         // Any more are deleted by the next write.
-        foreach (string key in found.History.Select(keys.Outcome).Except(wanted.History.Select(keys.Outcome)).Take(ScheduleKeys.HistoryMax / 2))
+        foreach (string key in found.History.Select(keys.Outcome).Except(wanted.History.Select(keys.Outcome)).Take(HistoryWritesMax - added.Length))
             write.Then(EtcdOp.Delete(key));
         // A cancellation that arrives meanwhile must prevent the repeat.
         foreach (string ended in found.State?.Running.Keys.Except(wanted.State.Running.Keys) ?? [])

@@ -12,7 +12,9 @@ internal static class ScheduleControl
             if (!found.Items.Any(key => key.Key == keys.State))
                 return null;
             EtcdKeyValue? stored = found.Items.FirstOrDefault(key => key.Key == keys.Pause);
-            long serial = Math.Max(found.Header.Revision, WorkJson.Read(stored, WorkJson.Default.SchedulePause)?.Serial ?? 0) + 1;
+            // It must also exceed what instances remember from before a restore, which can lower the revision.
+            long now = TimeProvider.System.GetUtcNow().UtcTicks;
+            long serial = Math.Max(now, WorkJson.Read(stored, WorkJson.Default.SchedulePause)?.Serial ?? 0) + 1;
             // A run may have started since the first read.
             var read = EtcdOp.Get(EtcdRange.Prefix(keys.All));
             EtcdTxn write = new EtcdTxn()

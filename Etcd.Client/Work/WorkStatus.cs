@@ -62,6 +62,7 @@ internal static class WorkStatus
             .Concat(found.Values.Where(key => key.Key.StartsWith(keys.History)).Select(static key => WorkJson.Read(key, WorkJson.Default.EtcdScheduleRun)))
             .OfType<EtcdScheduleRun>().DistinctBy(keys.Outcome).OrderByDescending(static run => run.Occurrence).Take(ScheduleKeys.HistoryMax)];
         EtcdScheduleRun? last = crashed is [var first, ..] ? first with { Result = EtcdRunResult.Interrupted } : state?.LastRun;
+        ScheduleSummary? summary = WorkJson.Read(found.GetValueOrDefault(keys.Summary), WorkJson.Default.ScheduleSummary);
         ScheduleMember[] members = [.. Leased(found, keys.Members).Select(static key => WorkJson.Read(key, WorkJson.Default.ScheduleMember)).OfType<ScheduleMember>()];
         return new EtcdScheduleStatus
         {
@@ -72,9 +73,7 @@ internal static class WorkStatus
             IsPaused = WorkJson.Read(found.GetValueOrDefault(keys.Pause), WorkJson.Default.SchedulePause) is { IsPaused: true },
             Clash = WorkMember.FindClash(found.Values),
             History = history,
-            LastSuccess = last is { Result: EtcdRunResult.Succeeded }
-                ? last.Ended
-                : WorkJson.Read(found.GetValueOrDefault(keys.Summary), WorkJson.Default.ScheduleSummary)?.LastSuccess,
+            LastSuccess = Enumerable.Max([summary?.LastSuccess, last is { Result: EtcdRunResult.Succeeded } ? last.Ended : null]),
             Running = [.. Leased(found, keys.Runs).Select(static key => WorkJson.Read(key, WorkJson.Default.EtcdScheduleRun)).OfType<EtcdScheduleRun>()],
             LastRun = history.FirstOrDefault(run => run.Result == EtcdRunResult.Cancelled && run with { Result = EtcdRunResult.Interrupted } == last) ?? last,
             LastSkipped = state?.LastSkipped,

@@ -13,7 +13,7 @@ internal sealed record ScheduleDecision(ScheduleMemory Memory)
     /// <summary>The run to claim with that write.</summary>
     public EtcdScheduleRun? Claim { get; init; }
 
-    /// <summary>Whether the claim answers the trigger.</summary>
+    /// <summary>Whether the trigger is answered, by this claim or before a restore.</summary>
     public bool TakesTrigger { get; init; }
 
     /// <summary>The outcomes to log and count after the write.</summary>
@@ -39,6 +39,14 @@ internal sealed record ScheduleMemory
     public (DateTimeOffset Time, long Revision) Unwatched { get; init; }
 
     public TimeSpan? ReconnectedAt { get; init; }
+
+    /// <summary>Since when the state has had a run without a key.</summary>
+    public TimeSpan? OrphanedSince { get; init; }
+
+    public long StateVersion { get; init; }
+
+    /// <summary>The last revision at which no trigger was waiting.</summary>
+    public long UntriggeredAt { get; init; }
 
     /// <summary>The occurrence that it was ready for in time.</summary>
     public DateTimeOffset? Awaited { get; init; }

@@ -22,6 +22,7 @@ internal sealed record ScheduleFacts(
 /// <summary>A schedule's keys at one revision.</summary>
 /// <param name="Revision">The revision.</param>
 /// <param name="State">The state, if it exists.</param>
+/// <param name="StateVersion">How often it has been written.</param>
 /// <param name="Summary">The summary, if it exists.</param>
 /// <param name="Pause">The last request to pause or resume.</param>
 /// <param name="History">The outcomes, oldest occurrence first.</param>
@@ -33,6 +34,7 @@ internal sealed record ScheduleFacts(
 internal sealed record ScheduleSnapshot(
     long Revision,
     ScheduleState? State,
+    long StateVersion,
     ScheduleSummary? Summary,
     SchedulePause? Pause,
     EtcdScheduleRun[] History,

@@ -6,7 +6,7 @@ internal sealed partial class SchedulePlanner
     public const string Redefined = "redefined";
 
     // A schedule that is overdue for longer was removed and has returned, so it owes no run.
-    private static readonly TimeSpan DeploymentMax = TimeSpan.FromDays(1);
+    private static readonly TimeSpan DeploymentMax = TimeSpan.FromDays(7);
 
     private ScheduleDecision Redefine(ScheduleFacts facts, StoredSchedule old, DateTimeOffset agreed)
     {
@@ -22,9 +22,12 @@ internal sealed partial class SchedulePlanner
             return new(facts.Memory) { Write = stored };
 
         DateTimeOffset now = timetable.Local(isDue ? agreed : facts.Now);
+        if (now - pending >= DeploymentMax)
+            return Skip(facts, Abandon(stored), pending, now, Redefined);
+
         DateTimeOffset last = timetable.Local(old.State.Last ?? Times.Min(old.Summary.Since, now));
         DateTimeOffset passed = timetable.Latest(last, now);
-        if (passed > last && now - pending < DeploymentMax && pending < timetable.After(now) && IsMoved(pending, passed, old.State.Last is null ? null : last))
+        if (passed > last && now - passed < DeploymentMax && pending < timetable.After(now) && IsMoved(pending, passed, old.State.Last is null ? null : last))
         {
             ScheduleDecision before = passed > pending ? Skip(facts, stored, pending, passed.AddTicks(-1), Redefined) : new(facts.Memory);
             return before with { Write = (before.Write ?? stored).WithNext(passed) };
@@ -40,7 +43,12 @@ internal sealed partial class SchedulePlanner
 
     /// <summary>Whether a new time that has passed stands for the old timetable's pending occurrence, and not for its last one.</summary>
     private static bool IsMoved(DateTimeOffset pending, DateTimeOffset passed, DateTimeOffset? last) =>
-        (passed.Date == pending.Date && passed.Date != last?.Date) || (passed <= pending && (last is null || pending - passed < passed - last));
+        last is null || pending - passed < passed - last || (passed.Date == pending.Date && passed.Date != last.Value.Date);
+
+    /// <summary>Ends the unfinished runs without repeating them.</summary>
+    private StoredSchedule Abandon(StoredSchedule stored) => stored.Unfinished.Where(run => stored.OutcomeOf(run) is null).Aggregate(
+        stored with { State = stored.State with { Running = [], Repeats = null } },
+        (schedule, run) => schedule.WithOutcome(run with { Result = EtcdRunResult.Unknown }, timetable));
 
     // A fast clock may have set it too late. Version 0.2.0 may have set it to a claimed occurrence, in a zone with negative daylight saving.
     private ScheduleDecision? CorrectNext(ScheduleFacts facts, StoredSchedule stored)

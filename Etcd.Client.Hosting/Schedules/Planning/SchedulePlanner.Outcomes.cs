@@ -8,26 +8,32 @@ internal sealed partial class SchedulePlanner
         (ScheduleSnapshot found, ScheduleMemory memory) = (facts.Keys, facts.Memory);
         var stored = new StoredSchedule(found.State ?? new(timetable.Text, default, []), found.Summary ?? new(facts.Now), found.Pause, found.History);
         (StoredSchedule known, bool isRepair) = Recover(facts, stored);
+        // Between two decisions, there can be a claim and its rollback.
+        bool hasGap = found.StateVersion - memory.StateVersion > (found.State?.Last == memory.Known?.State.Last ? 1 : 2);
         memory = memory with
         {
             Known = known,
             Joined = Times.Min(facts.Now, memory.Joined),
             ReconnectedAt = facts.WasReread && memory.Known is not null ? facts.Uptime : memory.ReconnectedAt,
+            OrphanedSince = known.State.Running.Keys.All(found.Runs.ContainsKey) ? null : memory.OrphanedSince ?? facts.Uptime,
+            StateVersion = found.StateVersion,
+            UntriggeredAt = found.Trigger is null ? found.Revision : found.Revision < memory.UntriggeredAt ? 0 : memory.UntriggeredAt,
             // The TTL is the margin for clocks that are ahead.
-            Unwatched = facts.WasReread || isRepair ? (facts.Now + options.TimeToLive, found.Revision) : memory.Unwatched,
+            Unwatched = facts.WasReread || isRepair || hasGap ? (facts.Now + options.TimeToLive, found.Revision) : memory.Unwatched,
         };
 
         StoredSchedule settled = facts.Reports.Aggregate(known, (schedule, report) => End(facts, schedule, report.Key, report.Value));
         if (found is { State: not null, Summary: not null } && settled.IsSameAs(stored) && !facts.Reports.Keys.Any(found.Runs.ContainsKey))
             return new(memory);
         IEnumerable<EtcdScheduleRun> results = facts.Reports.Values.Where(static report => report.WasCalled).Select(static report => report.Run);
-        return new(memory) { Write = settled, Outcomes = [.. results.Except(stored.History)], IsRepair = isRepair, IsSettled = false };
+        bool wasAnswered = isRepair && found.Trigger?.Revision <= memory.UntriggeredAt;
+        return new(memory) { Write = settled, Outcomes = [.. results.Except(stored.History)], IsRepair = isRepair, TakesTrigger = wasAnswered, IsSettled = false };
     }
 
     private ScheduleDecision? RecordCrash(ScheduleFacts facts, StoredSchedule stored)
     {
         // If this instance was cut off, so was probably the run's, which is about to report its result.
-        if (facts.Uptime - facts.Memory.ReconnectedAt < options.TimeToLive)
+        if (facts.Uptime - facts.Memory.ReconnectedAt < options.TimeToLive && facts.Uptime - facts.Memory.OrphanedSince < options.TimeToLive)
             return null;
         if (stored.State.Running.FirstOrDefault(entry => !facts.Keys.Runs.ContainsKey(entry.Key)) is not ({ } key, { } run))
             return null;
@@ -54,9 +60,6 @@ internal sealed partial class SchedulePlanner
         bool mayRepeat = isClaimed && !isCancelled && options.Interruption == EtcdInterruptionPolicy.RunAgain && (report.IsOrderly || !run.IsRepeat);
         if (mayRepeat && run.Result is EtcdRunResult.Interrupted or EtcdRunResult.Unknown)
             ended = ended.WithRepeat(readable with { IsRepeat = true });
-        return (run.Result == EtcdRunResult.Succeeded ? WithSuccess(ended, run.Ended) : ended).Normalized();
+        return ended.Normalized();
     }
-
-    private static StoredSchedule WithSuccess(StoredSchedule stored, DateTimeOffset? time) =>
-        time is null ? stored : stored with { Summary = stored.Summary with { LastSuccess = Times.Max(time.Value, stored.Summary.LastSuccess) } };
 }

@@ -6,14 +6,13 @@ internal sealed partial class SchedulePlanner
     private (StoredSchedule Schedule, bool IsRepair) Recover(ScheduleFacts facts, StoredSchedule stored)
     {
         // Deleting the state is how an operator takes back a future that a fast clock has claimed.
-        DateTimeOffset future = facts.Now + options.MissedAfter;
-        StoredSchedule? known = facts.Memory.Known?.State.Last > future ? null : facts.Memory.Known;
+        StoredSchedule? known = facts.Memory.Known?.State.Last - facts.Now > options.MissedAfter ? null : facts.Memory.Known;
         if (facts.Keys.State is null)
         {
             stored = stored with
             {
                 History = [.. stored.History.Where(run => (run.SkippedUntil ?? run.Occurrence) <= facts.Now)],
-                Summary = new(Times.Min(facts.Now, stored.Summary.Since), stored.Summary.LastSuccess > future ? null : stored.Summary.LastSuccess),
+                Summary = new(Times.Min(facts.Now, stored.Summary.Since), stored.Summary.LastSuccess > facts.Now ? null : stored.Summary.LastSuccess),
             };
             stored = stored.WithNext(timetable.After(facts.Now));
         }
@@ -35,7 +34,7 @@ internal sealed partial class SchedulePlanner
 
     private (StoredSchedule Schedule, bool IsRepair) Merge(ScheduleFacts facts, StoredSchedule stored, StoredSchedule known)
     {
-        StoredSchedule merged = WithSuccess(known.History.Aggregate(stored, Remember), known.Summary.LastSuccess).Normalized();
+        StoredSchedule merged = known.History.Aggregate(stored, Remember).Normalized();
         bool lacksOutcomes = merged.History.Except(stored.History).Any(static run => run.Result != EtcdRunResult.Unknown);
         int order = Nullable.Compare(known.State.Last, stored.State.Last);
         bool isRewound = order > 0 || (order == 0 && (lacksOutcomes || facts.Keys.State is null));
@@ -43,7 +42,7 @@ internal sealed partial class SchedulePlanner
         merged = newer with
         {
             History = merged.History,
-            Summary = newer.Summary with { LastSuccess = merged.Summary.LastSuccess },
+            Summary = newer.Summary with { LastSuccess = Enumerable.Max([merged.Summary.LastSuccess, known.Summary.LastSuccess]) },
             Pause = known.Pause?.Serial > (stored.Pause?.Serial ?? 0) ? known.Pause : stored.Pause,
         };
 

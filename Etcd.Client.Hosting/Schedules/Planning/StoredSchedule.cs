@@ -71,12 +71,12 @@ internal sealed record StoredSchedule(ScheduleState State, ScheduleSummary Summa
     /// <summary>Drops the oldest outcomes and the repeats that are no longer needed, and notes the last success.</summary>
     public StoredSchedule Normalized()
     {
-        EtcdScheduleRun[] history = [.. History.TakeLast(ScheduleKeys.HistoryMax)];
+        IEnumerable<DateTimeOffset?> successes = History.Where(static run => run.Result == EtcdRunResult.Succeeded).Select(static run => run.Ended);
         return this with
         {
-            History = history,
+            History = [.. History.TakeLast(ScheduleKeys.HistoryMax)],
             State = State with { Repeats = State.Repeats?.Where(IsStillNeeded).ToArray() },
-            Summary = Summary with { LastSuccess = history.LastOrDefault(static run => run.Result == EtcdRunResult.Succeeded)?.Ended ?? Summary.LastSuccess },
+            Summary = Summary with { LastSuccess = successes.Append(Summary.LastSuccess).Max() },
         };
     }
 

@@ -20,7 +20,7 @@ internal sealed class ScheduleKeys(string name)
 {
     public const string Root = "schedules/";
 
-    // Replacing all outcomes must fit into a transaction's 128 operations.
+    // Writing all outcomes must fit into a transaction's 128 operations.
     public const int HistoryMax = 50;
 
     public string All { get; } = $"{Root}{WorkNames.Escape(name)}/";

@@ -14,15 +14,26 @@ internal sealed class JobLedger(Action<string> count, bool mayRepeat)
 
     private readonly List<Entry> _entries = [];
     private readonly List<(long From, long To)> _erased = [];
+    private readonly HashSet<DateTimeOffset> _passed = [];
+    private EtcdScheduleStatus? _sample;
 
     /// <summary>Notes a restore. It excuses nothing if an instance had seen everything, and had time to react.</summary>
     public void Rewound(long from, long to, bool hasWitness)
     {
         count("restores");
+        count(hasWitness ? "restores with a witness" : "restores without a witness");
         if (hasWitness)
-            count("restores with a witness");
-        else
-            _erased.Add((from, to));
+            return;
+        _erased.Add((from, to));
+        _passed.Clear();
+    }
+
+    /// <summary>Notes the occurrences that have passed since the last call, if one expression applied.</summary>
+    public void Sample(EtcdScheduleStatus status)
+    {
+        if (_sample?.Schedule == status.Schedule && _erased is [])
+            _passed.UnionWith(Occurrences(status.Schedule.Split(" (")[0], _sample.NextRun!.Value, status.NextRun!.Value));
+        _sample = status;
     }
 
     public async Task RunAsync(EtcdOccurrence run, string instance, TimeProvider clock, Func<Task> work, bool fails, CancellationToken stopping)
@@ -59,7 +70,7 @@ internal sealed class JobLedger(Action<string> count, bool mayRepeat)
         foreach (Entry entry in _entries.Where(entry => entry.Started < until && entry.Run.Time >= Oldest(status)))
         {
             bool survives = survivors.Contains(entry.Instance);
-            if (!survives && _erased.Any(span => entry.Run.FencingRevision < span.To))
+            if (!survives && _erased.Any(span => span.From < entry.Run.FencingRevision && entry.Run.FencingRevision < span.To))
                 continue;
             EtcdScheduleRun[] records = [.. status.History.Where(record => Covers(record, entry.Id))];
             Assert.True(
@@ -76,13 +87,10 @@ internal sealed class JobLedger(Action<string> count, bool mayRepeat)
         }
     }
 
-    /// <summary>A time that all deployed expressions have was due, whichever applied.</summary>
+    /// <summary>Each sampled occurrence has an outcome, as has each time that all deployed expressions share.</summary>
     public void CheckCoverage(EtcdScheduleStatus status, IEnumerable<string> expressions, DateTimeOffset first)
     {
-        IEnumerable<DateTimeOffset> owed = expressions
-            .Select(static text => CronExpression.Parse(text, text.Split(' ').Length == 6 ? CronFormat.IncludeSeconds : CronFormat.Standard))
-            .Select(cron => first < status.NextRun ? cron.GetOccurrences(first, status.NextRun.Value, WorkSuite.Berlin) : [])
-            .Aggregate(Enumerable.Intersect);
+        IEnumerable<DateTimeOffset> owed = expressions.Select(text => Occurrences(text, first, status.NextRun!.Value)).Aggregate(Enumerable.Intersect).Union(_passed);
         foreach (DateTimeOffset time in owed.Where(time => time >= Oldest(status)))
         {
             count("owed occurrences");
@@ -91,6 +99,10 @@ internal sealed class JobLedger(Action<string> count, bool mayRepeat)
                 $"{time:u} has no single outcome:\n{string.Join('\n', status.History)}");
         }
     }
+
+    private static IEnumerable<DateTimeOffset> Occurrences(string cron, DateTimeOffset from, DateTimeOffset to) => from >= to
+        ? []
+        : CronExpression.Parse(cron, cron.Split(' ').Length == 6 ? CronFormat.IncludeSeconds : CronFormat.Standard).GetOccurrences(from, to, WorkSuite.Berlin);
 
     private static DateTimeOffset Oldest(EtcdScheduleStatus status) => status.History.Count < HistoryMax ? default : status.History[^1].Occurrence;
 

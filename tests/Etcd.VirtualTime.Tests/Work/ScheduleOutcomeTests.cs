@@ -99,7 +99,7 @@ public sealed class ScheduleOutcomeTests : WorkSuite
     }
 
     [Fact]
-    public async Task A_restore_keeps_a_pause_and_marks_the_trigger_that_it_brings_back()
+    public async Task A_restore_keeps_a_pause_and_drops_a_trigger_that_was_answered()
     {
         await (await JoinAsync("a")).StopAsync();
         await Client.TriggerScheduleAsync(Name, Token);
@@ -111,7 +111,7 @@ public sealed class ScheduleOutcomeTests : WorkSuite
         await RestoreAsync(backup);
         await ReachAsync(3);
 
-        Assert.Equal([(true, false), (true, true)], _runs.Select(static run => (run.Occurrence.IsTriggered, run.Occurrence.IsRepeat)));
+        Assert.True(Assert.Single(_runs).Occurrence.IsTriggered);
         Assert.Equal("3 paused", (await HistoryAsync())[^1]);
     }
 
@@ -172,6 +172,73 @@ public sealed class ScheduleOutcomeTests : WorkSuite
         Assert.Empty(_runs);
         Assert.Equal(["3 redefined"], await HistoryAsync());
         Assert.Equal(new DateTimeOffset(year, 6, 1, 0, 0, 0, TimeSpan.Zero), (await Client.GetScheduleAsync(Name, Token))!.NextRun);
+    }
+
+    [Theory]
+    [InlineData("0 3,15 * * *", "30 3,15 * * *", 15.6, 15.5)]
+    [InlineData("0 3 1 * *", "0 4 1 * *", 744 + 30, 744 + 4.0)]
+    [InlineData("0 3 1 1 *", "0 3 1 9 *", 24 * 330, null)]
+    public async Task A_new_time_that_has_passed_is_owed_only_if_it_is_recent(string before, string after, double returns, double? owed)
+    {
+        WorkInstance old = await JoinAsync("old", before);
+        await ReachAsync(3);
+        await old.StopAsync();
+        await ReachAsync(returns);
+
+        await JoinAsync("new", after);
+        await PassAsync(20);
+
+        Assert.Equal(owed is { } hour ? [3, hour] : [3], Hours);
+    }
+
+    [Fact]
+    public async Task A_name_that_returns_does_not_repeat_the_run_that_its_removal_interrupted()
+    {
+        _duration = Timeout.InfiniteTimeSpan;
+        WorkInstance old = await JoinAsync("old", configure: static options => options.Interruption = EtcdInterruptionPolicy.RunAgain);
+        await ReachAsync(3);
+        await old.StopAsync();
+        await ReachAsync(24 * 90);
+
+        await JoinAsync("new", "0 0 1 6 *");
+        await PassAsync(20);
+
+        Assert.Equal([3], Hours);
+        Assert.Equal(["3 Interrupted", "27 redefined"], await HistoryAsync());
+    }
+
+    [Fact]
+    public async Task A_crash_is_recorded_although_the_watch_keeps_breaking()
+    {
+        _duration = Timeout.InfiniteTimeSpan;
+        WorkInstance dead = await JoinAsync("a");
+        await ReachAsync(3);
+        WorkInstance survivor = await JoinAsync("b");
+        await dead.DisposeAsync();
+
+        for (int i = 0; i < 8; i++)
+        {
+            Member.Port.Reset();
+            await PassAsync(5);
+        }
+
+        Assert.Equal(1, survivor.CountLogged(152));
+    }
+
+    [Fact]
+    public async Task Deleting_the_state_removes_all_that_a_fast_clock_has_recorded()
+    {
+        WorkInstance fast = await JoinAsync("a", "0 * * * *");
+        await ReachAsync([.. Enumerable.Range(1, 50).Select(static hour => (double)hour)]);
+        await fast.StopAsync();
+        await ReachAsync(0.5);
+        await JoinAsync("b", "0 * * * *");
+        Assert.Equal(0, Gauge("last_success"));
+
+        await Client.Kv.DeleteAsync($"schedules/{Name}/state", Token);
+        await ReachAsync(0.6, 1);
+
+        Assert.Equal(["1 Succeeded"], await HistoryAsync());
     }
 
     [Theory]

@@ -139,6 +139,7 @@ internal sealed class WorkModel : IAsyncDisposable
         _isEnding = true;
         await _world.PassAsync(2 * TimeToLive);
         EtcdScheduleStatus status = await StatusAsync();
+        _jobs.Sample(status);
         _jobs.CheckRepeats();
         _jobs.CheckOutcomes(status, [.. _nodes.Select(static node => node.Instance.Name)], _clock.GetUtcNow() - Tick);
         _jobs.CheckCoverage(status, _deployed, first);
@@ -279,6 +280,7 @@ internal sealed class WorkModel : IAsyncDisposable
     private async Task TickAsync()
     {
         await _world.PassAsync(Tick);
+        _jobs.Sample(await StatusAsync());
         await _ledger.CheckFencesAsync(_operator, Token);
     }
 

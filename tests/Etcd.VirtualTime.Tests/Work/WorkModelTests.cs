@@ -7,4 +7,14 @@ namespace Etcd.VirtualTime.Tests.Work;
 public sealed class WorkModelTests() : ModelSuite(
     WorkModel.RunAsync,
     quickSeeds: 4,
-    new() { ["certain first runs"] = 1000, ["owed occurrences"] = 1000, ["repeats"] = 100, ["slow starts"] = 100, ["refused by the fence"] = 1000, ["restores"] = 100 });
+    new()
+    {
+        ["certain first runs"] = 1000,
+        ["owed occurrences"] = 1000,
+        ["refused by the fence"] = 1000,
+        ["repeats"] = 100,
+        ["slow starts"] = 100,
+        ["restores with a witness"] = 100,
+        ["restores without a witness"] = 100,
+        ["recorded as Skipped redefined"] = 10,
+    });
