@@ -66,6 +66,9 @@ public static class EtcdConfigurationHostingExtensions
     private static void AddServices(IHostApplicationBuilder builder, EtcdConfigurationSettings settings)
     {
         builder.Services.AddEtcdConfiguration();
+        // Etcd.Client.Hosting scopes the names of its work by it.
+        if (settings.ServiceName is { } service)
+            builder.Services.AddKeyedSingleton<string>("Etcd.ServiceName", service);
         if (!settings.DisableTracing)
             builder.Services.AddOpenTelemetry().WithTracing(tracing => tracing.AddSource(EtcdConfigurationTelemetry.ActivitySourceName));
         if (!settings.DisableMetrics)

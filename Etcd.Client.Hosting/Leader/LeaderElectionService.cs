@@ -1,4 +1,5 @@
 using System.Diagnostics.Metrics;
+using Etcd.Protocol.Testing;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Etcd.Client.Hosting;
@@ -10,6 +11,8 @@ namespace Etcd.Client.Hosting;
 /// </summary>
 internal sealed class LeaderElectionService : SessionService, IEtcdLeaderElection
 {
+    private static readonly TimeSpan Overtime = TimeSpan.FromSeconds(2);
+
     private readonly LeaderServiceFactory[] _factories;
     private volatile EtcdLeadership? _leadership;
     private CancellationTokenSource? _term;
@@ -38,20 +41,30 @@ internal sealed class LeaderElectionService : SessionService, IEtcdLeaderElectio
 
     public IAsyncEnumerable<EtcdKeyValue> ObserveAsync(CancellationToken cancellationToken) => EtcdElection.ObserveAsync(Client, Name, cancellationToken);
 
+    // A job may have used up the host's shutdown timeout. Without a resignation, the next leader would wait for the lease to expire.
+    public override async Task StopAsync(CancellationToken cancellationToken)
+    {
+        using var overtime = new CancellationTokenSource(Overtime, Time.ForDeadlines);
+        await base.StopAsync(cancellationToken.IsCancellationRequested ? overtime.Token : cancellationToken).ConfigureAwait(false);
+    }
+
     protected override async Task<bool> TakePartAsync(EtcdSession session)
     {
         // Other users may have kept a session that was cut off.
         while (session.Remaining <= Options.StopTimeout && !session.IsLost)
-            await Task.Delay(TickInterval, Time, HostStopping).ConfigureAwait(false);
+            await Task.Delay(TickInterval, Time, Leaving).ConfigureAwait(false);
         if (session.IsLost)
             return true;
+        // A session that others have opened proves no recovery.
+        if (IsHindered)
+            await GetLeaderAsync(Leaving).ConfigureAwait(false);
         if (ReportSuccess())
             HostingLog.TakesPartAgain(Log, Name);
         using var ending = new CancellationTokenSource();
         Task following = FollowMembersAsync(session.LeaseId, ending.Token);
         try
         {
-            EtcdLeadership leadership = await new EtcdElection(session, Name).CampaignAsync(Options.Candidate, HostStopping).ConfigureAwait(false);
+            EtcdLeadership leadership = await new EtcdElection(session, Name).CampaignAsync(Options.Candidate, Leaving).ConfigureAwait(false);
             await using (leadership.ConfigureAwait(false))
                 return await LeadAsync(leadership).ConfigureAwait(false);
         }

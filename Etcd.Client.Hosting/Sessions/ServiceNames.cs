@@ -7,8 +7,10 @@ namespace Etcd.Client.Hosting;
 /// <summary>The service that a host belongs to. It is named as <c>WithEtcdService</c> names it for its grants.</summary>
 internal static class ServiceNames
 {
+    // Etcd.Configuration.Hosting registers the keyed name, which may have been set in code.
     public static string Of(IServiceProvider services) =>
-        services.GetService<IConfiguration>()?["Aspire:Etcd:Configuration:ServiceName"] is { Length: > 0 } configured ? configured
+        services.GetKeyedService<string>("Etcd.ServiceName") is { Length: > 0 } registered ? registered
+        : services.GetService<IConfiguration>()?["Aspire:Etcd:Configuration:ServiceName"] is { Length: > 0 } configured ? configured
         : services.GetService<IHostEnvironment>()?.ApplicationName is { Length: > 0 } application ? application
         : AppDomain.CurrentDomain.FriendlyName;
 

@@ -8,9 +8,14 @@ internal abstract partial class SessionService : IHealthCheck
 {
     private const string Outage = "outage";
 
+    // Until then it is healthy, because the startup may be waiting for that.
+    private static readonly TimeSpan LongStartup = TimeSpan.FromMinutes(5);
+
+    private readonly long _created;
     private readonly string _service;
     private readonly IWorkObserver? _observer;
     private string? _clash;
+    private EtcdKeyValue[] _members = [];
 
     // The kind of the failure that was reported last, and its message; null while all is well.
     private (string Kind, string Message)? _hindrance;
@@ -20,9 +25,12 @@ internal abstract partial class SessionService : IHealthCheck
 
     public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken)
     {
-        // Healthy, because the startup may be waiting for that.
         if (IsWaitingForStartup && _lifetime is { ApplicationStarted.IsCancellationRequested: false })
-            return Task.FromResult(HealthCheckResult.Healthy("Waiting for the application to start."));
+        {
+            HealthStatus status = Time.GetElapsedTime(_created) < LongStartup ? HealthStatus.Healthy : context.Registration.FailureStatus;
+            return Task.FromResult(new HealthCheckResult(status, "Waiting for the application to start; see the option StartupWait."));
+        }
+
         string problems;
         lock (Gate)
             problems = string.Join(' ', new[] { _clash, _hindrance?.Message }.OfType<string>().Concat(DescribeHealth()));
@@ -46,7 +54,12 @@ internal abstract partial class SessionService : IHealthCheck
     /// <summary>Call it under the gate, whenever the keys have changed.</summary>
     protected void NoteClash(WorkView view)
     {
-        string? clash = WorkMember.FindClash(view.All, Stamp(new WorkMember()));
+        // A member's value may list thousands of partitions, and most changes are to other keys.
+        EtcdKeyValue[] members = [.. view.All.Where(WorkMember.IsKey)];
+        if (members.SequenceEqual(_members))
+            return;
+        _members = members;
+        string? clash = WorkMember.FindClash(members, Stamp(new WorkMember()));
         if (clash is not null && clash != _clash)
             WorkLog.Clash(Log, Title, clash);
         _clash = clash;

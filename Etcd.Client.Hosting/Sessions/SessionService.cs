@@ -36,6 +36,7 @@ internal abstract partial class SessionService : BackgroundService
         Scopes = services.GetRequiredService<IServiceScopeFactory>();
         Time = services.GetService<TimeProvider>() ?? TimeProvider.System;
         Log = services.GetRequiredService<ILoggerFactory>().CreateLogger("Etcd.Client.Hosting");
+        _created = Time.GetTimestamp();
         CountRunning(0);
     }
 
@@ -57,6 +58,9 @@ internal abstract partial class SessionService : BackgroundService
 
     /// <summary>Fires when it is this service's turn to stop.</summary>
     protected CancellationToken HostStopping { get; private set; }
+
+    /// <summary>Fires with <see cref="IsLeaving"/>.</summary>
+    protected CancellationToken Leaving { get; private set; }
 
     protected TimeSpan TickInterval => SharedLease.IntervalOf(_options.TimeToLive);
 
@@ -88,6 +92,7 @@ internal abstract partial class SessionService : BackgroundService
     {
         HostStopping = stoppingToken;
         using var leaving = CancellationTokenSource.CreateLinkedTokenSource(stoppingToken, _lifetime?.ApplicationStopping ?? default);
+        Leaving = leaving.Token;
         await WaitForStartupAsync(leaving.Token).ConfigureAwait(false);
         IsWaitingForStartup = false;
         await SuperviseAsync(leaving.Token).ConfigureAwait(false);
@@ -139,11 +144,19 @@ internal abstract partial class SessionService : BackgroundService
         }
 
         // The next attempt must not find these keys: a delete that is still on its way would take them from running work.
-        while (session is { IsLost: false } && lease.HasOtherUsers && !await TryRemoveKeysAsync(lease, session).ConfigureAwait(false) && !IsLeaving)
-            await IdleAsync(Task.Delay(TickInterval, Time, cancellation)).ConfigureAwait(false);
+        if (session is { IsLost: false } && lease.HasOtherUsers && !await TryRemoveKeysAsync(lease, session).ConfigureAwait(false))
+            await IdleAsync(RemoveKeysLaterAsync(lease, session).WaitAsync(cancellation)).ConfigureAwait(false);
         await lease.LeaveAsync(this).ConfigureAwait(false);
         if (!succeeded)
             await IdleAsync(RetryDelayAsync(cancellation)).ConfigureAwait(false);
+    }
+
+    // It continues after this service has stopped, since another one's job may keep the lease for a long time.
+    private async Task RemoveKeysLaterAsync(SharedLease lease, EtcdSession session)
+    {
+        do
+            await Task.Delay(TickInterval, Time, session.LostToken).ConfigureAwait(false);
+        while (!await TryRemoveKeysAsync(lease, session).ConfigureAwait(false));
     }
 
     // The other users keep the lease alive, and with it any claim that is left behind.

@@ -16,19 +16,21 @@ internal record WorkMember
     /// <summary>The prefix of an election's member keys. It is beside the election's folder, in which every key counts as a candidate.</summary>
     public static string OfElection(string name) => $"{name}@hosted/members/";
 
+    public static bool IsKey(EtcdKeyValue key) => !key.Lease.IsNone && key.Key.Span.IndexOf("/members/"u8) >= 0;
+
     /// <summary>Describes the use of one name by several services; null if there is one service, or all declare the sharing.</summary>
     /// <param name="keys">Keys of one name. Only its member keys count.</param>
     /// <param name="self">An instance that may not have joined yet.</param>
     public static string? FindClash(IEnumerable<EtcdKeyValue> keys, WorkMember? self = null)
     {
         WorkMember[] members = [.. keys
-            .Where(static key => !key.Lease.IsNone && key.Key.Span.IndexOf("/members/"u8) >= 0)
+            .Where(IsKey)
             .Select(static key => WorkJson.Read(key, WorkJson.Default.WorkMember))
             .Append(self).OfType<WorkMember>().Where(static member => member.Service is not null)];
         string[] services = [.. members.Select(static member => member.Service!).Distinct().Order(StringComparer.Ordinal)];
         return services.Length < 2 || members.All(static member => member.IsShared)
             ? null
             : $"The services {string.Join(" and ", services)} use the same name, so they take work from each other. "
-                + "Put [service] in the name, or set IsShared in all of them.";
+                + "Put [service] in the name, or set IsShared in all of them. Stop the old instances before you deploy a new name.";
     }
 }

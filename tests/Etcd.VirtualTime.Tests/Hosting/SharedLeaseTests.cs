@@ -1,5 +1,6 @@
 using Etcd.Client;
 using Etcd.Client.Hosting;
+using Etcd.Client.Tests.Suites;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Etcd.VirtualTime.Tests.Hosting;
@@ -107,7 +108,33 @@ public sealed class SharedLeaseTests : HostSuite
         Assert.True(app.Partitions is [] && await HoldsAsync(app.Runs[0]));
         await stopping;
 
+        await ((EtcdClient)app.Get<IEtcdClient>()).DisposeAsync();
+        Assert.Empty(await Client.Leases.ListAsync(cancellationToken: Token));
         Assert.Equal(EtcdRunResult.Interrupted, (await Client.GetScheduleAsync(Name, Token))!.LastRun!.Result);
+    }
+
+    [Fact]
+    public async Task An_instance_that_finishes_a_job_withdraws_from_all_else_even_if_that_fails_at_first()
+    {
+        bool fails = false;
+        var finished = new TaskCompletionSource();
+        await StartAsync("Orders", services => services.AddEtcdLeaderElection($"elections/{Name}"));
+        await PassAsync(1);
+        IEtcdClient client = BetweenKv.Create(NewClient(), (_, _, go) => fails ? throw new EtcdException("Refused.") : go());
+        App app = await StartAsync("Orders", services => AddAll(services, Name), client);
+        app.Job = _ => finished.Task;
+        await UntilAsync(() => app.Runs.Count == 1);
+
+        fails = true;
+        Task stopping = app.Host.StopAsync(Token);
+        await PassAsync(5);
+        fails = false;
+        await PassAsync(2);
+
+        Assert.Null(await Client.GetPartitionGroupAsync(Name, Token));
+        Assert.Equal(1, await Client.Kv.CountAsync(EtcdRange.Prefix($"elections/{Name}/"), cancellationToken: Token));
+        finished.SetResult();
+        await stopping;
     }
 
     [Theory]

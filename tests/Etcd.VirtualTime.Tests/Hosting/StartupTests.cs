@@ -26,6 +26,8 @@ public sealed class StartupTests : HostSuite
         Assert.Empty(await app.ComplaintsAsync());
         Assert.Equal(2, app.CountLogged(WaitsForStartup));
         Assert.Equal([4], Measure("etcd.client.partitions.count"));
+        await PassAsync(200);
+        Assert.Equal(3, (await app.ComplaintsAsync()).Length);
         migration.SetResult();
         await starting;
         await PassAsync(6);
