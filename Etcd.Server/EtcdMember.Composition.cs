@@ -61,12 +61,6 @@ internal sealed partial class EtcdMember
         _recovered = recovered;
         _starts = bootstrap.Starts ?? new StartRecords(host.Files, settings.Folders.Member, !_options.UnsafeNoFsync);
         _starts.TakePart();
-        if (recovered.Forced is not null)
-        {
-            _starts.Acquit();
-            _starts.SpendForce();
-        }
-
         NameNewHistory(bootstrap.Self);
         _termsFile = new TermsFile(host.Files, settings.Folders.Member, !_options.UnsafeNoFsync);
 
@@ -202,6 +196,13 @@ internal sealed partial class EtcdMember
             Log = _log,
         });
         _archive = OpenArchive();
+        // Last, so that a forced start that crashes earlier is repeated.
+        if (recovered.Forced is not null)
+        {
+            _starts.Acquit();
+            _starts.SpendForce();
+        }
+
         if (damage is not null)
             Store.ReportDamage(damage);
 

@@ -29,10 +29,9 @@ internal static class Advice
         {
             HistoryFault.Removed => $"{rejoin}. {rebuild}",
             HistoryFault.RolledBack => $"The data directory was replaced by an older copy, or has lost writes. {rejoin}. {rebuild}",
-            HistoryFault.BehindArchive => "If a copy of this cluster has written those entries, give all members another --archive. "
-                + $"If not, volumes were replaced by older copies. {rejoin}. "
-                + (isAuto ? $"Otherwise {Recover()} to get the archive's writes back, or {Recover(" --without-archive")} to accept their loss"
-                    : "Otherwise get the archive's writes back with \"etcdutl archive restore\", or use another --archive to accept their loss"),
+            HistoryFault.BehindArchive => $"Volumes were replaced by older copies, or a copy of this cluster has written to its archive. {rejoin}. "
+                + $"Otherwise, to get the archive's writes back, {(isAuto ? Recover() : "use \"etcdutl archive restore\"")}; "
+                + $"to accept their loss, {(isAuto ? Recover(" --without-archive") : Force("the member with the newest data"))}",
             _ => $"This member has taken nothing from the other history, and may have the last copy of some writes: back it up. {rejoin}. "
                 + $"To continue with its data instead, stop all other members and delete theirs; then {(isAuto ? Recover(" --without-archive") : Force("this member"))}",
         };

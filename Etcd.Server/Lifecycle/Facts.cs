@@ -38,6 +38,9 @@ internal sealed record StoredFacts(Verdict? Verdict, bool HasSpentForce) : Facts
     /// <summary>All that peers with data have replied to a forced start so far.</summary>
     public IReadOnlyList<FirstStartReply> WithData { get; init; } = [];
 
+    /// <summary>What the listed peers have reported to a forced start without --auto-bootstrap.</summary>
+    public IReadOnlyList<Sighting> Peers { get; init; } = [];
+
     /// <summary>How many peers were asked.</summary>
     public int Others { get; init; }
 

@@ -80,18 +80,20 @@ internal static class LifecycleRules
 
     private static Decision ResumeOrForce(ServerOptions flags, StoredFacts facts)
     {
-        string? refusal = flags is { ForceNewCluster: true, AutoBootstrap: true } ? ObjectionToForce(facts) : null;
-        if (flags.ForceNewCluster && refusal is null)
-            return flags.AutoBootstrap && !facts.HasListened ? new(NextStep.Wait) : Resume with { Forces = true };
-
-        // An operator who changes the archive has given up its writes. One who leaves out the flag may have forgotten it.
-        bool holds = facts.Verdict is { } verdict
-            && (verdict.Fault != HistoryFault.BehindArchive || flags.Archive.Name.Length == 0 || verdict.Archive == Verdict.ArchiveOf(flags));
-        return new(holds ? NextStep.Withdraw : NextStep.Resume, refusal ?? "");
+        string? refusal = !flags.ForceNewCluster ? null : flags.AutoBootstrap ? ObjectionToSharedForce(facts) : ObjectionToForce(flags, facts);
+        return !flags.ForceNewCluster || refusal is not null ? new(facts.Verdict is null ? NextStep.Resume : NextStep.Withdraw, refusal ?? "")
+            : facts.HasListened ? Resume with { Forces = true }
+            : new(NextStep.Wait);
     }
 
+    /// <summary>Peers withdraw when they reach a forced member. A copy at another URL is no danger to them.</summary>
+    private static string? ObjectionToForce(ServerOptions flags, StoredFacts facts) =>
+        facts.Peers.FirstOrDefault(s => s.Report is { HasQuorum: true } report && report.HasMemberAt(InitialCluster.Advertised(flags))) is { } serving
+            ? $"a quorum responds at {serving.Name}. To replace its data, stop the other members first"
+            : null;
+
     /// <summary>With --auto-bootstrap, all members share their flags. So the flag acts at most once, and not while there could be a quorum.</summary>
-    private static string? ObjectionToForce(StoredFacts facts)
+    private static string? ObjectionToSharedForce(StoredFacts facts)
     {
         static string[] Names(IEnumerable<FirstStartReply> replies) => [.. replies.Select(static r => r.From.Name).Distinct().Order(StringComparer.Ordinal)];
 

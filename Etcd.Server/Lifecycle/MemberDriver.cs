@@ -17,7 +17,6 @@ internal sealed class MemberDriver(LifecycleParts parts, ProcessStatus status, I
 {
     // Requests that are still pending after this wait for something remote: a quorum, or a leader that may never come.
     private static readonly TimeSpan AnswerTimeout = TimeSpan.FromMilliseconds(300);
-    private static readonly TimeSpan ForcedPause = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(500);
 
     // A verdict that the disk has not taken yet.
@@ -71,22 +70,21 @@ internal sealed class MemberDriver(LifecycleParts parts, ProcessStatus status, I
         if (Options.AutoBootstrap)
             await ports.ListenAsync();
 
-        Decision decision = await StayLiveAsync(DecideOnDataAsync(stored, survey, end));
+        Decision decision = await StayLiveAsync(DecideOnDataAsync(stored, survey));
         if (decision.Step == NextStep.Withdraw)
             return await WithdrawAsync(stored.Verdict!, survey, end);
 
         return await RunMemberAsync(ClusterBootstrap.ForMemberWithData(Options) with { IsForceRefused = !decision.Forces }, survey, end);
     }
 
-    private async Task<Decision> DecideOnDataAsync(StoredFacts stored, PeerSurvey survey, CancellationToken end)
+    private async Task<Decision> DecideOnDataAsync(StoredFacts stored, PeerSurvey survey)
     {
         // The flag must not overrule what the process has learned since it started.
         ServerOptions flags = _hasRun ? Options with { ForceNewCluster = false } : Options;
         Decision decision;
         while ((decision = parts.Rules(flags, stored)).Step == NextStep.Wait)
         {
-            status.Show(MemberState.Starting, PeerSurvey.AnswerAsForced);
-            await Task.Delay(ForcedPause, parts.Clock, end);
+            status.Show(MemberState.Starting, Options.AutoBootstrap ? PeerSurvey.AnswerAsForced : null);
             stored = await survey.BeforeForcingAsync(stored);
         }
 
@@ -207,7 +205,7 @@ internal sealed class MemberDriver(LifecycleParts parts, ProcessStatus status, I
         switch (failure)
         {
             case WrongHistoryException proof:
-                _unsaved = new Verdict(proof.Fault, proof.Message, member.MemberId, member.ClusterId, Verdict.ArchiveOf(Options));
+                _unsaved = new Verdict(proof.Fault, proof.Message, member.MemberId, member.ClusterId);
                 if (TrySaveVerdict() is { } error)
                     LifecycleLog.VerdictNotSaved(parts.Log, proof.Message, error);
 

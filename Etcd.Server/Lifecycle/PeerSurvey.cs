@@ -19,6 +19,7 @@ internal sealed class PeerSurvey(LifecycleParts parts, ProcessStatus status, Can
 
     // A question needs an ID, and the member has not read its own yet.
     private static readonly MemberId Nobody = new(ulong.MaxValue);
+    private static readonly TimeSpan ForcedPause = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan QuorumTimeout = TimeSpan.FromSeconds(10);
 
     private readonly long _began = parts.Clock.GetTimestamp();
@@ -35,6 +36,10 @@ internal sealed class PeerSurvey(LifecycleParts parts, ProcessStatus status, Can
     /// <summary>Adds a round of replies. The URLs in the member's own data may be those of a copy's original, so they are not asked.</summary>
     public async Task<StoredFacts> BeforeForcingAsync(StoredFacts facts)
     {
+        if (!parts.Options.AutoBootstrap)
+            return facts with { Peers = await SightAsync(status.Listed), HasListened = true };
+
+        await Task.Delay(ForcedPause, parts.Clock, cancellation);
         FirstStartReply[] replies = await AskAllAsync(Nobody);
         return facts with
         {

@@ -1,6 +1,3 @@
-using System.IO.Hashing;
-using System.Text;
-using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Peers;
 using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
@@ -12,8 +9,7 @@ namespace Etcd.Server.Lifecycle;
 /// <param name="Evidence">The proof, for the operator.</param>
 /// <param name="Member">The member's ID; none if release 0.2.0 has stored the verdict.</param>
 /// <param name="Cluster">Its cluster.</param>
-/// <param name="Archive">Its <see cref="ArchiveOf"/> at that time.</param>
-internal sealed record Verdict(HistoryFault Fault, string Evidence, MemberId Member = default, ulong Cluster = 0, string Archive = "")
+internal sealed record Verdict(HistoryFault Fault, string Evidence, MemberId Member = default, ulong Cluster = 0)
 {
     public MemberState State => Fault switch
     {
@@ -22,22 +18,18 @@ internal sealed record Verdict(HistoryFault Fault, string Evidence, MemberId Mem
         _ => MemberState.RolledBack,
     };
 
-    /// <summary>One word that stands for the value of --archive.</summary>
-    public static string ArchiveOf(ServerOptions options) =>
-        $"{XxHash32.HashToUInt32(Encoding.UTF8.GetBytes(Path.TrimEndingDirectorySeparator(options.Archive.Name))):x}";
-
     /// <summary>A kind that this release does not know counts as diverged.</summary>
     public static Verdict Parse(string text)
     {
         static HistoryFault FaultOf(string name) => Enum.TryParse(name, out HistoryFault fault) ? fault : HistoryFault.Diverged;
 
-        return text.Split(' ', 3) is [_, var details, var evidence] && details.Split(':') is [var kind, var id, var clusterId, var archive, ..]
+        return text.Split(' ', 3) is [_, var details, var evidence] && details.Split(':') is [var kind, var id, var clusterId, ..]
             && PeerIdentity.TryParseId(id, out MemberId member) && PeerIdentity.TryParseId(clusterId, out MemberId cluster)
-                ? new(FaultOf(kind), evidence, member, cluster.Value, archive)
+                ? new(FaultOf(kind), evidence, member, cluster.Value)
                 : new(FaultOf(text.Split(' ')[0]), text.Split(' ', 2)[^1]);
     }
 
     /// <summary>The first word is for release 0.2.0, which knows only those two kinds, and would serve despite any other.</summary>
     public string Format() =>
-        $"{(Fault == HistoryFault.RolledBack ? Fault : HistoryFault.Diverged)} {Fault}:{Member}:{Cluster:x}:{Archive} {Evidence.ReplaceLineEndings(" ")}";
+        $"{(Fault == HistoryFault.RolledBack ? Fault : HistoryFault.Diverged)} {Fault}:{Member}:{Cluster:x} {Evidence.ReplaceLineEndings(" ")}";
 }

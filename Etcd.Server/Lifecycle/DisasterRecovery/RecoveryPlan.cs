@@ -68,8 +68,8 @@ internal sealed record RecoveryPlan(Sighting First, RecoveryOrder Order)
     public static RecoveryPlan Of(IReadOnlyList<Sighting> members, ArchiveEnd? archive, long to, ulong newMember)
     {
         Sighting[] survivors = Survivors(members);
-        // Whatever a member has written since it was rolled back, the archive is newer. A removed member's data is the last resort.
-        Sighting? newest = archive is not null ? survivors.FirstOrDefault(static s => !s.Report!.IsBehindArchive)
+        // A removed member's data is the last resort.
+        Sighting? newest = archive is not null ? survivors.FirstOrDefault(s => !IsRefuted(s.Report!, archive, survivors))
             : survivors.FirstOrDefault()
                 ?? members.Where(static s => s.Report is { Condition: MemberState.Removed, Index: > 0 }).MaxBy(static s => (s.Report!.Term, s.Report.Index));
         // Terms and indexes do not rank two histories.
@@ -107,6 +107,11 @@ internal sealed record RecoveryPlan(Sighting First, RecoveryOrder Order)
         Sighting first = members.Where(static s => s.Report is not null).MinBy(static s => s.Report!.Condition != MemberState.Waiting)!;
         return new RecoveryPlan(first, archive!.AsSource(order, to));
     }
+
+    /// <summary>Whatever members have written since they were rolled back, the archive is newer. A follower may still hold such entries unapplied.</summary>
+    private static bool IsRefuted(MemberReport survivor, ArchiveEnd archive, Sighting[] survivors) => survivor.IsBehindArchive
+        || (survivor.Condition == MemberState.Running && survivor.Index - survivor.Unapplied < archive.Timeline.LastIndex.Value
+            && survivors.Any(static s => s.Report!.IsBehindArchive));
 
     /// <summary>The archive has only committed entries. A log has them all if it is as long, and does not end in an earlier term.</summary>
     private static bool IsNewer(ArchiveEnd archive, MemberReport survivor) =>

@@ -32,7 +32,7 @@ public sealed class ArchiveEvidenceTests : IAsyncDisposable
 
         // They open their ports before they have a leader, as members do that start one after the other.
         Array.ForEach(Deployment.All, i => _cluster.Launch(i, "--wait-cluster-ready-timeout=100ms"));
-        await _cluster.RequireWithdrawalAsync("rolled_back", Deployment.All);
+        await _cluster.RequireMostWithdrawAsync("rolled_back");
         Assert.Contains(remedy, (await _cluster.DiagnoseAsync()).Commands("wrong-history"));
         string archive = Archive.Split('=', 2)[1];
         Directory.Move(archive, archive + ".unmounted");
@@ -58,8 +58,7 @@ public sealed class ArchiveEvidenceTests : IAsyncDisposable
     [Theory]
     [InlineData("--force-new-cluster")]
     [InlineData("--force-new-cluster --archive=")]
-    [InlineData(null)]
-    public async Task A_rolled_back_sole_member_exits_until_it_is_forced_or_has_another_archive(string? force)
+    public async Task A_rolled_back_sole_member_exits_until_it_is_forced(string force)
     {
         _cluster.Flags = [$"--initial-cluster=m0={_cluster.PeerUrl(0)}", Archive];
         await RollBackAsync(0);
@@ -73,12 +72,15 @@ public sealed class ArchiveEvidenceTests : IAsyncDisposable
         Assert.Equal(1, (await refusing.WaitForExitAsync(Cancel)).ExitCode);
         await _cluster.KillAsync(0);
 
-        _cluster.Launch(0, force?.Split(' ') ?? [Archive + "2"]);
+        Assert.Equal(1, (await _cluster.Launch(0, Archive + "-mistyped").WaitForExitAsync(Cancel)).ExitCode);
+        await _cluster.KillAsync(0);
+
+        _cluster.Launch(0, force.Split(' '));
         await _cluster.PutAsync(0, "other", 1);
         await _cluster.StopAsync(0);
 
         // The loss stays accepted without --force-new-cluster.
-        _cluster.Launch(0, force is null ? Archive + "2" : Archive);
+        _cluster.Launch(0);
         Assert.Equal((3, 0, 1), (await _cluster.CountAsync(0, "early"), await _cluster.CountAsync(0, "late"), await _cluster.CountAsync(0, "other")));
     }
 

@@ -30,6 +30,18 @@ internal static class DeploymentChecks
         Assert.Null(await cluster.PageAsync(i, "readyz"));
     }));
 
+    /// <summary>As <see cref="RequireWithdrawalAsync"/>, for proof that takes a quorum: the last member cannot tell it from a lag.</summary>
+    public static async Task RequireMostWithdrawAsync(this Deployment cluster, string state)
+    {
+        await cluster.WaitUntilAsync(state, async () =>
+        {
+            bool[] areIdle = await Task.WhenAll(Deployment.All.Select(async i => await cluster.HasMetricAsync(i, LineOf(state))));
+            await Task.WhenAll(Deployment.All.Select(cluster.RequireNoWriteAsync));
+            return areIdle.Count(true) > areIdle.Length / 2;
+        });
+        Assert.All(await Task.WhenAll(Deployment.All.Select(async i => await cluster.PageAsync(i, "readyz"))), Assert.Null);
+    }
+
     public static async Task RequireNoWriteAsync(this Deployment cluster, int member)
     {
         using var channel = GrpcChannel.ForAddress(cluster.ClientUrl(member));
@@ -40,10 +52,8 @@ internal static class DeploymentChecks
 
     public static async Task RequireRecoveryAsync(this Deployment cluster, params string[] flags)
     {
-        // On a busy machine a member may respond too late. The command then refuses, and changes nothing.
-        CommandResult result = null!;
-        await UntilAsync(
-            async () => (result = await cluster.RecoverAsync([.. flags, "--yes"])).ExitCode == 0, "a recovery", () => result.ToString());
+        CommandResult result = await cluster.RecoverAsync([.. flags, "--yes"]);
+        Assert.True(result.ExitCode == 0, result.ToString());
     }
 
     public static async Task<Report> DiagnoseAsync(this Deployment cluster) => new(await CtlProgram.Own.RunAsync(

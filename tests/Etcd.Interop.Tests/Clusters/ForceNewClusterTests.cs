@@ -57,6 +57,23 @@ public sealed class ForceNewClusterTests
         Assert.Equal(2, (await ListAsync(fresh)).Members.Count);
     }
 
+    [Fact]
+    public async Task The_flag_is_refused_while_the_other_members_serve()
+    {
+        await using var cluster = ServerCluster.Create(ServerProgram.Tested, [.. MemberPlace.OnLoopback(3)], "--unsafe-no-fsync");
+        await cluster.StartAsync(Token);
+        ClusterMember leader = await cluster.WaitForLeaderAsync(Token), forced = cluster.Members.First(m => m != leader);
+        await forced.KillAsync(Token);
+        await Load.PutAsync(cluster, "k", Keys, Token, [leader]);
+
+        forced.Flags = [.. forced.Flags, "--force-new-cluster"];
+        await forced.StartAsync(Token);
+
+        await forced.Process.WaitForLineAsync("refused --force-new-cluster", Token);
+        Assert.Equal(3, (await ListAsync(forced)).Members.Count);
+        await Load.RequireAsync(forced, "k", Keys, Token);
+    }
+
     /// <summary>docs/members.md says which one to keep.</summary>
     [Fact]
     public async Task Of_two_that_are_left_the_newer_log_has_all_that_was_acknowledged()

@@ -111,10 +111,10 @@ public sealed class ClusterTests
         await RefusedAsync(EtcdErrors.MemberBadUrls, () => follower.Cluster.MemberUpdate(
             new MemberUpdateRequest { ID = removed.Members[0].ID }, new TestCall(Cancel)));
 
-        // With its data it is told again; without, it is no member of this cluster.
+        // It remembers its removal.
         await cluster.KillAsync("m4");
-        RunningMember again = await cluster.StartAsync("m4", InitialClusterState.Existing);
-        await again.Member.Removed.WaitAsync(Patience, Cancel);
+        Exception exit = await Assert.ThrowsAsync<InvalidOperationException>(() => cluster.StartAsync("m4", InitialClusterState.Existing));
+        Assert.Equal("m4 has exited with 0", exit.Message);
         Assert.Equal("w", await follower.GetAsync("k"));
     }
 

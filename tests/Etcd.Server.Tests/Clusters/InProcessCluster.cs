@@ -83,10 +83,12 @@ internal sealed class InProcessCluster : IAsyncDisposable
         });
         var ports = new MemberPorts(options, NullLoggerFactory.Instance, Log) { IsEmbedded = true, Clock = Clock };
         var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellation ?? Cancel);
-        Task process = Task.Run(() => ports.RunAsync(stop.Token), CancellationToken.None);
+        Task<int> process = Task.Run(() => ports.RunAsync(stop.Token), CancellationToken.None);
         await await Task.WhenAny(ports.Started, process);
         stop.Token.ThrowIfCancellationRequested();
-        Assert.True(ports.Started.IsCompleted, $"{name} has exited");
+        if (!ports.Started.IsCompleted)
+            throw new InvalidOperationException($"{name} has exited with {await process}");
+
         var running = new RunningMember(name, await ports.Started, ports.Peers!, process, stop);
         lock (Running)
             Running[name] = running;

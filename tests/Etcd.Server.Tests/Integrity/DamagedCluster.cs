@@ -1,4 +1,5 @@
 using System.Globalization;
+using Etcd.Protocol.Errors;
 using Etcd.Protocol.Etcdserverpb;
 using Etcd.Server.Commands;
 using Etcd.Server.Raft;
@@ -148,7 +149,7 @@ internal static class DamagedCluster
         {
             return !reader.Stored.IsEmpty;
         }
-        catch (ObjectDisposedException)
+        catch (EtcdErrorException e) when (e.Error == EtcdErrors.Stopped)
         {
             return false;
         }

@@ -52,16 +52,13 @@ public sealed class LifecycleRulesTests
         Assert.Empty(Judge(Flags(true), Report(1, Founded, 1, 2, 3) with { Condition = MemberState.Starting }, Report(4, Continued, 1, 2, 3, 4)));
 
     [Theory]
-    [InlineData("BehindArchive", "/archive/", "Withdraw")]
-    [InlineData("BehindArchive", "", "Withdraw")]
-    [InlineData("BehindArchive", "/other", "Resume")]
-    [InlineData("Diverged", "/other", "Withdraw")]
-    public void Another_archive_lifts_only_the_verdict_of_the_last(string fault, string archive, string step)
+    [InlineData("BehindArchive", "RolledBack")]
+    [InlineData("Removed", "Removed")]
+    public void A_stored_verdict_keeps_its_kind(string fault, string state)
     {
-        var verdict = new Verdict(Enum.Parse<HistoryFault>(fault), "a: b", new MemberId(1), 7, Verdict.ArchiveOf(new() { Archive = new("/archive", "") }));
+        var verdict = new Verdict(Enum.Parse<HistoryFault>(fault), "a: b", new MemberId(1), 7);
 
-        Assert.Equal(verdict, Verdict.Parse(verdict.Format()));
-        Assert.Equal(step, $"{LifecycleRules.Decide(new() { Archive = new(archive, "") }, new StoredFacts(verdict, HasSpentForce: false)).Step}");
+        Assert.Equal((verdict, state), (Verdict.Parse(verdict.Format()), $"{verdict.State}"));
     }
 
     [Fact]

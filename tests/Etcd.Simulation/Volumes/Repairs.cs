@@ -91,14 +91,6 @@ internal sealed class Repairs(VolumeCluster cluster, Deployment deployment)
     private void Force()
     {
         Array.ForEach(Hosts, static host => host.HoldDown());
-        if (Hosts.All(static host => Says(host.Advice, "give all members another --archive")))
-        {
-            cluster.Hosts.ForEach(static host => host.Flags = host.Flags with { Archive = new(host.Flags.Archive.Name + "+", "") });
-            Array.ForEach(Hosts, static host => host.Advice = "");
-            Array.ForEach(Hosts, static host => host.Start());
-            return;
-        }
-
         foreach (Host newest in Hosts.Where(static host => host.Facts.Log.Last > 0).OrderByDescending(static host => host.Facts.Log.Last))
         {
             newest.Flags = newest.Flags with { ForceNewCluster = true };

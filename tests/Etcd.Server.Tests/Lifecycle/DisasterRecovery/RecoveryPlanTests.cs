@@ -46,6 +46,9 @@ public sealed class RecoveryPlanTests
         behind = behind with { Report = behind.Report! with { Condition = MemberState.RolledBack, IsBehindArchive = true } };
 
         Assert.NotNull(RecoveryPlan.Of([behind], Archive(2, 60), to: 0, newMember: 9).Order.Timeline);
+        Sighting other = Running(2, 3, 62), follower = other with { Report = other.Report! with { Unapplied = 5 } };
+        Assert.NotNull(RecoveryPlan.Of([behind, follower], Archive(2, 60), to: 0, newMember: 9).Order.Timeline);
+        Assert.Null(RecoveryPlan.Of([behind, other], Archive(2, 60), to: 0, newMember: 9).Order.Timeline);
     }
 
     [Fact]
