@@ -108,7 +108,6 @@ internal sealed partial class EtcdMember
         _meter.Dispose();
         (_auth.Tokens as IDisposable)?.Dispose();
         _leadership.Dispose();
-        _replacement.Dispose();
         _stopping.Dispose();
     }
 

@@ -29,6 +29,9 @@ internal sealed record Lineage(TimelineName Id, IReadOnlyList<Timeline> Timeline
     /// <summary>The latest time in its names that is not after a limit.</summary>
     public long LastSecondUpTo(long limit) => Timelines.Max(t => t.LastSecondUpTo(limit));
 
+    /// <summary>Whether it begins behind another's end. A new member that leads after a gap in the archive cannot tell its lineage, and begins one.</summary>
+    public bool Follows(Lineage earlier) => !IsFork && Follows(Timelines[0], earlier.Current);
+
     /// <summary>Groups timelines into lineages, oldest first.</summary>
     public static IReadOnlyList<Lineage> Of(IEnumerable<Timeline> timelines)
     {

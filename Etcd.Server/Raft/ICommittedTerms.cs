@@ -11,6 +11,6 @@ internal interface ICommittedTerms
     /// <summary>Adds the entries of a snapshot, as its <see cref="Snapshot.SenderTerms"/> describe them.</summary>
     void AddSnapshot(Snapshot snapshot);
 
-    /// <summary>How far a peer with the same history had committed when it last connected; zero if unknown.</summary>
-    LogIndex CommittedAt(MemberId peer);
+    /// <summary>The newest terms that a peer with the same history had committed when it last connected, oldest first.</summary>
+    TermSpan[] CommittedAt(MemberId peer);
 }

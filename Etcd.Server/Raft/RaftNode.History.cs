@@ -29,13 +29,46 @@ internal sealed partial class RaftNode
             : message.Type == MessageType.Heartbeat && (index > _log.Last || differs) ? HistoryFault.RolledBack
             : null;
 
+        if (fault is null && FindTwinTerm(message.From) is { } twin)
+            (fault, index) = (HistoryFault.Diverged, twin.First);
+
         // A change that is not applied yet may remove the sender, as after a forced start.
         if (fault is null || _options.Terms is null || _log.HasUnappliedConfChange())
             return fault is null;
 
         throw new WrongHistoryException(fault.Value, fault == HistoryFault.Diverged
-            ? $"member {Id} has committed another entry at index {index} than the leader {message.From} has"
+            ? $"member {Id} has another history at index {index} than the leader {message.From} has"
             : $"member {Id} has acknowledged entry {index} to the leader {message.From}, but no longer has it");
+    }
+
+    /// <summary>
+    /// Rolled-back members may elect a second leader for a term. Raft would take its entries for the first one's, and commit them. Terms whose
+    /// first two entries are committed here were compared when the leader connected.
+    /// </summary>
+    private TermSpan? FindTwinTerm(MemberId leader)
+    {
+        if (_options.Terms is null || _log.Last == _log.Committed || (_log.Committed.Value > 0 && _log.Matches(new(_log.Committed.Value - 1), _log.LastTerm)))
+            return null;
+
+        TermSpan before = default;
+        foreach (TermSpan span in _options.Terms.CommittedAt(leader))
+        {
+            if (span.Last > _log.Committed && _log.FindConflict(_log.Last, span.Term) is var (end, term) && term == span.Term && end >= span.First)
+            {
+                bool hasSecond = span.Fingerprint != 0 && end > span.First && span.First >= _log.Committed;
+                if (Differs(before.Last, before.Term) || Differs(span.First, term)
+                    || (hasSecond && TermSpan.FingerprintOf(_log.Slice(span.First.Next, 0, out _, out _).Span[0]) != span.Fingerprint))
+                {
+                    return span;
+                }
+            }
+
+            before = span;
+        }
+
+        return null;
+
+        bool Differs(LogIndex index, Term term) => index > _log.Committed && !_log.Matches(index, term);
     }
 
     private (LogIndex Index, Term Term) LastCommittedOf(in Message append)
@@ -52,7 +85,7 @@ internal sealed partial class RaftNode
     {
         for (int i = 0; _options.Terms is { } terms && i < _members.Count; i++)
         {
-            if (terms.CommittedAt(_members[i].Id) > _log.Last)
+            if (terms.CommittedAt(_members[i].Id) is [.., var newest] && newest.Last > _log.Last)
                 return _campaignsYielded++ < CampaignsYieldedMax;
         }
 

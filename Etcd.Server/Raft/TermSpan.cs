@@ -1,3 +1,4 @@
+using System.IO.Hashing;
 using Etcd.Server.Primitives;
 
 namespace Etcd.Server.Raft;
@@ -11,6 +12,8 @@ namespace Etcd.Server.Raft;
 /// </param>
 internal readonly record struct TermSpan(Term Term, LogIndex First, LogIndex Last, uint Fingerprint)
 {
+    public static uint FingerprintOf(in Entry second) => XxHash32.HashToUInt32(second.Data.Span);
+
     /// <summary>Whether no log can contain both.</summary>
     public bool Contradicts(in TermSpan other) =>
         Term < other.Term ? Last >= other.First

@@ -42,11 +42,22 @@ public sealed class WrongHistoryTests
         }));
 
     [Theory]
+    [InlineData(0, null)]
+    [InlineData(1, "Diverged")]
+    public void An_uncommitted_entry_from_a_second_leader_of_its_term_is_never_acknowledged(uint difference, string? fault)
+    {
+        uint own = TermSpan.FingerprintOf(Group.Entries(1, 1, 1, 2, 2).Last());
+        _terms.NoteCommitted(Group.Id(2), [new(new Term(2), new LogIndex(3), new LogIndex(9), own ^ difference)]);
+
+        Assert.Equal(fault, FaultOf(new Message { Type = MessageType.App, Index = new LogIndex(4), LogTerm = new Term(2) }));
+    }
+
+    [Theory]
     [InlineData(4, 1)]
     [InlineData(5, 11)]
     public void A_member_yields_ten_campaigns_to_a_peer_that_has_committed_more(ulong committedByPeer, int timeouts)
     {
-        _terms.NoteCommitted(Group.Id(3), new LogIndex(committedByPeer));
+        _terms.NoteCommitted(Group.Id(3), [new(new Term(2), new LogIndex(3), new LogIndex(committedByPeer), 0)]);
         int found = 0;
         for (; _raft.Role == RaftRole.Follower; found++)
             _raft.Step(new Message { Type = MessageType.Hup });

@@ -1,4 +1,3 @@
-using System.IO.Hashing;
 using Etcd.Server.Commands;
 using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
@@ -55,9 +54,10 @@ internal sealed class ArchiveCheck(ArchiveParts parts, ArchiveView view)
         if (_compared == (newest.Term, newest.Fingerprint, isConfirmed))
             return false;
 
-        // The cluster may have left the lineage to a copy, which this member need not have noticed yet.
-        Timeline end = own.Current;
-        bool?[] fits = [.. _listed.Where(l => l.Id == id || (l.IsFork && l.Id.Began > id.Began)).Select(l => Fits(l.Current, terms, applied))];
+        // The cluster may have begun another lineage, after a gap or to leave this one to a copy. This member need not have noticed that.
+        Lineage last = _listed.LastOrDefault(l => l.Follows(own) && l.Current.Conflict is null && parts.Knows(l.Id.Member)) ?? own;
+        Timeline end = last.Current;
+        bool?[] fits = [.. _listed.Where(l => l.Id == last.Id || (l.IsFork && l.Id.Began > id.Began)).Select(l => Fits(l.Current, terms, applied))];
         _compared = (newest.Term, newest.Fingerprint, isConfirmed);
         if (fits.Contains(true))
             return true;
@@ -80,7 +80,7 @@ internal sealed class ArchiveCheck(ArchiveParts parts, ArchiveView view)
         {
             // Both histories may have continued with the same term, at the same index.
             bool differs = EntryAt(timeline, shared.First.Next) is { } second
-                && (Contradicts(second) || (second.IsRequest() && shared.Fingerprint != 0 && shared.Fingerprint != XxHash32.HashToUInt32(second.Data.Span)));
+                && (Contradicts(second) || (second.IsRequest() && shared.Fingerprint != 0 && shared.Fingerprint != TermSpan.FingerprintOf(second)));
             if (differs || Contradicts(entry))
                 return false;
         }

@@ -1,4 +1,3 @@
-using System.IO.Hashing;
 using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
 
@@ -13,11 +12,12 @@ internal sealed class CommittedTerms(IEnumerable<TermSpan> known) : ICommittedTe
 {
     // An election per hour for seven years, in about 2 MB.
     private const int SpansMax = 65_536;
+    private const int PeersMax = 256;
 
     private static readonly Comparer<TermSpan> ByTerm = Comparer<TermSpan>.Create(static (a, b) => a.Term.Value.CompareTo(b.Term.Value));
 
     private readonly List<TermSpan> _spans = [.. known];
-    private readonly Dictionary<MemberId, LogIndex> _elsewhere = [];
+    private readonly Dictionary<MemberId, TermSpan[]> _elsewhere = [];
     private readonly Lock _gate = new();
 
     /// <summary>The newest spans, oldest first.</summary>
@@ -61,11 +61,16 @@ internal sealed class CommittedTerms(IEnumerable<TermSpan> known) : ICommittedTe
         return null;
     }
 
-    /// <summary>Notes how far a member with the same history has committed.</summary>
-    public void NoteCommitted(MemberId peer, LogIndex index)
+    /// <summary>Notes what a peer with the same history has committed. This member may not have applied that peer's addition yet.</summary>
+    public void NoteCommitted(MemberId peer, TermSpan[] newest)
     {
         lock (_gate)
-            _elsewhere[peer] = index;
+        {
+            if (_elsewhere.Count == PeersMax)
+                _elsewhere.Clear();
+
+            _elsewhere[peer] = newest;
+        }
     }
 
     /// <inheritdoc/>
@@ -90,10 +95,10 @@ internal sealed class CommittedTerms(IEnumerable<TermSpan> known) : ICommittedTe
     }
 
     /// <inheritdoc/>
-    public LogIndex CommittedAt(MemberId peer)
+    public TermSpan[] CommittedAt(MemberId peer)
     {
         lock (_gate)
-            return _elsewhere.GetValueOrDefault(peer);
+            return _elsewhere.GetValueOrDefault(peer, []);
     }
 
     private void Add(in Entry entry)
@@ -106,7 +111,7 @@ internal sealed class CommittedTerms(IEnumerable<TermSpan> known) : ICommittedTe
         {
             // Founders write their first configuration changes themselves, and etcd encodes those differently.
             bool isSecond = entry.Index == last.First.Next && (entry.Type == EntryType.Normal || entry.Term.Value > 1);
-            _spans[^1] = last with { Last = entry.Index, Fingerprint = isSecond ? XxHash32.HashToUInt32(entry.Data.Span) : last.Fingerprint };
+            _spans[^1] = last with { Last = entry.Index, Fingerprint = isSecond ? TermSpan.FingerprintOf(entry) : last.Fingerprint };
             return;
         }
 

@@ -86,11 +86,11 @@ internal sealed class HistoryCheck(MemberId self, CommittedTerms terms, ClusterS
         List<TermSpan> theirs = TermsFile.Parse(text);
         TermSpan? contradicted = terms.FindContradiction(theirs);
         bool agrees = contradicted is null && verdict is not [Refused, ..];
+        if (agrees)
+            terms.NoteCommitted(peer, [.. theirs.TakeLast(SpansSent)]);
+
         if (now.Find(peer) is null)
             return agrees;
-
-        if (agrees)
-            terms.NoteCommitted(peer, theirs is [.., var newest] ? newest.Last : default);
 
         lock (_gate)
         {

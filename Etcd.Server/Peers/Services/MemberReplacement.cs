@@ -18,8 +18,10 @@ namespace Etcd.Server.Peers.Services;
 /// <param name="peers">Tells which members are connected.</param>
 /// <param name="starts">Remembers the members that have started.</param>
 /// <param name="recovered">The last entry that this member knew to be committed when it started.</param>
+#pragma warning disable CA1001 // The semaphore has no handle, and a request may outlast the member.
 internal sealed class MemberReplacement(
-    MemberNode node, ClusterState cluster, MemberChanges changes, IPeerTransport peers, StartRecords starts, LogIndex recovered) : IDisposable
+    MemberNode node, ClusterState cluster, MemberChanges changes, IPeerTransport peers, StartRecords starts, LogIndex recovered)
+#pragma warning restore CA1001
 {
     private const string NoMajority = "of two members, the remaining one is not a majority";
 
@@ -92,9 +94,6 @@ internal sealed class MemberReplacement(
             // A full disk must not stop the start, and one member's record is enough.
         }
     }
-
-    /// <inheritdoc/>
-    public void Dispose() => _gate.Dispose();
 
     private async Task<Member> FindAsync(ReplacementRequest request, CancellationToken cancellation)
     {

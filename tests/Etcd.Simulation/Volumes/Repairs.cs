@@ -7,7 +7,8 @@ namespace Etcd.Simulation.Volumes;
 
 /// <summary>
 /// An operator who ends all faults, and then only does what the members' logs, <c>recover</c> and <c>diagnose</c> say, until the cluster is
-/// healthy. The first two are read as text. Of <c>diagnose</c>, the advice for a lost quorum and for a member that is down is modeled.
+/// healthy. The first two are read as text. Of <c>diagnose</c>, the advice for a lost quorum, a member that is down, and one of
+/// another cluster is modeled.
 /// </summary>
 internal sealed class Repairs(VolumeCluster cluster, Deployment deployment)
 {
@@ -48,11 +49,15 @@ internal sealed class Repairs(VolumeCluster cluster, Deployment deployment)
 
     private void Rejoin(Host serving, Host[] others)
     {
+        ulong id = serving.Process!.Serving!.ClusterId;
         deployment.Remove(serving, member => Hosts.All(host => host.Url != member.PeerUrls[0]));
         if (cluster.Flags.AutoBootstrap)
         {
-            foreach (Host host in others.Where(static host => host.Process is { IsWithdrawn: true } && Says(host.Advice, "restart this one with an empty data directory")))
+            foreach (Host host in others.Where(host => host.Process?.Serving is { } member ? member.ClusterId != id
+                : host.Process is { IsWithdrawn: true } && Says(host.Advice, "restart this one with an empty data directory")))
+            {
                 host.Wipe();
+            }
 
             return;
         }
