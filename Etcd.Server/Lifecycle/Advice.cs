@@ -29,7 +29,8 @@ internal static class Advice
         {
             HistoryFault.Removed => $"{rejoin}. {rebuild}",
             HistoryFault.RolledBack => $"The data directory was replaced by an older copy, or has lost writes. {rejoin}. {rebuild}",
-            HistoryFault.BehindArchive => $"Volumes were replaced by older copies, or a copy of this cluster has written to its archive. {rejoin}. "
+            HistoryFault.BehindArchive => "If a copy of this cluster has written those entries, give it its own archive, and accept their loss. "
+                + $"If not, volumes were replaced by older copies. {rejoin}. "
                 + $"Otherwise, to get the archive's writes back, {(isAuto ? Recover() : "use \"etcdutl archive restore\"")}; "
                 + $"to accept their loss, {(isAuto ? Recover(" --without-archive") : Force("the member with the newest data"))}",
             _ => $"This member has taken nothing from the other history, and may have the last copy of some writes: back it up. {rejoin}. "

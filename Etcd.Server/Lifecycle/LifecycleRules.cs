@@ -87,10 +87,14 @@ internal static class LifecycleRules
     }
 
     /// <summary>Peers withdraw when they reach a forced member. A copy at another URL is no danger to them.</summary>
-    private static string? ObjectionToForce(ServerOptions flags, StoredFacts facts) =>
-        facts.Peers.FirstOrDefault(s => s.Report is { HasQuorum: true } report && report.HasMemberAt(InitialCluster.Advertised(flags))) is { } serving
-            ? $"a quorum responds at {serving.Name}. To replace its data, stop the other members first"
+    private static string? ObjectionToForce(ServerOptions flags, StoredFacts facts)
+    {
+        Sighting[] running = [.. facts.Peers.Where(s => s.Report is { Condition: MemberState.Running } report && report.HasMemberAt(InitialCluster.Advertised(flags)))];
+        // They may be electing a leader, if this member was theirs.
+        return running.Any(s => s.Report!.HasQuorum || running.Count(r => s.Report.Voters().Any(m => m.Id == r.Report!.Member)) > s.Report.Voters().Length / 2)
+            ? $"a quorum responds: {string.Join(", ", running.Select(static s => s.Name))}. To replace their data, stop them first"
             : null;
+    }
 
     /// <summary>With --auto-bootstrap, all members share their flags. So the flag acts at most once, and not while there could be a quorum.</summary>
     private static string? ObjectionToSharedForce(StoredFacts facts)

@@ -55,7 +55,7 @@ internal sealed class ArchiveCheck(ArchiveParts parts, ArchiveView view)
             return false;
 
         // The cluster may have begun another lineage, after a gap or to leave this one to a copy. This member need not have noticed that.
-        Lineage last = _listed.LastOrDefault(l => l.Follows(own) && l.Current.Conflict is null && parts.Knows(l.Id.Member)) ?? own;
+        Lineage last = _listed.LastOrDefault(l => l.Follows(own) && l.Current.Conflict is null && BeginsWithin(l.Timelines[0], terms)) ?? own;
         Timeline end = last.Current;
         bool?[] fits = [.. _listed.Where(l => l.Id == last.Id || (l.IsFork && l.Id.Began > id.Began)).Select(l => Fits(l.Current, terms, applied))];
         _compared = (newest.Term, newest.Fingerprint, isConfirmed);
@@ -72,6 +72,10 @@ internal sealed class ArchiveCheck(ArchiveParts parts, ArchiveView view)
 
         return false;
     }
+
+    /// <summary>Whether the member has committed the timeline's first entry, and no operator has chosen its data since.</summary>
+    private bool BeginsWithin(Timeline timeline, TermSpan[] terms) => timeline.Pieces is [var piece, ..] && EntryAt(timeline, piece.First) is { } first
+        && terms.Any(span => span.Term == first.Term && span.First <= first.Index && first.Index <= span.Last) && first.Term.Epoch == parts.Node.Term.Epoch;
 
     /// <returns>Whether the timeline has nothing against the member; null if it is longer than the member's log.</returns>
     private bool? Fits(Timeline timeline, TermSpan[] terms, LogIndex applied)

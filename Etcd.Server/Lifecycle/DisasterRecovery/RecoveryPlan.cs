@@ -111,7 +111,7 @@ internal sealed record RecoveryPlan(Sighting First, RecoveryOrder Order)
     /// <summary>Whatever members have written since they were rolled back, the archive is newer. A follower may still hold such entries unapplied.</summary>
     private static bool IsRefuted(MemberReport survivor, ArchiveEnd archive, Sighting[] survivors) => survivor.IsBehindArchive
         || (survivor.Condition == MemberState.Running && survivor.Index - survivor.Unapplied < archive.Timeline.LastIndex.Value
-            && survivors.Any(static s => s.Report!.IsBehindArchive));
+            && survivor.Term != archive.Term.Value && survivors.Any(static s => s.Report!.IsBehindArchive));
 
     /// <summary>The archive has only committed entries. A log has them all if it is as long, and does not end in an earlier term.</summary>
     private static bool IsNewer(ArchiveEnd archive, MemberReport survivor) =>

@@ -62,9 +62,9 @@ public sealed class ForceNewClusterTests
     {
         await using var cluster = ServerCluster.Create(ServerProgram.Tested, [.. MemberPlace.OnLoopback(3)], "--unsafe-no-fsync");
         await cluster.StartAsync(Token);
-        ClusterMember leader = await cluster.WaitForLeaderAsync(Token), forced = cluster.Members.First(m => m != leader);
+        ClusterMember forced = await cluster.WaitForLeaderAsync(Token);
+        await Load.PutAsync(cluster, "k", Keys, Token, [forced]);
         await forced.KillAsync(Token);
-        await Load.PutAsync(cluster, "k", Keys, Token, [leader]);
 
         forced.Flags = [.. forced.Flags, "--force-new-cluster"];
         await forced.StartAsync(Token);
