@@ -116,6 +116,9 @@ internal static partial class ConfigurationLog
     [LoggerMessage(63, LogLevel.Information, "This instance cannot take part in gradual rollouts: {Reason}.")]
     public static partial void NoRollouts(ILogger log, string reason);
 
+    [LoggerMessage(64, LogLevel.Warning, "{What} of the application has not returned for {Time} during a check. Changes are still applied.")]
+    public static partial void CheckHangs(ILogger log, string what, TimeSpan time);
+
     [LoggerMessage(70, LogLevel.Warning, "{Options} has an asynchronous validator. With ValidateEtcdConfiguration, only its Validate runs, never ValidateAsync.")]
     public static partial void AsyncValidator(ILogger log, string options);
 }

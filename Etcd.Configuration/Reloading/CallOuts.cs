@@ -5,7 +5,7 @@ namespace Etcd.Configuration.Reloading;
 
 /// <summary>
 /// Runs the application's code for a provider: listeners, validators, parsers and callbacks. No revision is applied meanwhile, so code that does not
-/// return is reported as such. One call at a time; any thread may ask about it.
+/// return is reported as such. One call at a time, apart from checks; any thread may ask about it.
 /// </summary>
 /// <param name="patience">How long a call may take before it counts as blocked.</param>
 /// <param name="clock">The clock.</param>
@@ -14,14 +14,20 @@ internal sealed class CallOuts(TimeSpan patience, TimeProvider clock, ILogger lo
 {
     private static readonly TimeSpan PatienceAtShutdown = TimeSpan.FromSeconds(1);
 
+    [ThreadStatic]
+    private static CallOuts? _checking;
+
     private readonly Lock _gate = new();
     private volatile Call? _current;
+
+    /// <summary>True inside <see cref="RunForCheck"/>.</summary>
+    public static bool IsChecking => _checking is not null;
 
     /// <summary>Called on a timer's thread when a call begins to count as blocked.</summary>
     public Action? OnBlocked { private get; set; }
 
     /// <summary>True inside a call: waiting for the provider would deadlock, and a listener already sees the new settings.</summary>
-    public bool IsOnThisThread => _current?.Thread == Thread.CurrentThread;
+    public bool IsOnThisThread => _current?.Thread == Thread.CurrentThread || _checking == this;
 
     public bool IsRunning => _current is not null;
 
@@ -51,6 +57,21 @@ internal sealed class CallOuts(TimeSpan patience, TimeProvider clock, ILogger lo
         {
             End(call);
             slow.Dispose();
+        }
+    }
+
+    /// <summary>Runs code for a check. Nothing but that check waits for it, so it never counts as blocked.</summary>
+    public T RunForCheck<T>(string what, Func<T> code)
+    {
+        using ITimer slow = clock.CreateTimer(_ => ConfigurationLog.CheckHangs(log, what, patience), null, patience, Timeout.InfiniteTimeSpan);
+        _checking = this;
+        try
+        {
+            return code();
+        }
+        finally
+        {
+            _checking = null;
         }
     }
 

@@ -14,6 +14,9 @@ internal sealed class CandidateTarget(ProviderContext context, StateMachine mach
 {
     private static readonly TimeSpan CommitReadTimeout = TimeSpan.FromSeconds(2);
 
+    // A check takes turns with reloads, for parsers that are not thread-safe. One that takes longer continues beside them.
+    private static readonly TimeSpan CheckTurn = TimeSpan.FromMilliseconds(500);
+
     public HostHealth? Health => State.Host.Health;
 
     private ReloadState State => machine.State;
@@ -22,17 +25,22 @@ internal sealed class CandidateTarget(ProviderContext context, StateMachine mach
 
     public async Task<(CandidateState? State, string? Reason)> CheckAsync(Candidate candidate, CancellationToken cancellation)
     {
+        Task<Attempt> trying;
         await machine.Gate.WaitAsync(cancellation).ConfigureAwait(false);
         try
         {
-            return State is { Host.IsAwaited: false, View: { } view }
-                ? (await factory.TryAsync(candidate, view, cancellation).ConfigureAwait(false)).Verdict
-                : default;
+            if (State is not { Host.IsAwaited: false, View: { } view })
+                return default;
+            SettingsFactory own = factory.ForCheck();
+            trying = Task.Run(() => own.TryAsync(candidate, view, cancellation), cancellation);
+            await ((Task)trying).WaitAsync(CheckTurn, context.Source.TimeProvider, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
         finally
         {
             machine.Gate.Release();
         }
+
+        return (await trying.WaitAsync(cancellation).ConfigureAwait(false)).Verdict;
     }
 
     public async Task<(CandidateState? State, string? Reason)> OfferAsync(Candidate candidate, Action? beforeUse, CancellationToken cancellation)

@@ -4,26 +4,37 @@ using Etcd.Configuration.Mapping;
 using Etcd.Configuration.Reading;
 using Etcd.Configuration.Rollouts;
 using Etcd.Configuration.Validation;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Etcd.Configuration.Reloading;
 
 /// <summary>Builds and validates the settings of views and candidates. It never changes the state. Callers hold the gate.</summary>
 internal sealed class SettingsFactory(ProviderContext context, StateMachine machine, OtherSources others)
 {
-    private readonly SettingsBuilder _builder = new(context.Selections, context.Source.MapName, context.Log);
+    public AsyncParsers Parsers { get; private init; } = new(context.Selections, context.Source);
 
-    public AsyncParsers Parsers { get; } = new(context.Selections, context.Source);
+    private SettingsBuilder Builder { get; init; } = new(context.Selections, context.Source.MapName, context.Log);
 
-    private ReloadState State => machine.State;
+    private ReloadState? Checked { get; init; }
+
+    private ReloadState State => Checked ?? machine.State;
 
     public static bool Fits(Candidate candidate, StoreView view) =>
         candidate.Changes.All(change => (view.Find(change.Key)?.ModRevision ?? 0) == change.BaseRevision);
+
+    /// <summary>A factory for one check of the current state, which needs no gate.</summary>
+    public SettingsFactory ForCheck() => new(context, machine, others)
+    {
+        Parsers = Parsers,
+        Builder = new(context.Selections, context.Source.MapName, NullLogger.Instance),
+        Checked = State,
+    };
 
     public Task<SettingsSnapshot> BuildAsync(StoreView view, CancellationToken cancellation) => BuildAsync(view, isCandidate: false, cancellation);
 
     public void RequireValid(SettingsSnapshot next, SettingsSnapshot previous)
     {
-        if (State.Host.BeforeUse is { } check && OptionsFailure.Blame(context.Validate(check, next), previous) is { } invalid)
+        if (State.Host.BeforeUse is { } check && OptionsFailure.Blame(Validate(check, next), previous) is { } invalid)
             throw invalid;
     }
 
@@ -78,9 +89,9 @@ internal sealed class SettingsFactory(ProviderContext context, StateMachine mach
     {
         SettingsSnapshot current = State.Settings;
         RequireValid(next, current);
-        if (State.Host.BeforeSave is not { } check || context.Validate(check, next) is not { Count: > 0 } failures)
+        if (State.Host.BeforeSave is not { } check || Validate(check, next) is not { Count: > 0 } failures)
             return;
-        IReadOnlyList<OptionsFailure> before = context.Validate(check, current);
+        IReadOnlyList<OptionsFailure> before = Validate(check, current);
         if (OptionsFailure.Blame(failures.Where(failure => !failure.Repeats(before, current)), current) is { } invalid)
             throw invalid;
     }
@@ -88,6 +99,11 @@ internal sealed class SettingsFactory(ProviderContext context, StateMachine mach
     private async Task<SettingsSnapshot> BuildAsync(StoreView view, bool isCandidate, CancellationToken cancellation)
     {
         ParsedValues parsed = await Parsers.ParseAsync(view, refreshes: false, keeps: !isCandidate, cancellation).ConfigureAwait(false);
-        return context.CallOuts.Run("A parser or MapName", () => _builder.Build(view, parsed, others.ReadFlags()));
+        return CallOut("A parser or MapName", () => Builder.Build(view, parsed, others.ReadFlags()));
     }
+
+    private IReadOnlyList<OptionsFailure> Validate(OptionsCheck check, SettingsSnapshot settings) =>
+        CallOut("A validator", () => check(context.Provider, settings));
+
+    private T CallOut<T>(string what, Func<T> code) => Checked is null ? context.CallOuts.Run(what, code) : context.CallOuts.RunForCheck(what, code);
 }

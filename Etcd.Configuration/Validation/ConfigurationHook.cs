@@ -1,4 +1,5 @@
 using Etcd.Configuration.Mapping;
+using Etcd.Configuration.Reloading;
 using Microsoft.Extensions.Configuration;
 
 namespace Etcd.Configuration.Validation;
@@ -33,7 +34,9 @@ internal sealed record ConfigurationHook(string Name, Func<EtcdValidationContext
         }
         catch (Exception e) when (e is not ObjectDisposedException)
         {
-            _timedOutAt = limit.IsCancellationRequested ? TimeProvider.System.GetTimestamp() : null;
+            // A check's values must not get a stored revision rejected.
+            if (!CallOuts.IsChecking)
+                _timedOutAt = limit.IsCancellationRequested ? TimeProvider.System.GetTimestamp() : null;
             string rule = limit.IsCancellationRequested ? $"the validator took longer than {Timeout}."
                 : BrokenRule.IsConversion(e) ? BrokenRule.Describe(e, [])
                 : $"the validator failed with {e.GetType()}.";

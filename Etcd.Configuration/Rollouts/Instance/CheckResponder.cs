@@ -15,6 +15,9 @@ internal sealed class CheckResponder(
     private const int ChecksMax = 32;
     private const int RefusalCharsMax = 4096;
 
+    // A validator that hangs keeps its thread. Further requests wait in the queue.
+    private const int RunningMax = 4;
+
     // Then the verdicts go, so that they do not weigh on the reports of ordinary changes.
     private static readonly TimeSpan IdleTime = TimeSpan.FromSeconds(10);
 
@@ -24,7 +27,7 @@ internal sealed class CheckResponder(
 
     // The layers whose requests it may not read. Also the lock for reporting.
     private readonly HashSet<string> _denied = [];
-    private CheckVerdict[] _verdicts = [];
+    private volatile CheckVerdict[] _verdicts = [];
 
     /// <summary>A folder's requests arrive on the watch of its candidates. Only a single key needs a watch of its own.</summary>
     public Task RunAsync(CancellationToken cancellation) =>
@@ -53,24 +56,35 @@ internal sealed class CheckResponder(
 
     private async Task RespondAsync(CancellationToken cancellation)
     {
+        List<(string Id, Task Task)> running = [];
         while (true)
         {
-            if (await NextAsync(cancellation).ConfigureAwait(false) is not { } request)
+            if (running.Count == RunningMax)
+                await Task.WhenAny(running.Select(static check => check.Task)).ConfigureAwait(false);
+            EtcdKeyValue? request = await NextAsync(mayHaveVerdicts: running.Count + _verdicts.Length > 0, cancellation).ConfigureAwait(false);
+            running.RemoveAll(static check => check.Task.IsCompleted);
+            if (request is null)
             {
                 Report(() => _verdicts = []);
             }
-            else if (Candidate.Parse(request, RolloutKeys.Check) is { Id.Length: <= 64 } part && !_verdicts.Any(known => known.Id == part.Id)
-                && await JudgeAsync(part, request.ModRevision, cancellation).ConfigureAwait(false) is { } verdict)
+            else if (Candidate.Parse(request, RolloutKeys.Check) is { Id.Length: <= 64 } part
+                && !running.Exists(check => check.Id == part.Id) && !_verdicts.Any(known => known.Id == part.Id))
             {
-                Report(() => _verdicts = [.. _verdicts.TakeLast(ChecksMax - 1), verdict]);
+                running.Add((part.Id, ReportVerdictAsync(part, request.ModRevision, cancellation)));
             }
         }
     }
 
-    /// <returns>Null if it has verdicts, and has been idle for a while.</returns>
-    private async Task<EtcdKeyValue?> NextAsync(CancellationToken cancellation)
+    private async Task ReportVerdictAsync(Candidate part, long revision, CancellationToken cancellation)
     {
-        using var idle = new CancellationTokenSource(_verdicts.Length == 0 ? Timeout.InfiniteTimeSpan : IdleTime, clock);
+        if (await JudgeAsync(part, revision, cancellation).ConfigureAwait(false) is { } verdict)
+            Report(() => _verdicts = [.. _verdicts.TakeLast(ChecksMax - 1), verdict]);
+    }
+
+    /// <returns>Null if it may have verdicts, and has been idle for a while.</returns>
+    private async Task<EtcdKeyValue?> NextAsync(bool mayHaveVerdicts, CancellationToken cancellation)
+    {
+        using var idle = new CancellationTokenSource(mayHaveVerdicts ? IdleTime : Timeout.InfiniteTimeSpan, clock);
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(idle.Token, cancellation);
         await ((Task)_requests.Reader.WaitToReadAsync(limit.Token).AsTask()).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         cancellation.ThrowIfCancellationRequested();

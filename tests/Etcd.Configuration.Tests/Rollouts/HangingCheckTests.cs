@@ -1,0 +1,59 @@
+using Microsoft.AspNetCore.Builder;
+using Microsoft.Extensions.DependencyInjection;
+using static Etcd.Configuration.Tests.Suites.RolloutSuite;
+
+namespace Etcd.Configuration.Tests.Rollouts;
+
+/// <summary>Goal: a check does not change what an instance runs, even if a validator hangs on its values.</summary>
+public sealed class HangingCheckTests(OurEtcd etcd) : ApplicationSuite(etcd)
+{
+    private EtcdSettingsStore Store => new(Client, Prefix);
+
+    [Fact]
+    public async Task A_hanging_check_holds_up_no_candidate_change_or_other_check()
+    {
+        var release = new TaskCompletionSource();
+        WebApplication app = await StartAsync(_ => release.Task, static source => source.StaleAfter = TimeSpan.FromSeconds(6));
+        Task<EtcdRolloutProgress> rollout =
+            Store.RollOutAsync(await ImportOfAsync(Store, "Color=blue"), "ann", null, new() { Bake = TimeSpan.FromDays(1) }, Token);
+        await UntilAsync(() => app.Configuration["Color"] == "blue");
+
+        Task<EtcdRolloutProgress> hanging = CheckAsync("Mode=hang");
+        await UntilAsync(() => Log.GetSnapshot().Any(static record => record.Message.Contains("has not returned", StringComparison.Ordinal)));
+
+        Assert.NotEqual(EtcdConfigurationState.Blocked, StatusOf(app).State);
+        Assert.Null(await ChangeAsync(app, ("Size", "2")));
+        Assert.Equal(EtcdRolloutPhase.Checked, (await CheckAsync("Mode=fast")).Phase);
+        Assert.Equal(("blue", "2", false), (app.Configuration["Color"], app.Configuration["Size"], hanging.IsCompleted));
+
+        release.SetResult();
+        Assert.Equal(EtcdRolloutPhase.Checked, (await hanging).Phase);
+        await Store.PromoteRolloutAsync(all: true, null, Token);
+        Assert.Equal(EtcdRolloutPhase.Committed, (await rollout).Phase);
+    }
+
+    [Fact]
+    [Trait("Category", "Slow")]
+    public async Task A_validator_that_timed_out_in_a_check_accepts_the_next_change()
+    {
+        WebApplication app = await StartAsync(static cancellation => Task.Delay(Timeout.Infinite, cancellation));
+
+        Assert.Contains("took longer", (await CheckAsync("Mode=hang")).AbortReason);
+
+        Assert.Null(await ChangeAsync(app, ("Size", "2")));
+    }
+
+    private async Task<EtcdRolloutProgress> CheckAsync(string text) =>
+        await Store.CheckAsync(await ImportOfAsync(Store, text), "ci", new() { CheckTimeout = TimeSpan.FromMinutes(2) }, Token);
+
+    private async Task<WebApplication> StartAsync(Func<CancellationToken, Task> hang, Action<EtcdConfigurationSource>? configure = null)
+    {
+        WebApplication app = Build(
+            b => b.Services.ValidateEtcdConfiguration(
+                "mode", context => context.Configuration["Mode"] == "hang" ? new ValueTask(hang(context.CancellationToken)) : default),
+            configure + (static source => source.ReportAs = "shop"));
+        await app.StartAsync(Token);
+        await UntilAsync(async () => (await Store.GetInstancesAsync(Token)).Count == 1);
+        return app;
+    }
+}
