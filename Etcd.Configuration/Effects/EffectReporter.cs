@@ -22,20 +22,11 @@ internal sealed class EffectReporter(StateMachine machine, ReadTracker reads, Ot
     public EffectsReport? DescribeStored() => Describe(fallback: (EffectsReport?)null, (state, contents, neighbors) =>
     {
         var judge = new EffectJudge(contents, reads, neighbors);
-        HashSet<EtcdKey> tried = [.. state.Running?.Candidate.Changes.Select(static change => new EtcdKey(change.Key)) ?? []];
-        var revisions = state.Settings.View!.Items.Where(static item => !BookkeepingKeys.Contains(item.Key)).ToDictionary(static item => item.Key, static item => item.ModRevision);
         Dictionary<string, Finding> listed = [];
         (long completeAfter, bool omitsDeletions, int unchanged) = (0, contents.OmitsDeletions, 0);
-        foreach ((EtcdKey key, Finding finding, bool isOld, long revision) in
-            from key in revisions.Keys.Union(contents.ByKey.Select(static same => same.Key))
-            let finding = tried.Contains(key) ? Finding.Unknown("a rollout's candidate is in use") : judge.Of(key)
-            where finding != Finding.InEffect
-            let isUrgent = finding.Effect == EtcdSettingEffect.NeedsRestart
-            let changedAt = contents.ChangedAt(key)
-            let revision = revisions.GetValueOrDefault(key)
-            orderby isUrgent descending, changedAt descending, revision descending, key
-            select (key, finding, changedAt == 0 && !isUrgent, revision))
+        foreach ((EtcdKey key, Finding finding, long changedAt, long revision) in FindNotInEffect(state, contents, judge))
         {
+            bool isOld = changedAt == 0 && finding.Effect != EtcdSettingEffect.NeedsRestart;
             if (listed.Count < KeysMax && (!isOld || ++unchanged <= UnchangedKeysMax))
                 listed[key.ToString()] = judge.WithNearestName(key, finding);
             else
@@ -69,6 +60,28 @@ internal sealed class EffectReporter(StateMachine machine, ReadTracker reads, Ot
         };
     });
 
+    /// <summary>First the keys that wait for a restart, then the newest.</summary>
+    private static List<KeyFinding> FindNotInEffect(ReloadState state, KeyContents contents, EffectJudge judge)
+    {
+        HashSet<EtcdKey>? tried = state.Running?.Candidate.Changes.Select(static change => new EtcdKey(change.Key)).ToHashSet();
+        var revisions = new Dictionary<EtcdKey, long>(contents.Keys.Count);
+        foreach (EtcdKey key in contents.Keys)
+            revisions[key] = 0;
+        foreach (EtcdKeyValue item in state.Settings.View!.Items.Where(static item => !BookkeepingKeys.Contains(item.Key)))
+            revisions[item.Key] = item.ModRevision;
+
+        List<KeyFinding> found = [];
+        foreach ((EtcdKey key, long revision) in revisions)
+        {
+            Finding finding = tried?.Contains(key) == true ? Finding.Unknown("a rollout's candidate is in use") : judge.Of(key);
+            if (finding != Finding.InEffect)
+                found.Add(new(key, finding, contents.ChangedAt(key), revision));
+        }
+
+        found.Sort(static (a, b) => b.Rank.CompareTo(a.Rank) is not 0 and int order ? order : a.Key.CompareTo(b.Key));
+        return found;
+    }
+
     private T Describe<T>(T fallback, Func<ReloadState, KeyContents, Neighbors, T> describe)
     {
         using var own = OwnReads.Begin();
@@ -89,5 +102,10 @@ internal sealed class EffectReporter(StateMachine machine, ReadTracker reads, Ot
             ConfigurationLog.LoadAttemptFailed(log, e);
             return fallback;
         }
+    }
+
+    private sealed record KeyFinding(EtcdKey Key, Finding Finding, long ChangedAt, long Revision)
+    {
+        public (bool, long, long) Rank => (Finding.Effect == EtcdSettingEffect.NeedsRestart, ChangedAt, Revision);
     }
 }

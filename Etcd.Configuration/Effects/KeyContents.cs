@@ -12,12 +12,12 @@ namespace Etcd.Configuration.Effects;
 /// <param name="IsDeleted">Whether the key no longer has it.</param>
 internal sealed record Content(string Name, string? Value, string[] VisibleAs, long ChangedAt, long ShownAt, bool IsDeleted = false);
 
-/// <summary>The settings of each key, and when they changed. Immutable.</summary>
+/// <summary>The settings of each key, and when they changed. Immutable, and shares unchanged keys with the earlier contents.</summary>
 internal sealed class KeyContents
 {
     private const int DeletedMax = 1_024;
 
-    private readonly Dictionary<(EtcdKey Key, string Name), Content> _all = [];
+    private readonly Dictionary<EtcdKey, Content[]> _byKey;
     private readonly long _generation;
 
     /// <param name="settings">The settings.</param>
@@ -27,37 +27,80 @@ internal sealed class KeyContents
     {
         Settings = settings;
         _generation = before is null ? 0 : before._generation + 1;
-        ILookup<(EtcdKey, string), KeyValuePair<string, EtcdEffectiveSetting>> visible = settings.Winners.ToLookup(static pair => (pair.Value.Item.Key, pair.Value.Name));
-        foreach (EtcdEffectiveSetting setting in settings.Stored)
-        {
-            (EtcdKey, string) id = (setting.Item.Key, setting.Name);
-            string[] names = NamesOf(setting, visible[id]);
-            _all[id] = before?._all.GetValueOrDefault(id) is { IsDeleted: false } old && old.Value == setting.Value && old.VisibleAs.SequenceEqual(names)
-                ? old
-                : new(setting.Name, setting.Value, names, _generation, version);
-        }
-
-        ((EtcdKey, string) Id, Content Content)[] deleted =
-        [
-            .. from pair in before?._all ?? []
-               where !_all.ContainsKey(pair.Key)
-               let content = pair.Value.IsDeleted ? pair.Value : pair.Value with { Value = null, ChangedAt = _generation, ShownAt = version, IsDeleted = true }
-               orderby content.ChangedAt descending
-               select (pair.Key, content),
-        ];
-        foreach (((EtcdKey, string) id, Content content) in deleted.Take(DeletedMax))
-            _all[id] = content;
-        OmitsDeletions = deleted.Length > DeletedMax || before?.OmitsDeletions == true;
-        ByKey = _all.ToLookup(static pair => pair.Key.Key, static pair => pair.Value);
+        _byKey = before is null ? [] : new(before._byKey);
+        HashSet<EtcdKey> changed = KeysThatMayDiffer(settings, before?.Settings ?? SettingsSnapshot.Empty());
+        ILookup<EtcdKey, EtcdEffectiveSetting> stored = settings.Stored.Where(s => changed.Contains(s.Item.Key)).ToLookup(static s => s.Item.Key);
+        ILookup<(EtcdKey, string), KeyValuePair<string, EtcdEffectiveSetting>> visible = settings.Winners
+            .Where(pair => changed.Contains(pair.Value.Item.Key)).ToLookup(static pair => (pair.Value.Item.Key, pair.Value.Name));
+        foreach (EtcdKey key in changed)
+            _byKey[key] = Merge(this[key], stored[key].Select(s => new Content(s.Name, s.Value, NamesOf(s, visible[(key, s.Name)]), _generation, version)), version);
+        OmitsDeletions = DropOldestDeletions() || before?.OmitsDeletions == true;
     }
 
     public SettingsSnapshot Settings { get; }
 
-    public ILookup<EtcdKey, Content> ByKey { get; }
+    public IReadOnlyCollection<EtcdKey> Keys => _byKey.Keys;
 
     public bool OmitsDeletions { get; }
 
-    public long ChangedAt(EtcdKey key) => ByKey[key].Select(static content => content.ChangedAt).DefaultIfEmpty().Max();
+    public Content[] this[EtcdKey key] => _byKey.TryGetValue(key, out Content[]? all) ? all : [];
+
+    public long ChangedAt(EtcdKey key)
+    {
+        long latest = 0;
+        foreach (Content content in this[key])
+            latest = Math.Max(latest, content.ChangedAt);
+        return latest;
+    }
+
+    // By position, which needs no index. An insertion only makes the later keys suspects too.
+    private static HashSet<EtcdKey> KeysThatMayDiffer(SettingsSnapshot one, SettingsSnapshot other)
+    {
+        HashSet<EtcdKey> keys = [];
+        for (int i = 0; i < Math.Max(one.Stored.Count, other.Stored.Count); i++)
+            Compare(one.Stored.ElementAtOrDefault(i), other.Stored.ElementAtOrDefault(i), isSameName: true);
+        using IEnumerator<KeyValuePair<string, EtcdEffectiveSetting>> left = one.Winners.GetEnumerator(), right = other.Winners.GetEnumerator();
+        while ((left.MoveNext() ? left.Current : default, right.MoveNext() ? right.Current : default) is var (a, b) && (a.Key ?? b.Key) is not null)
+            Compare(a.Value, b.Value, a.Key == b.Key);
+        return keys;
+
+        void Compare(EtcdEffectiveSetting? a, EtcdEffectiveSetting? b, bool isSameName)
+        {
+            if (!isSameName || a is null || b is null || (a.Item.Key, a.Name, a.Value) != (b.Item.Key, b.Name, b.Value))
+                keys.UnionWith([(a ?? b)!.Item.Key, (b ?? a)!.Item.Key]);
+        }
+    }
+
+    private Content[] Merge(Content[] earlier, IEnumerable<Content> current, long version)
+    {
+        Dictionary<string, Content> all = [];
+        foreach (Content content in current)
+            all[content.Name] = content;
+        foreach (Content old in earlier)
+        {
+            if (!all.TryGetValue(old.Name, out Content? now))
+                all[old.Name] = old.IsDeleted ? old : old with { Value = null, ChangedAt = _generation, ShownAt = version, IsDeleted = true };
+            else if (!old.IsDeleted && old.Value == now.Value && old.VisibleAs.SequenceEqual(now.VisibleAs))
+                all[old.Name] = old;
+        }
+
+        return [.. all.Values];
+    }
+
+    private bool DropOldestDeletions()
+    {
+        if (_byKey.Values.Sum(static all => all.Count(static content => content.IsDeleted)) <= DeletedMax)
+            return false;
+        IEnumerable<(EtcdKey Key, Content Content)> deleted =
+            from pair in _byKey from content in pair.Value where content.IsDeleted orderby content.ChangedAt descending select (pair.Key, content);
+        foreach (IGrouping<EtcdKey, Content> dropped in deleted.Skip(DeletedMax).ToLookup(static d => d.Key, static d => d.Content))
+        {
+            if ((_byKey[dropped.Key] = [.. this[dropped.Key].Except(dropped)]).Length == 0)
+                _byKey.Remove(dropped.Key);
+        }
+
+        return true;
+    }
 
     // A rewritten flag also gets settings such as its id. Reading those says nothing about this value.
     private static string[] NamesOf(EtcdEffectiveSetting setting, IEnumerable<KeyValuePair<string, EtcdEffectiveSetting>> derived) =>

@@ -4,17 +4,22 @@ namespace Etcd.Configuration.Effects;
 internal static class NearestName
 {
     /// <returns>Null if none is close.</returns>
-    public static string? Of(string name, IEnumerable<string> known)
+    public static string? Of(string name, string[] known)
     {
         int limit = Math.Clamp(name.Length / 4, 1, 3);
-        return (from other in known
-                where Math.Abs(other.Length - name.Length) <= limit
-                let distance = Distance(name, other, limit)
-                // The next item of a list is no misspelling.
-                where distance <= limit && !WithoutDigits(name).SequenceEqual(WithoutDigits(other))
-                select (distance, other))
-            .OrderBy(static near => near.distance).ThenBy(static near => near.other, StringComparer.Ordinal)
-            .Select(static near => near.other).FirstOrDefault();
+        (string? nearest, int least) = (null, limit + 1);
+        foreach (string other in known)
+        {
+            if (Math.Abs(other.Length - name.Length) > limit)
+                continue;
+            int distance = Distance(name, other, limit);
+            bool isNearer = distance < least || (distance == least && string.CompareOrdinal(other, nearest) < 0);
+            // The next item of a list is no misspelling.
+            if (isNearer && !WithoutDigits(name).SequenceEqual(WithoutDigits(other)))
+                (nearest, least) = (other, distance);
+        }
+
+        return nearest;
     }
 
     private static IEnumerable<char> WithoutDigits(string name) => name.Where(static c => !char.IsAsciiDigit(c));

@@ -9,7 +9,7 @@ namespace Etcd.Configuration.Effects;
 internal sealed record Neighbors(IConfigurationProvider[] Earlier, IConfigurationProvider[]? Later)
 {
     /// <summary>Names the later source that has a setting; null if none is known to.</summary>
-    public string? OverriderOf(string name) => Later?.FirstOrDefault(provider => provider.TryGet(name, out _)) switch
+    public string? OverriderOf(string name) => Find(Later ?? [], name).Provider switch
     {
         null => null,
         EtcdConfigurationProvider etcd => etcd.KeyOf(name) ?? etcd.Name,
@@ -22,14 +22,16 @@ internal sealed record Neighbors(IConfigurationProvider[] Earlier, IConfiguratio
     /// <summary>The value that the application gets if no later source has one.</summary>
     public string? ValueOf(string name, SettingsSnapshot settings) => settings.Values.TryGetValue(name, out string? own) ? own : Inherited(name);
 
-    public string? Inherited(string name)
+    public string? Inherited(string name) => Find(Earlier, name).Value;
+
+    private static (IConfigurationProvider? Provider, string? Value) Find(IConfigurationProvider[] providers, string name)
     {
-        foreach (IConfigurationProvider provider in Earlier)
+        foreach (IConfigurationProvider provider in providers)
         {
             if (provider.TryGet(name, out string? value))
-                return value;
+                return (provider, value);
         }
 
-        return null;
+        return default;
     }
 }

@@ -27,7 +27,7 @@ internal sealed class ReadTracker(CallOuts callOuts, Action onNews)
 
     public IEnumerable<string> ReadNames => _names.Where(static pair => pair.Value.IsRead).Select(static pair => pair.Key);
 
-    public Usage this[string name] => _names.TryGetValue(name, out Usage? usage) ? usage : Usage.None;
+    public Usage this[ReadOnlySpan<char> name] => _names.GetAlternateLookup<ReadOnlySpan<char>>().TryGetValue(name, out Usage? usage) ? usage : Usage.None;
 
     public bool MayHaveMissed(string name) => _isFull || name.Length > NameLengthMax;
 

@@ -56,6 +56,16 @@ internal sealed class FlagOverrides(IReadOnlySet<string>? earlierIds)
         return merge(replacesFilters ? [] : earlier, section);
     }
 
+    /// <summary>For a setting of a flag's filters, the names that can switch those off. A flag's own false does so only if they are deleted.</summary>
+    public static string[] SwitchesOf(string name, bool isDeleted)
+    {
+        if (SettingName.Below(MicrosoftSection, name)?.Split(':') is [string entry, string part, ..] && Names.Equals(part, "conditions"))
+            return [$"{MicrosoftSection}:{entry}:enabled"];
+        return isDeleted && SettingName.Below(DotnetSection, name)?.Split(':') is [string id, _, ..]
+            ? [$"{MicrosoftSection}:{Named}{id}:enabled", $"{DotnetSection}:{id}"]
+            : [];
+    }
+
     /// <summary>
     /// Rewrites the flags of a layer, and removes the entries that they replace from the layers below it. A setting that is moved or added keeps
     /// the <see cref="EtcdEffectiveSetting.Name"/> and <see cref="EtcdEffectiveSetting.Item"/> of the one that it derives from.

@@ -1,6 +1,8 @@
 using System.Text.Json;
 using Etcd.Client;
+using Etcd.Configuration.Effects;
 using Etcd.Configuration.Management;
+using Etcd.Configuration.Mapping;
 using Etcd.Configuration.Rollouts;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.Configuration;
@@ -180,6 +182,36 @@ public sealed class EffectTests(OurEtcd etcd) : ApplicationSuite(etcd)
         await UntilEffectAsync(name.Replace(':', '/'), InEffect);
     }
 
+    [Theory]
+    [InlineData("FeatureManagement__Beta=false")]
+    [InlineData("FeatureManagement__Beta__enabled=false FeatureManagement__Beta__conditions__client_filters__0__name=AlwaysOn")]
+    [InlineData("feature_management__feature_flags__Beta__enabled=false feature_management__feature_flags__Beta__conditions__requirement_type=All")]
+    public async Task Switching_a_flag_off_tries_its_filters_too(string file)
+    {
+        await PutTogetherAsync(("FeatureManagement/Beta/EnabledFor/0/Name", "AlwaysOn"), ("FeatureManagement/Beta/EnabledFor/0/Parameters/Value", "1"));
+        WebApplication app = await StartAsync(static b => b.Services.AddFeatureManagement());
+        IFeatureManager flags = app.Services.GetRequiredService<IFeatureManager>();
+        Assert.True(await flags.IsEnabledAsync("Beta"));
+        EtcdRolloutOptions options = new() { Bake = TimeSpan.Zero, RequiresAllKeysTried = true };
+
+        Task<EtcdRolloutProgress> rollout = Store.RollOutAsync(await Suites.RolloutSuite.ImportOfAsync(Store, file), "ann", null, options, Token);
+        await UntilAsync(async () => !await flags.IsEnabledAsync("Beta"));
+
+        Assert.Null((await rollout).AbortReason);
+    }
+
+    // As under Native AOT without stack trace data, no cache is on the stack.
+    [Fact]
+    public async Task Options_of_an_unknown_caller_are_unknown_even_beside_a_monitor()
+    {
+        await PutTogetherAsync(("Shop/Limit", "1"), ("Shop/Hosts/0", "a"));
+        WebApplication app = await StartAsync();
+        _ = (app.Services.GetRequiredService<IOptionsFactory<Shop>>().Create(""), MonitorOf(app).CurrentValue);
+
+        const string Unknown = "unknown (its options may not reload)";
+        await ExpectAsync(("Shop:Limit", "2", Unknown), ("Shop:Hosts:1", "b", Unknown));
+    }
+
     [Fact]
     public async Task Beyond_the_bounds_effects_are_unknown()
     {
@@ -190,6 +222,25 @@ public sealed class EffectTests(OurEtcd etcd) : ApplicationSuite(etcd)
             _ = app.Configuration[$"Tenant{i}"];
 
         await ExpectAsync(("Tenant9999", "1", "unknown (the application reads too many names)"));
+    }
+
+    [Fact]
+    public void Contents_share_unchanged_keys_and_forget_the_oldest_deletions()
+    {
+        KeyContents first = ContentsOf(1_100, "old", null), second = ContentsOf(1_100, "new", first);
+        Assert.Same(first["1"], second["1"]);
+        Assert.Equal((1, 0), (second.ChangedAt("0"), second.ChangedAt("1")));
+
+        KeyContents last = ContentsOf(1, "new", ContentsOf(1_025, "new", second));
+        Assert.Equal((true, 1_025, true), (last.OmitsDeletions, last.Keys.Count, Assert.Single(last["1024"]).IsDeleted));
+
+        static KeyContents ContentsOf(int count, string firstValue, KeyContents? before)
+        {
+            EtcdEffectiveSetting[] all = [.. from i in Enumerable.Range(0, count) select SettingOf($"{i}", i == 0 ? firstValue : "")];
+            return new(SettingsSnapshot.Empty() with { Stored = all, Winners = all.ToDictionary(static s => s.Name) }, 0, before);
+        }
+
+        static EtcdEffectiveSetting SettingOf(string name, string value) => new(name, value, "", new(name, value, 1, 1, 1));
     }
 
     [Fact]
