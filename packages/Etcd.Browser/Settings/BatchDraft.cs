@@ -20,7 +20,7 @@ public sealed class BatchDraft() : Draft("")
     /// <exception cref="EtcdConfigurationException">It has no folder in common with the others.</exception>
     public void Add(Draft draft, EtcdSettingsPlan plan)
     {
-        if (_edits.Any(edit => Layers.CommonFolder(edit.Plan.Prefix, plan.Prefix) == ""))
+        if (!SharesFolder(plan))
             throw new EtcdConfigurationException("These edits have no folder in common, so they cannot be one change.");
 
         _edits = [.. Without(draft), (draft, plan)];
@@ -28,6 +28,17 @@ public sealed class BatchDraft() : Draft("")
 
     /// <summary>Removes the edit of a draft's subject, or all for the batch itself.</summary>
     public void Remove(Draft draft) => _edits = draft == this ? [] : [.. Without(draft)];
+
+    /// <summary>Removes a draft while it is rolled out. Unless that commits, its edits come back where they fit beside newer ones.</summary>
+    public async Task SetAsideAsync(Draft draft, Task<EtcdRolloutProgress> rollout)
+    {
+        List<(Draft Draft, EtcdSettingsPlan Plan)> before = _edits;
+        Remove(draft);
+        (Draft Draft, EtcdSettingsPlan Plan)[] aside = [.. before.Except(_edits)];
+        await ((Task)rollout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        if (!rollout.IsCompletedSuccessfully || (await rollout).Phase != EtcdRolloutPhase.Committed)
+            _edits = [.. aside.Where(edit => SharesFolder(edit.Plan) && Without(edit.Draft).Count() == _edits.Count), .. _edits];
+    }
 
     public override async Task<EtcdSettingsPlan> PlanAsync(IEtcdClient client, CancellationToken cancellationToken)
     {
@@ -57,6 +68,8 @@ public sealed class BatchDraft() : Draft("")
 
     public override bool Overwrites(EtcdSettingsPlan plan) =>
         _edits.Any(static edit => edit.Draft.Overwrites(edit.Plan)) || plan.Changes.Except(Changes).Any();
+
+    private bool SharesFolder(EtcdSettingsPlan plan) => _edits.All(edit => Layers.CommonFolder(edit.Plan.Prefix, plan.Prefix) != "");
 
     private IEnumerable<(Draft, EtcdSettingsPlan)> Without(Draft draft) =>
         _edits.Where(edit => !edit.Draft.Subject.Equals(draft.Subject, StringComparison.OrdinalIgnoreCase));

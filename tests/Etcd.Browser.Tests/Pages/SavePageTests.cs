@@ -99,6 +99,20 @@ public sealed class SavePageTests(ShownStore store) : IClassFixture<ShownStore>,
     }
 
     [Fact]
+    public async Task A_batch_comes_back_if_its_rollout_is_rejected()
+    {
+        IPage page = await StartAsync();
+        await EditAsync(page, "Shop:Limit", "abc");
+        await page.Button("Add to batch").ClickAsync();
+        await page.Button("Review batch").ClickAsync();
+        await page.GetByLabel("Roll out gradually").CheckAsync();
+        await page.Button("Start rollout").ClickAsync();
+
+        await Expect(page.GetByRole(AriaRole.Region, new() { Name = "Rollout" }).GetByRole(AriaRole.Alert)).ToContainTextAsync("Shop/Limit");
+        await Expect(page.GetByRole(AriaRole.Region, new() { Name = "Batch" })).ToContainTextAsync("1 unsaved edit");
+    }
+
+    [Fact]
     public async Task Each_changed_key_shows_its_effect()
     {
         IPage page = await StartAsync();

@@ -19,7 +19,8 @@ internal sealed partial class RolloutRunner(ILoggerFactory log) : IAsyncDisposab
     /// <summary>Returns once the rollout is visible in etcd, or has already ended.</summary>
     /// <exception cref="EtcdConfigurationException">It did not start.</exception>
     /// <exception cref="EtcdSettingsConflictException">The plan is out of date.</exception>
-    public async Task<ShownRollout> StartAsync(EtcdClientOptions connection, EtcdSettingsPlan plan, string author, string? comment, EtcdRolloutOptions options)
+    public async Task<(ShownRollout Shown, Task<EtcdRolloutProgress> End)> StartAsync(
+        EtcdClientOptions connection, EtcdSettingsPlan plan, string author, string? comment, EtcdRolloutOptions options)
     {
         var client = new EtcdClient(connection, log);
         var store = new EtcdSettingsStore(client, plan.Prefix);
@@ -34,10 +35,10 @@ internal sealed partial class RolloutRunner(ILoggerFactory log) : IAsyncDisposab
             while (await Task.WhenAny(rollout, Task.Delay(StartPoll)) != rollout)
             {
                 if (Volatile.Read(ref latest) is { } own && await IsVisibleAsync(store, own.Id))
-                    return new(plan.Prefix, own);
+                    return (new(plan.Prefix, own), rollout);
             }
 
-            return new(plan.Prefix, await rollout);
+            return (new(plan.Prefix, await rollout), rollout);
         }
         finally
         {
