@@ -27,7 +27,7 @@ public sealed partial class EtcdSettingsStore
     public async Task<EtcdRollout> GetRolloutAsync(CancellationToken cancellationToken = default)
     {
         FleetSnapshot fleet = await ReadFleetAsync(cancellationToken).ConfigureAwait(false);
-        return WithEffects(RolloutOf(fleet, []), fleet.EffectsOf(fleet.NotableKeys()));
+        return WithEffects(WithCanaries(RolloutOf(fleet, []), fleet.Reports), fleet.EffectsOf(fleet.NotableKeys()));
     }
 
     /// <summary>Returns what the stored values of some keys do in the instances that select them.</summary>
@@ -90,6 +90,13 @@ public sealed partial class EtcdSettingsStore
             [.. from effect in effects where effect.Effect == EtcdSettingEffect.NeedsRestart from r in effect.Instances select (r.Service, r.Instance)];
         ILookup<bool, EtcdInstanceReport> waits = rollout.Applied.ToLookup(report => waiting.Contains((report.Service, report.Instance)));
         return rollout with { Applied = [.. waits[false]], NeedsRestart = [.. waits[true]], Effects = effects };
+    }
+
+    private static EtcdRollout WithCanaries(EtcdRollout rollout, IEnumerable<EtcdInstanceReport> reports)
+    {
+        HashSet<(string, string)> canaries = [.. from r in reports where r.Rollout?.State == Rollouts.CandidateState.Running select (r.Service, r.Instance)];
+        ILookup<bool, EtcdInstanceReport> isCanary = rollout.Applied.ToLookup(report => canaries.Contains((report.Service, report.Instance)));
+        return rollout with { Applied = [.. isCanary[false]], Canaries = [.. isCanary[true]] };
     }
 
     // A canary has the stored revision, but not its values.

@@ -13,6 +13,9 @@ public sealed record EtcdRollout(
     /// <summary>The instances that have accepted the settings, but keep an earlier value until they restart.</summary>
     public IReadOnlyList<EtcdInstanceReport> NeedsRestart { get; init; } = [];
 
+    /// <summary>The instances that run a gradual rollout's candidate on top of the settings. A wait for a change does not list them apart.</summary>
+    public IReadOnlyList<EtcdInstanceReport> Canaries { get; init; } = [];
+
     /// <summary>The instances whose reports expired during a wait. They may be frozen or cut off, and still use the earlier settings.</summary>
     public IReadOnlyList<EtcdInstanceReport> Vanished { get; init; } = [];
 
@@ -23,7 +26,7 @@ public sealed record EtcdRollout(
     public IReadOnlyList<EtcdKeyEffect> Effects { get; init; } = [];
 
     /// <summary>The number of instances.</summary>
-    public int Total => Applied.Count + Rejected.Count + Pending.Count + Failing.Count + NeedsRestart.Count + Vanished.Count;
+    public int Total => Applied.Count + Rejected.Count + Pending.Count + Failing.Count + NeedsRestart.Count + Canaries.Count + Vanished.Count;
 
     /// <summary>Whether there are instances, and all of them have accepted the settings. Some may still need a restart.</summary>
     public bool IsComplete => Total > 0 && Applied.Count + NeedsRestart.Count == Total;

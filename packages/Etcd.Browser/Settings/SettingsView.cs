@@ -9,6 +9,7 @@ public enum InstanceState
     Failing,
     Rejected,
     Pending,
+    Canary,
     NeedsRestart,
     Applied,
 }

@@ -27,6 +27,8 @@ internal static class RolloutOutput
                 output.WriteLine(LineOf(report));
             foreach (EtcdInstanceReport report in listsApplied ? rollout.NeedsRestart : [])
                 output.WriteLine($"{LineOf(report)}, waiting for a restart");
+            foreach (EtcdInstanceReport report in rollout.Canaries)
+                output.WriteLine($"{LineOf(report)} with a rollout's candidate");
             foreach (EtcdInstanceReport report in rollout.Pending)
                 output.WriteLine($"{LineOf(report)}, pending");
             foreach (EtcdInstanceReport report in rollout.Rejected)
@@ -40,7 +42,8 @@ internal static class RolloutOutput
             foreach (EtcdKeyEffect effect in rollout.Total == 0 ? [] : rollout.Effects)
                 output.WriteLine(EffectOutput.LineOf(effect));
             string waiting = rollout.NeedsRestart.Count == 0 ? "" : $", {rollout.NeedsRestart.Count} waiting for a restart";
-            output.WriteLine($"{rollout.Applied.Count} of {rollout.Total} instances applied{waiting}");
+            string trying = rollout.Canaries.Count == 0 ? "" : $", {rollout.Canaries.Count} running a candidate";
+            output.WriteLine($"{rollout.Applied.Count} of {rollout.Total} instances applied{waiting}{trying}");
         },
         Json = json => json.Object(null, () =>
         {
@@ -49,6 +52,7 @@ internal static class RolloutOutput
             json.List("rejected", rollout.Rejected, WriteReport, always: true);
             json.List("failing", rollout.Failing, WriteReport);
             json.List("needs_restart", rollout.NeedsRestart, WriteReport);
+            json.List("canaries", rollout.Canaries, WriteReport);
             json.List("stopped", rollout.Stopped, WriteReport);
             json.List("vanished", rollout.Vanished, WriteReport);
             json.List("effects", rollout.Effects, EffectOutput.Write);

@@ -43,6 +43,8 @@ public sealed class RolloutCommandTests : IAsyncLifetime
         Task<string> aborted = RunAsync(1, $"{Import} --stages 1 --bake 1h");
         await UntilAsync(() => Task.FromResult(root["Limit"] == "2"));
         Assert.Matches("RUNNING in stage 1 of 1.*\n  app/Limit: ", await RunAsync(0, "config status app"));
+        await UntilAsync(async () =>
+            (await RunAsync(0, "config status app")).EndsWith("0 of 1 instances applied, 1 running a candidate\n", StringComparison.Ordinal));
         await RunAsync(0, "config abort app --author bob -m slow");
         Assert.Matches("(?s)Stage 1 of 1 .*no setting has changed: Aborted by bob: slow", await aborted);
         Assert.Contains("ABORTED, nothing changed: Aborted by bob: slow", await RunAsync(0, "config history app"));
