@@ -13,6 +13,7 @@ internal sealed class ImmediateChange(IEtcdClient client, SettingsWriter writer,
 
     private EtcdRunningRollout[] _ended = [];
     private bool _mayWriteParents = true;
+    private bool _mayAdoptEdits = true;
 
     public async Task<EtcdSettingsResult> ApplyAsync(CancellationToken cancellation)
     {
@@ -35,6 +36,11 @@ internal sealed class ImmediateChange(IEtcdClient client, SettingsWriter writer,
             {
                 _mayWriteParents = false;
             }
+            catch (EtcdConfigurationException e) when (e.Failure == EtcdSettingsFailure.Denied && _mayAdoptEdits && plan.Changes.Count == 0)
+            {
+                // An import without changes needs no write access.
+                _mayAdoptEdits = false;
+            }
         }
     }
 
@@ -50,7 +56,7 @@ internal sealed class ImmediateChange(IEtcdClient client, SettingsWriter writer,
         return write with
         {
             Conditions = [.. aborted.Select(static rollout => EtcdCompare.CreateRevision(rollout.Status!.Key).EqualTo(rollout.Status.CreateRevision))],
-            Others = [.. rewritten.Select(static key => EtcdOp.Put(key, default, Unchanged)), .. write.Others, .. aborted.SelectMany(Abort)],
+            Others = [.. rewritten.Select(static key => EtcdOp.Put(key, default, Unchanged)), .. _mayAdoptEdits ? write.Others : [], .. aborted.SelectMany(Abort)],
             Warnings = [.. write.Warnings, .. running.Select(WarningOf)],
         };
     }

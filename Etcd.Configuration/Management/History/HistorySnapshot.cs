@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Etcd.Client;
+using Etcd.Configuration.Rollouts;
 using Etcd.Protocol.Errors;
 
 namespace Etcd.Configuration.Management;
@@ -38,7 +39,8 @@ internal sealed class HistorySnapshot(string prefix, FolderSnapshot stored)
             }
             catch (EtcdException e) when (e.ErrorId == EtcdErrorId.PermissionDenied)
             {
-                throw new EtcdConfigurationException($"Permission denied: this needs access to '{prefix}' and '{history}'.", e);
+                throw new EtcdConfigurationException(
+                    $"Permission denied: this needs access to '{prefix}' and '{history}'. A rollout also needs '{RolloutKeys.Mirror(prefix)}'.", e);
             }
         }
     }

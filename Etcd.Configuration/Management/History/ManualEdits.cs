@@ -21,7 +21,7 @@ internal static class ManualEdits
     {
         string key = HistoryKeys.Import(plan.Prefix);
         EtcdKeyValue? stored = history.Stored.Items.GetValueOrDefault(key);
-        if (plan.Imported is null || (stored is null && plan.Changes.Count == 0))
+        if (plan.Imported is null || (stored is null && plan.Changes.Count == 0 && !AdoptsEdit(plan, history)))
             return [];
 
         SortedDictionary<ulong, ulong> hashes = Parse(plan.Prunes ? null : stored);
@@ -36,7 +36,7 @@ internal static class ManualEdits
         if (hashes.Count > SettingsMax)
             return stored is null ? [] : [EtcdOp.Delete(key)];
         byte[] bytes = Format(hashes);
-        return plan.Changes.Count == 0 && stored!.Value.Span.SequenceEqual(bytes) ? [] : [EtcdOp.Put(key, bytes)];
+        return plan.Changes.Count == 0 && stored is not null && stored.Value.Span.SequenceEqual(bytes) ? [] : [EtcdOp.Put(key, bytes)];
     }
 
     /// <summary>The edits that an import overwrites, newest first, each with only the keys concerned.</summary>
@@ -73,6 +73,12 @@ internal static class ManualEdits
         EtcdSettingsHistoryEntry Expired(EtcdSettingChange change) =>
             new(plan.Basis.ModRevisionOf(change.Key), null, null, null, [new(change.Key, SettingText.Unknown, change.OldValue)]);
     }
+
+    private static bool AdoptsEdit(EtcdSettingsPlan plan, HistorySnapshot history) => history.Entries.Select(static stored => stored.Entry)
+        .Where(static entry => entry.AbortReason is null).OrderByDescending(static entry => entry.Revision)
+        .SelectMany(static entry => entry.Changes, static (entry, change) => (change.Key, IsManual: !IsFromFile(entry)))
+        .DistinctBy(static last => last.Key).Where(static last => last.IsManual).Select(static last => last.Key)
+        .Concat(history.UnrecordedKeys(plan.Basis)).Any(key => key.StartsWith(plan.Prefix, StringComparison.Ordinal) && plan.Decides(key));
 
     // Up to release 0.2.0, only the default comments tell.
     private static bool IsFromFile(EtcdSettingsHistoryEntry entry) =>

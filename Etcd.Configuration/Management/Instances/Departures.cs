@@ -8,8 +8,7 @@ namespace Etcd.Configuration.Management;
 /// </summary>
 internal sealed class Departures(IEtcdClient client, TimeProvider clock)
 {
-    // Per poll, so that waiting for a large fleet does not slow it down.
-    private const int LookupsMax = 32;
+    private const int ConcurrentLookupsMax = 64;
 
     private static readonly TimeSpan Margin = TimeSpan.FromSeconds(5);
 
@@ -38,13 +37,12 @@ internal sealed class Departures(IEtcdClient client, TimeProvider clock)
             _awaited.TryAdd(key, new Awaited(report));
     }
 
-    public Task ReadLeasesAsync(CancellationToken cancellation) => Task.WhenAll(_awaited.Values
-        .Where(awaited => awaited.HasStopped is null && awaited.Report.Origin.Lease != default && awaited.LeasedUntil < Now + Margin)
-        .OrderBy(static awaited => awaited.LeasedUntil)
-        .Take(LookupsMax)
-        .Select(awaited => ReadLeaseAsync(awaited, cancellation)));
+    public Task ReadLeasesAsync(CancellationToken cancellation) => Parallel.ForEachAsync(
+        _awaited.Values.Where(awaited => awaited.HasStopped is null && awaited.Report.Origin.Lease != default && awaited.LeasedUntil < Now + Margin),
+        new ParallelOptions { MaxDegreeOfParallelism = ConcurrentLookupsMax, CancellationToken = cancellation },
+        ReadLeaseAsync);
 
-    private async Task ReadLeaseAsync(Awaited awaited, CancellationToken cancellation)
+    private async ValueTask ReadLeaseAsync(Awaited awaited, CancellationToken cancellation)
     {
         TimeSpan asked = Now;
         try

@@ -69,6 +69,8 @@ internal sealed partial class RolloutDriver(IEtcdClient client, EtcdSettingsStor
     /// <summary>The previous file ends a rollout even if it has changes of its own, because another setting was edited meanwhile.</summary>
     private async Task EndSupersededAsync(EtcdSettingsPlan plan, string author, CancellationToken cancellation)
     {
+        // A plan that is out of date fails, and must end nothing.
+        plan.ChangesFor((await HistorySnapshot.ReadAsync(client.Kv, _prefix, cancellation).ConfigureAwait(false)).Settings);
         foreach (EtcdRunningRollout rollout in (await store.GetRunningRolloutsAsync(cancellation).ConfigureAwait(false)).Where(plan.Ends))
         {
             if (rollout.Prefix is { } prefix && !rollout.Changes.IntersectBy(plan.Changes.Select(static c => c.Key), static c => c.Key, StringComparer.OrdinalIgnoreCase).Any()

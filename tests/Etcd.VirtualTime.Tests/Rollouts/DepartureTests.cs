@@ -1,3 +1,4 @@
+using Etcd.Client;
 using Etcd.Configuration;
 using Etcd.Configuration.Tests.Suites;
 using Microsoft.Extensions.Configuration;
@@ -8,6 +9,24 @@ namespace Etcd.VirtualTime.Tests.Rollouts;
 public sealed class DepartureTests : ConfigurationSuite
 {
     protected override string Url => Member.Url;
+
+    [Fact]
+    public async Task A_large_fleet_that_stops_has_not_vanished()
+    {
+        var store = new EtcdSettingsStore(Client, Prefix, Time);
+        EtcdSession session = await Client.Leases.CreateSessionAsync(TimeSpan.FromSeconds(15), Token);
+        await Task.WhenAll(Enumerable.Range(0, 300).Select(async i => await Client.Kv.PutAsync(
+            $"config-status/orders/{i}/0",
+            $$"""{"service":"orders","instance":"{{i}}","layers":["{{Prefix}}"],"revision":1}""",
+            new EtcdPutOptions { Lease = session.LeaseId },
+            Token)));
+
+        Task<EtcdRollout> waiting = store.WaitForRolloutAsync(new(await PutAsync("Password", "new"), []), TimeSpan.FromMinutes(1), Token);
+        await Task.Delay(TimeSpan.FromSeconds(1), Time, Token);
+        await session.DisposeAsync();
+
+        Assert.Equal(300, (await waiting).Stopped.Count);
+    }
 
     [Theory]
     [InlineData(true)]

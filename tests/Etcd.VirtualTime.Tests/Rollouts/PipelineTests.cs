@@ -205,6 +205,57 @@ public sealed class PipelineTests : ConfigurationSuite
             .SelectMany(static edit => edit.Changes, (edit, change) => $"{change.Key[Prefix.Length..]} {edit.Author}".TrimEnd()).Order();
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_first_import_without_changes_adopts_manual_edits(bool isPut)
+    {
+        await (isPut ? PutAsync("Color", "red") : (Task)Store.ApplyAsync(await Store.PlanEditAsync(Env("Color=red"), Token), "eve", null, Token));
+        Assert.Single(await Store.GetOverwrittenEditsAsync(await ImportOfAsync(Store, "Color=blue"), Token));
+
+        await Store.ApplyAsync(await ImportOfAsync(Store, "Color=red"), "ci", null, Token);
+
+        Assert.Empty(await Store.GetOverwrittenEditsAsync(await ImportOfAsync(Store, "Color=blue"), Token));
+    }
+
+    [Fact]
+    public async Task A_reader_may_import_what_is_stored()
+    {
+        EtcdClient root = await EnableAuthAsync();
+        await root.Kv.PutAsync("config/Color", "red", null, Token);
+        var store = new EtcdSettingsStore(NewClient(await AddUserAsync(root, "ci", ["config/", "config@history/"], [])), "config/", Time);
+
+        Assert.Empty((await store.ApplyAsync(await ImportOfAsync(store, "Color=red"), "ci", null, Token)).Changes);
+    }
+
+    [Fact]
+    public async Task A_denied_rollout_names_all_prefixes_of_an_editor()
+    {
+        var store = new EtcdSettingsStore(NewClient(await AddUserAsync(await EnableAuthAsync(), "ci", [], ["config/"])), "config/", Time);
+        EtcdSettingsPlan plan = await ImportOfAsync(store, "Color=red");
+
+        Exception denied = await Assert.ThrowsAsync<EtcdConfigurationException>(() => store.RollOutAsync(plan, "ci", null, null, Token));
+
+        Assert.Matches("'config@history/'.*'config@rollout/'", denied.Message);
+    }
+
+    [Fact]
+    public async Task An_outdated_plan_ends_no_rollout()
+    {
+        await PutAsync("Color", "red");
+        EtcdSettingsPlan outdated = await ImportOfAsync(Store, "Color=red Size=1");
+        await PutAsync("Size", "2");
+        Follow(RejectPink);
+        await UntilAsync(async () => (await Store.GetInstancesAsync(Token)).Count == 1);
+        Task<EtcdRolloutProgress> rollout = Store.RollOutAsync(await ImportOfAsync(Store, "Color=blue"), "ann", null, Endless, Token);
+        await UntilAsync(async () => await Store.GetRolloutProgressAsync(Token) is { BakesUntil: not null });
+
+        await Assert.ThrowsAsync<EtcdSettingsConflictException>(() => Store.RollOutAsync(outdated, "bob", null, null, Token));
+
+        await Store.PromoteRolloutAsync(all: true, null, Token);
+        Assert.Equal(EtcdRolloutPhase.Committed, (await rollout).Phase);
+    }
+
     private static async Task<EtcdRolloutProgress> CheckAsync(EtcdSettingsStore store, string text, int seconds = 30) =>
         await store.CheckAsync(await ImportOfAsync(store, text), "ci", new() { CheckTimeout = TimeSpan.FromSeconds(seconds) }, Token);
 
