@@ -63,7 +63,7 @@ internal sealed class EffectReporter(StateMachine machine, ReadTracker reads, Ot
     /// <summary>First the keys that wait for a restart, then the newest.</summary>
     private static List<KeyFinding> FindNotInEffect(ReloadState state, KeyContents contents, EffectJudge judge)
     {
-        HashSet<EtcdKey>? tried = state.Running?.Candidate.Changes.Select(static change => new EtcdKey(change.Key)).ToHashSet();
+        var tried = state.Running?.Candidate.Changes.Select(static change => new EtcdKey(change.Key)).ToHashSet();
         var revisions = new Dictionary<EtcdKey, long>(contents.Keys.Count);
         foreach (EtcdKey key in contents.Keys)
             revisions[key] = 0;
