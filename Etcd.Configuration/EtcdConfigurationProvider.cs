@@ -23,7 +23,7 @@ namespace Etcd.Configuration;
 /// <para>No new revision is applied while a listener, <see cref="EtcdConfigurationSource.OnLoadException"/>,
 /// <see cref="EtcdConfigurationSource.MapName"/>, a validator or a parser runs. A load or reload that they start on their own thread does nothing. They must not
 /// wait for one on another thread: that would deadlock. One that blocks for 10 seconds is logged, and its thread is interrupted at shutdown.
-/// Only a slow <see cref="EtcdSettingsStore.CheckAsync">check</see> runs validators, parsers and <c>MapName</c> beside a reload.</para>
+/// Only a slow <see cref="EtcdSettingsStore.CheckAsync">check</see> runs validators beside a reload, and a shutdown does not interrupt those.</para>
 /// <para>A failure never clears the settings: the last good ones stay until there are better ones.</para>
 /// </summary>
 public sealed class EtcdConfigurationProvider : ConfigurationProvider, IDisposable, IAsyncDisposable

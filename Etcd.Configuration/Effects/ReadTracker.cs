@@ -66,7 +66,7 @@ internal sealed class ReadTracker(CallOuts callOuts, Action onNews)
     }
 
     // Options that a validator depends on may be kept, although a trial has created them.
-    private static bool IsOurs(OptionsBinding? binding) => OwnReads.AreRunning || (Trial.IsRunning && binding?.Keeper is null);
+    private static bool IsOurs(OptionsBinding? binding) => OwnReads.AreRunning || ((Trial.IsRunning || CallOuts.IsChecking) && binding?.Keeper is null);
 
     private bool TakeBackIfEnumerated(string? section)
     {

@@ -14,7 +14,7 @@ internal sealed class CandidateTarget(ProviderContext context, StateMachine mach
 {
     private static readonly TimeSpan CommitReadTimeout = TimeSpan.FromSeconds(2);
 
-    // A check takes turns with reloads, for parsers that are not thread-safe. One that takes longer continues beside them.
+    // A check takes turns with reloads, for validators that are not thread-safe. One that takes longer continues beside them.
     private static readonly TimeSpan CheckTurn = TimeSpan.FromMilliseconds(500);
 
     public HostHealth? Health => State.Host.Health;
@@ -33,7 +33,7 @@ internal sealed class CandidateTarget(ProviderContext context, StateMachine mach
                 return default;
             SettingsFactory own = factory.ForCheck();
             trying = Task.Run(() => own.TryAsync(candidate, view, cancellation), cancellation);
-            await ((Task)trying).WaitAsync(CheckTurn, context.Source.TimeProvider, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await ((Task)trying).WaitAsync(CheckTurn, context.Source.TimeProvider.ForDeadlines, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
         finally
         {

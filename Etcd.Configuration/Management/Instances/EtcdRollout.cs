@@ -28,6 +28,6 @@ public sealed record EtcdRollout(
     /// <summary>The number of instances.</summary>
     public int Total => Applied.Count + Rejected.Count + Pending.Count + Failing.Count + NeedsRestart.Count + Canaries.Count + Vanished.Count;
 
-    /// <summary>Whether there are instances, and all of them have accepted the settings. Some may still need a restart.</summary>
-    public bool IsComplete => Total > 0 && Applied.Count + NeedsRestart.Count == Total;
+    /// <summary>Whether there are instances, and all of them have accepted the settings. Some may still need a restart, or be canaries.</summary>
+    public bool IsComplete => Total > 0 && Applied.Count + NeedsRestart.Count + Canaries.Count == Total;
 }

@@ -33,6 +33,30 @@ public sealed class HangingCheckTests(OurEtcd etcd) : ApplicationSuite(etcd)
     }
 
     [Fact]
+    public async Task A_reload_never_maps_names_while_a_check_does()
+    {
+        TaskCompletionSource entered = new(TaskCreationOptions.RunContinuationsAsynchronously), release = new();
+        WebApplication app = await StartAsync(static _ => Task.CompletedTask, source => (source.StaleAfter, source.MapName) = (TimeSpan.FromSeconds(6), Map));
+        Task<EtcdRolloutProgress> slow = CheckAsync("Slow=1");
+        await entered.Task.WaitAsync(Token);
+
+        await Client.Kv.PutAsync(Prefix + "Size", "2", cancellationToken: Token);
+        await UntilAsync(() => StatusOf(app).State == EtcdConfigurationState.Blocked || app.Configuration["Size"] is not null);
+        string? meanwhile = app.Configuration["Size"];
+        release.SetResult();
+
+        Assert.Null(meanwhile);
+        await UntilAsync(() => slow.IsCompleted && app.Configuration["Size"] == "2");
+
+        string Map(string name)
+        {
+            if (name == "Slow" && entered.TrySetResult())
+                release.Task.Wait(Patience);
+            return name;
+        }
+    }
+
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task A_validator_that_timed_out_in_a_check_accepts_the_next_change()
     {
