@@ -27,7 +27,7 @@ internal sealed class ReadTracker(CallOuts callOuts, Action onNews)
 
     public IEnumerable<string> ReadNames => _names.Where(static pair => pair.Value.IsRead).Select(static pair => pair.Key);
 
-    public Usage this[string name] => _names.TryGetValue(name, out Usage? usage) ? usage : Usage.None;
+    public Usage this[ReadOnlySpan<char> name] => _names.GetAlternateLookup<ReadOnlySpan<char>>().TryGetValue(name, out Usage? usage) ? usage : Usage.None;
 
     public bool MayHaveMissed(string name) => _isFull || name.Length > NameLengthMax;
 
@@ -66,7 +66,7 @@ internal sealed class ReadTracker(CallOuts callOuts, Action onNews)
     }
 
     // Options that a validator depends on may be kept, although a trial has created them.
-    private static bool IsOurs(OptionsBinding? binding) => OwnReads.AreRunning || (Trial.IsRunning && binding?.Keeper is null);
+    private static bool IsOurs(OptionsBinding? binding) => OwnReads.AreRunning || ((Trial.IsRunning || CallOuts.IsChecking) && binding?.Keeper is null);
 
     private bool TakeBackIfEnumerated(string? section)
     {

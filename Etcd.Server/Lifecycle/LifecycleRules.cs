@@ -80,18 +80,24 @@ internal static class LifecycleRules
 
     private static Decision ResumeOrForce(ServerOptions flags, StoredFacts facts)
     {
-        string? refusal = flags is { ForceNewCluster: true, AutoBootstrap: true } ? ObjectionToForce(facts) : null;
-        if (flags.ForceNewCluster && refusal is null)
-            return flags.AutoBootstrap && !facts.HasListened ? new(NextStep.Wait) : Resume with { Forces = true };
+        string? refusal = !flags.ForceNewCluster ? null : flags.AutoBootstrap ? ObjectionToSharedForce(facts) : ObjectionToForce(flags, facts);
+        return !flags.ForceNewCluster || refusal is not null ? new(facts.Verdict is null ? NextStep.Resume : NextStep.Withdraw, refusal ?? "")
+            : facts.HasListened ? Resume with { Forces = true }
+            : new(NextStep.Wait);
+    }
 
-        // An operator who changes the archive has given up its writes. One who leaves out the flag may have forgotten it.
-        bool holds = facts.Verdict is { } verdict
-            && (verdict.Fault != HistoryFault.BehindArchive || flags.Archive.Name.Length == 0 || verdict.Archive == Verdict.ArchiveOf(flags));
-        return new(holds ? NextStep.Withdraw : NextStep.Resume, refusal ?? "");
+    /// <summary>Peers withdraw when they reach a forced member. A copy at another URL is no danger to them.</summary>
+    private static string? ObjectionToForce(ServerOptions flags, StoredFacts facts)
+    {
+        Sighting[] running = [.. facts.Peers.Where(s => s.Report is { Condition: MemberState.Running } report && report.HasMemberAt(InitialCluster.Advertised(flags)))];
+        // They may be electing a leader, if this member was theirs.
+        return running.Any(s => s.Report!.HasQuorum || running.Count(r => s.Report.Voters().Any(m => m.Id == r.Report!.Member)) > s.Report.Voters().Length / 2)
+            ? $"a quorum responds: {string.Join(", ", running.Select(static s => s.Name))}. To replace their data, stop them first"
+            : null;
     }
 
     /// <summary>With --auto-bootstrap, all members share their flags. So the flag acts at most once, and not while there could be a quorum.</summary>
-    private static string? ObjectionToForce(StoredFacts facts)
+    private static string? ObjectionToSharedForce(StoredFacts facts)
     {
         static string[] Names(IEnumerable<FirstStartReply> replies) => [.. replies.Select(static r => r.From.Name).Distinct().Order(StringComparer.Ordinal)];
 
