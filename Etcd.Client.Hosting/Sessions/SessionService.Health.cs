@@ -1,4 +1,5 @@
 using Etcd.Protocol.Hosting;
+using Etcd.Protocol.Testing;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace Etcd.Client.Hosting;
@@ -23,11 +24,13 @@ internal abstract partial class SessionService : IHealthCheck
     /// <summary>Whether its last attempt to read or write its keys failed.</summary>
     protected bool IsHindered => _hindrance is not null;
 
+    protected bool IsStartupLong => Time.ForDeadlines.GetElapsedTime(_created) >= LongStartup;
+
     public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken)
     {
         if (IsWaitingForStartup && _lifetime is { ApplicationStarted.IsCancellationRequested: false })
         {
-            HealthStatus status = Time.GetElapsedTime(_created) < LongStartup ? HealthStatus.Healthy : context.Registration.FailureStatus;
+            HealthStatus status = IsStartupLong ? context.Registration.FailureStatus : HealthStatus.Healthy;
             return Task.FromResult(new HealthCheckResult(status, "Waiting for the application to start; see the option StartupWait."));
         }
 

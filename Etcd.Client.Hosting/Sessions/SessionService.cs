@@ -36,7 +36,7 @@ internal abstract partial class SessionService : BackgroundService
         Scopes = services.GetRequiredService<IServiceScopeFactory>();
         Time = services.GetService<TimeProvider>() ?? TimeProvider.System;
         Log = services.GetRequiredService<ILoggerFactory>().CreateLogger("Etcd.Client.Hosting");
-        _created = Time.GetTimestamp();
+        _created = Time.ForDeadlines.GetTimestamp();
         CountRunning(0);
     }
 

@@ -41,7 +41,7 @@ public abstract class EtcdWorkOptions : ISessionOptions
 
     /// <summary>
     /// How long to wait for the application to start before taking part anyway: up to a day, or <see cref="Timeout.InfiniteTimeSpan"/>.
-    /// Set zero if its startup waits for this work. With null (the default) there is no limit, or one of 15 seconds if the starting application
+    /// Set zero if its startup waits for this work. With null (the default) the limit is five minutes, or 15 seconds if the starting application
     /// reads <see cref="IEtcdPartitions.Owned"/> or triggers the schedule.
     /// </summary>
     public TimeSpan? StartupWait { get; set; }

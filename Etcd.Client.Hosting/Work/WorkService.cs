@@ -48,7 +48,8 @@ internal abstract partial class WorkService : SessionService
     /// <summary>Notes that the application has asked for this work, so its startup may be waiting for it.</summary>
     protected void NoteUse() => _isUsed = true;
 
-    protected sealed override Task<bool> MayBlockStartupAsync(CancellationToken cancellation) => Task.FromResult(_isUsed);
+    // A startup that waits for a signal from its job looks like a migration, so the wait must end at some point.
+    protected sealed override Task<bool> MayBlockStartupAsync(CancellationToken cancellation) => Task.FromResult(_isUsed || IsStartupLong);
 
     protected sealed override IEnumerable<string> DescribeHealth() => (IsHindered ? [] : IsConnected ? FindProblems() : ["Not connected."]).Concat(
         _works.Values.Select(static work => work.Problem is { } problem ? $"{work.Title}: {problem}." : null).OfType<string>().Take(5));

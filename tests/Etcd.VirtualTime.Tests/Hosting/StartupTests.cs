@@ -26,8 +26,6 @@ public sealed class StartupTests : HostSuite
         Assert.Empty(await app.ComplaintsAsync());
         Assert.Equal(2, app.CountLogged(WaitsForStartup));
         Assert.Equal([4], Measure("etcd.client.partitions.count"));
-        await PassAsync(200);
-        Assert.Equal(3, (await app.ComplaintsAsync()).Length);
         migration.SetResult();
         await starting;
         await PassAsync(6);
@@ -74,6 +72,24 @@ public sealed class StartupTests : HostSuite
         await app.Host.StartAsync(Token).WaitAsync(TimeSpan.FromSeconds(16), Time, Token);
 
         Assert.NotEqual(0, app.CountLogged(JoinsDuringStartup));
+    }
+
+    [Fact]
+    public async Task A_startup_that_waits_for_a_signal_from_its_work_ends_after_five_minutes()
+    {
+        App app = Build("Orders", services =>
+            AddAll(services.ConfigureAll<EtcdLeaderElectionOptions>(static options => options.StartupWait = Timeout.InfiniteTimeSpan), Name));
+        app.Startup = async () =>
+        {
+            await PassAsync(299);
+            Assert.Empty(app.Partitions);
+            await UntilAsync(() => app.Partitions.Count == 4 && app.Runs.Count > 0);
+            Assert.Contains("StartupWait", Assert.Single(await app.ComplaintsAsync()), StringComparison.Ordinal);
+        };
+
+        await app.Host.StartAsync(Token);
+
+        Assert.Equal(2, app.CountLogged(JoinsDuringStartup));
     }
 
     [Fact]
