@@ -66,7 +66,7 @@ public static class EtcdWorkExtensions
         return ScheduleControl.SetPausedAsync(client, name, isPaused: true, cancellationToken);
     }
 
-    /// <summary>Ends a pause. Skipped occurrences are not made up for. Those that no instance was running to skip count as missed.</summary>
+    /// <summary>Ends a pause. What is due by this client's clock stays skipped, even if no instance was running.</summary>
     /// <returns>Null if there is no such schedule.</returns>
     public static ValueTask<EtcdScheduleChange?> ResumeScheduleAsync(this IEtcdClient client, string name, CancellationToken cancellationToken = default)
     {

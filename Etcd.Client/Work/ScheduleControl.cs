@@ -12,14 +12,15 @@ internal static class ScheduleControl
             if (!found.Items.Any(key => key.Key == keys.State))
                 return null;
             EtcdKeyValue? stored = found.Items.FirstOrDefault(key => key.Key == keys.Pause);
-            // It must also exceed what instances remember from before a restore, which can lower the revision.
-            long now = TimeProvider.System.GetUtcNow().UtcTicks;
-            long serial = Math.Max(now, WorkJson.Read(stored, WorkJson.Default.SchedulePause)?.Serial ?? 0) + 1;
+            SchedulePause before = WorkJson.Read(stored, WorkJson.Default.SchedulePause) ?? new(false, 0);
+            DateTimeOffset now = ((client.Leases as LeaseClient)?.Connection.Time ?? TimeProvider.System).GetUtcNow();
+            // The serial must also exceed what instances remember from before a restore, which can lower the revision.
+            var pause = new SchedulePause(isPaused, Math.Max(now.UtcTicks, before.Serial) + 1, before.IsPaused && !isPaused ? now : before.Ended);
             // A run may have started since the first read.
             var read = EtcdOp.Get(EtcdRange.Prefix(keys.All));
             EtcdTxn write = new EtcdTxn()
                 .If(EtcdCompare.Exists(keys.State), EtcdCompare.ModRevision(keys.Pause).EqualTo(stored?.ModRevision ?? 0))
-                .Then(EtcdOp.Put(keys.Pause, WorkJson.Write(new(isPaused, serial), WorkJson.Default.SchedulePause)), read);
+                .Then(EtcdOp.Put(keys.Pause, WorkJson.Write(pause, WorkJson.Default.SchedulePause)), read);
             EtcdTxnResult result = await client.Kv.CommitAsync(write, null, cancellation).ConfigureAwait(false);
             if (!result.Succeeded)
                 continue;

@@ -47,9 +47,11 @@ internal sealed partial class SchedulePlanner
         DateTimeOffset latest = timetable.Latest(first, agreed);
         if (stored.IsPaused)
             return Skip(facts, stored, first, latest, "paused");
+        if (stored.Pause?.Ended >= first)
+            return Skip(facts, stored, first, timetable.Latest(first, Times.Min(agreed, stored.Pause.Ended)), "paused");
         if (isBusy && options.Overlap != EtcdOverlapPolicy.Wait)
             return Skip(facts, stored, first, latest, "overlap");
-        if (options.Missed == EtcdMissedPolicy.Skip && agreed - latest > LatenessMax(facts.Memory))
+        if (options.Missed == EtcdMissedPolicy.Skip && IsMissed(agreed - latest, facts.Memory))
             return Skip(facts, stored, first, latest, "missed");
         if (!mayStart)
             return new(facts.Memory);
@@ -66,8 +68,8 @@ internal sealed partial class SchedulePlanner
     // Only for a while, because the better instance may be dead or stuck.
     private ScheduleDecision? YieldIfFailing(ScheduleFacts facts, StoredSchedule stored, TimeSpan since)
     {
-        int failures = stored.FailuresOf(options.Instance, facts.Memory.Joined);
-        bool hasBetter = facts.Keys.Members.Any(member => member.Schedule == timetable.Text && stored.FailuresOf(member.Instance, member.Joined) < failures);
+        int penalty = stored.PenaltyOf(options.Instance, facts.Memory.Joined);
+        bool hasBetter = facts.Keys.Members.Any(member => member.Schedule == timetable.Text && stored.PenaltyOf(member.Instance, member.Joined) < penalty);
         TimeSpan waited = facts.Uptime - since;
         return hasBetter && waited < options.TimeToLive && waited < options.MissedAfter / 2 ? new(facts.Memory with { YieldingSince = since }) : null;
     }

@@ -5,7 +5,7 @@ internal sealed partial class SchedulePlanner
 {
     public const string Redefined = "redefined";
 
-    // A schedule that is overdue for longer was removed and has returned, so it owes no run.
+    // A schedule that is overdue or interrupted for longer was removed and has returned, so it owes no run.
     private static readonly TimeSpan DeploymentMax = TimeSpan.FromDays(7);
 
     private ScheduleDecision Redefine(ScheduleFacts facts, StoredSchedule old, DateTimeOffset agreed)
@@ -17,13 +17,15 @@ internal sealed partial class SchedulePlanner
 
         // The offsets are those of the old time zone.
         StoredSchedule stored = old with { State = old.State with { Schedule = timetable.Text }, Summary = old.Summary with { Last = null, Next = null } };
+        if (facts.Keys.Runs.Count == 0 && stored.Unfinished.All(run => agreed - run.Started >= DeploymentMax))
+            stored = Abandon(stored);
         // It became due during the deployment, and the old instances left it.
         if (isDue && pending >= facts.Memory.Joined)
             return new(facts.Memory) { Write = stored };
 
         DateTimeOffset now = timetable.Local(isDue ? agreed : facts.Now);
         if (now - pending >= DeploymentMax)
-            return Skip(facts, Abandon(stored), pending, now, Redefined);
+            return Skip(facts, stored, pending, now, Redefined);
 
         DateTimeOffset last = timetable.Local(old.State.Last ?? Times.Min(old.Summary.Since, now));
         DateTimeOffset passed = timetable.Latest(last, now);

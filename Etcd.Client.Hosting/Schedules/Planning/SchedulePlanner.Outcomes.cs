@@ -26,7 +26,8 @@ internal sealed partial class SchedulePlanner
         if (found is { State: not null, Summary: not null } && settled.IsSameAs(stored) && !facts.Reports.Keys.Any(found.Runs.ContainsKey))
             return new(memory);
         IEnumerable<EtcdScheduleRun> results = facts.Reports.Values.Where(static report => report.WasCalled).Select(static report => report.Run);
-        bool wasAnswered = isRepair && found.Trigger?.Revision <= memory.UntriggeredAt;
+        // After a restore that lowers the revision, a new trigger can look old. So the store must also have lost a triggered run.
+        bool wasAnswered = isRepair && found.Trigger?.Revision <= memory.UntriggeredAt && known.Triggered.Except(stored.Triggered).Any();
         return new(memory) { Write = settled, Outcomes = [.. results.Except(stored.History)], IsRepair = isRepair, TakesTrigger = wasAnswered, IsSettled = false };
     }
 

@@ -21,6 +21,9 @@ internal sealed partial class SchedulePlanner
         if (stored.State.LastRun is { } last)
             stored = stored.WithOutcome(last.Ended is null ? last with { Result = EtcdRunResult.Unknown } : last, timetable).Normalized();
         (stored, bool isRepair) = known is null ? (stored, false) : Merge(facts, stored, known);
+        // An operator's fast clock must not prolong the pause.
+        if (stored.Pause?.Ended > facts.Now)
+            stored = stored with { Pause = stored.Pause with { Ended = facts.Now } };
 
         // A live restore keeps the keys of the runs in progress.
         foreach ((string key, EtcdScheduleRun run) in facts.Keys.Runs.OrderBy(static entry => entry.Value.Occurrence))

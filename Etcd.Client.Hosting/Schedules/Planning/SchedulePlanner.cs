@@ -26,7 +26,7 @@ internal sealed partial class SchedulePlanner(Timetable timetable, EtcdScheduleO
         DateTimeOffset agreed = AgreedTime(members, now);
         // During a deployment, the timetable in effect applies while any instance has it. Following both would run the job at the times of both.
         string ruling = members.FirstOrDefault(member => member.Schedule == stored.State.Schedule, members[0]).Schedule;
-        memory = memory with { MissedSince = agreed - next > LatenessMax(memory) ? memory.MissedSince ?? facts.Uptime : null };
+        memory = memory with { MissedSince = IsMissed(agreed - next, memory) ? memory.MissedSince ?? facts.Uptime : null };
         facts = facts with { Memory = memory with { Concern = FindConcern(memory, members, ruling, agreed, now), YieldingSince = null } };
         if (ruling != timetable.Text)
             return new(facts.Memory);
@@ -46,8 +46,8 @@ internal sealed partial class SchedulePlanner(Timetable timetable, EtcdScheduleO
         || (now >= next && (reached < next || timetable.After(reached) <= now || now - reached > options.MissedAfter / 2));
 
     // A dead instance keeps its vote until its lease expires. Waiting for that must not make an occurrence count as missed.
-    private TimeSpan LatenessMax(ScheduleMemory memory) =>
-        options.MissedAfter + (memory.Awaited == memory.Known!.State.Next ? 2 * options.TimeToLive : default);
+    private bool IsMissed(TimeSpan lateness, ScheduleMemory memory) =>
+        lateness - (memory.Awaited == memory.Known!.State.Next ? 2 * options.TimeToLive : default) > options.MissedAfter;
 
     private string? FindConcern(ScheduleMemory memory, ScheduleMember[] members, string ruling, DateTimeOffset agreed, DateTimeOffset now)
     {

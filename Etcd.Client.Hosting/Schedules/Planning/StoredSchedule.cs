@@ -12,6 +12,9 @@ internal sealed record StoredSchedule(ScheduleState State, ScheduleSummary Summa
     /// <summary>The runs that are in progress, or wait to start again.</summary>
     public IEnumerable<EtcdScheduleRun> Unfinished => State.Running.Values.Concat(State.Repeats ?? []);
 
+    /// <summary>The times that identify the triggered runs.</summary>
+    public IEnumerable<DateTimeOffset> Triggered => History.Concat(Unfinished).Where(static run => run.IsTriggered).Select(static run => run.Occurrence);
+
     public static bool IsSameOccurrence(EtcdScheduleRun a, EtcdScheduleRun b) => a.Occurrence == b.Occurrence && a.IsTriggered == b.IsTriggered;
 
     /// <summary>The recorded run of the same occurrence.</summary>
@@ -26,6 +29,10 @@ internal sealed record StoredSchedule(ScheduleState State, ScheduleSummary Summa
         .Where(run => run.Instance == instance && !(run.Started < joined))
         .TakeWhile(static run => run.Result != EtcdRunResult.Succeeded)
         .Count(static run => run.Result is EtcdRunResult.Failed or EtcdRunResult.TimedOut);
+
+    /// <summary>Its failures, and the crashes that it has not lived through: a process that the job kills may return under any name.</summary>
+    public int PenaltyOf(string instance, DateTimeOffset? joined) =>
+        FailuresOf(instance, joined) + History.Count(run => run is { Result: EtcdRunResult.Unknown, SkippedUntil: null } && run.Started < joined);
 
     public StoredSchedule WithNext(DateTimeOffset next) =>
         this with { State = State with { Next = next.ToUniversalTime() }, Summary = Summary with { Next = next } };

@@ -61,7 +61,8 @@ internal sealed record ScheduleMember(string Instance, string Schedule, DateTime
 /// <summary>The value of the pause key. A resume keeps the key, so that instances can tell it from a restore.</summary>
 /// <param name="IsPaused">Whether occurrences are skipped.</param>
 /// <param name="Serial">Higher for each request.</param>
-internal sealed record SchedulePause(bool IsPaused, long Serial);
+/// <param name="Ended">When the last pause ended. What was due by then is skipped, even if no instance was running.</param>
+internal sealed record SchedulePause(bool IsPaused, long Serial, DateTimeOffset? Ended = null);
 
 /// <summary>The value of the summary key.</summary>
 /// <param name="Since">When it was created.</param>

@@ -12,7 +12,7 @@ internal sealed class SchedulePauseCommand() : WorkCommand("pause <name>", "Skip
 {
     public override string Details => """
         Skips a schedule's occurrences until "schedule resume". Runs in progress continue, and "schedule trigger" still works.
-        An occurrence that passes while no instance runs counts as missed, and may run after the pause.
+        What is due or overdue during the pause does not run later, even if no instance was running.
 
         Exits with 1 if an instance of version 0.2.0 would still run the job. The pause is stored even then.
         """;

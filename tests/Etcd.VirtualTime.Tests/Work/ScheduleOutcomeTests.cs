@@ -11,7 +11,7 @@ namespace Etcd.VirtualTime.Tests.Work;
 /// Goal: through outages, restores and deployments, each occurrence has one outcome, and a repeat says so. Method: default timeouts in virtual time;
 /// the instances' clocks are set forward over the idle hours.
 /// </summary>
-public sealed class ScheduleOutcomeTests : WorkSuite
+public sealed partial class ScheduleOutcomeTests : WorkSuite
 {
     private const string Nightly = "0 3 * * *";
 
@@ -191,11 +191,13 @@ public sealed class ScheduleOutcomeTests : WorkSuite
         Assert.Equal(owed is { } hour ? [3, hour] : [3], Hours);
     }
 
-    [Fact]
-    public async Task A_name_that_returns_does_not_repeat_the_run_that_its_removal_interrupted()
+    [Theory]
+    [InlineData(Nightly, "3 Interrupted, 27 redefined")]
+    [InlineData("0 3 1 1 *", "3 Interrupted")]
+    public async Task A_name_that_returns_does_not_repeat_the_run_that_its_removal_interrupted(string cron, string history)
     {
         _duration = Timeout.InfiniteTimeSpan;
-        WorkInstance old = await JoinAsync("old", configure: static options => options.Interruption = EtcdInterruptionPolicy.RunAgain);
+        WorkInstance old = await JoinAsync("old", cron, configure: static options => options.Interruption = EtcdInterruptionPolicy.RunAgain);
         await ReachAsync(3);
         await old.StopAsync();
         await ReachAsync(24 * 90);
@@ -204,7 +206,7 @@ public sealed class ScheduleOutcomeTests : WorkSuite
         await PassAsync(20);
 
         Assert.Equal([3], Hours);
-        Assert.Equal(["3 Interrupted", "27 redefined"], await HistoryAsync());
+        Assert.Equal(history, string.Join(", ", await HistoryAsync()));
     }
 
     [Fact]
@@ -276,6 +278,34 @@ public sealed class ScheduleOutcomeTests : WorkSuite
     }
 
     [Fact]
+    public async Task After_a_crash_during_a_run_the_survivor_goes_first()
+    {
+        _duration = Timeout.InfiniteTimeSpan;
+        await JoinAsync("a");
+        await JoinAsync("b");
+        await ReachAsync(3);
+        await Instances.Single(instance => instance.Name == _runs[0].Instance).DisposeAsync();
+        _duration = default;
+        await JoinAsync("restarted");
+        await PassAsync(20);
+
+        await ReachAsync([.. Enumerable.Range(1, 20).Select(static day => 3.0 + (24 * day))]);
+
+        Assert.Equal(21, _runs.Count);
+        Assert.DoesNotContain(_runs, static run => run.Instance == "restarted");
+    }
+
+    [Fact]
+    public async Task With_the_greatest_MissedAfter_nothing_is_missed()
+    {
+        await JoinAsync("a", configure: static options => (options.MissedAfter, options.Missed) = (TimeSpan.MaxValue, EtcdMissedPolicy.Skip));
+
+        await ReachAsync(3, 40);
+
+        Assert.Equal([3, 27], Hours);
+    }
+
+    [Fact]
     public async Task The_history_is_bounded_and_the_last_success_outlives_it_and_a_restore()
     {
         WorkInstance first = await JoinAsync("a", "0 * * * *");
@@ -310,10 +340,12 @@ public sealed class ScheduleOutcomeTests : WorkSuite
         Assert.Equal((0, 72, paused), (Gauge("overdue"), Math.Round(Gauge("behind") / 3600), Gauge("paused")));
     }
 
-    private async Task<WorkInstance> JoinAsync(string name, string cron = Nightly, TimeZoneInfo? zone = null, Action<EtcdScheduleOptions>? configure = null)
+    private async Task<WorkInstance> JoinAsync(
+        string name, string cron = Nightly, TimeZoneInfo? zone = null, Action<EtcdScheduleOptions>? configure = null, VirtualPort? port = null)
     {
         configure += options => options.Instance = name;
-        WorkInstance instance = Keep(new WorkInstance(name, NewClient(), Clock, services => services.AddEtcdSchedule<WorkInstance.Job>(Name, cron, zone, configure)));
+        EtcdClient client = port is null ? NewClient() : World.Clock.NewClient(port.Url);
+        WorkInstance instance = Keep(new WorkInstance(name, client, Clock, services => services.AddEtcdSchedule<WorkInstance.Job>(Name, cron, zone, configure)));
         instance.Run = (occurrence, stopping) =>
         {
             _runs.Add((name, occurrence));
