@@ -16,23 +16,30 @@ internal sealed class JobLedger(Action<string> count, bool mayRepeat)
     private readonly List<(long From, long To)> _erased = [];
     private readonly HashSet<DateTimeOffset> _passed = [];
     private EtcdScheduleStatus? _sample;
+    private DateTimeOffset _erasedUntil;
 
     /// <summary>Notes a restore. It excuses nothing if an instance had seen everything, and had time to react.</summary>
-    public void Rewound(long from, long to, bool hasWitness)
+    /// <param name="from">The backup's revision.</param>
+    /// <param name="to">The restore's revision.</param>
+    /// <param name="next">The backup has all occurrences before this.</param>
+    /// <param name="reached">The time of the fastest clock.</param>
+    /// <param name="hasWitness">Whether there is such an instance.</param>
+    public void Rewound(long from, long to, DateTimeOffset next, DateTimeOffset reached, bool hasWitness)
     {
         count("restores");
         count(hasWitness ? "restores with a witness" : "restores without a witness");
         if (hasWitness)
             return;
         _erased.Add((from, to));
-        _passed.Clear();
+        _passed.RemoveWhere(time => time >= next);
+        (_sample, _erasedUntil) = (null, reached);
     }
 
     /// <summary>Notes the occurrences that have passed since the last call, if one expression applied.</summary>
     public void Sample(EtcdScheduleStatus status)
     {
-        if (_sample?.Schedule == status.Schedule && _erased is [])
-            _passed.UnionWith(Occurrences(status.Schedule.Split(" (")[0], _sample.NextRun!.Value, status.NextRun!.Value));
+        if (_sample?.Schedule == status.Schedule)
+            _passed.UnionWith(Occurrences(status.Schedule.Split(" (")[0], _sample.NextRun!.Value, status.NextRun!.Value).Where(time => time > _erasedUntil));
         _sample = status;
     }
 

@@ -6,18 +6,21 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Hosting.Internal;
 using Microsoft.Extensions.Logging.Abstractions;
+using static Etcd.VirtualTime.Tests.Work.SkipLedger;
 
 namespace Etcd.VirtualTime.Tests.Work;
 
 /// <summary>
 /// Instances with the real SDK share partitions and a schedule on a real member, around a change of daylight saving time. Their clocks are
 /// skewed. Instances start slowly, fail their jobs, and are killed, paused, cut off and redeployed with other expressions. The store goes down, and is
-/// restored and compacted. <see cref="WorkLedger"/> judges their claims, and <see cref="JobLedger"/> the recorded outcomes.
+/// restored, rolled back and compacted. <see cref="WorkLedger"/> judges their claims, <see cref="JobLedger"/> the recorded outcomes, and
+/// <see cref="SkipLedger"/> the skips.
 /// </summary>
 internal sealed class WorkModel : IAsyncDisposable
 {
     private const int Faults = 12;
     private const int InstancesMax = 4;
+    private const int SkewSecondsMax = 20;
 
     // A TTL for dead leases to expire, half of one until adoption, and the rest for retries.
     private const int OwnershipTicks = 6 + 3 + 6;
@@ -27,7 +30,7 @@ internal sealed class WorkModel : IAsyncDisposable
 
     private static readonly TimeSpan TimeToLive = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan Tick = TimeToLive / 6;
-    private static readonly string[] Expressions = ["* * * * *", "*/30 * * * * *", "30 * * * * *", "0-2,57-59 1-3 * * *"];
+    private static readonly string[] Expressions = ["* * * * *", "*/30 * * * * *", "30 * * * * *", "0-2,57-59 1-3 * * *", "0 2 * * *"];
 
     private readonly Random _random;
     private readonly World _world;
@@ -37,13 +40,15 @@ internal sealed class WorkModel : IAsyncDisposable
     private readonly List<string> _history = [];
     private readonly WorkLedger _ledger = new();
     private readonly JobLedger _jobs;
+    private readonly SkipLedger _skips;
     private readonly HashSet<string> _deployed = [];
     private readonly int _partitions;
     private readonly Action<EtcdScheduleOptions> _policies;
     private readonly VirtualMember _member;
     private readonly EtcdClient _operator;
-    private (byte[] Bytes, long Revision)? _snapshot;
+    private (byte[] Bytes, long Revision, DateTimeOffset Time, EtcdScheduleStatus Status)? _snapshot;
     private string _expression;
+    private long _compacted;
     private bool _isEnding;
 
     private WorkModel(World world, VirtualMember member)
@@ -56,6 +61,7 @@ internal sealed class WorkModel : IAsyncDisposable
         _policies = options => (options.Missed, options.Overlap, options.Interruption) =
             ((EtcdMissedPolicy)missed, (EtcdOverlapPolicy)overlap, (EtcdInterruptionPolicy)interruption);
         _jobs = new(_ledger.Count, mayRepeat: (EtcdInterruptionPolicy)interruption == EtcdInterruptionPolicy.RunAgain);
+        _skips = new(_clock, TimeToLive, (EtcdOverlapPolicy)overlap, _ledger.Count);
         _ledger.AllowsOverlap = (EtcdOverlapPolicy)overlap == EtcdOverlapPolicy.Allow;
     }
 
@@ -68,6 +74,7 @@ internal sealed class WorkModel : IAsyncDisposable
         Heal,
         Deploy,
         Restore,
+        Erase,
         Compact,
         Outage,
         Suspend,
@@ -110,13 +117,16 @@ internal sealed class WorkModel : IAsyncDisposable
         await TickAsync();
         DateTimeOffset first = (await StatusAsync()).NextRun!.Value;
 
-        for (int i = 0; i < Faults; i++)
+        // Most faults excuse a skip, so some seeds begin with only an operator's requests.
+        int requests = _random.Next(4) == 0 ? 3 : 0;
+        for (int i = 0; i < requests + Faults; i++)
         {
-            var fault = (Fault)_random.Next((int)Fault.Trigger + 1);
-            int ticks = _random.Next(4) == 0 ? 7 : _random.Next(3);
+            var fault = (Fault)_random.Next(i < requests ? (int)Fault.Suspend : 0, (int)Fault.Trigger + 1);
+            int ticks = i < requests || _random.Next(4) == 0 ? 7 : _random.Next(3);
             _history.Add($"{fault}+{ticks}");
             _ledger.Count(fault.ToString());
             await InjectAsync(fault, _nodes[_random.Next(_nodes.Count)]);
+            NoteCauses(await StatusAsync());
             if (_snapshot is null && _random.Next(2) == 0)
                 await SaveAsync();
             for (; ticks > 0; ticks--)
@@ -131,18 +141,20 @@ internal sealed class WorkModel : IAsyncDisposable
         await _ledger.CheckFencesAsync(_operator, Token);
         await RecoverAsync("ownership", OwnershipTicks, static () => ValueTask.FromResult(true));
         DateTimeOffset since = _clock.GetUtcNow() - TimeToLive;
-        // The last expression has no occurrence for most of the day.
+        // The last two expressions have no occurrence for most of the day.
         await RecoverAsync("schedule", ScheduleTicks, async () => (await _operator.GetScheduleAsync("job", Token))?.NextRun > since
-            && (_expression == Expressions[^1] || _ledger.HasRunSince(since + TimeToLive)));
+            && (Expressions.TakeLast(2).Contains(_expression) || _ledger.HasRunSince(since + TimeToLive)));
 
         // Lets the runs end, and the last crashes be recorded.
         _isEnding = true;
-        await _world.PassAsync(2 * TimeToLive);
+        for (int tick = 0; tick < 2 * TimeToLive / Tick; tick++)
+            await TickAsync();
         EtcdScheduleStatus status = await StatusAsync();
         _jobs.Sample(status);
         _jobs.CheckRepeats();
         _jobs.CheckOutcomes(status, [.. _nodes.Select(static node => node.Instance.Name)], _clock.GetUtcNow() - Tick);
         _jobs.CheckCoverage(status, _deployed, first);
+        _skips.Check(status);
     }
 
     private async Task<EtcdScheduleStatus> StatusAsync() => (await _operator.GetScheduleAsync("job", Token))!;
@@ -155,6 +167,7 @@ internal sealed class WorkModel : IAsyncDisposable
                 await StartAsync();
                 break;
             case Fault.Kill:
+                _skips.Note(Cause.Absence);
                 _nodes.Remove(node);
                 await node.DisposeAsync();
                 if (_nodes is [])
@@ -162,11 +175,11 @@ internal sealed class WorkModel : IAsyncDisposable
                 break;
             case Fault.Pause:
                 node.Process.Pause();
-                node.WasAway = true;
+                node.WasAway = node.IsAway = true;
                 break;
             case Fault.CutOff:
                 node.Port.Hold();
-                node.WasAway = true;
+                node.WasAway = node.IsAway = true;
                 break;
             case Fault.Heal:
                 _nodes.ForEach(Heal);
@@ -177,14 +190,20 @@ internal sealed class WorkModel : IAsyncDisposable
             case Fault.Restore:
                 await RestoreAsync();
                 break;
+            case Fault.Erase when await HasWitnessAsync():
+                await EraseAsync();
+                break;
             case Fault.Compact:
-                await _operator.Kv.CompactAsync((await _operator.Kv.PutAsync("compacted", "", null, Token)).Revision, null, Token);
+                _compacted = (await _operator.Kv.PutAsync("compacted", "", null, Token)).Revision;
+                await _operator.Kv.CompactAsync(_compacted, null, Token);
                 _nodes.ForEach(static node => node.Port.Reset());
                 break;
             case Fault.Outage:
+                DateTimeOffset since = _clock.GetUtcNow();
                 await _member.KillAsync();
                 await _world.PassAsync(Tick * _random.Next(1, 10));
                 await _member.StartAsync();
+                _skips.Note(Cause.Absence, since);
                 _nodes.ForEach(static node => node.WasAway = true);
                 break;
             case Fault.Suspend:
@@ -201,7 +220,7 @@ internal sealed class WorkModel : IAsyncDisposable
 
     private async Task StartAsync()
     {
-        var clock = new VirtualProcess(_world) { Skew = TimeSpan.FromSeconds(_random.Next(-20, 21)) };
+        var clock = new VirtualProcess(_world) { Skew = TimeSpan.FromSeconds(_random.Next(-SkewSecondsMax, SkewSecondsMax + 1)) };
         VirtualPort port = _world.NewPort(_member);
         EtcdClient client = clock.NewClient(port.Url);
         string name = $"i{_everStarted.Count}";
@@ -217,12 +236,20 @@ internal sealed class WorkModel : IAsyncDisposable
         var node = new Node(instance, port, clock, lifetime);
         var duration = TimeSpan.FromSeconds(_random.Next(3) * 20);
         instance.Serve = (partition, stopping) => _ledger.ServeAsync(partition, () => node.Process.IsPaused || node.IsDead, stopping);
-        instance.Run = (occurrence, stopping) =>
+        instance.Run = async (occurrence, stopping) =>
         {
             _ledger.Ran(occurrence, _clock.GetUtcNow());
             if (!lifetime.ApplicationStarted.IsCancellationRequested)
                 _world.Fail(new InvalidOperationException($"{name} ran a job during its startup."));
-            return _jobs.RunAsync(occurrence, name, _clock, () => Task.Delay(_isEnding ? default : duration, clock, stopping), fails, stopping);
+            DateTimeOffset since = _clock.GetUtcNow();
+            try
+            {
+                await _jobs.RunAsync(occurrence, name, _clock, () => Task.Delay(_isEnding ? default : duration, clock, stopping), fails, stopping);
+            }
+            finally
+            {
+                _skips.Note(Cause.Run, since);
+            }
         };
         _nodes.Add(node);
         _everStarted.Add(node);
@@ -237,12 +264,15 @@ internal sealed class WorkModel : IAsyncDisposable
     private async Task DeployAsync()
     {
         _expression = Expressions[_random.Next(Expressions.Length)];
+        NoteCauses(await StatusAsync());
         foreach (Node old in _nodes.ToArray())
         {
             await StartAsync();
             Task stopped = old.Process.IsPaused ? Task.CompletedTask : old.Instance.StopAsync();
             await TickAsync();
             Assert.Null(stopped.Exception);
+            if (!stopped.IsCompleted)
+                _skips.Note(Cause.Absence);
             _nodes.Remove(old);
             await old.DisposeAsync();
         }
@@ -250,38 +280,75 @@ internal sealed class WorkModel : IAsyncDisposable
 
     private async Task SaveAsync()
     {
+        EtcdScheduleStatus status = await StatusAsync();
         long revision = (await _operator.Kv.PutAsync("saved", "", null, Token)).Revision;
         await using EtcdSnapshotStream snapshot = await _operator.Maintenance.SnapshotAsync(cancellationToken: Token);
         using var bytes = new MemoryStream();
         await snapshot.CopyToAsync(bytes, Token);
-        _snapshot = (bytes.ToArray(), revision);
+        _snapshot = (bytes.ToArray(), revision, _clock.GetUtcNow(), status);
     }
 
     private async Task RestoreAsync()
     {
-        if (_snapshot is not var (bytes, revision))
+        if (_snapshot is not var (bytes, revision, time, saved))
             return;
         using var snapshot = new MemoryStream(bytes);
         await using EtcdPreparedRestore prepared = await _operator.Maintenance.PrepareRestoreAsync(snapshot, cancellationToken: Token);
-        IReadOnlyList<string> members = (await StatusAsync()).Instances;
-        bool hasWitness = _random.Next(4) > 0 && _nodes.Any(node => !node.WasAway && members.Contains(node.Instance.Name));
-        _jobs.Rewound(revision, (await prepared.SwitchKeepingLeasesAsync(cancellationToken: Token)).Revision, hasWitness);
+        bool hasWitness = _random.Next(4) > 0 && await HasWitnessAsync();
+        long restored = (await prepared.SwitchKeepingLeasesAsync(cancellationToken: Token)).Revision;
+        _jobs.Rewound(revision, restored, new[] { time, saved.NextRun!.Value }.Min(), _clock.GetUtcNow().AddSeconds(SkewSecondsMax), hasWitness);
+        _skips.Note(Cause.Absence, time);
+        NoteCauses(saved);
         if (hasWitness)
             await TickAsync();
         _snapshot = null;
     }
 
+    // Unlike a restore, these are ordinary writes, which break no watch.
+    private async Task EraseAsync()
+    {
+        if (_snapshot is var (_, revision, time, _) && revision > _compacted)
+        {
+            await _operator.RollbackAsync(EtcdRange.Prefix("schedules/job/"), EtcdPointInTime.AtRevision(revision), new() { KeepLeases = true }, Token);
+            _skips.Note(Cause.Absence, time);
+            _ledger.Count("rollbacks");
+        }
+        else
+        {
+            await _operator.Kv.DeleteAsync("schedules/job/state", Token);
+            _ledger.Count("deleted states");
+        }
+
+        await TickAsync();
+    }
+
+    private async Task<bool> HasWitnessAsync() =>
+        (await StatusAsync()).Instances.Any(member => _nodes.Any(node => !node.WasAway && node.Instance.Name == member));
+
     private static void Heal(Node node)
     {
         node.Process.Resume();
         node.Port.Release();
+        node.IsAway = false;
     }
 
     private async Task TickAsync()
     {
         await _world.PassAsync(Tick);
-        _jobs.Sample(await StatusAsync());
+        EtcdScheduleStatus status = await StatusAsync();
+        _jobs.Sample(status);
+        NoteCauses(status);
         await _ledger.CheckFencesAsync(_operator, Token);
+    }
+
+    private void NoteCauses(EtcdScheduleStatus status)
+    {
+        if (status.IsPaused)
+            _skips.Note(Cause.Pause);
+        if (!status.Schedule.StartsWith($"{_expression} (", StringComparison.Ordinal))
+            _skips.Note(Cause.NewExpression);
+        if (_nodes.Any(static node => node.IsAway || !node.Lifetime.ApplicationStarted.IsCancellationRequested))
+            _skips.Note(Cause.Absence);
     }
 
     /// <summary>Requires that all partitions are served within a bound.</summary>
@@ -296,7 +363,7 @@ internal sealed class WorkModel : IAsyncDisposable
                 return;
             }
 
-            await _world.PassAsync(Tick);
+            await TickAsync();
         }
 
         Assert.Fail($"no {what} within {Tick * ticksMax}");
@@ -314,6 +381,8 @@ internal sealed class WorkModel : IAsyncDisposable
 
         /// <summary>Whether it may have missed changes.</summary>
         public bool WasAway { get; set; }
+
+        public bool IsAway { get; set; }
 
         public bool IsDead { get; private set; }
 

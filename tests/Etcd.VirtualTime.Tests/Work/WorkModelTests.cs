@@ -17,4 +17,7 @@ public sealed class WorkModelTests() : ModelSuite(
         ["restores with a witness"] = 100,
         ["restores without a witness"] = 100,
         ["recorded as Skipped redefined"] = 10,
+        ["punctual skips"] = 50,
+        ["rollbacks"] = 50,
+        ["deleted states"] = 50,
     });
