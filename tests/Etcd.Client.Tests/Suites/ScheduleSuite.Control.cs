@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using Etcd.Client.Hosting;
 
 namespace Etcd.Client.Tests.Suites;
@@ -21,6 +22,8 @@ public abstract partial class ScheduleSuite
         }
 
         await schedule.ResumeAsync(Token);
+        // The client has the real clock, which may be ahead.
+        await UntilAsync(async () => (DateTimeOffset?)JsonNode.Parse((await Client.Kv.GetAsync($"{Keys}pause", null, Token))!.Value.ToString())!["ended"] <= _now);
         await SetTimeAsync(Noon.AddHours(2));
 
         EtcdScheduleRun span = Assert.Single((await EndedAsync(2)).History, static run => run.Result == EtcdRunResult.Skipped);
