@@ -23,10 +23,13 @@ internal sealed class ScheduleMetrics
         Gauge("etcd.client.schedule.last_success", "s", "When a run last succeeded, in Unix time; 0 if none has.", stored =>
             LastSuccess(stored, time.GetUtcNow())?.ToUnixTimeSeconds() ?? 0);
         Gauge("etcd.client.schedule.behind", "s", "How long ago the first occurrence after the last success was due.", stored =>
-            SecondsSince(FirstWithoutSuccess(stored, LastSuccess(stored, time.GetUtcNow()), timetable)));
+            Math.Max(SecondsSince(FirstWithoutSuccess(stored, LastSuccess(stored, time.GetUtcNow()), timetable)), SecondsClaimedAhead(stored)));
         Gauge("etcd.client.schedule.paused", "{schedule}", "1 while the schedule is paused, else 0.", static stored => stored.IsPaused ? 1 : 0);
 
         double SecondsSince(DateTimeOffset due) => Math.Max(0, (time.GetUtcNow() - due).TotalSeconds);
+
+        // After a fast clock has claimed the future, nothing runs and nothing is due.
+        double SecondsClaimedAhead(StoredSchedule stored) => (stored.State.Last - time.GetUtcNow())?.TotalSeconds ?? 0;
 
         void Gauge(string instrument, string unit, string description, Func<StoredSchedule, double> measure) => meter.CreateObservableGauge(
             instrument, IEnumerable<Measurement<double>> () => read() is { } stored ? [new(measure(stored), Tag)] : [], unit, description);

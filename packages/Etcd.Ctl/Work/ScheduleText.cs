@@ -6,10 +6,15 @@ namespace Etcd.Ctl.Work;
 /// <summary>How etcdctl and the browser describe schedules. The texts contain stored data, which the caller escapes.</summary>
 internal static class ScheduleText
 {
+    public const string Root = "schedules/";
+
     // For the votes, and for this machine's clock.
     private static readonly TimeSpan OverdueMargin = TimeSpan.FromSeconds(15);
 
     public static string Of(EtcdRunResult result) => result == EtcdRunResult.TimedOut ? "timed out" : result.ToString().ToLowerInvariant();
+
+    public static string PrefixOf(EtcdScheduleStatus status) =>
+        $"{Root}{status.Name.Replace("%", "%25", StringComparison.Ordinal).Replace("/", "%2F", StringComparison.Ordinal)}/";
 
     public static string KindOf(EtcdScheduleRun run) => (run.IsTriggered ? " (triggered)" : "") + (run.IsRepeat ? " (repeat)" : "");
 
@@ -36,5 +41,5 @@ internal static class ScheduleText
         $"the {request} is stored, but instances of version 0.2.0 ignore it; upgrade or stop {string.Join(", ", instances)}";
 
     private static string AdviceFor(EtcdScheduleStatus status) =>
-        status.Instances is [] ? "start an instance, or delete the schedule's prefix if it is no longer used" : "the instances' health checks and logs say why";
+        status.Instances is [] ? $"start an instance, or delete the prefix {PrefixOf(status)} if it is no longer used" : "the instances' health checks and logs say why";
 }

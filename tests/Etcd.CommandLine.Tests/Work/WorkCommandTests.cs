@@ -62,6 +62,23 @@ public sealed class WorkCommandTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_rollback_of_everything_skips_schedules_but_not_other_keys_beside_them()
+    {
+        await _member.AskAsync("put", "schedules/a%2Fb/state", State);
+        await _member.AskAsync("put", "schedules/bus/state", "late");
+        await _member.RunAsync(["schedule", "pause", "a/b"]);
+
+        CommandResult result = await _member.RunAsync(["rollback", "--all", "--to=2"]);
+
+        Assert.Equal(0, result.ExitCode);
+        Assert.Contains("Skipping the schedules", result.Stderr);
+        Assert.Empty(await _member.AskAsync("get", "schedules/bus/state"));
+        Assert.Contains("paused", await _member.AskAsync("schedule", "list"));
+        Assert.Equal(0, (await _member.RunAsync(["rollback", "--prefix", "schedules/", "--to=2"])).ExitCode);
+        Assert.DoesNotContain("paused", await _member.AskAsync("schedule", "list"));
+    }
+
+    [Fact]
     public async Task Cancel_asks_only_the_named_run_to_stop()
     {
         await AddRunsAsync(Current);

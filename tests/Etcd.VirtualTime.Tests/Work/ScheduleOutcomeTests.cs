@@ -235,7 +235,7 @@ public sealed partial class ScheduleOutcomeTests : WorkSuite
         await fast.StopAsync();
         await ReachAsync(0.5);
         await JoinAsync("b", "0 * * * *");
-        Assert.Equal(0, Gauge("last_success"));
+        Assert.Equal((0, (Midnight.AddHours(50) - Clock.GetUtcNow()).TotalSeconds), (Gauge("last_success"), Gauge("behind")));
 
         await Client.Kv.DeleteAsync($"schedules/{Name}/state", Token);
         await ReachAsync(0.6, 1);

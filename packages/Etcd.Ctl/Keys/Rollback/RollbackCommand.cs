@@ -5,6 +5,7 @@ using Etcd.CommandLine.Output;
 using Etcd.CommandLine.Parsing;
 using Etcd.Ctl.Cluster.Restores;
 using Etcd.Ctl.Connection;
+using Etcd.Ctl.Work;
 using Etcd.Protocol.Errors;
 using Grpc.Core;
 
@@ -122,11 +123,25 @@ internal sealed class RollbackCommand : ClientCommand
 
     private static EtcdRange PrefixOf(string text) => EtcdRange.Prefix(RawText.Encode(text));
 
-    private EtcdRollbackOptions OptionsOf(Invocation call) => new()
+    /// <summary>A schedule records what has happened outside of etcd. Rolled back, it would lose its pause and run its job again.</summary>
+    private async Task<string[]> SchedulesToSkipAsync(IEtcdClient client, Invocation call, EtcdRange range, CancellationToken cancellation)
+    {
+        EtcdRange all = PrefixOf(ScheduleText.Root);
+        if (call.Get(_exact) || !range.Contains(all.Start) || !range.Contains(all.End))
+            return [];
+
+        string[] prefixes = [.. (await client.ListSchedulesAsync(cancellation)).Where(static s => s.Problem is null).Select(ScheduleText.PrefixOf)];
+        if (prefixes.Length > 0)
+            call.Terminal.Error.WriteLine($"Skipping the schedules, so that no job runs again. To roll them back too, use --prefix {ScheduleText.Root}");
+
+        return prefixes;
+    }
+
+    private async Task<EtcdRollbackOptions> OptionsOfAsync(IEtcdClient client, Invocation call, EtcdRange range, CancellationToken cancellation) => new()
     {
         EndedLeases = call.Get(_withoutLease) ? EtcdEndedLeasePolicy.RestoreWithoutLease : EtcdEndedLeasePolicy.LeaveOut,
         KeepLeases = !call.Get(_exact),
-        Exclude = [.. call.Get(_exclude).Select(PrefixOf)],
+        Exclude = [.. call.Get(_exclude).Concat(await SchedulesToSkipAsync(client, call, range, cancellation)).Select(PrefixOf)],
         CountOnly = true,
     };
 
@@ -134,7 +149,7 @@ internal sealed class RollbackCommand : ClientCommand
     {
         long revision = await server.Client.Kv.FindRevisionAsync(to, null, cancellation);
         IAsyncEnumerable<EtcdRollbackChange> plan =
-            server.Client.PlanRollbackAsync(range, EtcdPointInTime.AtRevision(revision), OptionsOf(call), cancellation);
+            server.Client.PlanRollbackAsync(range, EtcdPointInTime.AtRevision(revision), await OptionsOfAsync(server.Client, call, range, cancellation), cancellation);
         if (server.Style.Format != "simple")
         {
             server.Answer(RollbackOutput.Answer(revision, await plan.ToListAsync(cancellation)));
@@ -183,7 +198,7 @@ internal sealed class RollbackCommand : ClientCommand
         using var interruption = new Interruption(cancellation);
         var progress = new RollbackProgress(call.Terminal.Error);
         EtcdRollbackResult? begun = null;
-        EtcdRollbackOptions options = OptionsOf(call) with
+        EtcdRollbackOptions options = await OptionsOfAsync(client, call, range, cancellation) with
         {
             Progress = progress,
             BeforeFirstWrite = result =>
