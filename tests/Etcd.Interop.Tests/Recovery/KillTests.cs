@@ -85,8 +85,9 @@ public sealed class KillTests
                 await kv.PutAsync(request, new CallOptions(cancellationToken: Token).WithWaitForReady());
                 return true;
             }
-            catch (RpcException e) when (e.StatusCode is StatusCode.Unavailable)
+            catch (RpcException e) when (e.StatusCode is StatusCode.Unavailable || e.Status.DebugException is HttpRequestException)
             {
+                // The client reports a connection that ends during its HTTP/2 handshake as Internal.
                 return false;
             }
         }

@@ -127,6 +127,7 @@ public sealed class RoomTests
     [Fact]
     public void Raft_touches_no_task_clock_disk_or_message() =>
         Assert.Empty(References("Raft")
+            .Where(static r => r.To.Namespace != "System.IO.Hashing") // Pure functions, despite the name.
             .Where(r => ForbiddenInRaft.Any(f => (r.To.FullName ?? "").StartsWith(f, StringComparison.Ordinal)))
             .Select(r => $"{r.From} mentions {r.To}"));
 

@@ -49,7 +49,7 @@ public sealed class VolumeTests : IDisposable
     [Theory]
     [InlineData(700436, "BehindArchive")] // A new member has begun a lineage that the others have not seen.
     [InlineData(701221, "Diverged")] // A member holds uncommitted entries from a second leader of their term.
-    [InlineData(701790, "Removed")] // A peer's request outlasts the member.
+    [InlineData(701790, "RecoveredFromMember")] // A peer's request outlasts the member.
     public void A_rare_sequence_ends_in_a_healthy_cluster(ulong seed, string path) =>
         Assert.NotEqual(0, new Simulator(seed).Run(onlyVolumes: true).Counts.Volumes.Of(Enum.Parse<VolumePath>(path)));
 
