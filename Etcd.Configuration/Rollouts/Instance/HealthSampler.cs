@@ -38,9 +38,8 @@ internal sealed class HealthSampler(HostHealth? health)
         _details.Switch();
         _runningAtSwitch = health?.Work.ReadRunning() ?? [];
         _failedBefore = health?.FailedWorkers ?? [];
-        // The median, so that a batch does not count as traffic that must continue.
-        _steadyRates = (health?.Signals.ReadSeconds() ?? []).Select(static s => (s.Key, Median: s.Value.Order().ElementAt(s.Value.Length / 2)))
-            .Where(static s => s.Median > 0 && s.Key != SignalNames.SlowHttp).ToDictionary();
+        _steadyRates = (health?.Signals.ReadSeconds() ?? []).Select(static s => (s.Key, Rate: SteadyRateOf(s.Value)))
+            .Where(static s => s.Rate > 0 && s.Key != SignalNames.SlowHttp).ToDictionary();
     }
 
     public RolloutReport WithSignals(RolloutReport report)
@@ -66,6 +65,11 @@ internal sealed class HealthSampler(HostHealth? health)
         .. (await health.CheckAsync(timeout, cancellation).ConfigureAwait(false))
             .Where(check => check.Value < _before.GetValueOrDefault(check.Key, HealthStatus.Healthy)).Select(static check => check.Key),
     ];
+
+    // Neither a batch nor traffic that has just ended must continue. The time of about ten calls shows whether it has.
+    private static long SteadyRateOf(long[] newestFirst) => newestFirst.Order().ElementAt(newestFirst.Length / 2) is > 0 and var median
+        ? Math.Min(median, (long)(2 * newestFirst.Take((int)Math.Clamp(10 / median, 1, 5)).Average()))
+        : 0;
 
     // A service that keeps running never has a result. It counts as one success, or a single restart would be a failure rate of 100%.
     private Dictionary<string, SignalReport> ReadDetails()

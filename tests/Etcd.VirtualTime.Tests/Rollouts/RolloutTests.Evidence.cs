@@ -69,6 +69,21 @@ public sealed partial class RolloutTests
         Assert.Contains("fell from", (await RollOutUnderTrafficAsync(apps.Where(static app => app.Configuration["Color"] == "red"), Short)).AbortReason);
     }
 
+    [Fact]
+    public async Task Traffic_that_ended_before_the_rollout_is_not_missed()
+    {
+        using HttpClient http = (await StartFleetAsync(1))[0].GetTestClient();
+        for (int i = 0; i < 600; i++)
+        {
+            (await http.GetAsync(new Uri("/status", UriKind.Relative), Token)).Dispose();
+            await Task.Delay(TimeSpan.FromMilliseconds(100), Time, Token);
+        }
+
+        await Task.Delay(TimeSpan.FromSeconds(2), Time, Token);
+
+        Assert.Null((await RollOutAsync("blue", "1", TimeSpan.FromMinutes(1))).AbortReason);
+    }
+
     [Theory]
     [InlineData("/status", "curl/8", null)]
     [InlineData("/status", "kube-probe/1.34", "Inconclusive: The canaries of orders have had 0 calls, and 50 are required.")]
