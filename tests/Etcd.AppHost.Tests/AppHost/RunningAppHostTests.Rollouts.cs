@@ -58,6 +58,8 @@ public sealed partial class RunningAppHostTests
                 TestContext.Current.TestOutputHelper!.WriteLine($"{canary} refused orders for {(refused[^1] - refused[0]).TotalSeconds:0.0} s. {entry}");
 
             await ReviewAsync(page, "USD", bakeSeconds: 0);
+            // The load may have ended within the canary's last whole second.
+            await page.GetByLabel("Less traffic").CheckAsync();
             await page.GetByText("Start rollout").ClickAsync();
             await Expect(history.First).ToContainTextAsync("Rolled out gradually.");
             await Task.WhenAll(s_orders.Select(name => WaitForCurrencyAsync(name, "USD")));
