@@ -17,7 +17,7 @@ internal sealed class MergeWarnings(ILogger log)
     /// <summary>Compares a layer with the settings of the layers below it.</summary>
     public void CheckLayer(IReadOnlyDictionary<string, EtcdEffectiveSetting> layer, IReadOnlyDictionary<string, EtcdEffectiveSetting> lower)
     {
-        if (lower.Count == 0)
+        if (lower.Count == 0 || layer.Count == 0)
             return;
         Dictionary<string, int> lengths = LengthsIn(layer.Select(static s => KeyValuePair.Create(s.Key, s.Value.Value)));
         foreach ((string name, EtcdEffectiveSetting setting) in lower)
@@ -82,13 +82,13 @@ internal sealed class MergeWarnings(ILogger log)
 
     private static IEnumerable<(string List, int Index)> ItemsIn(string name)
     {
-        string[] parts = name.Split(':');
-        for (int i = 1; i < parts.Length; i++)
+        for (int end = name.Length; name.AsSpan(0, end).LastIndexOf(':') is >= 0 and int colon; end = colon)
         {
-            if (IndexOf(parts[i]) is { } index)
-                yield return (string.Join(':', parts[..i]), index);
+            if (IndexOf(name.AsSpan((colon + 1)..end)) is { } index)
+                yield return (name[..colon], index);
         }
     }
 
-    private static int? IndexOf(string part) => int.TryParse(part, NumberStyles.None, CultureInfo.InvariantCulture, out int index) && index < int.MaxValue ? index : null;
+    private static int? IndexOf(ReadOnlySpan<char> part) =>
+        int.TryParse(part, NumberStyles.None, CultureInfo.InvariantCulture, out int index) && index < int.MaxValue ? index : null;
 }
