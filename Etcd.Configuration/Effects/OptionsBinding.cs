@@ -6,7 +6,7 @@ using Microsoft.Extensions.Options;
 
 namespace Etcd.Configuration.Effects;
 
-/// <summary>The creation of an options instance, which tells whose reads these are. It only adds hooks, and replaces none of .NET's services.</summary>
+/// <summary>The creation of an options instance, which tells whose reads these are.</summary>
 internal sealed class OptionsBinding
 {
     // Not thread-static: no hook runs if binding throws, and the thread's later work must not count as this binding.
@@ -26,12 +26,18 @@ internal sealed class OptionsBinding
     /// <summary>The options type if <c>IOptions</c> keeps this instance for good, <see cref="UnknownKeeper"/> if something may, and otherwise null.</summary>
     public Type? Keeper { get; private init; }
 
-    public static void AddTo(IServiceCollection registrations)
-    {
+    /// <summary>
+    /// Ends a binding, since validators run after all other steps. Register it only after the application's own services, whose
+    /// <c>TryAdd</c> of an open generic validator would otherwise be skipped.
+    /// </summary>
+    public static ServiceDescriptor EndHook { get; } = ServiceDescriptor.Singleton(typeof(IValidateOptions<>), typeof(End<>));
+
+    public static void AddTo(IServiceCollection registrations) =>
         registrations.Insert(0, ServiceDescriptor.Transient(typeof(IConfigureOptions<>), typeof(Begin<>)));
-        // Validators run after all other steps.
-        registrations.Insert(0, ServiceDescriptor.Singleton(typeof(IValidateOptions<>), typeof(End<>)));
-    }
+
+    /// <summary>For a factory, where nothing can register <see cref="EndHook"/>.</summary>
+    public static IEnumerable<IValidateOptions<T>> WithEndHook<T>(IEnumerable<IValidateOptions<T>> validators)
+        where T : class => validators.FirstOrDefault() is End<T> ? validators : validators.Prepend(new End<T>());
 
     public static bool IsHook(object validator) => validator.GetType().DeclaringType == typeof(OptionsBinding);
 
@@ -67,6 +73,12 @@ internal sealed class OptionsBinding
 
         public void Configure(T options)
         {
+            if (!validation.SeesBindingsEnd)
+            {
+                Innermost.Value = new OptionsBinding { _options = options, Keeper = UnknownKeeper };
+                return;
+            }
+
             bool mayBeKept = _keeper is not { Value: null } && validation.IsRoot(services) && validation.KeepsOptions;
             Type? keeper = mayBeKept ? (_keeper ??= new(FindKeeper(typeof(T)))).Value : null;
             // An open binding of the same type has thrown, and this one repeats it.

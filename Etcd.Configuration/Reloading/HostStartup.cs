@@ -8,8 +8,8 @@ namespace Etcd.Configuration.Reloading;
 /// <summary>Checks the first settings against the host's options while the host is built, and falls back to earlier ones if they fail.</summary>
 internal sealed class HostStartup(ProviderContext context, StateMachine machine, Loader loader, Fallbacks fallbacks) : IDisposable
 {
-    private readonly IDisposable? _hostObserver = context.Provider.NeedsHost && !context.Source.HasHost
-        ? HostObserver.OnBuilding(static host => host.ConfigureServices(static (_, services) => OptionsValidation.AddIfNeeded(services)))
+    private readonly IDisposable? _hostObserver = context.Provider.NeedsHost
+        ? HostObserver.OnBuilding(static host => host.ConfigureServices(static (_, services) => OptionsValidation.Complete(services)))
         : null;
 
     private ReloadState State => machine.State;

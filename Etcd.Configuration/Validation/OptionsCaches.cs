@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using Etcd.Configuration.Effects;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 
@@ -14,11 +15,16 @@ internal static class OptionsCaches
 
     public static void AddTo(IServiceCollection registrations)
     {
-        registrations.AddOptions();
+        AddFactoryTo(registrations);
         ReplaceDefault(registrations, ServiceDescriptor.Singleton(typeof(IOptions<>), typeof(Unnamed<>)));
         ReplaceDefault(registrations, ServiceDescriptor.Singleton(typeof(IOptionsMonitorCache<>), typeof(Monitored<>)));
-        ReplaceDefault(registrations, ServiceDescriptor.Transient(typeof(IOptionsFactory<>), typeof(Synchronous<>)));
     }
+
+    public static void AddFactoryTo(IServiceCollection registrations) =>
+        ReplaceDefault(registrations.AddOptions(), ServiceDescriptor.Transient(typeof(IOptionsFactory<>), typeof(Synchronous<>)));
+
+    public static bool HasOurFactory(IServiceCollection registrations) =>
+        registrations.LastOrDefault(static r => r.ServiceType == typeof(IOptionsFactory<>))?.ImplementationType == typeof(Synchronous<>);
 
     private static void ReplaceDefault(IServiceCollection registrations, ServiceDescriptor replacement)
     {
@@ -55,7 +61,7 @@ internal static class OptionsCaches
     /// </summary>
     private sealed class Synchronous<[DynamicallyAccessedMembers(Constructor)] T>(
         IEnumerable<IConfigureOptions<T>> setups, IEnumerable<IPostConfigureOptions<T>> postSetups, IEnumerable<IValidateOptions<T>> validators)
-        : OptionsFactory<T>(setups, postSetups, validators)
+        : OptionsFactory<T>(setups, postSetups, OptionsBinding.WithEndHook(validators))
         where T : class;
 
     private sealed class Monitored<[DynamicallyAccessedMembers(Constructor)] T> : OptionsCache<T>

@@ -43,6 +43,7 @@ internal sealed class OptionsValidation
     {
         _services = services;
         _rejects = registrations.Contains(Rejection);
+        SeesBindingsEnd = registrations.Contains(OptionsBinding.EndHook) || OptionsCaches.HasOurFactory(registrations);
         _filters = FlagFilters.Find(registrations);
         _hooks = [.. registrations.Where(static r => r.ServiceType == typeof(ConfigurationHook)).Select(static r => (ConfigurationHook)r.ImplementationInstance!)];
         _annotated =
@@ -67,6 +68,8 @@ internal sealed class OptionsValidation
     /// <summary>Whether <c>IOptions</c> keeps an instance that is created now; see <see cref="OptionsCaches"/>.</summary>
     public bool KeepsOptions => !(_rejects && (Trial.IsRunning || RunsCandidate));
 
+    public bool SeesBindingsEnd { get; }
+
     public bool IsRoot(IServiceProvider services) => services == _services;
 
     /// <summary>Makes the providers reject invalid revisions.</summary>
@@ -81,13 +84,27 @@ internal sealed class OptionsValidation
     public static void AddIfNeeded(IServiceCollection registrations)
     {
         object? host = registrations.FirstOrDefault(registration => registration.ServiceType == typeof(HostBuilderContext))?.ImplementationInstance;
-        if (host is HostBuilderContext context && context.Configuration.GetEtcdProviders().Any(provider => provider.NeedsHost))
-            AddTo(registrations);
+        if (host is not HostBuilderContext context || !context.Configuration.GetEtcdProviders().Any(provider => provider.NeedsHost))
+            return;
+        AddTo(registrations);
+        // Nothing calls Complete for a HostBuilder. From .NET 11 on, our factory would turn off asynchronous validators.
+        if (context.Configuration is not IConfigurationManager && typeof(Options).Assembly.GetName().Version?.Major < 11)
+            OptionsCaches.AddFactoryTo(registrations);
     }
+
+    /// <summary>As <see cref="AddIfNeeded"/>, once the application has added all its services.</summary>
+    public static void Complete(IServiceCollection registrations)
+    {
+        AddIfNeeded(registrations);
+        if (IsIn(registrations) && !registrations.Contains(OptionsBinding.EndHook))
+            registrations.Insert(0, OptionsBinding.EndHook);
+    }
+
+    private static bool IsIn(IServiceCollection registrations) => registrations.Any(static r => r.ServiceType == typeof(OptionsValidation));
 
     private static void AddTo(IServiceCollection registrations)
     {
-        if (registrations.Any(registration => registration.ServiceType == typeof(OptionsValidation)))
+        if (IsIn(registrations))
             return;
         registrations.AddSingleton(services => new OptionsValidation(services, registrations));
         registrations.TryAddSingleton<EtcdRolloutSignals>();

@@ -7,6 +7,8 @@ using Etcd.Configuration.Rollouts;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
+using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
 using Microsoft.FeatureManagement;
 
@@ -41,6 +43,40 @@ public sealed class EffectTests(OurEtcd etcd) : ApplicationSuite(etcd)
 
         Assert.Single((await ExpectAsync(("Shop:Limit", "1", InEffect))).Applied);
         Assert.Single((await Store.GetRolloutAsync(Token)).NeedsRestart);
+    }
+
+    [Theory]
+    [InlineData(false, false)]
+    [InlineData(false, true)]
+    [InlineData(true, false)]
+    [InlineData(true, true)]
+    public async Task Tracking_does_not_displace_an_open_generic_validator(bool validates, bool usesHostBuilder)
+    {
+        await PutAsync("Shop/Limit", "1");
+        IHost host = usesHostBuilder
+            ? new HostBuilder().ConfigureAppConfiguration(c => c.AddEtcd(Select)).ConfigureServices(Register).Build()
+            : Build(static _ => { }, static source => source.ReportAs = "shop", b => Register(b.Services));
+        Keep((IAsyncDisposable)host);
+        await host.StartAsync(Token);
+        _ = host.Services.GetRequiredService<IOptions<Shop>>().Value;
+        IOptionsMonitor<Shop> monitor = host.Services.GetRequiredService<IOptionsMonitor<Shop>>();
+        await UntilAsync(async () => (await Store.GetInstancesAsync(Token)).Count == 1);
+
+        Assert.Throws<OptionsValidationException>(() => monitor.Get("refused"));
+        bool isKnown = validates || !usesHostBuilder || typeof(Options).Assembly.GetName().Version!.Major < 11;
+        await ExpectAsync(("Shop:Limit", "2", isKnown ? Kept : "unknown (its options may not reload)"));
+
+        void Select(EtcdConfigurationSource source)
+        {
+            (source.ConnectionString, source.ReloadOnChange, source.LoadTimeout, source.ReportAs) = (Url, true, Patience, "shop");
+            source.AddPrefix(Prefix);
+        }
+
+        void Register(IServiceCollection services)
+        {
+            (validates ? services.ValidateEtcdConfiguration() : services.AddEtcdConfiguration()).AddOptions<Shop>().BindConfiguration("Shop");
+            services.TryAddSingleton(typeof(IValidateOptions<>), typeof(RefusesByName<>));
+        }
     }
 
     [Fact]
@@ -317,6 +353,12 @@ public sealed class EffectTests(OurEtcd etcd) : ApplicationSuite(etcd)
     private async Task<string> EffectAsync(string key) => Assert.Single(await Store.GetEffectsAsync([Prefix + key], Token)).Description;
 
     private Task UntilEffectAsync(string key, string effect) => UntilAsync(async () => await EffectAsync(key) == effect);
+
+    public sealed class RefusesByName<T> : IValidateOptions<T>
+        where T : class
+    {
+        public ValidateOptionsResult Validate(string? name, T options) => name == "refused" ? ValidateOptionsResult.Fail(name) : ValidateOptionsResult.Success;
+    }
 
     public sealed class Shop
     {
