@@ -23,7 +23,7 @@ namespace Etcd.Configuration;
 /// <para>No new revision is applied while a listener, <see cref="EtcdConfigurationSource.OnLoadException"/>,
 /// <see cref="EtcdConfigurationSource.MapName"/>, a validator or a parser runs. A load or reload that they start on their own thread does nothing. They must not
 /// wait for one on another thread: that would deadlock. One that blocks for 10 seconds is logged, and its thread is interrupted at shutdown.
-/// Only a slow <see cref="EtcdSettingsStore.CheckAsync">check</see> runs validators beside a reload, and a shutdown does not interrupt those.</para>
+/// Only a slow <see cref="EtcdSettingsStore.CheckAsync">check</see> runs such code beside a reload, and a shutdown does not interrupt it.</para>
 /// <para>A failure never clears the settings: the last good ones stay until there are better ones.</para>
 /// </summary>
 public sealed class EtcdConfigurationProvider : ConfigurationProvider, IDisposable, IAsyncDisposable
@@ -101,6 +101,8 @@ public sealed class EtcdConfigurationProvider : ConfigurationProvider, IDisposab
     internal long Version => _machine.Version;
 
     internal HostStartup Startup { get; }
+
+    internal CheckResponder? Checks { get; private set; }
 
     /// <summary>Whether the provider must be connected to the host even without validation.</summary>
     internal bool NeedsHost => _context.Source.LastKnownGoodFile is not null || _reporter is not null;
@@ -213,6 +215,7 @@ public sealed class EtcdConfigurationProvider : ConfigurationProvider, IDisposab
         string[] layers = [.. _context.Selections.Select(static s => s.Layer)];
         var participant = new RolloutParticipant(_context.Client, layers, target, reporter, _context.Source, _context.Log);
         _machine.ReconsiderCandidate = participant.Reconsider;
+        Checks = participant.Checks;
         _loops.Add(participant.RunAsync);
     }
 

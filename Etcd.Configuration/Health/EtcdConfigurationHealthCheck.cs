@@ -24,6 +24,8 @@ internal sealed class EtcdConfigurationHealthCheck(IConfiguration configuration)
                 data[provider.Name + ":age"] = age;
             if (status.DescribeProblem(provider.StaleAfter) is { } problem)
                 problems.Add($"{provider.Name}: {problem}");
+            if (provider.Checks is { IsStuck: true })
+                problems.Add($"{provider.Name}: validators or parsers hang in earlier checks, so new checks time out. Restart this instance");
             cause ??= status.Problem;
         }
 

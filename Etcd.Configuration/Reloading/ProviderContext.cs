@@ -24,6 +24,7 @@ internal sealed class ProviderContext
         Reader = new StoreReader(Client, roots, source.LoadTimeout, source.TimeProvider.ForRetries);
         // A blocked call must be named before the settings count as stale.
         CallOuts = new CallOuts(StaleAfter / 2 is { } half && half < LongestCallOut ? half : LongestCallOut, source.TimeProvider, Log);
+        Turns = new ParserTurns(source.TimeProvider.ForDeadlines, static () => CallOuts.IsChecking);
         Feed = new ChangeFeed(Client, roots, source.StaleAfter, source.TimeProvider) { IsHeldUp = () => CallOuts.IsRunning };
     }
 
@@ -44,6 +45,8 @@ internal sealed class ProviderContext
     public StoreReader Reader { get; }
 
     public CallOuts CallOuts { get; }
+
+    public ParserTurns Turns { get; }
 
     public ChangeFeed Feed { get; }
 

@@ -13,10 +13,7 @@ internal sealed class SettingsFactory(ProviderContext context, StateMachine mach
 {
     public AsyncParsers Parsers { get; private init; } = new(context.Selections, context.Source);
 
-    private SettingsBuilder Builder { get; init; } = new(context.Selections, context.Source.MapName, context.Log);
-
-    // A parser that is not thread-safe could pass a check's values to a reload. A monitor, so that a shutdown can interrupt the wait.
-    private object Building { get; init; } = new();
+    private SettingsBuilder Builder { get; init; } = new(context.Selections, context.Source.MapName, context.Turns, context.Log);
 
     private ReloadState? Checked { get; init; }
 
@@ -29,8 +26,7 @@ internal sealed class SettingsFactory(ProviderContext context, StateMachine mach
     public SettingsFactory ForCheck() => new(context, machine, others)
     {
         Parsers = Parsers,
-        Building = Building,
-        Builder = new(context.Selections, context.Source.MapName, NullLogger.Instance),
+        Builder = new(context.Selections, context.Source.MapName, context.Turns, NullLogger.Instance),
         Checked = State,
     };
 
@@ -103,11 +99,7 @@ internal sealed class SettingsFactory(ProviderContext context, StateMachine mach
     private async Task<SettingsSnapshot> BuildAsync(StoreView view, bool isCandidate, CancellationToken cancellation)
     {
         ParsedValues parsed = await Parsers.ParseAsync(view, refreshes: false, keeps: !isCandidate, cancellation).ConfigureAwait(false);
-        return CallOut("A parser or MapName", () =>
-        {
-            lock (Building)
-                return Builder.Build(view, parsed, others.ReadFlags());
-        });
+        return CallOut("A parser or MapName", () => Builder.Build(view, parsed, others.ReadFlags()));
     }
 
     private IReadOnlyList<OptionsFailure> Validate(OptionsCheck check, SettingsSnapshot settings) =>

@@ -29,6 +29,9 @@ internal sealed class CheckResponder(
     private readonly HashSet<string> _denied = [];
     private volatile CheckVerdict[] _verdicts = [];
 
+    /// <summary>Whether it takes no requests, because all the checks that it may run hang.</summary>
+    public bool IsStuck { get; private set; }
+
     /// <summary>A folder's requests arrive on the watch of its candidates. Only a single key needs a watch of its own.</summary>
     public Task RunAsync(CancellationToken cancellation) =>
         Task.WhenAll([RespondAsync(cancellation), .. _layers.Where(static layer => !layer.EndsWith('/')).Select(key => WatchAsync(key, cancellation))]);
@@ -60,7 +63,7 @@ internal sealed class CheckResponder(
         while (true)
         {
             if (running.Count == RunningMax)
-                await Task.WhenAny(running.Select(static check => check.Task)).ConfigureAwait(false);
+                await WaitForAnyAsync(Task.WhenAny(running.Select(static check => check.Task)), cancellation).ConfigureAwait(false);
             EtcdKeyValue? request = await NextAsync(mayHaveVerdicts: running.Count + _verdicts.Length > 0, cancellation).ConfigureAwait(false);
             running.RemoveAll(static check => check.Task.IsCompleted);
             if (request is null)
@@ -73,6 +76,14 @@ internal sealed class CheckResponder(
                 running.Add((part.Id, ReportVerdictAsync(part, request.ModRevision, cancellation)));
             }
         }
+    }
+
+    private async Task WaitForAnyAsync(Task ended, CancellationToken cancellation)
+    {
+        await ended.WaitAsync(IdleTime, clock, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        IsStuck = !ended.IsCompleted;
+        await ended.ConfigureAwait(false);
+        IsStuck = false;
     }
 
     private async Task ReportVerdictAsync(Candidate part, long revision, CancellationToken cancellation)

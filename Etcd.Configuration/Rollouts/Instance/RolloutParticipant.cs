@@ -51,6 +51,8 @@ internal sealed class RolloutParticipant(
     private bool _isSampled;
     private long _confirmedAt;
 
+    public CheckResponder Checks { get; } = new(client, layers, target, reporter, source.TimeProvider);
+
     private bool IsRunning => _report.State == CandidateState.Running;
 
     /// <summary>Call when the settings or the host have changed. Any thread.</summary>
@@ -70,8 +72,7 @@ internal sealed class RolloutParticipant(
 
         // A canary whose report vanishes was scaled in. One that stops because of a failure must look like a crash.
         reporter.KeepsReport = () => _sampler?.FailedWorker is not null;
-        var checks = new CheckResponder(client, layers, target, reporter, _clock);
-        await Task.WhenAll(_feed.WatchAsync(checks, cancellation), checks.RunAsync(cancellation), FollowAsync(cancellation)).ConfigureAwait(false);
+        await Task.WhenAll(_feed.WatchAsync(Checks, cancellation), Checks.RunAsync(cancellation), FollowAsync(cancellation)).ConfigureAwait(false);
     }
 
     private async Task FollowAsync(CancellationToken cancellation)

@@ -1,5 +1,6 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
 using static Etcd.Configuration.Tests.Suites.RolloutSuite;
 
 namespace Etcd.Configuration.Tests.Rollouts;
@@ -33,27 +34,46 @@ public sealed class HangingCheckTests(OurEtcd etcd) : ApplicationSuite(etcd)
     }
 
     [Fact]
-    public async Task A_reload_never_maps_names_while_a_check_does()
+    public async Task A_name_that_makes_MapName_hang_in_a_check_delays_a_change_by_one_turn()
     {
         TaskCompletionSource entered = new(TaskCreationOptions.RunContinuationsAsynchronously), release = new();
-        WebApplication app = await StartAsync(static _ => Task.CompletedTask, source => (source.StaleAfter, source.MapName) = (TimeSpan.FromSeconds(6), Map));
-        Task<EtcdRolloutProgress> slow = CheckAsync("Slow=1");
+        WebApplication app = await StartAsync(static _ => Task.CompletedTask, source => source.MapName = Map);
+        long start = TimeProvider.System.GetTimestamp();
+        Task<EtcdRolloutProgress> hanging = CheckAsync("Hang=1");
         await entered.Task.WaitAsync(Token);
 
-        await Client.Kv.PutAsync(Prefix + "Size", "2", cancellationToken: Token);
-        await UntilAsync(() => StatusOf(app).State == EtcdConfigurationState.Blocked || app.Configuration["Size"] is not null);
-        string? meanwhile = app.Configuration["Size"];
-        release.SetResult();
+        await PutAsync("Size", "2");
+        await UntilAsync(() => app.Configuration["Size"] == "2");
 
-        Assert.Null(meanwhile);
-        await UntilAsync(() => slow.IsCompleted && app.Configuration["Size"] == "2");
+        // Only a lower bound, which load cannot break.
+        Assert.InRange(TimeProvider.System.GetElapsedTime(start).TotalSeconds, 2.9, double.MaxValue);
+        Assert.Equal(EtcdRolloutPhase.Checked, (await CheckAsync("Mode=fast")).Phase);
+        Assert.Equal((null, false), (app.Configuration["Hang"], hanging.IsCompleted));
+        release.SetResult();
+        await hanging;
 
         string Map(string name)
         {
-            if (name == "Slow" && entered.TrySetResult())
-                release.Task.Wait(Patience);
+            if (name == "Hang" && entered.TrySetResult())
+                release.Task.Wait(Patience * 2);
             return name;
         }
+    }
+
+    [Fact]
+    [Trait("Category", "Slow")]
+    public async Task An_instance_whose_checks_all_hang_is_degraded_until_one_returns()
+    {
+        var release = new TaskCompletionSource();
+        WebApplication app = await StartAsync(_ => Task.FromResult(release.Task.Wait(Patience * 2, CancellationToken.None)));
+        HealthCheckService health = app.Services.GetRequiredService<HealthCheckService>();
+        var hanging = Task.WhenAll(Enumerable.Range(0, 4).Select(_ => CheckAsync("Mode=hang")));
+
+        await UntilAsync(async () => (await health.CheckHealthAsync(Token)).Entries.Values.Single().Description?.Contains("earlier checks", StringComparison.Ordinal) == true);
+
+        release.SetResult();
+        await hanging;
+        await UntilAsync(async () => (await health.CheckHealthAsync(Token)).Status == HealthStatus.Healthy);
     }
 
     [Fact]
@@ -73,7 +93,7 @@ public sealed class HangingCheckTests(OurEtcd etcd) : ApplicationSuite(etcd)
     private async Task<WebApplication> StartAsync(Func<CancellationToken, Task> hang, Action<EtcdConfigurationSource>? configure = null)
     {
         WebApplication app = Build(
-            b => b.Services.ValidateEtcdConfiguration(
+            b => b.Services.AddHealthChecks().AddEtcdConfiguration().Services.ValidateEtcdConfiguration(
                 "mode", context => context.Configuration["Mode"] == "hang" ? new ValueTask(hang(context.CancellationToken)) : default),
             configure + (static source => source.ReportAs = "shop"));
         await app.StartAsync(Token);
