@@ -221,7 +221,7 @@ public sealed class EtcdConfigurationSource : IConfigurationSource
         var reader = new StoreReader(client, Roots.Of(selections), LoadTimeout, TimeProvider);
         StoreView view = await reader.ReadAsync(revision, cancellationToken).ConfigureAwait(false);
         ParsedValues parsed = await new AsyncParsers(selections, this).ParseAsync(view, refreshes: false, keeps: true, cancellationToken).ConfigureAwait(false);
-        return new SettingsBuilder(selections, MapName, new(TimeProvider, static () => false), NullLogger.Instance).Explain(view, parsed);
+        return new SettingsBuilder(selections, MapName, NullLogger.Instance).Explain(view, parsed);
     }
 
     internal SelectedKeys[] SelectKeys() => [.. Selections.Select(selection => new SelectedKeys(selection, KeyDelimiter))];

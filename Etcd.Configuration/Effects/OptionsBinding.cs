@@ -75,7 +75,7 @@ internal sealed class OptionsBinding
         {
             if (!validation.SeesBindingsEnd)
             {
-                Innermost.Value = new OptionsBinding { _options = options, Keeper = UnknownKeeper };
+                Innermost.Value = Trial.IsRunning ? null : new OptionsBinding { _options = options, Keeper = UnknownKeeper };
                 return;
             }
 

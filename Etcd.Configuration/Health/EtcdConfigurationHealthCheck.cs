@@ -14,6 +14,7 @@ internal sealed class EtcdConfigurationHealthCheck(IConfiguration configuration)
     {
         List<string> problems = [.. UnconnectedProvider.In(configuration).Select(provider => $"{provider.Name}: no connection string is set")];
         var data = new Dictionary<string, object>();
+        string? note = null;
         Exception? cause = null;
         foreach (EtcdConfigurationProvider provider in configuration.GetEtcdProviders())
         {
@@ -24,13 +25,14 @@ internal sealed class EtcdConfigurationHealthCheck(IConfiguration configuration)
                 data[provider.Name + ":age"] = age;
             if (status.DescribeProblem(provider.StaleAfter) is { } problem)
                 problems.Add($"{provider.Name}: {problem}");
+            // No failure: whoever may only check must not be able to fail the probes of all instances.
             if (provider.Checks is { IsStuck: true })
-                problems.Add($"{provider.Name}: validators or parsers hang in earlier checks, so new checks time out. Restart this instance");
+                note = $"{provider.Name}: validators or parsers hang in earlier checks, so new checks time out. Restart this instance";
             cause ??= status.Problem;
         }
 
         return Task.FromResult(problems.Count == 0
-            ? HealthCheckResult.Healthy(data: data)
+            ? HealthCheckResult.Healthy(note, data)
             : new HealthCheckResult(context.Registration.FailureStatus, string.Join("; ", problems), cause, data));
     }
 }

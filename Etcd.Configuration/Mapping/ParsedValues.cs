@@ -17,14 +17,14 @@ internal sealed class ParsedValues
     public void Fail(SelectedKeys selection, EtcdKeyValue item, Type exception) => _failures[(selection, item.Key)] = Failed(item, exception);
 
     /// <exception cref="EtcdConfigurationException">The parser failed.</exception>
-    public KeyValuePair<string, string?>[] Of(SelectedKeys selection, EtcdKeyValue item, ParserTurns turns)
+    public KeyValuePair<string, string?>[] Of(SelectedKeys selection, EtcdKeyValue item, ParserTurns? checkTurns)
     {
         if (selection.Parser is not { } parser)
             return _parsed.GetValueOrDefault((selection, item.Key)) ?? throw _failures[(selection, item.Key)];
         try
         {
             // Enumerate it fully here, so that exceptions from a lazy iterator are caught.
-            return turns.Run(value => parser(value).ToArray(), item);
+            return checkTurns is null ? [.. parser(item)] : checkTurns.RunForCheck(value => parser(value).ToArray(), item);
         }
         catch (Exception e)
         {

@@ -10,7 +10,7 @@ using Microsoft.Extensions.Logging;
 namespace Etcd.Configuration.Mapping;
 
 /// <summary>Builds settings from a view. No setting carries over from one revision to the next. Not safe for concurrent use.</summary>
-internal sealed class SettingsBuilder(IReadOnlyList<SelectedKeys> selections, Func<string, string?>? mapName, ParserTurns turns, ILogger log)
+internal sealed class SettingsBuilder(IReadOnlyList<SelectedKeys> selections, Func<string, string?>? mapName, ILogger log, ParserTurns? checkTurns = null)
 {
     private readonly HashSet<string> _warnedAbout = [];
     private readonly MergeWarnings _merges = new(log);
@@ -109,11 +109,11 @@ internal sealed class SettingsBuilder(IReadOnlyList<SelectedKeys> selections, Fu
             string above = selection.NameOf(key);
             WarnOfMisplacedFile(selection, key, above);
             var settings = new List<EtcdEffectiveSetting>();
-            foreach ((string below, string? value) in selection.HasParser ? parsed.Of(selection, item, turns) : Parse(selection, key, above, item))
+            foreach ((string below, string? value) in selection.HasParser ? parsed.Of(selection, item, checkTurns) : Parse(selection, key, above, item))
             {
                 string? name = SettingName.Join(above, below);
                 if (mapName is not null)
-                    name = turns.Run(mapName, name);
+                    name = checkTurns is null ? mapName(name) : checkTurns.RunForCheck(mapName, name);
                 if (!string.IsNullOrEmpty(name))
                     settings.AddRange(ReadFlag(new(name, value, selection.Layer, item)));
             }

@@ -24,7 +24,7 @@ internal sealed class ProviderContext
         Reader = new StoreReader(Client, roots, source.LoadTimeout, source.TimeProvider.ForRetries);
         // A blocked call must be named before the settings count as stale.
         CallOuts = new CallOuts(StaleAfter / 2 is { } half && half < LongestCallOut ? half : LongestCallOut, source.TimeProvider, Log);
-        Turns = new ParserTurns(source.TimeProvider.ForDeadlines, static () => CallOuts.IsChecking);
+        Turns = new ParserTurns(source.TimeProvider.ForDeadlines);
         Feed = new ChangeFeed(Client, roots, source.StaleAfter, source.TimeProvider) { IsHeldUp = () => CallOuts.IsRunning };
     }
 

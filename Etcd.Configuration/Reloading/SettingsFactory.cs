@@ -13,7 +13,7 @@ internal sealed class SettingsFactory(ProviderContext context, StateMachine mach
 {
     public AsyncParsers Parsers { get; private init; } = new(context.Selections, context.Source);
 
-    private SettingsBuilder Builder { get; init; } = new(context.Selections, context.Source.MapName, context.Turns, context.Log);
+    private SettingsBuilder Builder { get; init; } = new(context.Selections, context.Source.MapName, context.Log);
 
     private ReloadState? Checked { get; init; }
 
@@ -26,7 +26,7 @@ internal sealed class SettingsFactory(ProviderContext context, StateMachine mach
     public SettingsFactory ForCheck() => new(context, machine, others)
     {
         Parsers = Parsers,
-        Builder = new(context.Selections, context.Source.MapName, context.Turns, NullLogger.Instance),
+        Builder = new(context.Selections, context.Source.MapName, NullLogger.Instance, context.Turns),
         Checked = State,
     };
 
@@ -99,7 +99,9 @@ internal sealed class SettingsFactory(ProviderContext context, StateMachine mach
     private async Task<SettingsSnapshot> BuildAsync(StoreView view, bool isCandidate, CancellationToken cancellation)
     {
         ParsedValues parsed = await Parsers.ParseAsync(view, refreshes: false, keeps: !isCandidate, cancellation).ConfigureAwait(false);
-        return CallOut("A parser or MapName", () => Builder.Build(view, parsed, others.ReadFlags()));
+        return CallOut("A parser or MapName", () => Checked is null ? context.Turns.RunReload(Build) : Build());
+
+        SettingsSnapshot Build() => Builder.Build(view, parsed, others.ReadFlags());
     }
 
     private IReadOnlyList<OptionsFailure> Validate(OptionsCheck check, SettingsSnapshot settings) =>

@@ -87,7 +87,7 @@ internal sealed class OptionsValidation
         if (host is not HostBuilderContext context || !context.Configuration.GetEtcdProviders().Any(provider => provider.NeedsHost))
             return;
         AddTo(registrations);
-        // Nothing calls Complete for a HostBuilder. From .NET 11 on, our factory would turn off asynchronous validators.
+        // A HostBuilder is past the event that calls Complete. From .NET 11 on, our factory would turn off asynchronous validators.
         if (context.Configuration is not IConfigurationManager && typeof(Options).Assembly.GetName().Version?.Major < 11)
             OptionsCaches.AddFactoryTo(registrations);
     }

@@ -54,7 +54,7 @@ public sealed class EffectTests(OurEtcd etcd) : ApplicationSuite(etcd)
     {
         await PutAsync("Shop/Limit", "1");
         IHost host = usesHostBuilder
-            ? new HostBuilder().ConfigureAppConfiguration(c => c.AddEtcd(Select)).ConfigureServices(Register).Build()
+            ? new HostBuilder().ConfigureAppConfiguration(c => c.AddEtcd(Select)).ConfigureServices(Register).ConfigureContainer<IServiceCollection>(Isolate).Build()
             : Build(static _ => { }, static source => source.ReportAs = "shop", b => Register(b.Services));
         Keep((IAsyncDisposable)host);
         await host.StartAsync(Token);
@@ -65,6 +65,9 @@ public sealed class EffectTests(OurEtcd etcd) : ApplicationSuite(etcd)
         Assert.Throws<OptionsValidationException>(() => monitor.Get("refused"));
         bool isKnown = validates || !usesHostBuilder || typeof(Options).Assembly.GetName().Version!.Major < 11;
         await ExpectAsync(("Shop:Limit", "2", isKnown ? Kept : "unknown (its options may not reload)"));
+
+        // The providers of parallel tests observe every host of the process.
+        static void Isolate(IServiceCollection services) => services.Remove(OptionsBinding.EndHook);
 
         void Select(EtcdConfigurationSource source)
         {

@@ -62,7 +62,7 @@ public sealed class HangingCheckTests(OurEtcd etcd) : ApplicationSuite(etcd)
 
     [Fact]
     [Trait("Category", "Slow")]
-    public async Task An_instance_whose_checks_all_hang_is_degraded_until_one_returns()
+    public async Task An_instance_whose_checks_all_hang_says_so_and_stays_healthy()
     {
         var release = new TaskCompletionSource();
         WebApplication app = await StartAsync(_ => Task.FromResult(release.Task.Wait(Patience * 2, CancellationToken.None)));
@@ -70,10 +70,11 @@ public sealed class HangingCheckTests(OurEtcd etcd) : ApplicationSuite(etcd)
         var hanging = Task.WhenAll(Enumerable.Range(0, 4).Select(_ => CheckAsync("Mode=hang")));
 
         await UntilAsync(async () => (await health.CheckHealthAsync(Token)).Entries.Values.Single().Description?.Contains("earlier checks", StringComparison.Ordinal) == true);
+        Assert.Equal(HealthStatus.Healthy, (await health.CheckHealthAsync(Token)).Status);
 
         release.SetResult();
         await hanging;
-        await UntilAsync(async () => (await health.CheckHealthAsync(Token)).Status == HealthStatus.Healthy);
+        await UntilAsync(async () => (await health.CheckHealthAsync(Token)).Entries.Values.Single().Description is null);
     }
 
     [Fact]
