@@ -10,7 +10,7 @@ public sealed class EtcdOccurrence : EtcdClaim
     public string ScheduleName { get; }
 
     /// <summary>
-    /// When it was due, in the schedule's time zone; for a triggered run, when it was claimed. Use it instead of the clock, and as an idempotency key.
+    /// When it was due, in the schedule's time zone; for a triggered run, when it was requested. Use it instead of the clock, and as an idempotency key.
     /// </summary>
     public DateTimeOffset Time { get; }
 

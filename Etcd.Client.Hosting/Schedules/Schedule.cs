@@ -6,6 +6,9 @@ namespace Etcd.Client.Hosting;
 /// </summary>
 internal sealed partial class Schedule : WorkService, IEtcdSchedule
 {
+    // An instance that has failed goes last, so it may never get the run that would clear its health.
+    private const int SuccessesPerFailure = 3;
+
     private readonly Timetable _timetable;
     private readonly Type _jobType;
     private readonly EtcdScheduleOptions _options;
@@ -63,9 +66,10 @@ internal sealed partial class Schedule : WorkService, IEtcdSchedule
             yield return concern;
         if (_memory.Known is not { } known)
             yield break;
-        if (known.State.LastRun is { Result: not EtcdRunResult.Succeeded } last && known.OutcomeOf(last)?.Result != EtcdRunResult.Cancelled)
-            yield return $"The last run, on {last.Instance}, ended as {last.Result}.";
-        if (known.FailuresOf(Options.Instance, _memory.Joined) is > 0 and var failures)
+        if (known.State.LastRun is { } last && (known.OutcomeOf(last) ?? last) is { Result: not (EtcdRunResult.Succeeded or EtcdRunResult.Cancelled) } ended)
+            yield return $"The last run, on {ended.Instance}, ended as {ended.Result}.";
+        int failures = known.FailuresOf(Options.Instance, _memory.Joined);
+        if (known.SuccessesSinceFailureOf(Options.Instance) < failures * SuccessesPerFailure)
             yield return $"The job fails on this instance ({failures} in a row), so instances with fewer failures go first.";
         if (!known.IsPaused && known.State.Running.Values.FirstOrDefault(run => known.State.LastSkipped > run.Started) is { } slow)
             yield return $"Occurrences are skipped, because the run on {slow.Instance} has not ended since {slow.Started:u}.";
@@ -109,8 +113,8 @@ internal sealed partial class Schedule : WorkService, IEtcdSchedule
         foreach (EtcdScheduleRun outcome in decision.Outcomes)
         {
             _metrics.Count(outcome);
-            if (outcome is { SkippedUntil: { } until, SkipReason: { } reason })
-                WorkLog.Skipped(Log, Name, outcome.Occurrence, until, reason);
+            if (outcome.SkipReason is { } reason)
+                WorkLog.Skipped(Log, Name, outcome.Occurrence, outcome.SkippedUntil ?? outcome.Occurrence, reason);
             else if (outcome.Result == EtcdRunResult.Unknown)
                 WorkLog.RunCrashed(Log, Name, outcome.Occurrence, outcome.Instance);
         }

@@ -6,7 +6,7 @@ namespace Etcd.Client.Hosting;
 /// <summary>Translates between a schedule's keys and the values of <see cref="SchedulePlanner"/>.</summary>
 internal sealed class ScheduleStore(ScheduleKeys keys)
 {
-    // The value of a trigger that may have been answered before a restore.
+    // The value of a trigger without a time that may have been answered before a restore.
     private const string Restored = "restored";
 
     // Of a transaction's 128 operations, this leaves enough for the state and 32 run keys.
@@ -30,7 +30,9 @@ internal sealed class ScheduleStore(ScheduleKeys keys)
             view.Find(keys.Member(lease)) is { } self && self.Lease == lease ? Parse(self, json.ScheduleMember) : null,
             Runs(view.Leased(keys.Runs)).ToDictionary(),
             [.. Below(view, keys.Cancels).Select(key => keys.Runs + key.Key.ToString()[keys.Cancels.Length..])],
-            view.Find(keys.Trigger) is { } trigger ? (trigger.ModRevision, trigger.Value.ToString() == Restored) : null);
+            view.Find(keys.Trigger) is { } trigger
+                ? (trigger.ModRevision, trigger.Value.ToString() == Restored, Parse(trigger, json.ScheduleTrigger)?.Time)
+                : null);
     }
 
     /// <summary>Writes what differs. The state is always written, because its revision guards the summary and the history too.</summary>
@@ -51,7 +53,7 @@ internal sealed class ScheduleStore(ScheduleKeys keys)
         // A cancellation that arrives meanwhile must prevent the repeat.
         foreach (string ended in found.State?.Running.Keys.Except(wanted.State.Running.Keys) ?? [])
             write.If(Unchanged(view, keys.Cancel(ended)));
-        if (found.Trigger is not null && (decision.TakesTrigger || decision.IsRepair))
+        if (decision.TakesTrigger || (decision.IsRepair && found.Trigger is { Time: null }))
             write.If(Unchanged(view, keys.Trigger)).Then(decision.TakesTrigger ? EtcdOp.Delete(keys.Trigger) : EtcdOp.Put(keys.Trigger, Restored));
         return write;
     }

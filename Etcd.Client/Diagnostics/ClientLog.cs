@@ -38,6 +38,9 @@ internal static partial class ClientLog
     [LoggerMessage(10, LogLevel.Warning, "The password file {Path} {Problem}; still using the previous password.")]
     public static partial void PasswordFileNotUsed(ILogger log, string path, string problem);
 
+    [LoggerMessage(11, LogLevel.Warning, "The restore may have taken schedules back, so jobs may run again. See EtcdRestoreResult.Warnings.")]
+    public static partial void SchedulesRestored(ILogger log);
+
     [LoggerMessage(20, LogLevel.Debug, "The watch stream to {Endpoint} broke; resuming {Watches} watches: {Reason}")]
     public static partial void WatchStreamBroke(ILogger log, string endpoint, int watches, string reason);
 

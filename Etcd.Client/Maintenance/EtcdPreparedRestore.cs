@@ -5,6 +5,7 @@ namespace Etcd.Client;
 /// <summary>
 /// A snapshot that all members hold beside their own state, ready to replace it. It takes disk space and memory on each of them, so disposing discards
 /// it unless the cluster has switched to it. The members themselves discard it after half an hour, and when another one is prepared.
+/// <para>The schedules of Etcd.Client.Hosting keep their state: this client writes it back right after the switch.</para>
 /// </summary>
 /// <example>
 /// <code>
@@ -16,13 +17,16 @@ namespace Etcd.Client;
 /// </example>
 public sealed class EtcdPreparedRestore : IAsyncDisposable
 {
-    private readonly Caller _caller;
+    private readonly EtcdConnection _connection;
+    private readonly ScheduleKeeper _schedules;
     private readonly ulong _id;
     private bool _isOver;
+    private bool _mayHaveSwitched;
 
-    internal EtcdPreparedRestore(Caller caller, PrepareResponse prepared)
+    private EtcdPreparedRestore(EtcdConnection connection, PrepareResponse prepared)
     {
-        _caller = caller;
+        _connection = connection;
+        _schedules = new(connection);
         _id = prepared.Id;
         Header = EtcdHeader.From(prepared.Header);
         Revision = prepared.Revision;
@@ -74,11 +78,29 @@ public sealed class EtcdPreparedRestore : IAsyncDisposable
         _isOver = true;
         try
         {
-            await _caller.CallAsync(Methods.DiscardRestore, new DiscardRequest { Id = _id }, null, CancellationToken.None).ConfigureAwait(false);
+            await _connection.Caller.CallAsync(Methods.DiscardRestore, new DiscardRequest { Id = _id }, null, CancellationToken.None).ConfigureAwait(false);
         }
         catch (Exception e) when (e is EtcdException or ObjectDisposedException)
         {
             // It was used or replaced, or nobody can be reached. Then the members discard it by themselves.
+        }
+
+        if (_mayHaveSwitched)
+            await _schedules.WriteBackAsync(Header.Revision).ConfigureAwait(false);
+    }
+
+    internal static async ValueTask<EtcdPreparedRestore> CreateAsync(EtcdConnection connection, PrepareResponse response, CancellationToken cancellation)
+    {
+        var prepared = new EtcdPreparedRestore(connection, response);
+        try
+        {
+            await prepared._schedules.FindAsync(cancellation).ConfigureAwait(false);
+            return prepared;
+        }
+        catch (OperationCanceledException)
+        {
+            await prepared.DisposeAsync().ConfigureAwait(false);
+            throw;
         }
     }
 
@@ -92,10 +114,31 @@ public sealed class EtcdPreparedRestore : IAsyncDisposable
         if (_isOver)
             throw new InvalidOperationException("The cluster has switched to this snapshot already, or it was discarded.");
 
-        SwitchResponse switched = await _caller.CallAsync(method, new SwitchRequest { Id = _id }, WithoutTimeout(options), cancellation)
-            .ConfigureAwait(false);
+        // After a lost response, the keys may already be the snapshot's.
+        if (!_mayHaveSwitched)
+            await _schedules.SaveAsync(cancellation).ConfigureAwait(false);
+        SwitchResponse switched;
+        try
+        {
+            switched = await _connection.Caller.CallAsync(method, new SwitchRequest { Id = _id }, WithoutTimeout(options), cancellation)
+                .ConfigureAwait(false);
+        }
+        catch (Exception e) when (e is OperationCanceledException or EtcdException { OutcomeUnknown: true })
+        {
+            _mayHaveSwitched = true;
+            throw;
+        }
+
         _isOver = true;
-        var result = new EtcdRestoreResult(EtcdHeader.From(switched.Header), switched.ReplacedRevision);
+        await _schedules.WriteBackAsync(switched.Header.Revision).ConfigureAwait(false);
+        await _schedules.MarkRestoredAsync(switched.Header.Revision).ConfigureAwait(false);
+        if (_schedules.Warnings.Count > 0)
+            ClientLog.SchedulesRestored(_connection.Log);
+        var result = new EtcdRestoreResult(EtcdHeader.From(switched.Header), switched.ReplacedRevision)
+        {
+            KeptSchedules = _schedules.Kept.ToArray(),
+            Warnings = _schedules.Warnings.Distinct().ToArray(),
+        };
         return switched.Leases is { } leases ? result with { Kept = new(leases.Kept), Omitted = new(leases.Omitted) } : result;
     }
 }
@@ -113,4 +156,10 @@ public sealed record EtcdRestoreResult(EtcdHeader Header, long ReplacedRevision)
 
     /// <summary>The snapshot's leases and leased keys that <see cref="EtcdPreparedRestore.SwitchKeepingLeasesAsync"/> did not revive.</summary>
     public EtcdLeasedKeys Omitted { get; internal init; } = EtcdLeasedKeys.None;
+
+    /// <summary>The prefixes of the schedules that kept their state, so that no job runs again and no pause is lifted.</summary>
+    public IReadOnlyList<EtcdKey> KeptSchedules { get; internal init; } = [];
+
+    /// <summary>For the operator: the schedules that were not kept, because only the snapshot had their state or a request failed.</summary>
+    public IReadOnlyList<string> Warnings { get; internal init; } = [];
 }

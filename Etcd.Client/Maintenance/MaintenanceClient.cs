@@ -70,7 +70,7 @@ internal sealed class MaintenanceClient(EtcdConnection connection) : IEtcdMainte
             PrepareResponse? prepared = await _caller.RunAsync(
                 upload, options?.RequireLeader ?? connection.Options.RequireLeader, cancellationToken).ConfigureAwait(false);
             upload.Unread?.Throw();
-            return new EtcdPreparedRestore(_caller, prepared!);
+            return await EtcdPreparedRestore.CreateAsync(connection, prepared!, cancellationToken).ConfigureAwait(false);
         }
         catch (EtcdException e) when (e.Code == StatusCode.Unimplemented)
         {

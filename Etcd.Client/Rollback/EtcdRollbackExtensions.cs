@@ -11,6 +11,7 @@ public static class EtcdRollbackExtensions
     /// <para>Before the first write, the rollback reads all it needs, and checks that the user may write the keys and that there is space. Keys get back
     /// their lease if it still lives; <see cref="EtcdRollbackOptions.EndedLeases"/> says what happens to the others. If the range may contain
     /// locks or elections, set <see cref="EtcdRollbackOptions.KeepLeases"/>.</para>
+    /// <para>The schedules of Etcd.Client.Hosting keep their state, unless the range lies within <c>schedules/</c>.</para>
     /// </summary>
     /// <param name="client">The client. Its namespace applies.</param>
     /// <param name="range">The keys.</param>

@@ -42,6 +42,9 @@ public sealed class EtcdRollbackResult
     /// <summary>The keys that differ but were kept, because they have a live lease; see <see cref="EtcdRollbackOptions.KeepLeases"/>.</summary>
     public IReadOnlyList<EtcdKey> Leased => _leased;
 
+    /// <summary>The prefixes of the schedules that differ but were kept, so that no job runs again and no pause is lifted.</summary>
+    public IReadOnlyList<EtcdKey> KeptSchedules { get; internal set; } = [];
+
     internal void Add(EtcdRollbackChange change, bool countOnly)
     {
         switch (change.Action)

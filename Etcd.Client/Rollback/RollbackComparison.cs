@@ -7,6 +7,10 @@ internal sealed class RollbackComparison(IEtcdClient client, EtcdRange range, Et
 {
     private readonly RollbackReader _reader = new(client, range, options);
     private readonly Dictionary<EtcdLeaseId, bool> _leases = [];
+    private readonly Dictionary<ScheduleFolder, bool> _schedules = [];
+
+    /// <summary>The prefixes of the schedules whose differences were left out.</summary>
+    public IEnumerable<EtcdKey> KeptSchedules => _schedules.Where(static found => found.Value).Select(static found => found.Key.Prefix);
 
     /// <summary>The newest revision.</summary>
     public async ValueTask<long> FindNowAsync(CancellationToken cancellation)
@@ -29,8 +33,12 @@ internal sealed class RollbackComparison(IEtcdClient client, EtcdRange range, Et
             int order = was is null ? 1 : present is null ? -1 : was.Key.CompareTo(present.Key);
             EtcdKeyValue? left = order <= 0 ? was : null;
             EtcdKeyValue? right = order >= 0 ? present : null;
-            if (left?.ModRevision != right?.ModRevision && await DecideAsync(left, right, cancellation).ConfigureAwait(false) is { } change)
+            if (left?.ModRevision != right?.ModRevision && await DecideAsync(left, right, cancellation).ConfigureAwait(false) is { } change
+                && !await KeepsForScheduleAsync(change.Key, now, cancellation).ConfigureAwait(false))
+            {
                 yield return change;
+            }
+
             if (order <= 0)
                 was = await NextAsync(old).ConfigureAwait(false);
             if (order >= 0)
@@ -81,6 +89,27 @@ internal sealed class RollbackComparison(IEtcdClient client, EtcdRange range, Et
             ? IsDone(restore, now) ? null : restore
             : restore with { Action = EtcdRollbackAction.LeaveOut };
     }
+
+    // A schedule records what has happened outside of etcd. Rolled back, it would lose its pause and run its job again.
+    private async ValueTask<bool> KeepsForScheduleAsync(EtcdKey key, long now, CancellationToken cancellation)
+    {
+        foreach (ScheduleFolder folder in ScheduleFolder.Of(key).Where(folder => range.Contains(folder.State) && !IsWithin(folder.Root)))
+        {
+            if (!_schedules.TryGetValue(folder, out bool exists))
+            {
+                var read = new EtcdGetOptions { Revision = now, Timeout = options.Timeout, RequireLeader = options.RequireLeader };
+                EtcdKeyValue? state = await client.Kv.GetAsync(folder.State, read, cancellation).ConfigureAwait(false);
+                _schedules[folder] = exists = WorkJson.Read(state, WorkJson.Default.ScheduleState) is not null;
+            }
+
+            if (exists)
+                return true;
+        }
+
+        return false;
+    }
+
+    private bool IsWithin(EtcdKey prefix) => range.Start.StartsWith(prefix) && !range.Contains(EtcdRange.Prefix(prefix).End);
 
     private async ValueTask<bool> RevivesAsync(EtcdLeaseId lease, CancellationToken cancellation)
     {

@@ -39,6 +39,7 @@ internal sealed class RollbackRun(IEtcdClient client, EtcdRange range, EtcdRollb
         long now = await _comparison.FindNowAsync(cancellation).ConfigureAwait(false);
         var result = new EtcdRollbackResult(revision, now);
         List<EtcdRollbackChange>? held = await CheckAsync(revision, now).ConfigureAwait(false);
+        result.KeptSchedules = [.. _comparison.KeptSchedules];
         _revision = Math.Max(_revision, now);
         try
         {

@@ -6,6 +6,9 @@ public sealed class EtcdScheduleStatus
     /// <summary>The schedule's name.</summary>
     public required string Name { get; init; }
 
+    /// <summary>The prefix of its keys, for permissions and for deleting it.</summary>
+    public string KeyPrefix => new ScheduleKeys(Name).All;
+
     /// <summary>The cron expression and time zone, or the interval, in effect.</summary>
     public string Schedule { get; init; } = "";
 
@@ -27,6 +30,12 @@ public sealed class EtcdScheduleStatus
     /// <summary>The runs in progress, oldest first.</summary>
     public IReadOnlyList<EtcdScheduleRun> Running { get; init; } = [];
 
+    /// <summary>The interrupted runs that wait to start again, oldest first.</summary>
+    public IReadOnlyList<EtcdScheduleRun> Repeats { get; init; } = [];
+
+    /// <summary>The latest occurrence that was claimed or skipped; null if none was. It is in the future if a fast clock has claimed it.</summary>
+    public DateTimeOffset? LastOccurrence { get; init; }
+
     /// <summary>The run that ended last; null if none has. An unknown result shows as interrupted here.</summary>
     public EtcdScheduleRun? LastRun { get; init; }
 
@@ -47,7 +56,7 @@ public sealed class EtcdScheduleStatus
 }
 
 /// <summary>One run of a scheduled job or, in a history, a span of skipped occurrences.</summary>
-/// <param name="Occurrence">When it was due. For a triggered run, when it was claimed.</param>
+/// <param name="Occurrence">When it was due. For a triggered run, when it was requested.</param>
 /// <param name="Instance">The instance that claimed or skipped it.</param>
 /// <param name="Started">When it was claimed, by that instance's clock.</param>
 public sealed record EtcdScheduleRun(DateTimeOffset Occurrence, string Instance, DateTimeOffset Started)
@@ -71,7 +80,8 @@ public sealed record EtcdScheduleRun(DateTimeOffset Occurrence, string Instance,
     public DateTimeOffset? SkippedUntil { get; init; }
 
     /// <summary>
-    /// Why the span was skipped: <c>missed</c>, <c>overlap</c>, <c>paused</c> or <c>redefined</c>; <c>restored</c> if its result is unknown; null for a run.
+    /// Why the span was skipped: <c>missed</c>, <c>overlap</c>, <c>paused</c> or <c>redefined</c>; <c>restored</c> if its result is unknown;
+    /// <c>expired</c> for a trigger that has waited too long; null for a run.
     /// </summary>
     public string? SkipReason { get; init; }
 }

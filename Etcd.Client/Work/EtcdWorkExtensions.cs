@@ -45,20 +45,20 @@ public static class EtcdWorkExtensions
 
     /// <summary>
     /// Requests an extra run of a schedule's job, and returns without waiting for it. The request waits for an instance and, unless runs may overlap,
-    /// for the current run. Requests that wait together cause one run.
+    /// for the current run. Requests that wait together cause one run. One that has waited for a week when an instance starts expires.
     /// </summary>
     /// <returns>False if there is no such schedule.</returns>
+    /// <exception cref="EtcdException">The schedule's state is corrupt, or the request failed.</exception>
     public static async ValueTask<bool> TriggerScheduleAsync(this IEtcdClient client, string name, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(client);
         ArgumentException.ThrowIfNullOrEmpty(name);
-        var keys = new ScheduleKeys(name);
-        EtcdTxn request = new EtcdTxn().If(EtcdCompare.Exists(keys.State)).Then(EtcdOp.Put(keys.Trigger, ""));
-        return (await client.Kv.CommitAsync(request, null, cancellationToken).ConfigureAwait(false)).Succeeded;
+        return await ScheduleControl.TriggerAsync(client, name, cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>Skips a schedule's occurrences until it is resumed. Runs in progress continue, repeats wait, and triggers still work.</summary>
     /// <returns>Null if there is no such schedule. Check <see cref="EtcdScheduleChange.IgnoredBy"/>.</returns>
+    /// <exception cref="EtcdException">The schedule's state is corrupt, or the request failed.</exception>
     public static ValueTask<EtcdScheduleChange?> PauseScheduleAsync(this IEtcdClient client, string name, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(client);
@@ -68,6 +68,7 @@ public static class EtcdWorkExtensions
 
     /// <summary>Ends a pause. What is due by this client's clock stays skipped, even if no instance was running.</summary>
     /// <returns>Null if there is no such schedule.</returns>
+    /// <exception cref="EtcdException">The schedule's state is corrupt, or the request failed.</exception>
     public static ValueTask<EtcdScheduleChange?> ResumeScheduleAsync(this IEtcdClient client, string name, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(client);
@@ -75,12 +76,13 @@ public static class EtcdWorkExtensions
         return ScheduleControl.SetPausedAsync(client, name, isPaused: false, cancellationToken);
     }
 
-    /// <summary>Fires the tokens of a schedule's runs in progress, and returns without waiting for them. They are not repeated.</summary>
+    /// <summary>Fires the tokens of a schedule's runs in progress, without waiting for them, and drops waiting repeats. None is repeated.</summary>
     /// <param name="client">The client.</param>
     /// <param name="name">The schedule's name.</param>
     /// <param name="occurrence">The run's occurrence, to the second; null (the default) for all runs.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>Null if there is no such schedule. Check <see cref="EtcdScheduleChange.IgnoredBy"/>.</returns>
+    /// <exception cref="EtcdException">The schedule's state is corrupt, or the request failed.</exception>
     public static ValueTask<EtcdScheduleChange?> CancelScheduleRunAsync(
         this IEtcdClient client, string name, DateTimeOffset? occurrence = null, CancellationToken cancellationToken = default)
     {

@@ -1,25 +1,53 @@
+using Grpc.Core;
+
 namespace Etcd.Client;
 
-/// <summary>Writes an operator's requests to a schedule. Each method returns null if there is no such schedule.</summary>
+/// <summary>Writes an operator's requests to a schedule. Each method returns null or false if there is no such schedule.</summary>
 internal static class ScheduleControl
 {
+    // A request that joins an older one would also expire with it.
+    private static readonly TimeSpan JoinedTriggerAgeMax = TimeSpan.FromDays(1);
+
+    public static async ValueTask<bool> TriggerAsync(IEtcdClient client, string name, CancellationToken cancellation)
+    {
+        var keys = new ScheduleKeys(name);
+        while (await ReadAsync(client, keys, cancellation).ConfigureAwait(false) is var (found, status))
+        {
+            // This clock may be slow or coarse, and the time must be that of no other run.
+            DateTimeOffset? since = WorkJson.Read(found.GetValueOrDefault(keys.Summary), WorkJson.Default.ScheduleSummary)?.Since;
+            DateTimeOffset time = Enumerable.Max([Now(client), since, status.LastOccurrence])!.Value;
+            // A backup may have the waiting request, so its run must keep that time.
+            if (WorkJson.Read(found.GetValueOrDefault(keys.Trigger), WorkJson.Default.ScheduleTrigger) is { } waiting
+                && time - waiting.Time < JoinedTriggerAgeMax)
+            {
+                time = waiting.Time;
+            }
+
+            while (status.History.Concat(status.Running).Concat(status.Repeats).Any(run => run.Occurrence == time))
+                time = time.AddTicks(1);
+            EtcdTxn write = new EtcdTxn()
+                .If(Unchanged(found, keys.State), Unchanged(found, keys.Trigger))
+                .Then(EtcdOp.Put(keys.Trigger, WorkJson.Write(new(time), WorkJson.Default.ScheduleTrigger)));
+            if ((await client.Kv.CommitAsync(write, null, cancellation).ConfigureAwait(false)).Succeeded)
+                return true;
+        }
+
+        return false;
+    }
+
     public static async ValueTask<EtcdScheduleChange?> SetPausedAsync(IEtcdClient client, string name, bool isPaused, CancellationToken cancellation)
     {
         var keys = new ScheduleKeys(name);
-        while (true)
+        while (await ReadAsync(client, keys, cancellation).ConfigureAwait(false) is var (found, _))
         {
-            EtcdRangeResult found = await client.Kv.GetRangeAsync(EtcdRange.Prefix(keys.All), null, cancellation).ConfigureAwait(false);
-            if (!found.Items.Any(key => key.Key == keys.State))
-                return null;
-            EtcdKeyValue? stored = found.Items.FirstOrDefault(key => key.Key == keys.Pause);
-            SchedulePause before = WorkJson.Read(stored, WorkJson.Default.SchedulePause) ?? new(false, 0);
-            DateTimeOffset now = ((client.Leases as LeaseClient)?.Connection.Time ?? TimeProvider.System).GetUtcNow();
+            SchedulePause before = WorkJson.Read(found.GetValueOrDefault(keys.Pause), WorkJson.Default.SchedulePause) ?? new(false, 0);
+            DateTimeOffset now = Now(client);
             // The serial must also exceed what instances remember from before a restore, which can lower the revision.
             var pause = new SchedulePause(isPaused, Math.Max(now.UtcTicks, before.Serial) + 1, before.IsPaused && !isPaused ? now : before.Ended);
             // A run may have started since the first read.
             var read = EtcdOp.Get(EtcdRange.Prefix(keys.All));
             EtcdTxn write = new EtcdTxn()
-                .If(EtcdCompare.Exists(keys.State), EtcdCompare.ModRevision(keys.Pause).EqualTo(stored?.ModRevision ?? 0))
+                .If(EtcdCompare.Exists(keys.State), Unchanged(found, keys.Pause))
                 .Then(EtcdOp.Put(keys.Pause, WorkJson.Write(pause, WorkJson.Default.SchedulePause)), read);
             EtcdTxnResult result = await client.Kv.CommitAsync(write, null, cancellation).ConfigureAwait(false);
             if (!result.Succeeded)
@@ -27,30 +55,62 @@ internal static class ScheduleControl
             EtcdScheduleStatus status = WorkStatus.Schedules(result.ResultOf(read).Items).Single();
             return new() { Runs = status.Running, IgnoredBy = isPaused ? status.OutdatedInstances : [] };
         }
+
+        return null;
     }
 
     public static async ValueTask<EtcdScheduleChange?> CancelAsync(
         IEtcdClient client, string name, DateTimeOffset? occurrence, CancellationToken cancellation)
     {
         var keys = new ScheduleKeys(name);
-        EtcdRangeResult found = await client.Kv.GetRangeAsync(EtcdRange.Prefix(keys.All), null, cancellation).ConfigureAwait(false);
-        if (WorkStatus.Schedules(found.Items).FirstOrDefault() is not { } status)
-            return null;
-        List<EtcdScheduleRun> runs = [];
-        foreach (EtcdKeyValue key in found.Items.Where(key => key.Key.StartsWith(keys.Runs)))
+        while (await ReadAsync(client, keys, cancellation).ConfigureAwait(false) is var (found, status))
         {
-            if (WorkJson.Read(key, WorkJson.Default.EtcdScheduleRun) is not { } run
-                || (occurrence ?? run.Occurrence).ToUnixTimeSeconds() != run.Occurrence.ToUnixTimeSeconds())
+            ScheduleState state = WorkJson.Read(found[keys.State], WorkJson.Default.ScheduleState)!;
+            EtcdTxn write = new EtcdTxn().If(Unchanged(found, keys.State));
+            // A run without its key has crashed, and the next instance may repeat it.
+            var claims = state.Running.ToDictionary(static claim => claim.Key, static claim => claim.Value with { Result = EtcdRunResult.Unknown });
+            foreach (EtcdKeyValue key in found.Values.Where(key => key.Key.StartsWith(keys.Runs)))
             {
-                continue;
+                if (WorkJson.Read(key, WorkJson.Default.EtcdScheduleRun) is { } run)
+                    claims[key.Key.ToString()] = run;
             }
 
             // Not on the run's lease, which would need permission to write all of that lease's keys.
-            EtcdTxn request = new EtcdTxn().If(EtcdCompare.Exists(key.Key)).Then(EtcdOp.Put(keys.Cancel(key.Key.ToString()), ""));
-            if ((await client.Kv.CommitAsync(request, null, cancellation).ConfigureAwait(false)).Succeeded)
-                runs.Add(run);
+            write.Then([.. claims.Where(claim => IsMeant(claim.Value)).Select(claim => EtcdOp.Put(keys.Cancel(claim.Key), ""))]);
+            EtcdScheduleRun[] runs = [.. claims.Values.Where(IsMeant)];
+            EtcdScheduleRun[] repeats = [.. status.Repeats.Where(IsMeant).Select(static run => run with { Result = EtcdRunResult.Cancelled })];
+            if (repeats.Length > 0)
+            {
+                state = state with { Repeats = [.. status.Repeats.Where(run => !IsMeant(run))] };
+                write.Then(EtcdOp.Put(keys.State, WorkJson.Write(state, WorkJson.Default.ScheduleState)));
+                foreach (EtcdScheduleRun repeat in repeats.DistinctBy(keys.Outcome))
+                    write.Then(EtcdOp.Put(keys.Outcome(repeat), WorkJson.Write(repeat, WorkJson.Default.EtcdScheduleRun)));
+            }
+
+            if ((await client.Kv.CommitAsync(write, null, cancellation).ConfigureAwait(false)).Succeeded)
+                return new() { Runs = [.. runs, .. repeats], IgnoredBy = [.. status.OutdatedInstances.Intersect(runs.Select(static run => run.Instance))] };
         }
 
-        return new() { Runs = runs, IgnoredBy = [.. status.OutdatedInstances.Intersect(runs.Select(static run => run.Instance))] };
+        return null;
+
+        bool IsMeant(EtcdScheduleRun run) => (occurrence ?? run.Occurrence).ToUnixTimeSeconds() == run.Occurrence.ToUnixTimeSeconds();
     }
+
+    // While the state is corrupt, instances act on no request.
+    private static async ValueTask<(Dictionary<EtcdKey, EtcdKeyValue> Keys, EtcdScheduleStatus Status)?> ReadAsync(
+        IEtcdClient client, ScheduleKeys keys, CancellationToken cancellation)
+    {
+        EtcdRangeResult found = await client.Kv.GetRangeAsync(EtcdRange.Prefix(keys.All), null, cancellation).ConfigureAwait(false);
+        return WorkStatus.Schedules(found.Items).FirstOrDefault() switch
+        {
+            null => null,
+            { Problem: { } problem } => throw new EtcdException(new Failure { Message = problem, Code = StatusCode.FailedPrecondition }),
+            var status => (found.Items.ToDictionary(static key => key.Key), status),
+        };
+    }
+
+    private static EtcdCompare Unchanged(Dictionary<EtcdKey, EtcdKeyValue> found, EtcdKey key) =>
+        EtcdCompare.ModRevision(key).EqualTo(found.GetValueOrDefault(key)?.ModRevision ?? 0);
+
+    private static DateTimeOffset Now(IEtcdClient client) => ((client.Leases as LeaseClient)?.Connection.Time ?? TimeProvider.System).GetUtcNow();
 }

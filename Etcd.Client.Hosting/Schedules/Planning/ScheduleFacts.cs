@@ -30,7 +30,7 @@ internal sealed record ScheduleFacts(
 /// <param name="Self">This instance among them.</param>
 /// <param name="Runs">The runs that have their keys.</param>
 /// <param name="Cancelled">The keys of the runs that an operator has cancelled.</param>
-/// <param name="Trigger">The waiting request for a run.</param>
+/// <param name="Trigger">The waiting request for a run. One from version 0.2.0 has no time.</param>
 internal sealed record ScheduleSnapshot(
     long Revision,
     ScheduleState? State,
@@ -42,7 +42,7 @@ internal sealed record ScheduleSnapshot(
     ScheduleMember? Self,
     IReadOnlyDictionary<string, EtcdScheduleRun> Runs,
     string[] Cancelled,
-    (long Revision, bool IsRestored)? Trigger);
+    (long Revision, bool IsRestored, DateTimeOffset? Time)? Trigger);
 
 /// <summary>How a run ended on this instance.</summary>
 /// <param name="Run">The run, with its result.</param>

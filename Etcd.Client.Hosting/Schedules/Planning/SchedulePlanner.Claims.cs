@@ -6,6 +6,9 @@ internal sealed partial class SchedulePlanner
     // Bounds the runs that a hung job piles up, and with them the state's size.
     private const int OverlappingRunsMax = 32;
 
+    // A run that a fast clock dates further ahead would stay the newest in the history.
+    private static readonly TimeSpan TriggerAheadMax = TimeSpan.FromMinutes(1);
+
     private int RunsMax => options.Overlap == EtcdOverlapPolicy.Allow ? OverlappingRunsMax : 1;
 
     private ScheduleDecision Advance(ScheduleFacts facts, StoredSchedule stored, DateTimeOffset agreed)
@@ -34,7 +37,8 @@ internal sealed partial class SchedulePlanner
 
     private ScheduleDecision TakeTrigger(ScheduleFacts facts, StoredSchedule stored)
     {
-        EtcdScheduleRun run = NewRun(facts.Now, facts.Now) with { IsTriggered = true, IsRepeat = facts.Keys.Trigger is { IsRestored: true } };
+        DateTimeOffset time = facts.Keys.Trigger?.Time is { } requested && requested - facts.Now <= TriggerAheadMax ? requested : facts.Now;
+        EtcdScheduleRun run = NewRun(time, facts.Now) with { IsTriggered = true, IsRepeat = facts.Keys.Trigger is { IsRestored: true } };
         // The time identifies the run, and a clock can be coarse.
         while (stored.History.Concat(stored.Unfinished).Any(other => StoredSchedule.IsSameOccurrence(other, run)))
             run = run with { Occurrence = run.Occurrence.AddTicks(1) };
@@ -61,8 +65,15 @@ internal sealed partial class SchedulePlanner
 
     private ScheduleDecision Skip(ScheduleFacts facts, StoredSchedule stored, DateTimeOffset first, DateTimeOffset last, string reason)
     {
-        EtcdScheduleRun span = NewSpan(first, last, reason, facts.Now);
-        return new(facts.Memory) { Write = stored.WithSpan(span).Past(last, timetable).Normalized(), Outcomes = [span] };
+        // What was due before a restore may have run.
+        bool isUnknown = first <= stored.Summary.Restored;
+        DateTimeOffset until = isUnknown && stored.Summary.Restored < last ? timetable.Latest(first, stored.Summary.Restored.Value) : last;
+        EtcdScheduleRun span = NewSpan(first, until, isUnknown ? Restored : reason, facts.Now);
+        stored = stored.WithSpan(span).Past(until, timetable).Normalized();
+        ScheduleDecision rest = timetable.Following(until) is var next && next <= last
+            ? Skip(facts, stored, next, last, reason)
+            : new(facts.Memory) { Write = stored };
+        return rest with { Outcomes = [span, .. rest.Outcomes] };
     }
 
     // Only for a while, because the better instance may be dead or stuck.
@@ -76,6 +87,10 @@ internal sealed partial class SchedulePlanner
 
     private EtcdScheduleRun NewRun(DateTimeOffset occurrence, DateTimeOffset now) => new(occurrence.ToUniversalTime(), options.Instance, now);
 
-    private EtcdScheduleRun NewSpan(DateTimeOffset first, DateTimeOffset last, string reason, DateTimeOffset now) =>
-        NewRun(first, now) with { Result = EtcdRunResult.Skipped, SkippedUntil = last.ToUniversalTime(), SkipReason = reason };
+    private EtcdScheduleRun NewSpan(DateTimeOffset first, DateTimeOffset last, string reason, DateTimeOffset now) => NewRun(first, now) with
+    {
+        Result = reason == Restored ? EtcdRunResult.Unknown : EtcdRunResult.Skipped,
+        SkippedUntil = last.ToUniversalTime(),
+        SkipReason = reason,
+    };
 }

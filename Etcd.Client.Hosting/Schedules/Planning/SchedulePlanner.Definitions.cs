@@ -43,6 +43,20 @@ internal sealed partial class SchedulePlanner
             : new(facts.Memory) { Write = stored.WithNext(timetable.After(Times.Max(now, last))) };
     }
 
+    // Only a trigger that has been waiting since before this instance started, and not for a run.
+    private ScheduleDecision? ExpireTrigger(ScheduleFacts facts, StoredSchedule stored, DateTimeOffset agreed)
+    {
+        DateTimeOffset requested = facts.Keys.Trigger?.Time ?? stored.State.Next;
+        if (facts.Keys is not { Trigger: not null, Runs.Count: 0 } || facts.Memory.UntriggeredAt > 0
+            || Times.Min(agreed, facts.Memory.Joined) - requested < DeploymentMax)
+        {
+            return null;
+        }
+
+        EtcdScheduleRun run = NewRun(requested, facts.Now) with { IsTriggered = true, Result = EtcdRunResult.Skipped, SkipReason = "expired" };
+        return new(facts.Memory) { Write = stored.WithOutcome(run, timetable).Normalized(), Outcomes = [run], TakesTrigger = true };
+    }
+
     /// <summary>Whether a new time that has passed stands for the old timetable's pending occurrence, and not for its last one.</summary>
     private static bool IsMoved(DateTimeOffset pending, DateTimeOffset passed, DateTimeOffset? last) =>
         last is null || pending - passed < passed - last || (passed.Date == pending.Date && passed.Date != last.Value.Date);

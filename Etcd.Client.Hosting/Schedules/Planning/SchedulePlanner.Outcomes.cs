@@ -23,11 +23,12 @@ internal sealed partial class SchedulePlanner
         };
 
         StoredSchedule settled = facts.Reports.Aggregate(known, (schedule, report) => End(facts, schedule, report.Key, report.Value));
-        if (found is { State: not null, Summary: not null } && settled.IsSameAs(stored) && !facts.Reports.Keys.Any(found.Runs.ContainsKey))
+        // Where its time does not tell, its revision does. A restore can lower revisions, so the store must also have lost a triggered run.
+        bool wasAnswered = settled.Triggered.Any(time => time == found.Trigger?.Time)
+            || (isRepair && found.Trigger?.Revision <= memory.UntriggeredAt && known.Triggered.Except(stored.Triggered).Any());
+        if (found is { State: not null, Summary: not null } && !wasAnswered && settled.IsSameAs(stored) && !facts.Reports.Keys.Any(found.Runs.ContainsKey))
             return new(memory);
         IEnumerable<EtcdScheduleRun> results = facts.Reports.Values.Where(static report => report.WasCalled).Select(static report => report.Run);
-        // After a restore that lowers the revision, a new trigger can look old. So the store must also have lost a triggered run.
-        bool wasAnswered = isRepair && found.Trigger?.Revision <= memory.UntriggeredAt && known.Triggered.Except(stored.Triggered).Any();
         return new(memory) { Write = settled, Outcomes = [.. results.Except(stored.History)], IsRepair = isRepair, TakesTrigger = wasAnswered, IsSettled = false };
     }
 

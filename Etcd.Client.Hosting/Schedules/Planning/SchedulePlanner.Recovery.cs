@@ -3,6 +3,8 @@ namespace Etcd.Client.Hosting;
 /// <summary>Puts back what a restore, a rollback or a deletion took from the store, and adds the runs of version 0.2.0 to the history.</summary>
 internal sealed partial class SchedulePlanner
 {
+    private const string Restored = "restored";
+
     private (StoredSchedule Schedule, bool IsRepair) Recover(ScheduleFacts facts, StoredSchedule stored)
     {
         // Deleting the state is how an operator takes back a future that a fast clock has claimed.
@@ -82,7 +84,7 @@ internal sealed partial class SchedulePlanner
             return stored;
         DateTimeOffset first = stored.Local(stored.State.Next, timetable);
         if (first < run.Occurrence)
-            stored = stored.WithSpan(NewSpan(first, timetable.Latest(first, run.Occurrence.AddTicks(-1)), "restored", now) with { Result = EtcdRunResult.Unknown });
+            stored = stored.WithSpan(NewSpan(first, timetable.Latest(first, run.Occurrence.AddTicks(-1)), Restored, now));
         return (stored with { State = stored.State with { Schedule = timetable.Text } }).Past(timetable.Local(run.Occurrence), timetable);
     }
 }

@@ -30,6 +30,8 @@ internal sealed partial class SchedulePlanner(Timetable timetable, EtcdScheduleO
         facts = facts with { Memory = memory with { Concern = FindConcern(memory, members, ruling, agreed, now), YieldingSince = null } };
         if (ruling != timetable.Text)
             return new(facts.Memory);
+        if (ExpireTrigger(facts, stored, agreed) is { } expiry)
+            return expiry;
         if (stored.State.Schedule != timetable.Text)
             return Redefine(facts, stored, agreed);
 

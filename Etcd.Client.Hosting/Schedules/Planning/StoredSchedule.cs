@@ -30,6 +30,11 @@ internal sealed record StoredSchedule(ScheduleState State, ScheduleSummary Summa
         .TakeWhile(static run => run.Result != EtcdRunResult.Succeeded)
         .Count(static run => run.Result is EtcdRunResult.Failed or EtcdRunResult.TimedOut);
 
+    /// <summary>How many runs have succeeded since an instance's last failure.</summary>
+    public int SuccessesSinceFailureOf(string instance) => Enumerable.Reverse(History)
+        .TakeWhile(run => run.Instance != instance || run.Result is not (EtcdRunResult.Failed or EtcdRunResult.TimedOut))
+        .Count(static run => run.Result == EtcdRunResult.Succeeded);
+
     /// <summary>Its failures, and the crashes that it has not lived through: a process that the job kills may return under any name.</summary>
     public int PenaltyOf(string instance, DateTimeOffset? joined) =>
         FailuresOf(instance, joined) + History.Count(run => run is { Result: EtcdRunResult.Unknown, SkippedUntil: null } && run.Started < joined);
@@ -95,8 +100,8 @@ internal sealed record StoredSchedule(ScheduleState State, ScheduleSummary Summa
 
     public static EtcdScheduleRun[] Sorted(IEnumerable<EtcdScheduleRun> runs) => [.. runs.OrderBy(static run => (run.Occurrence, run.IsTriggered))];
 
-    private static (bool, bool, DateTimeOffset, bool) Precedence(EtcdScheduleRun run) =>
-        (run.Result == EtcdRunResult.Succeeded, run.IsRepeat, run.Started, run.Result != EtcdRunResult.Unknown);
+    private static (bool, bool, DateTimeOffset, bool, bool) Precedence(EtcdScheduleRun run) =>
+        (run.Result == EtcdRunResult.Succeeded, run.IsRepeat, run.Started, run.Result != EtcdRunResult.Unknown, run.Result == EtcdRunResult.Cancelled);
 
     private bool IsStillNeeded(EtcdScheduleRun repeat) => !State.Running.Values.Any(run => IsSameOccurrence(run, repeat))
         && (OutcomeOf(repeat) is not { } known || (known.Started <= repeat.Started && known.Result is EtcdRunResult.Interrupted or EtcdRunResult.Unknown));

@@ -7,7 +7,7 @@ namespace Etcd.Client;
 /// Interrupted, so everything else has a key of its own.
 /// <code language="text">
 /// schedules/report/state                      ScheduleState
-/// schedules/report/trigger                    exists until a requested run starts
+/// schedules/report/trigger                    ScheduleTrigger, or empty from 0.2.0; exists until its run starts
 /// schedules/report/members/694d77aa9e38260f   ScheduleMember, on the instance's lease
 /// schedules/report/runs/694d77aa9e38260f-1    EtcdScheduleRun, on the instance's lease; the run's fence
 /// schedules/report/cancel/694d77aa9e38260f-1  exists until that run has ended
@@ -64,12 +64,18 @@ internal sealed record ScheduleMember(string Instance, string Schedule, DateTime
 /// <param name="Ended">When the last pause ended. What was due by then is skipped, even if no instance was running.</param>
 internal sealed record SchedulePause(bool IsPaused, long Serial, DateTimeOffset? Ended = null);
 
+/// <summary>The value of the trigger key.</summary>
+/// <param name="Time">Identifies its run, also after a restore.</param>
+internal sealed record ScheduleTrigger(DateTimeOffset Time);
+
 /// <summary>The value of the summary key.</summary>
 /// <param name="Since">When it was created.</param>
 /// <param name="LastSuccess">When a run last succeeded.</param>
 /// <param name="Last">The state's Last, with the UTC offset that it was computed for. Stale if it is another instant.</param>
 /// <param name="Next">The same for the state's Next.</param>
-internal sealed record ScheduleSummary(DateTimeOffset Since, DateTimeOffset? LastSuccess = null, DateTimeOffset? Last = null, DateTimeOffset? Next = null);
+/// <param name="Restored">When a restore brought the schedule back. Occurrences up to then may have run without a record.</param>
+internal sealed record ScheduleSummary(
+    DateTimeOffset Since, DateTimeOffset? LastSuccess = null, DateTimeOffset? Last = null, DateTimeOffset? Next = null, DateTimeOffset? Restored = null);
 
 /// <summary>The value of the state key. Each write is conditional on the revision that it was read at.</summary>
 /// <param name="Schedule">The expression and time zone, or the interval, in effect.</param>

@@ -18,6 +18,7 @@ namespace Etcd.Client;
 [JsonSerializable(typeof(SchedulePause))]
 [JsonSerializable(typeof(ScheduleState))]
 [JsonSerializable(typeof(ScheduleSummary))]
+[JsonSerializable(typeof(ScheduleTrigger))]
 internal sealed partial class WorkJson : JsonSerializerContext
 {
     public static EtcdValue Write<T>(T value, JsonTypeInfo<T> type) => JsonSerializer.SerializeToUtf8Bytes(value, type);

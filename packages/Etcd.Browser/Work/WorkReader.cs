@@ -11,8 +11,6 @@ internal sealed class WorkReader(IEtcdClient client, KeyRanges readable)
 
     public bool SeesAll => readable.Covers(Schedules) && readable.Covers(Partitions);
 
-    public static string PrefixOf(EtcdScheduleStatus schedule) => PrefixOf(Schedules, schedule.Name);
-
     public ValueTask<IReadOnlyList<EtcdScheduleStatus>> ReadSchedulesAsync(CancellationToken cancellation) => readable.Covers(Schedules)
         ? client.ListSchedulesAsync(cancellation)
         : ReadEachAsync<EtcdScheduleStatus>(Schedules, client.GetScheduleAsync, cancellation);

@@ -17,12 +17,13 @@ internal sealed class ScheduleCancelCommand : WorkCommand
     private readonly Flag<string> _occurrence = Flag.Text("occurrence", "the run to cancel, by the time that \"schedule list\" shows", AllRuns);
 
     public ScheduleCancelCommand()
-        : base("cancel <name>", "Cancels a schedule's runs in progress", needsName: true) => Add(_occurrence);
+        : base("cancel <name>", "Cancels a schedule's runs in progress and waiting repeats", needsName: true) => Add(_occurrence);
 
     public override string Details => """
         Fires the cancellation tokens of a schedule's runs, and returns without waiting for them. They are not repeated.
+        Interrupted runs that wait to be repeated are dropped.
 
-        Exits with 1 if no run is in progress, or if one is on an instance of version 0.2.0, which ignores the request.
+        Exits with 1 if there is nothing to cancel, or if a run is on an instance of version 0.2.0, which ignores the request.
         """;
 
     protected override async Task RunAsync(Invocation call, ServerConnection server, string? name, CancellationToken cancellation)
@@ -40,7 +41,11 @@ internal sealed class ScheduleCancelCommand : WorkCommand
             Simple = output =>
             {
                 foreach (EtcdScheduleRun run in change.Runs)
-                    output.WriteLine($"Asked {KeyText.Of(run.Instance)} to cancel the run of {RunOutput.OccurrenceOf(run)}");
+                {
+                    output.WriteLine(run.Result == EtcdRunResult.Running
+                        ? $"Asked {KeyText.Of(run.Instance)} to cancel the run of {RunOutput.OccurrenceOf(run)}"
+                        : $"The run of {RunOutput.Text(run.Occurrence)} will not be repeated");
+                }
             },
             Json = json => json.Object(null, () => json.List("runs", change.Runs, RunOutput.Write)),
         });

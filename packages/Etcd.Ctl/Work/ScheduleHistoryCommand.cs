@@ -23,6 +23,8 @@ internal sealed class ScheduleHistoryCommand() : WorkCommand("history <name>", "
             Table = () => new TextTable(["Occurrence", "Instance", "Started", "Outcome"], runs.Select(CellsOf)),
             Json = json => json.Object(null, () => json.List("runs", runs, RunOutput.Write, always: true)),
         });
+        if (status.Problem is { } problem)
+            call.Terminal.Error.WriteLine($"Warning: {KeyText.Of(problem)}");
         if (status.OutdatedInstances is not [])
             call.Terminal.Error.WriteLine("Warning: instances of version 0.2.0 keep no history, so runs may be missing");
     }

@@ -44,10 +44,11 @@ internal sealed class ScheduleListCommand() : WorkCommand("list [name]", "Shows 
     [
         status.Name,
         status.Schedule,
-        status.LastRun is { } last ? Describe(last) : "none",
+        ScheduleText.LastRunOf(status) is { } last ? Describe(last) : "none",
         string.Join("; ", status.Running.Select(static run => $"{OccurrenceOf(run)} on {run.Instance}, since {Text(run.Started)}")),
         Text(status.LastSkipped),
-        (status.IsTriggered ? "triggered, then " : "") + (status.IsPaused ? "paused" : Text(status.NextRun)),
+        string.Concat(status.Repeats.Select(run => $"repeat of {Text(run.Occurrence)}{(status.IsPaused ? " once resumed; " : ", then ")}"))
+            + (status.IsTriggered ? "triggered, then " : "") + (status.IsPaused ? "paused" : Text(status.NextRun)),
         status.Instances is [] ? "none, so nothing runs" : string.Join(", ", status.Instances),
         ProblemOf(status),
         Text(status.LastSuccess),
@@ -68,6 +69,7 @@ internal sealed class ScheduleListCommand() : WorkCommand("list [name]", "Shows 
         json.Bool("paused", status.IsPaused);
         json.Text("last_success", Text(status.LastSuccess));
         json.Text("clash", status.Clash ?? "");
+        json.List("repeats", status.Repeats, RunOutput.Write);
     }
 
     private static string ProblemOf(EtcdScheduleStatus status) => ScheduleText.ProblemOf(status, DateTimeOffset.UtcNow) ?? "";

@@ -6,15 +6,21 @@ namespace Etcd.Ctl.Work;
 /// <summary>How etcdctl and the browser describe schedules. The texts contain stored data, which the caller escapes.</summary>
 internal static class ScheduleText
 {
-    public const string Root = "schedules/";
-
     // For the votes, and for this machine's clock.
     private static readonly TimeSpan OverdueMargin = TimeSpan.FromSeconds(15);
 
+    private static readonly TimeSpan FutureMargin = TimeSpan.FromMinutes(1);
+
     public static string Of(EtcdRunResult result) => result == EtcdRunResult.TimedOut ? "timed out" : result.ToString().ToLowerInvariant();
 
-    public static string PrefixOf(EtcdScheduleStatus status) =>
-        $"{Root}{status.Name.Replace("%", "%25", StringComparison.Ordinal).Replace("/", "%2F", StringComparison.Ordinal)}/";
+    /// <summary>The last run as the history has it, which tells an unknown result from an interruption.</summary>
+    public static EtcdScheduleRun? LastRunOf(EtcdScheduleStatus status) =>
+        status.History.FirstOrDefault(run => run with { Result = EtcdRunResult.Interrupted } == status.LastRun) ?? status.LastRun;
+
+    /// <summary>For a rollback that names schedules, and so does not skip them; null for any other.</summary>
+    public static string? RollbackWarning(EtcdRange range) => range.Start.Span.IndexOf("schedules/"u8) < 0
+        ? null
+        : "Rolling back a schedule can lift its pause and run its job again.";
 
     public static string KindOf(EtcdScheduleRun run) => (run.IsTriggered ? " (triggered)" : "") + (run.IsRepeat ? " (repeat)" : "");
 
@@ -31,6 +37,8 @@ internal static class ScheduleText
     public static string? ProblemOf(EtcdScheduleStatus status, DateTimeOffset now) => status switch
     {
         { Problem: { } problem } => problem,
+        _ when status.LastOccurrence - now > FutureMargin =>
+            $"an occurrence in the future has been claimed, so none runs until then; correct the clocks, then delete the key {status.KeyPrefix}state",
         { IsPaused: true, OutdatedInstances: [] } => null,
         { IsPaused: true } => Ignored("pause", status.OutdatedInstances),
         _ when now - status.NextRun > OverdueMargin => $"the next run is overdue; {AdviceFor(status)}",
@@ -41,5 +49,5 @@ internal static class ScheduleText
         $"the {request} is stored, but instances of version 0.2.0 ignore it; upgrade or stop {string.Join(", ", instances)}";
 
     private static string AdviceFor(EtcdScheduleStatus status) =>
-        status.Instances is [] ? $"start an instance, or delete the prefix {PrefixOf(status)} if it is no longer used" : "the instances' health checks and logs say why";
+        status.Instances is [] ? $"start an instance, or delete the prefix {status.KeyPrefix} if it is no longer used" : "the instances' health checks and logs say why";
 }

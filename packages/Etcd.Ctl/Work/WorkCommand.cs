@@ -1,6 +1,9 @@
+using Etcd.Client;
 using Etcd.CommandLine;
 using Etcd.CommandLine.Commands;
 using Etcd.Ctl.Connection;
+using Etcd.Ctl.Keys;
+using Grpc.Core;
 
 namespace Etcd.Ctl.Work;
 
@@ -26,7 +29,15 @@ internal abstract class WorkCommand(string usage, string summary, bool needsName
         if (call.Arguments.Count > 1 || call.Arguments.Contains("") || (needsName && call.Arguments.Count == 0))
             throw new CommandFailedException(ExitCodes.BadArguments, $"expected: {Usage}");
         await using var server = ServerConnection.Open(call);
-        await RunAsync(call, server, call.Arguments.SingleOrDefault(), cancellation);
+        try
+        {
+            await RunAsync(call, server, call.Arguments.SingleOrDefault(), cancellation);
+        }
+        catch (EtcdException e) when (e is { Code: StatusCode.FailedPrecondition, InnerException: null })
+        {
+            // The client's own words, which say what to do.
+            throw new CommandFailedException(ExitCodes.Error, KeyText.Of(e.Message), e);
+        }
     }
 
     protected static CommandFailedException NoSchedule(string name) => new(ExitCodes.Error, $"there is no schedule {name}");

@@ -52,6 +52,12 @@ public sealed class WorkPageTests
         await ClickAsync("History");
         await Expect(page.GetByLabel("History of Orders/report")).ToContainTextAsync("cancelled");
 
+        await ConfirmAsync("Trigger");
+        await Expect(report).ToContainTextAsync("running for");
+        await client.Kv.DeleteAsync(EtcdRange.Prefix("schedules/Orders%2Freport/runs/"), null, Cancel);
+        await ConfirmAsync("Cancel repeat");
+        await Expect(report).Not.ToContainTextAsync("waits to be repeated");
+
         await ClickAsync("Resume");
         await UntilAsync(async () => await client.GetScheduleAsync("Orders/report", Cancel) is { IsPaused: false });
 
@@ -79,8 +85,8 @@ public sealed class WorkPageTests
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new() { ApplicationName = service });
         builder.Services.AddSingleton<IEtcdClient>(store.Client);
-        builder.Services.AddEtcdSchedule<Endless>(
-            "[service]/report", "0 3 29 2 *", null, options => (options.Instance, options.TimeToLive) = ($"<u>{service}", Patience));
+        builder.Services.AddEtcdSchedule<Endless>("[service]/report", "0 3 29 2 *", null, options =>
+            (options.Instance, options.TimeToLive, options.Interruption) = ($"<u>{service}", Patience, EtcdInterruptionPolicy.RunAgain));
         builder.Services.AddEtcdPartitions("outbox", 4, options => options.Instance = service).AddPartitionService<Endless>();
         builder.Services.AddEtcdLeaderElection("elections/cleanup");
         IHost host = builder.Build();

@@ -165,7 +165,7 @@ public abstract partial class ScheduleSuite : WorkSuite
             await UntilAsync(() => Instances.Any(static instance => instance.CountLogged(RunCrashed) > 0));
         }
 
-        await ComplainsAsync(Instances[0], $"on {_runs.Last().Instance.Name}, ended as Interrupted");
+        await ComplainsAsync(Instances[0], $"on {_runs.Last().Instance.Name}, ended as Unknown");
         // A repeat would go before this run.
         _job = static _ => Task.CompletedTask;
         await Instances[0].Get<IEtcdSchedule>().TriggerAsync(Token);

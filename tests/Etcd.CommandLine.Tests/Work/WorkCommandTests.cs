@@ -71,11 +71,70 @@ public sealed class WorkCommandTests : IAsyncLifetime
         CommandResult result = await _member.RunAsync(["rollback", "--all", "--to=2"]);
 
         Assert.Equal(0, result.ExitCode);
-        Assert.Contains("Skipping the schedules", result.Stderr);
+        Assert.Contains("Skipped a schedule", result.Stderr);
         Assert.Empty(await _member.AskAsync("get", "schedules/bus/state"));
         Assert.Contains("paused", await _member.AskAsync("schedule", "list"));
-        Assert.Equal(0, (await _member.RunAsync(["rollback", "--prefix", "schedules/", "--to=2"])).ExitCode);
+        Assert.Contains("can lift its pause", (await _member.RunAsync(["rollback", "--prefix", "schedules/", "--to=2"])).Stderr);
         Assert.DoesNotContain("paused", await _member.AskAsync("schedule", "list"));
+    }
+
+    [Fact]
+    public async Task A_restore_keeps_the_schedules_of_all_namespaces_and_warns_of_one_that_it_brings_back()
+    {
+        using var folder = new TempFolder();
+        await _member.AskAsync("put", "schedules/a/state", State);
+        await _member.AskAsync("put", "old/schedules/b/state", State);
+        await _member.RunAsync(["snapshot", "save", folder.File("backup.db")]);
+        await _member.AskAsync("schedule", "pause", "a");
+        await _member.AskAsync("del", "old/", "--prefix");
+        await _member.AskAsync("put", "new/schedules/c/state", State);
+        await _member.AskAsync("put", "new/schedules/bus/state", "late");
+
+        CommandResult result = await _member.RunAsync(["restore", folder.File("backup.db"), "--no-backup"]);
+
+        Assert.Equal(0, result.ExitCode);
+        Assert.Contains("kept, so that no job runs again: schedules/a/\n", result.Stdout);
+        Assert.StartsWith("Warning: old/schedules/b/ has the snapshot's state", result.Stderr);
+        Assert.Contains("paused", await _member.AskAsync("schedule", "list"));
+        Assert.Equal($"new/schedules/c/state\n{State}\n", await _member.AskAsync("get", "new/", "--prefix"));
+    }
+
+    [Fact]
+    public async Task A_rollback_of_a_namespace_skips_its_schedules()
+    {
+        await _member.AskAsync("put", "app/schedules/schedules/state", State);
+        await _member.AskAsync("put", "app/schedules/schedules/history/1", Run(1));
+
+        Assert.StartsWith("0 keys would change", await _member.AskAsync("rollback", "--prefix", "app/", "--to=1", "--dry-run"));
+    }
+
+    [Fact]
+    public async Task Requests_fail_on_a_corrupt_state_and_name_it()
+    {
+        const string Problem = "The key schedules/a/state is not a schedule's state. Delete it to restart the schedule from now.\n";
+        await _member.AskAsync("put", "schedules/a/state", "{}");
+
+        foreach (string request in new[] { "trigger", "pause", "resume", "cancel" })
+            Assert.Equal(new CommandResult(1, "", $"Error: {Problem}"), await _member.RunAsync(["schedule", request, "a"]));
+        Assert.Equal($"Warning: {Problem}", (await _member.RunAsync(["schedule", "history", "a"])).Stderr);
+        Assert.Equal("schedules/a/state\n{}\n", await _member.AskAsync("get", "", "--prefix"));
+    }
+
+    [Fact]
+    public async Task The_list_shows_a_claimed_future_an_unknown_result_and_a_repeat_until_it_is_cancelled()
+    {
+        string run = Run(5, ""","result":"Interrupted" """);
+        await _member.AskAsync("put", "schedules/a%2Fb/state", $$"""{{State[..^1]}},"last":"2130-01-05T03:00:00Z","lastRun":{{run}},"repeats":[{{run}}]}""");
+        await _member.AskAsync("put", "schedules/a%2Fb/history/2130-01-05T03:00:00.0000000Z", Run(5, ""","result":"Unknown" """));
+
+        string list = await _member.AskAsync("schedule", "list");
+
+        Assert.Contains("correct the clocks, then delete the key schedules/a%2Fb/state\n", list);
+        Assert.Contains("on host, unknown\n", list);
+        Assert.Contains("repeat of 2130-01-05T03:00:00Z, then 2130-01-06", list);
+        Assert.Contains("\"repeats\":[{", await _member.AskAsync("schedule", "list", "-w", "json"));
+        Assert.Equal("The run of 2130-01-05T03:00:00Z will not be repeated\n", await _member.AskAsync("schedule", "cancel", "a/b"));
+        Assert.Contains("on host, cancelled\n  next run:     2130-01-06", await _member.AskAsync("schedule", "list"));
     }
 
     [Fact]

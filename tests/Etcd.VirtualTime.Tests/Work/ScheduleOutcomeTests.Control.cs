@@ -94,6 +94,61 @@ public sealed partial class ScheduleOutcomeTests
         Assert.Equal([false, true], _runs.Select(static run => run.Occurrence.IsTriggered));
     }
 
+    [Theory]
+    [InlineData(Nightly, 6, false, 1)]
+    [InlineData(Nightly, 90, false, 0)]
+    [InlineData("0 0 1 6 *", 90, false, 0)]
+    [InlineData("0 0 1 6 *", 90, true, 0)]
+    public async Task A_leftover_trigger_expires_with_a_record(string cron, int days, bool isReleased, int runs)
+    {
+        await (await JoinAsync("old")).StopAsync();
+        await Client.TriggerScheduleAsync(Name, Token);
+        if (isReleased)
+            await Client.Kv.PutAsync($"schedules/{Name}/trigger", "", null, Token);
+        await ReachAsync(24 * days);
+
+        await JoinAsync("new", cron);
+        await PassAsync(20);
+
+        Assert.Equal(runs, _runs.Count(static run => run.Occurrence.IsTriggered));
+        Assert.Equal(1 - runs, (await Client.GetScheduleAsync(Name, Token))!.History.Count(static run => run.SkipReason == "expired"));
+    }
+
+    [Fact]
+    public async Task A_new_request_does_not_expire_with_a_leftover_trigger()
+    {
+        await (await JoinAsync("old")).StopAsync();
+        await Client.TriggerScheduleAsync(Name, Token);
+        await ReachAsync(24 * 90);
+        await Keep(Clock.NewClient(Url)).TriggerScheduleAsync(Name, Token);
+
+        await JoinAsync("new", "0 0 1 6 *");
+
+        Assert.Equal(24 * 90, Assert.Single(Hours), tolerance: 0.01);
+    }
+
+    [Theory]
+    [InlineData(false, "3 Cancelled")]
+    [InlineData(true, "3 Unknown")]
+    public async Task A_waiting_repeat_can_be_cancelled(bool crashes, string outcome)
+    {
+        static void Repeat(EtcdScheduleOptions options) => options.Interruption = EtcdInterruptionPolicy.RunAgain;
+        _duration = Timeout.InfiniteTimeSpan;
+        WorkInstance first = await JoinAsync("a", configure: Repeat);
+        await ReachAsync(3);
+        await (crashes ? first.DisposeAsync().AsTask() : first.StopAsync());
+        await PassAsync(20);
+        Assert.Equal(crashes ? 0 : 1, (await Client.GetScheduleAsync(Name, Token))!.Repeats.Count);
+
+        Assert.Empty((await Client.CancelScheduleRunAsync(Name, Midnight, Token))!.Runs);
+        Assert.Single((await Client.CancelScheduleRunAsync(Name, Midnight.AddHours(3), Token))!.Runs);
+        await JoinAsync("b", configure: Repeat);
+        await PassAsync(20);
+
+        Assert.Equal([3], Hours);
+        Assert.Equal([outcome], await HistoryAsync());
+    }
+
     private async Task ResumeAtAsync(double hour)
     {
         await using EtcdClient client = new VirtualProcess(World) { Skew = Midnight.AddHours(hour) - Time.GetUtcNow() }.NewClient(Url);

@@ -266,14 +266,19 @@ public sealed partial class ScheduleOutcomeTests : WorkSuite
         await ReachAsync(3);
         WorkInstance sound = await JoinAsync("sound");
 
-        await ReachAsync([.. Enumerable.Range(1, 12).Select(static day => 3.0 + (24 * day))]);
+        await ReachAsync(27, 51);
+        Assert.Contains("fails on this instance", await broken.ComplaintAsync(), StringComparison.Ordinal);
+        await ReachAsync(75);
+        Assert.Null(await broken.ComplaintAsync());
+        await ReachAsync([.. Enumerable.Range(4, 9).Select(static day => 3.0 + (24 * day))]);
 
         Assert.Equal(["broken", .. Enumerable.Repeat("sound", 12)], _runs.Select(static run => run.Instance));
-        Assert.Contains("fails on this instance", await broken.ComplaintAsync(), StringComparison.Ordinal);
         Assert.Null(await sound.ComplaintAsync());
         await sound.DisposeAsync();
-        broken.Run = static (_, _) => Task.CompletedTask;
         await ReachAsync(3 + (24 * 13));
+        await ComplainsAsync(broken, "2 in a row");
+        broken.Run = static (_, _) => Task.CompletedTask;
+        await ReachAsync(3 + (24 * 14));
         await IsHealthyAsync(broken);
     }
 
@@ -384,7 +389,7 @@ public sealed partial class ScheduleOutcomeTests : WorkSuite
     {
         using var snapshot = new MemoryStream(backup);
         await using EtcdPreparedRestore prepared = await Client.Maintenance.PrepareRestoreAsync(snapshot, cancellationToken: Token);
-        await prepared.SwitchKeepingLeasesAsync(cancellationToken: Token);
+        await BareRestore.SwitchAsync(Client, prepared, Token);
         await PassAsync(30);
     }
 

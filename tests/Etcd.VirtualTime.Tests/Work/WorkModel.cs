@@ -292,14 +292,19 @@ internal sealed class WorkModel : IAsyncDisposable
     {
         if (_snapshot is not var (bytes, revision, time, saved))
             return;
+        // The SDK is its own witness.
+        bool isBare = _random.Next(3) > 0;
         using var snapshot = new MemoryStream(bytes);
         await using EtcdPreparedRestore prepared = await _operator.Maintenance.PrepareRestoreAsync(snapshot, cancellationToken: Token);
-        bool hasWitness = _random.Next(4) > 0 && await HasWitnessAsync();
-        long restored = (await prepared.SwitchKeepingLeasesAsync(cancellationToken: Token)).Revision;
+        bool hasWitness = !isBare || (_random.Next(4) > 0 && await HasWitnessAsync());
+        long restored = isBare
+            ? await BareRestore.SwitchAsync(_operator, prepared, Token)
+            : (await prepared.SwitchKeepingLeasesAsync(cancellationToken: Token)).Revision;
+        _ledger.Count(isBare ? "bare restores" : "restores by the SDK");
         _jobs.Rewound(revision, restored, new[] { time, saved.NextRun!.Value }.Min(), _clock.GetUtcNow().AddSeconds(SkewSecondsMax), hasWitness);
         _skips.Note(Cause.Absence, time);
         NoteCauses(saved);
-        if (hasWitness)
+        if (hasWitness && isBare)
             await TickAsync();
         _snapshot = null;
     }

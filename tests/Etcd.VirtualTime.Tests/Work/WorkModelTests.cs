@@ -16,6 +16,7 @@ public sealed class WorkModelTests() : ModelSuite(
         ["slow starts"] = 100,
         ["restores with a witness"] = 100,
         ["restores without a witness"] = 100,
+        ["restores by the SDK"] = 100,
         ["recorded as Skipped redefined"] = 10,
         ["punctual skips"] = 50,
         ["rollbacks"] = 50,

@@ -29,7 +29,9 @@ internal sealed class RestoreRun(RunningServer server, int keys, string file)
         double switching = 0;
         LatencyHistogram change = await RestoreLoad.PutDuringAsync(client, async () =>
         {
-            (_, switching) = await TimeAsync(() => SwitchAsync(client, prepared!, stop)).ConfigureAwait(false);
+            Task call = prepared!.SwitchAsync(cancellationToken: stop).AsTask();
+            (_, switching) = await TimeAsync(() => UntilRestoredAsync(client, call, stop)).ConfigureAwait(false);
+            await call.ConfigureAwait(false);
             await Task.Delay(Baseline, stop).ConfigureAwait(false);
         }, stop).ConfigureAwait(false);
         return new RestoreFigures(new FileInfo(file).Length, preparing, switching, memory, MostMemory(), before, prepare, change);
@@ -42,9 +44,16 @@ internal sealed class RestoreRun(RunningServer server, int keys, string file)
         return (result, Stopwatch.GetElapsedTime(began).TotalSeconds);
     }
 
-    private async Task<bool> SwitchAsync(EtcdClient client, EtcdPreparedRestore prepared, CancellationToken stop)
+    // The call outlasts the switch, because it then searches the restored keys for schedules.
+    private async Task<bool> UntilRestoredAsync(EtcdClient client, Task call, CancellationToken stop)
     {
-        await prepared.SwitchAsync(cancellationToken: stop).ConfigureAwait(false);
+        while (!call.IsCompleted)
+        {
+            if ((await client.Kv.GetAsync(RestoreLoad.Marker, cancellationToken: stop).ConfigureAwait(false))?.Value.ToString() == "saved")
+                return true;
+        }
+
+        await call.ConfigureAwait(false);
         EtcdKeyValue? found = await client.Kv.GetAsync(RestoreLoad.Marker, cancellationToken: stop).ConfigureAwait(false);
         return found?.Value.ToString() == "saved" ? true : throw server.Explain("the first read after the switch does not show the restored state");
     }

@@ -47,6 +47,7 @@ internal sealed class RestoreCommand : ClientCommand
 
         All members receive and verify the data, then switch to it atomically. Members, users, roles and alarms are unchanged.
         Current leases and their keys, such as locks, are kept; --exact replaces them with the snapshot's.
+        Schedules keep their pauses and outcomes, so that no job runs again.
         Watches are cancelled as compacted, so clients reload. The current state is backed up, and the output shows how to undo the restore.
         Requires root, and all members must be up and running this server. To revert only some keys, use "etcdctl rollback".
 
@@ -133,6 +134,10 @@ internal sealed class RestoreCommand : ClientCommand
         EtcdRestoreResult result = await SwitchAsync(call, prepared, options, back, cancellation);
         if (back?.LostAfter(result.ReplacedRevision) is { } lost)
             steps.Tell(lost);
+        foreach (EtcdKey schedule in result.KeptSchedules)
+            steps.Tell($"kept, so that no job runs again: {KeyText.Of(schedule)}");
+        foreach (string warning in result.Warnings)
+            call.Terminal.Error.WriteLine($"Warning: {KeyText.Of(warning)}");
 
         server.Answer(RestoreOutput.Done(prepared, target.Archived, result, back, GoBack(call, back, result.ReplacedRevision)));
     }
@@ -173,6 +178,7 @@ internal sealed class RestoreCommand : ClientCommand
         {
             // From here on it is certain to stay as it is.
             await prepared.DisposeAsync();
+            call.Terminal.Error.WriteLine("Warning: if you use schedules, check their pauses and last runs with \"schedule list\"");
             long known = prepared.Header.Revision;
             string kept = back?.Kept is { } place
                 ? $"; the old ones are in {place}\nto go back: {GoBack(call, back, known)}\n{back.MayLackAfter(known)}"

@@ -44,6 +44,7 @@ internal sealed class RollbackCommand : ClientCommand
         The keys are written with ordinary transactions, a hundred or so at a time, so watchers see the change in steps. A key that is modified
         concurrently is kept; the command then exits with 1. Before it writes, it prints the commands that finish and undo it.
         Keys that have a lease now or had one then, such as locks, are reported and skipped, unless --exact is given.
+        Schedules are skipped too, unless all keys to roll back are below schedules/.
         A time requires a server that records revision times; a revision works with any. The target must not be compacted.
 
           etcdctl rollback --prefix config/ --to 10m --dry-run
@@ -66,6 +67,8 @@ internal sealed class RollbackCommand : ClientCommand
             ExactMode.Warn(call);
         if (call.Get(_withoutLease))
             call.Terminal.Error.WriteLine("Warning: a lock that --restore-without-lease revives stays held until its key is deleted.");
+        if (ScheduleText.RollbackWarning(range) is { } warning)
+            call.Terminal.Error.WriteLine($"Warning: {warning}");
 
         await using var server = ServerConnection.Open(call);
         try
@@ -123,25 +126,11 @@ internal sealed class RollbackCommand : ClientCommand
 
     private static EtcdRange PrefixOf(string text) => EtcdRange.Prefix(RawText.Encode(text));
 
-    /// <summary>A schedule records what has happened outside of etcd. Rolled back, it would lose its pause and run its job again.</summary>
-    private async Task<string[]> SchedulesToSkipAsync(IEtcdClient client, Invocation call, EtcdRange range, CancellationToken cancellation)
-    {
-        EtcdRange all = PrefixOf(ScheduleText.Root);
-        if (call.Get(_exact) || !range.Contains(all.Start) || !range.Contains(all.End))
-            return [];
-
-        string[] prefixes = [.. (await client.ListSchedulesAsync(cancellation)).Where(static s => s.Problem is null).Select(ScheduleText.PrefixOf)];
-        if (prefixes.Length > 0)
-            call.Terminal.Error.WriteLine($"Skipping the schedules, so that no job runs again. To roll them back too, use --prefix {ScheduleText.Root}");
-
-        return prefixes;
-    }
-
-    private async Task<EtcdRollbackOptions> OptionsOfAsync(IEtcdClient client, Invocation call, EtcdRange range, CancellationToken cancellation) => new()
+    private EtcdRollbackOptions OptionsOf(Invocation call) => new()
     {
         EndedLeases = call.Get(_withoutLease) ? EtcdEndedLeasePolicy.RestoreWithoutLease : EtcdEndedLeasePolicy.LeaveOut,
         KeepLeases = !call.Get(_exact),
-        Exclude = [.. call.Get(_exclude).Concat(await SchedulesToSkipAsync(client, call, range, cancellation)).Select(PrefixOf)],
+        Exclude = [.. call.Get(_exclude).Select(PrefixOf)],
         CountOnly = true,
     };
 
@@ -149,7 +138,7 @@ internal sealed class RollbackCommand : ClientCommand
     {
         long revision = await server.Client.Kv.FindRevisionAsync(to, null, cancellation);
         IAsyncEnumerable<EtcdRollbackChange> plan =
-            server.Client.PlanRollbackAsync(range, EtcdPointInTime.AtRevision(revision), await OptionsOfAsync(server.Client, call, range, cancellation), cancellation);
+            server.Client.PlanRollbackAsync(range, EtcdPointInTime.AtRevision(revision), OptionsOf(call), cancellation);
         if (server.Style.Format != "simple")
         {
             server.Answer(RollbackOutput.Answer(revision, await plan.ToListAsync(cancellation)));
@@ -181,6 +170,8 @@ internal sealed class RollbackCommand : ClientCommand
     {
         EtcdRollbackResult result = await RollBackAsync(server.Client, call, range, to, cancellation);
         server.Answer(RollbackOutput.Answer(result, Undo(call, result)));
+        foreach (EtcdKey schedule in result.KeptSchedules)
+            call.Terminal.Error.WriteLine($"Skipped a schedule, so that no job runs again. To roll it back too, use --prefix {KeyText.Of(schedule)}");
         if (result is { RestoredCount: 0, DeletedCount: 0, Kept: [], LeftOut: [] })
             await WarnOfMissingKeyAsync(server, call, range, cancellation);
         if (result.Kept.Count > 0)
@@ -198,7 +189,7 @@ internal sealed class RollbackCommand : ClientCommand
         using var interruption = new Interruption(cancellation);
         var progress = new RollbackProgress(call.Terminal.Error);
         EtcdRollbackResult? begun = null;
-        EtcdRollbackOptions options = await OptionsOfAsync(client, call, range, cancellation) with
+        EtcdRollbackOptions options = OptionsOf(call) with
         {
             Progress = progress,
             BeforeFirstWrite = result =>
