@@ -6,9 +6,6 @@ namespace Etcd.Client.Hosting;
 /// <summary>Translates between a schedule's keys and the values of <see cref="SchedulePlanner"/>.</summary>
 internal sealed class ScheduleStore(ScheduleKeys keys)
 {
-    // The value of a trigger without a time that may have been answered before a restore.
-    private const string Restored = "restored";
-
     // Of a transaction's 128 operations, this leaves enough for the state and 32 run keys.
     private const int HistoryWritesMax = 90;
 
@@ -31,7 +28,7 @@ internal sealed class ScheduleStore(ScheduleKeys keys)
             Runs(view.Leased(keys.Runs)).ToDictionary(),
             [.. Below(view, keys.Cancels).Select(key => keys.Runs + key.Key.ToString()[keys.Cancels.Length..])],
             view.Find(keys.Trigger) is { } trigger
-                ? (trigger.ModRevision, trigger.Value.ToString() == Restored, Parse(trigger, json.ScheduleTrigger)?.Time)
+                ? (trigger.ModRevision, trigger.Value.ToString() == ScheduleKeys.RestoredTrigger, Parse(trigger, json.ScheduleTrigger)?.Time)
                 : null);
     }
 
@@ -54,7 +51,11 @@ internal sealed class ScheduleStore(ScheduleKeys keys)
         foreach (string ended in found.State?.Running.Keys.Except(wanted.State.Running.Keys) ?? [])
             write.If(Unchanged(view, keys.Cancel(ended)));
         if (decision.TakesTrigger || (decision.IsRepair && found.Trigger is { Time: null }))
-            write.If(Unchanged(view, keys.Trigger)).Then(decision.TakesTrigger ? EtcdOp.Delete(keys.Trigger) : EtcdOp.Put(keys.Trigger, Restored));
+        {
+            write.If(Unchanged(view, keys.Trigger))
+                .Then(decision.TakesTrigger ? EtcdOp.Delete(keys.Trigger) : EtcdOp.Put(keys.Trigger, ScheduleKeys.RestoredTrigger));
+        }
+
         return write;
     }
 

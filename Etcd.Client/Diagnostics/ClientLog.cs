@@ -38,7 +38,7 @@ internal static partial class ClientLog
     [LoggerMessage(10, LogLevel.Warning, "The password file {Path} {Problem}; still using the previous password.")]
     public static partial void PasswordFileNotUsed(ILogger log, string path, string problem);
 
-    [LoggerMessage(11, LogLevel.Warning, "The restore may have taken schedules back, so jobs may run again. See EtcdRestoreResult.Warnings.")]
+    [LoggerMessage(11, LogLevel.Warning, "The restore cannot keep all schedules as they were. Check their pauses and last runs.")]
     public static partial void SchedulesRestored(ILogger log);
 
     [LoggerMessage(20, LogLevel.Debug, "The watch stream to {Endpoint} broke; resuming {Watches} watches: {Reason}")]

@@ -131,9 +131,7 @@ public sealed class EtcdPreparedRestore : IAsyncDisposable
 
         _isOver = true;
         await _schedules.WriteBackAsync(switched.Header.Revision).ConfigureAwait(false);
-        await _schedules.MarkRestoredAsync(switched.Header.Revision).ConfigureAwait(false);
-        if (_schedules.Warnings.Count > 0)
-            ClientLog.SchedulesRestored(_connection.Log);
+        await _schedules.MarkRestoredAsync(cancellation).ConfigureAwait(false);
         var result = new EtcdRestoreResult(EtcdHeader.From(switched.Header), switched.ReplacedRevision)
         {
             KeptSchedules = _schedules.Kept.ToArray(),

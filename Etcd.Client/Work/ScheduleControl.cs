@@ -25,8 +25,12 @@ internal static class ScheduleControl
 
             while (status.History.Concat(status.Running).Concat(status.Repeats).Any(run => run.Occurrence == time))
                 time = time.AddTicks(1);
+            // By value, so that requests which join the same one do not conflict.
+            EtcdCompare same = found.TryGetValue(keys.Trigger, out EtcdKeyValue? before)
+                ? EtcdCompare.Value(keys.Trigger).EqualTo(before.Value)
+                : Unchanged(found, keys.Trigger);
             EtcdTxn write = new EtcdTxn()
-                .If(Unchanged(found, keys.State), Unchanged(found, keys.Trigger))
+                .If(Unchanged(found, keys.State), same)
                 .Then(EtcdOp.Put(keys.Trigger, WorkJson.Write(new(time), WorkJson.Default.ScheduleTrigger)));
             if ((await client.Kv.CommitAsync(write, null, cancellation).ConfigureAwait(false)).Succeeded)
                 return true;

@@ -16,6 +16,8 @@ internal readonly record struct ScheduleFolder(EtcdKey Prefix)
 
     public EtcdKey Trigger => Prefix.Append("trigger");
 
+    public EtcdKey History => Prefix.Append("history/");
+
     /// <summary>The folders that a key may belong to. A schedule's keys are one or two levels deep.</summary>
     public static IEnumerable<ScheduleFolder> Of(EtcdKey key) => key.Span.IndexOf(RootName.Span) < 0
         ? []

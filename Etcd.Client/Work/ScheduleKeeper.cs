@@ -1,5 +1,3 @@
-using Keys = System.Collections.Generic.Dictionary<Etcd.Client.EtcdKey, Etcd.Client.EtcdKeyValue>;
-
 namespace Etcd.Client;
 
 /// <summary>
@@ -8,13 +6,17 @@ namespace Etcd.Client;
 /// </summary>
 internal sealed class ScheduleKeeper(EtcdConnection connection)
 {
+    // For the whole restore, because each may take a call's timeout.
+    private const int RetriesMax = 3;
+
     private const string Advice = "If no instance is running, a pause may be lifted and a job may run again; check before you start one.";
 
     private static readonly EtcdListOptions KeysOnly = new() { KeysOnly = true };
 
     private readonly KvClient _kv = new(connection, default);
     private readonly HashSet<ScheduleFolder> _folders = [];
-    private readonly Dictionary<ScheduleFolder, Keys> _saved = [];
+    private readonly Dictionary<ScheduleFolder, ScheduleCopy> _saved = [];
+    private int _retries;
 
     public List<EtcdKey> Kept { get; } = [];
 
@@ -28,86 +30,58 @@ internal sealed class ScheduleKeeper(EtcdConnection connection)
     {
         foreach (EtcdKey root in _folders.Select(static folder => folder.Root).Append(ScheduleKeys.Root).Distinct().ToArray())
             await FindAsync(EtcdRange.Prefix(root), cancellation).ConfigureAwait(false);
-        await TryAsync("read the schedules", async () =>
+        foreach (ScheduleFolder folder in _folders)
         {
-            foreach (ScheduleFolder folder in _folders)
+            await TryAsync($"read {folder.Prefix}", async () =>
             {
-                Keys keys = await ReadAsync(folder, cancellation).ConfigureAwait(false);
-                if (StateOf(folder, keys) is not null)
-                    _saved[folder] = keys;
-            }
-        }).ConfigureAwait(false);
+                if (await ReadAsync(folder, cancellation).ConfigureAwait(false) is { State: not null } copy)
+                    _saved[folder] = copy;
+            }).ConfigureAwait(false);
+        }
     }
 
     /// <summary>Cannot be cancelled, because this process has the only copy.</summary>
     /// <param name="switched">Keys with a higher revision are not the snapshot's.</param>
     public async Task WriteBackAsync(long switched)
     {
-        foreach ((ScheduleFolder folder, Keys saved) in _saved)
+        foreach ((ScheduleFolder folder, ScheduleCopy saved) in _saved)
         {
-            await TryAsync($"keep {folder.Prefix}", async () =>
+            await TryAsync($"keep {folder.Prefix}{(saved.Pause.IsPaused ? ", which was paused" : "")}", async () =>
             {
-                Keys found = await UpdateAsync(folder, keys => WriteBack(folder, saved, keys, switched)).ConfigureAwait(false);
-                if (Compare(folder, saved, found) >= 0 || RevisionOf(found, folder.State) > switched)
-                    Kept.Add(folder.Prefix);
+                ScheduleCopy found = await UpdateAsync(folder, copy => saved.WriteOver(copy, switched), CancellationToken.None).ConfigureAwait(false);
+                if (found.Pause.Serial > saved.Pause.Serial && found.Pause.IsPaused != saved.Pause.IsPaused)
+                    Warn($"{folder.Prefix} is now {(found.Pause.IsPaused ? "paused" : "resumed")}, by a later request in the snapshot.");
+                if (!saved.IsKeptIn(found, switched))
+                    return;
+                Kept.Add(folder.Prefix);
+                if (saved.BeginsAfter(found))
+                    Warn($"The records of {folder.Prefix} began after the snapshot. What has run in between is unknown, and not in its history.");
             }).ConfigureAwait(false);
         }
     }
 
     /// <summary>Marks the schedules that have the snapshot's state, so that the time since then is recorded as unknown.</summary>
-    public async Task MarkRestoredAsync(long switched)
+    public async Task MarkRestoredAsync(CancellationToken cancellation)
     {
-        await FindAsync(CancellationToken.None).ConfigureAwait(false);
         DateTimeOffset now = connection.Time.GetUtcNow();
-        foreach (ScheduleFolder folder in _folders.ExceptBy(Kept, static folder => folder.Prefix))
+        try
         {
-            await TryAsync($"mark {folder.Prefix} as restored", async () =>
+            await FindAsync(cancellation).ConfigureAwait(false);
+            foreach (ScheduleFolder folder in _folders.ExceptBy(Kept, static folder => folder.Prefix))
             {
-                if (StateOf(folder, await UpdateAsync(folder, keys => Mark(folder, keys, switched, now)).ConfigureAwait(false)) is not null)
-                    Warnings.Add($"{folder.Prefix} has the snapshot's state, and what has run since is unknown. {Advice}");
-            }).ConfigureAwait(false);
+                await TryAsync($"mark {folder.Prefix} as restored", async () =>
+                {
+                    if (await UpdateAsync(folder, copy => copy.MarkRestored(now), cancellation).ConfigureAwait(false) is { State: not null })
+                        Warn($"{folder.Prefix} has the snapshot's state, and what has run since is unknown. {Advice}");
+                }).ConfigureAwait(false);
+            }
         }
-    }
-
-    // The snapshot can be the newer one, as when it fills a new cluster in which the application has already started.
-    private static IEnumerable<EtcdOp> WriteBack(ScheduleFolder folder, Keys saved, Keys found, long switched)
-    {
-        int order = Compare(folder, saved, found);
-        bool isRewound = order > 0 || (order == 0 && RevisionOf(found, folder.State) <= switched);
-        foreach (EtcdKeyValue key in saved.Values.Where(static key => key.Lease.IsNone))
+        catch (OperationCanceledException)
         {
-            bool isLost = key.Key == folder.Pause ? SerialOf(key) > SerialOf(found.GetValueOrDefault(key.Key))
-                : key.Key == folder.Trigger ? RevisionOf(found, key.Key) <= switched
-                : isRewound;
-            if (isLost)
-                yield return EtcdOp.Put(key.Key, key.Value);
+            // The cluster has switched, and the caller must learn that.
+            Warn($"The search for schedules that only the snapshot had was cancelled. {Advice}");
         }
-
-        if (order >= 0 && !saved.ContainsKey(folder.Trigger) && found.GetValueOrDefault(folder.Trigger)?.ModRevision <= switched)
-            yield return EtcdOp.Delete(folder.Trigger);
     }
-
-    private static IEnumerable<EtcdOp> Mark(ScheduleFolder folder, Keys found, long switched, DateTimeOffset now)
-    {
-        if (StateOf(folder, found) is null || RevisionOf(found, folder.State) > switched)
-            return [];
-        ScheduleSummary summary = WorkJson.Read(found.GetValueOrDefault(folder.Summary), WorkJson.Default.ScheduleSummary) ?? new(now);
-        // The state's revision guards the summary.
-        return
-        [
-            EtcdOp.Put(folder.State, found[folder.State].Value),
-            EtcdOp.Put(folder.Summary, WorkJson.Write(summary with { Restored = now }, WorkJson.Default.ScheduleSummary)),
-        ];
-    }
-
-    private static int Compare(ScheduleFolder folder, Keys a, Keys b) => Nullable.Compare(StateOf(folder, a)?.Last, StateOf(folder, b)?.Last);
-
-    private static ScheduleState? StateOf(ScheduleFolder folder, Keys keys) =>
-        WorkJson.Read(keys.GetValueOrDefault(folder.State), WorkJson.Default.ScheduleState);
-
-    private static long SerialOf(EtcdKeyValue? pause) => WorkJson.Read(pause, WorkJson.Default.SchedulePause)?.Serial ?? 0;
-
-    private static long RevisionOf(Keys keys, EtcdKey key) => keys.GetValueOrDefault(key)?.ModRevision ?? 0;
 
     private Task FindAsync(EtcdRange range, CancellationToken cancellation) => TryAsync("look for schedules", async () =>
     {
@@ -115,20 +89,16 @@ internal sealed class ScheduleKeeper(EtcdConnection connection)
             _folders.UnionWith(ScheduleFolder.Of(key.Key).Where(folder => folder.State == key.Key));
     });
 
-    private async Task<Keys> ReadAsync(ScheduleFolder folder, CancellationToken cancellation) =>
-        (await _kv.GetRangeAsync(EtcdRange.Prefix(folder.Prefix), null, cancellation).ConfigureAwait(false)).Items.ToDictionary(static key => key.Key);
+    private async Task<ScheduleCopy> ReadAsync(ScheduleFolder folder, CancellationToken cancellation) =>
+        new(folder, (await _kv.GetRangeAsync(EtcdRange.Prefix(folder.Prefix), null, cancellation).ConfigureAwait(false)).Items);
 
     /// <returns>The keys that the change applied to.</returns>
-    private async Task<Keys> UpdateAsync(ScheduleFolder folder, Func<Keys, IEnumerable<EtcdOp>> change)
+    private async Task<ScheduleCopy> UpdateAsync(ScheduleFolder folder, Func<ScheduleCopy, IEnumerable<EtcdOp>> change, CancellationToken cancellation)
     {
-        EtcdKey[] guards = [folder.State, folder.Pause, folder.Trigger];
         while (true)
         {
-            Keys found = await ReadAsync(folder, CancellationToken.None).ConfigureAwait(false);
-            EtcdTxn write = new EtcdTxn()
-                .If([.. guards.Select(key => EtcdCompare.ModRevision(key).EqualTo(RevisionOf(found, key)))])
-                .Then([.. change(found)]);
-            if ((await _kv.CommitAsync(write, null, CancellationToken.None).ConfigureAwait(false)).Succeeded)
+            ScheduleCopy found = await ReadAsync(folder, cancellation).ConfigureAwait(false);
+            if ((await _kv.CommitAsync(found.IfUnchanged().Then([.. change(found)]), null, cancellation).ConfigureAwait(false)).Succeeded)
                 return found;
         }
     }
@@ -139,9 +109,20 @@ internal sealed class ScheduleKeeper(EtcdConnection connection)
         {
             await step().ConfigureAwait(false);
         }
+        catch (EtcdException e) when ((e.IsTransient || e.OutcomeUnknown) && _retries++ < RetriesMax)
+        {
+            await TryAsync(what, step).ConfigureAwait(false);
+        }
         catch (Exception e) when (e is EtcdException or ObjectDisposedException)
         {
-            Warnings.Add($"Could not {what} ({e.Message}). {Advice}");
+            Warn($"Could not {what} ({e.Message}). {Advice}");
         }
+    }
+
+    private void Warn(string warning)
+    {
+        if (Warnings.Count == 0)
+            ClientLog.SchedulesRestored(connection.Log);
+        Warnings.Add(warning);
     }
 }

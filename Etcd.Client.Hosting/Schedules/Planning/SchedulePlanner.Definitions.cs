@@ -46,7 +46,8 @@ internal sealed partial class SchedulePlanner
     // Only a trigger that has been waiting since before this instance started, and not for a run.
     private ScheduleDecision? ExpireTrigger(ScheduleFacts facts, StoredSchedule stored, DateTimeOffset agreed)
     {
-        DateTimeOffset requested = facts.Keys.Trigger?.Time ?? stored.State.Next;
+        // One without a time may be new, so it expires only with a removed definition.
+        DateTimeOffset requested = facts.Keys.Trigger?.Time ?? (stored.State.Schedule == timetable.Text ? facts.Now : stored.State.Next);
         if (facts.Keys is not { Trigger: not null, Runs.Count: 0 } || facts.Memory.UntriggeredAt > 0
             || Times.Min(agreed, facts.Memory.Joined) - requested < DeploymentMax)
         {

@@ -23,14 +23,17 @@ internal sealed partial class SchedulePlanner
         };
 
         StoredSchedule settled = facts.Reports.Aggregate(known, (schedule, report) => End(facts, schedule, report.Key, report.Value));
-        // Where its time does not tell, its revision does. A restore can lower revisions, so the store must also have lost a triggered run.
-        bool wasAnswered = settled.Triggered.Any(time => time == found.Trigger?.Time)
-            || (isRepair && found.Trigger?.Revision <= memory.UntriggeredAt && known.Triggered.Except(stored.Triggered).Any());
+        bool wasAnswered = settled.Triggered.Any(time => time == found.Trigger?.Time) || (isRepair && HasOldTrigger(found, stored, known, memory));
         if (found is { State: not null, Summary: not null } && !wasAnswered && settled.IsSameAs(stored) && !facts.Reports.Keys.Any(found.Runs.ContainsKey))
             return new(memory);
         IEnumerable<EtcdScheduleRun> results = facts.Reports.Values.Where(static report => report.WasCalled).Select(static report => report.Run);
         return new(memory) { Write = settled, Outcomes = [.. results.Except(stored.History)], IsRepair = isRepair, TakesTrigger = wasAnswered, IsSettled = false };
     }
+
+    // It is older than a full history, or has an old revision. A restore can lower revisions, so the store must then also have lost a triggered run.
+    private static bool HasOldTrigger(ScheduleSnapshot found, StoredSchedule stored, StoredSchedule known, ScheduleMemory memory) =>
+        (known.History.Length >= ScheduleKeys.HistoryMax && found.Trigger?.Time < known.History[0].Occurrence)
+        || (found.Trigger?.Revision <= memory.UntriggeredAt && known.Triggered.Except(stored.Triggered).Any());
 
     private ScheduleDecision? RecordCrash(ScheduleFacts facts, StoredSchedule stored)
     {

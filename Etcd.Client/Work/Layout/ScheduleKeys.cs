@@ -23,6 +23,9 @@ internal sealed class ScheduleKeys(string name)
     // Writing all outcomes must fit into a transaction's 128 operations.
     public const int HistoryMax = 50;
 
+    // The value of a trigger without a time that may have been answered before a restore.
+    public const string RestoredTrigger = "restored";
+
     public string All { get; } = $"{Root}{WorkNames.Escape(name)}/";
 
     public string State => $"{All}state";

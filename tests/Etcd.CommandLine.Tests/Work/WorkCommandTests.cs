@@ -72,6 +72,7 @@ public sealed class WorkCommandTests : IAsyncLifetime
 
         Assert.Equal(0, result.ExitCode);
         Assert.Contains("Skipped a schedule", result.Stderr);
+        Assert.Contains("would be skipped", (await _member.RunAsync(["rollback", "--all", "--to=2", "--dry-run"])).Stderr);
         Assert.Empty(await _member.AskAsync("get", "schedules/bus/state"));
         Assert.Contains("paused", await _member.AskAsync("schedule", "list"));
         Assert.Contains("can lift its pause", (await _member.RunAsync(["rollback", "--prefix", "schedules/", "--to=2"])).Stderr);

@@ -97,6 +97,7 @@ public sealed partial class ScheduleOutcomeTests
     [Theory]
     [InlineData(Nightly, 6, false, 1)]
     [InlineData(Nightly, 90, false, 0)]
+    [InlineData(Nightly, 90, true, 1)]
     [InlineData("0 0 1 6 *", 90, false, 0)]
     [InlineData("0 0 1 6 *", 90, true, 0)]
     public async Task A_leftover_trigger_expires_with_a_record(string cron, int days, bool isReleased, int runs)

@@ -114,20 +114,67 @@ public sealed partial class ScheduleOutcomeTests
         Assert.True(_runs[1].Occurrence.MayBeRepeat);
     }
 
-    [Fact]
-    public async Task A_rollback_of_the_schedule_does_not_repeat_an_answered_trigger()
+    [Theory]
+    [InlineData(0)]
+    [InlineData(55)]
+    public async Task A_rollback_of_the_schedule_does_not_repeat_an_answered_trigger(int nights)
     {
         await (await JoinAsync("a")).StopAsync();
         await Client.TriggerScheduleAsync(Name, Token);
         long before = (await Client.Kv.PutAsync("saved", "", null, Token)).Revision;
         await JoinAsync("b");
+        await PassNightsAsync(0, nights);
 
         await Client.RollbackAsync(EtcdRange.Prefix("schedules/"), EtcdPointInTime.AtRevision(before), new() { KeepLeases = true }, Token);
         await PassAsync(5);
 
-        Assert.Single(_runs);
+        Assert.Equal(1 + nights, _runs.Count);
         Assert.False((await Client.GetScheduleAsync(Name, Token))!.IsTriggered);
     }
+
+    [Fact]
+    public async Task Restores_in_a_row_keep_a_full_history_and_a_waiting_trigger()
+    {
+        WorkInstance instance = await JoinAsync("a");
+        List<byte[]> backups = [];
+        for (int i = 0; i < 3; i++)
+        {
+            await PassNightsAsync(50 * i, 50);
+            backups.Add(await SaveAsync());
+        }
+
+        await instance.StopAsync();
+        await Client.TriggerScheduleAsync(Name, Token);
+        string[] history = await HistoryAsync();
+
+        foreach (byte[] backup in backups)
+        {
+            Assert.Empty((await RestoreBySdkAsync(backup)).Warnings);
+            Assert.Equal(history, await HistoryAsync());
+            Assert.True((await Client.GetScheduleAsync(Name, Token))!.IsTriggered);
+        }
+    }
+
+    [Fact]
+    public async Task A_schedule_that_has_started_over_warns_of_the_gap_and_of_the_pause_in_the_backup()
+    {
+        WorkInstance first = await JoinAsync("a");
+        await ReachAsync(3);
+        await Client.PauseScheduleAsync(Name, Token);
+        byte[] backup = await SaveAsync();
+        await first.StopAsync();
+        await Client.Kv.DeleteAsync(EtcdRange.All, null, Token);
+        await ReachAsync(60);
+        await JoinAsync("b");
+        await ReachAsync(75);
+
+        Assert.Collection(
+            (await RestoreBySdkAsync(backup)).Warnings,
+            static warning => Assert.Contains("is now paused", warning, StringComparison.Ordinal),
+            static warning => Assert.Contains("in between is unknown", warning, StringComparison.Ordinal));
+    }
+
+    private Task PassNightsAsync(int first, int count) => ReachAsync([.. Enumerable.Range(first, count).Select(static day => 3.0 + (24 * day))]);
 
     private async Task<EtcdRestoreResult> RestoreBySdkAsync(byte[] backup, bool isExact = false)
     {

@@ -139,6 +139,9 @@ internal sealed class RollbackCommand : ClientCommand
         long revision = await server.Client.Kv.FindRevisionAsync(to, null, cancellation);
         IAsyncEnumerable<EtcdRollbackChange> plan =
             server.Client.PlanRollbackAsync(range, EtcdPointInTime.AtRevision(revision), OptionsOf(call), cancellation);
+        EtcdRange schedules = PrefixOf("schedules/");
+        if (range.Contains(schedules.Start) && range.Contains(schedules.End) && await server.Client.ListSchedulesAsync(cancellation) is not [])
+            call.Terminal.Error.WriteLine("Schedules would be skipped, so that no job runs again. To roll them back too, use --prefix schedules/");
         if (server.Style.Format != "simple")
         {
             server.Answer(RollbackOutput.Answer(revision, await plan.ToListAsync(cancellation)));
