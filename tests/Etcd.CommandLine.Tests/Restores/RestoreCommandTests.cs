@@ -310,7 +310,11 @@ public sealed class RestoreCommandTests : IAsyncLifetime
 
         Assert.True(await paused.WaitAsync(Patience, token));
         await SucceedAsync("put", "tardy", "write");
-        proxy.Hold(ProxyDirection.ToClient);
+        proxy.Inspect = data =>
+        {
+            if (data.Span.IndexOf("Restore/Switch"u8) >= 0)
+                proxy.Hold(ProxyDirection.ToClient);
+        };
         resumed.Set();
         await UntilArchivedAsync(revision: 7);
         proxy.Reset();

@@ -58,6 +58,9 @@ public sealed class FaultProxy : IAsyncDisposable
     /// <summary>How long to delay each piece of data, in both directions.</summary>
     public TimeSpan Delay { get; set; }
 
+    /// <summary>Sees each piece of data before it is passed on, so that a fault can begin with a certain request.</summary>
+    public Action<ReadOnlyMemory<byte>>? Inspect { get; set; }
+
     internal ProxyGate ToServer { get; } = new();
 
     internal ProxyGate ToClient { get; } = new();

@@ -56,6 +56,7 @@ internal sealed class ProxyLink(FaultProxy proxy, Socket client, Socket server, 
             while (true)
             {
                 int count = await from.ReceiveAsync(buffer, _ended.Token);
+                proxy.Inspect?.Invoke(buffer.AsMemory(0, count));
                 if (proxy.Delay is var delay && delay > TimeSpan.Zero)
                     await Task.Delay(delay, _ended.Token);
 
