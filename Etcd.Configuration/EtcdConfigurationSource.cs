@@ -142,7 +142,7 @@ public sealed class EtcdConfigurationSource : IConfigurationSource
     internal string User => (ConnectionString is null ? ClientOptions : EtcdClientOptions.Parse(ConnectionString)) switch
     {
         { Username: { Length: > 0 } name } => $"the user '{name}'",
-        { Token: not null } or { TokenProvider: not null } => "the user of the token",
+        { Token: not null } or { TokenFile: not null } or { TokenProvider: not null } => "the user of the token",
         { Tls.ClientCertificate: { } certificate } => $"the user of the certificate '{certificate.Subject}'",
         { Tls.CertFile: { } file } => $"the user of the certificate '{file}'",
         null => "the user of the client from ClientFactory",

@@ -79,14 +79,15 @@ public sealed class EtcdClientSettings
                 options.Endpoints.Add(endpoint);
         }
 
-        if (options.Username is null && options.Token is null && options.TokenProvider is null)
+        bool hasToken = options is not { Token: null, TokenFile: null, TokenProvider: null };
+        if (options.Username is null && !hasToken)
         {
             options.Username = Username;
             options.Password = Password;
         }
 
         // The connection string may name the user and leave the file to each deployment.
-        if (options.Token is null && options.TokenProvider is null && (options.Password is null or "" || options.Password == Password))
+        if (!hasToken && (options.Password is null or "" || options.Password == Password))
             options.PasswordFile ??= PasswordFile;
 
         if (options.Endpoints.Count == 0)

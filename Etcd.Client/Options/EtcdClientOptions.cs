@@ -46,7 +46,14 @@ public sealed class EtcdClientOptions
     public string? Token { get; set; }
 
     /// <summary>
-    /// Returns a token; use it instead of <see cref="Token"/>. Called before the first call, and again after a member refuses the last token.
+    /// A file with a token, such as that of a Kubernetes service account; use it instead of <see cref="Token"/>. It is read again before the
+    /// token expires, and after a member refuses it.
+    /// </summary>
+    public string? TokenFile { get; set; }
+
+    /// <summary>
+    /// Returns a token; use it instead of <see cref="Token"/>. Called before the first call, after a member refuses the last token, and
+    /// repeatedly once half of a JWT's life is over.
     /// If it throws or exceeds <see cref="Timeout"/>, the call fails with <see cref="EtcdAuthException"/>.
     /// </summary>
     public Func<CancellationToken, ValueTask<string>>? TokenProvider { get; set; }
@@ -198,9 +205,11 @@ public sealed class EtcdClientOptions
             problems.Add("PasswordFile is empty.");
         if (Username is { Length: 0 })
             problems.Add("Username is empty.");
-        int ways = (Username is null ? 0 : 1) + (Token is null ? 0 : 1) + (TokenProvider is null ? 0 : 1);
+        if (TokenFile is { Length: 0 })
+            problems.Add("TokenFile is empty.");
+        int ways = (Username is null ? 0 : 1) + (Token is null ? 0 : 1) + (TokenFile is null ? 0 : 1) + (TokenProvider is null ? 0 : 1);
         if (ways > 1)
-            problems.Add("Username, Token and TokenProvider are mutually exclusive: set only one of them.");
+            problems.Add("Username, Token, TokenFile and TokenProvider are mutually exclusive: set only one of them.");
     }
 
     private void CheckTimes(List<string> problems)
