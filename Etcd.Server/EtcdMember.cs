@@ -29,6 +29,7 @@ using Etcd.Server.Raft;
 using Etcd.Server.Snapshots.Prepared;
 using Etcd.Server.Snapshots.State;
 using Etcd.Server.Storage;
+using Etcd.Server.Tls;
 using Etcd.Server.Upkeep;
 using Etcd.Server.Watch;
 using Microsoft.Extensions.Logging;
@@ -214,6 +215,8 @@ internal sealed partial class EtcdMember : IMemberStatus, IReads, IWatchesAndLea
         MaxTxnOps = _options.MaxTxnOps,
         MaxRequestBytes = _options.MaxRequestBytes,
         RequestTimeout = _settings.RequestTimeout,
+        AllowsPlaintext = _options.ListenClientUrls.Concat(_options.ListenClientHttpUrls).Any(static url => !url.IsTls && !url.IsUnix),
+        IsPeerPortOpen = PeerTls.IsOpen(_options),
     }, _stopping.Token)
     {
         Admission = Admission,

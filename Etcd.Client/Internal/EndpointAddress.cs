@@ -18,6 +18,9 @@ internal sealed record EndpointAddress(string Text, Uri Uri, string? SocketPath)
         ? address
         : throw new FormatException(MayHaveSecret(text) ? UnquotedProblem : $"'{text}' is not a valid endpoint address.");
 
+    public static bool LacksScheme(string text) =>
+        TryParse(text, out EndpointAddress? address) && address.SocketPath is null && !text.Contains(SchemeEnd, StringComparison.Ordinal);
+
     /// <summary>Describes the invalid endpoints. If one may contain a secret, none is quoted: a comma in a password splits it.</summary>
     public static IEnumerable<string> FindProblems(IEnumerable<string> endpoints)
     {

@@ -69,7 +69,9 @@ internal sealed class EndpointPool : IDisposable
                 return endpoint;
         }
 
-        return Create(address);
+        // A member that serves both protocols on one port advertises the plaintext one.
+        string secure = address.Replace("http://", "https://", StringComparison.Ordinal);
+        return secure != address && Addresses().Contains(secure) ? EnterAt(secure) : Create(address);
     }
 
     /// <summary>Replaces the endpoints. Calls that are running at removed ones continue to their end.</summary>

@@ -85,7 +85,12 @@ internal sealed class EtcdConnection : IAsyncDisposable
         MemberListResponse list = await Caller.CallAsync(
             Methods.MemberList, new MemberListRequest { Linearizable = true }, null, cancellation).ConfigureAwait(false);
         // A member without a name has not started, and a learner answers few requests.
-        string[] urls = [.. list.Members.Where(m => m.Name.Length != 0 && !m.IsLearner).SelectMany(m => m.ClientURLs).Where(IsUsable)];
+        Member[] voters = [.. list.Members.Where(m => m.Name.Length != 0 && !m.IsLearner)];
+        // A cluster that moves to TLS advertises plaintext URLs until the end. Following them would expose the password.
+        bool needsTls = Options.Endpoints.All(IsTls);
+        if (needsTls && voters.Any(m => m.ClientURLs.Count > 0 && !m.ClientURLs.Any(IsTls)))
+            return;
+        string[] urls = [.. voters.SelectMany(m => m.ClientURLs).Where(url => needsTls ? IsTls(url) : IsUsable(url))];
         if (Pool.Replace(urls))
             ClientLog.EndpointsChanged(Log, string.Join(", ", urls));
     }
@@ -104,6 +109,8 @@ internal sealed class EtcdConnection : IAsyncDisposable
     }
 
     private static bool IsUsable(string url) => EndpointAddress.TryParse(url, out _);
+
+    private static bool IsTls(string url) => EndpointAddress.TryParse(url, out EndpointAddress? address) && address.IsTls;
 
     private TokenSource CreateTokens()
     {

@@ -17,7 +17,7 @@ internal sealed class TlsMaterial
     public TlsMaterial(EtcdTlsOptions options, ILogger log)
     {
         _options = options;
-        _anchors = PemFiles.Anchors(options.CaFile, OnStale);
+        _anchors = PemFiles.Anchors(options.CaFile, OnStale, options.CaData);
         if (options.ClientCertificate is { } certificate)
             _identity = new([], _ => SslStreamCertificateContext.Create(certificate, null, offline: true));
         else if (options is { CertFile: { } certFile, KeyFile: { } keyFile })
@@ -47,7 +47,7 @@ internal sealed class TlsMaterial
         { IsName: true } =>
             $"Its certificate is not for '{host}' ({distrust.Cause}). If the certificate has another name, set EtcdTlsOptions.ServerName.",
         { Cause: CertificateCause.UnknownAuthority } =>
-            $"Its certificate is not trusted ({distrust.Cause}). Its CA must be in EtcdTlsOptions.CaFile, or trusted by the system. "
+            $"Its certificate is not trusted ({distrust.Cause}). Its CA must be in EtcdTlsOptions.CaFile or CaData, or trusted by the system. "
             + "The server must send its intermediates: they are not downloaded.",
         _ => $"Its certificate is not trusted ({distrust.Cause}).",
     };

@@ -180,6 +180,8 @@ public sealed class EtcdClientOptions
             problems.Add("Retry is null.");
         Retry?.Check(problems);
         Tls?.Check(problems);
+        if (Tls?.CaData is not null && Endpoints?.Any(EndpointAddress.LacksScheme) == true)
+            problems.Add("Tls.CaData is set, but an endpoint without a scheme would not use TLS. Write https://host:port.");
         return problems;
     }
 

@@ -1,4 +1,6 @@
+using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Etcd.Server.Tls.Trust;
 
 namespace Etcd.Client;
 
@@ -19,6 +21,11 @@ public sealed class EtcdTlsOptions
 {
     /// <summary>A file with the certificates to trust (roots, intermediates or the servers' own); null (the default) for the system's.</summary>
     public string? CaFile { get; set; }
+
+    /// <summary>
+    /// Certificates to trust instead of the system's, besides those of <see cref="CaFile"/>: a PEM file in base64, or several separated by commas.
+    /// </summary>
+    public string? CaData { get; set; }
 
     /// <summary>A file with the client's certificate, followed by any intermediates. Requires <see cref="KeyFile"/>.</summary>
     public string? CertFile { get; set; }
@@ -51,6 +58,14 @@ public sealed class EtcdTlsOptions
         CheckFile(CaFile, "CaFile", problems);
         CheckFile(CertFile, "CertFile", problems);
         CheckFile(KeyFile, "KeyFile", problems);
+        try
+        {
+            _ = PemFiles.Inline(CaData, "Tls.CaData");
+        }
+        catch (CryptographicException e)
+        {
+            problems.Add(e.Message.TrimEnd('.') + ".");
+        }
     }
 
     private static void CheckFile(string? file, string name, List<string> problems)

@@ -36,6 +36,7 @@ internal sealed partial class AdmissionControl
     public AdmissionControl(MemoryBudget budget, TimeProvider clock, ILogger log, IReadOnlyDictionary<string, UserLimits>? limits = null)
     {
         _clock = clock;
+        Exposed = new ExposedClients(clock);
         _callers = new Callers(limits ?? new Dictionary<string, UserLimits>());
         _turns = new Turns(clock);
         _ratesAt = Now;

@@ -75,4 +75,10 @@ internal sealed record ApiOptions
 
     /// <summary>Time limit for the read of a health check.</summary>
     public required TimeSpan RequestTimeout { get; init; }
+
+    /// <summary>Whether a client port accepts TCP connections without TLS.</summary>
+    public bool AllowsPlaintext { get; init; }
+
+    /// <summary>Whether other machines can use a peer port without a certificate.</summary>
+    public bool IsPeerPortOpen { get; init; }
 }

@@ -19,6 +19,8 @@ internal sealed class CertificateExpiry
         AddOwn("peer-client-cert-file", options.PeerClientCertFile, options.PeerClientKeyFile);
         AddTrusted("trusted-ca-file", options.TrustedCaFile);
         AddTrusted("peer-trusted-ca-file", options.PeerTrustedCaFile);
+        if (files.Issuer(options) is { } issuer)
+            _files.Add((options.IssuingCa is null ? "issuing-ca-file" : "issuing-ca", () => [issuer.Read()]));
 
         void AddOwn(string flag, string certFile, string keyFile)
         {

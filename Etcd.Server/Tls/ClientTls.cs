@@ -16,7 +16,7 @@ internal static class ClientTls
     /// <exception cref="CryptographicException">A file holds no certificate or key.</exception>
     public static TlsPort? For(ServerOptions options, IReadOnlyList<EtcdUrl> urls) => urls.Any(u => u.IsTls)
         ? new TlsPort(For(
-            TlsFiles.Of(options).Identity(options.CertFile, options.KeyFile).Checked(),
+            OwnCertificate(options),
             Asked(options, options.ClientCertAuth, options.TrustedCaFile),
             new CertificateRules([], options.ClientCertAllowedHostnames, options.ClientCrlFile),
             TlsRules.Of(options)))
@@ -28,7 +28,7 @@ internal static class ClientTls
     /// <param name="rules">Further rules for the clients' certificates.</param>
     /// <param name="tls">The permitted protocols and ciphers.</param>
     public static Action<HttpsConnectionAdapterOptions> For(
-        Reloaded<SslStreamCertificateContext> own, Reloaded<TrustAnchors>? trust, CertificateRules rules, TlsRules tls) => https =>
+        Func<SslStreamCertificateContext> own, Reloaded<TrustAnchors>? trust, CertificateRules rules, TlsRules tls) => https =>
     {
         // Kestrel requires a certificate or a selector. Given a certificate, it would refuse the extended key usage "any", and download
         // intermediates and OCSP responses. So it gets a selector, which each connection replaces.
@@ -37,7 +37,7 @@ internal static class ClientTls
         https.OnAuthenticate = (connection, ssl) =>
         {
             ssl.ServerCertificateSelectionCallback = null;
-            ssl.ServerCertificateContext = own.Current;
+            ssl.ServerCertificateContext = own();
             ssl.CipherSuitesPolicy = tls.Ciphers;
             if (trust?.Current is { } anchors)
             {
@@ -69,6 +69,20 @@ internal static class ClientTls
     /// <exception cref="CryptographicException">The file holds no certificate.</exception>
     public static Reloaded<TrustAnchors>? Asked(ServerOptions options, bool asks, string trustedCaFile) =>
         asks || trustedCaFile.Length > 0 ? TlsFiles.Of(options).Anchors(trustedCaFile).Checked() : null;
+
+    private static Func<SslStreamCertificateContext> OwnCertificate(ServerOptions options)
+    {
+        var files = TlsFiles.Of(options);
+        if (files.Issuer(options) is { } issuer)
+        {
+            // A mistake must fail the start, not the first connection.
+            issuer.Current();
+            return issuer.Current;
+        }
+
+        Reloaded<SslStreamCertificateContext> supplied = files.Identity(options.CertFile, options.KeyFile).Checked();
+        return () => supplied.Current;
+    }
 
     /// <summary>
     /// Why a client's certificate is refused; null if it is accepted: it must be a client certificate and lead to a trusted authority through the

@@ -26,7 +26,8 @@ internal sealed class JoinCertificates
     public JoinCertificates(Secret secret, IReadOnlyList<EtcdUrl> urls)
     {
         X509Certificate2[] authorities = Array.ConvertAll(secret.Lines(), DeriveAuthority);
-        var own = SslStreamCertificateContext.Create(PemFiles.ForTls(Issue(authorities[0], urls)), null, offline: true);
+        SslStreamCertificateContext own =
+            new MemberCertificate(MemberCertificate.HostsOf(urls), IsAlsoClient: true).Issue(authorities[0], null, NotBefore, NotAfter);
         var anchors = new TrustAnchors([.. authorities]);
         Own = new([], _ => own);
         Anchors = new([], _ => anchors);
@@ -49,14 +50,5 @@ internal sealed class JoinCertificates
         request.CertificateExtensions.Add(X509BasicConstraintsExtension.CreateForCertificateAuthority());
         request.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.KeyCertSign, critical: true));
         return request.CreateSelfSigned(NotBefore, NotAfter);
-    }
-
-    private static X509Certificate2 Issue(X509Certificate2 authority, IReadOnlyList<EtcdUrl> urls)
-    {
-        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        var request = new CertificateRequest("CN=etcd member", key, HashAlgorithmName.SHA256);
-        SelfSigned.AddUsagesAndHosts(request, urls);
-        using X509Certificate2 issued = request.Create(authority, NotBefore, NotAfter, RandomNumberGenerator.GetBytes(16));
-        return issued.CopyWithPrivateKey(key);
     }
 }

@@ -1,3 +1,4 @@
+using System.Net;
 using System.Net.Security;
 using System.Security.Cryptography;
 using Etcd.Server.Hosting.Flags;
@@ -20,10 +21,11 @@ internal static class PeerTls
 
         // Whoever has the secret can issue a certificate for any address, so checking the client's would only make it wait for DNS.
         if (TlsFiles.Derived(options) is { } derived)
-            return new TlsPort(ClientTls.For(derived.Own, derived.Anchors, Rules(options), TlsRules.Of(options)));
+            return new TlsPort(ClientTls.For(() => derived.Own.Current, derived.Anchors, Rules(options), TlsRules.Of(options)));
 
+        Reloaded<SslStreamCertificateContext> own = TlsFiles.Of(options).Identity(options.PeerCertFile, options.PeerKeyFile).Checked();
         return new TlsPort(ClientTls.For(
-            TlsFiles.Of(options).Identity(options.PeerCertFile, options.PeerKeyFile).Checked(),
+            () => own.Current,
             ClientTls.Asked(options, options.PeerClientCertAuth, options.PeerTrustedCaFile),
             Rules(options),
             TlsRules.Of(options)))
@@ -31,6 +33,11 @@ internal static class PeerTls
             Admit = options.PeerSkipClientSanVerification ? null : PeerSanCheck.OfSystem.RefuseAsync,
         };
     }
+
+    /// <summary>Whether other machines can use a peer port without a certificate from a CA that the member names.</summary>
+    public static bool IsOpen(ServerOptions options) => options.ListenPeerUrls
+        .Where(static url => !url.IsUnix && url.Host != "localhost" && !(IPAddress.TryParse(url.Host, out IPAddress? ip) && IPAddress.IsLoopback(ip)))
+        .Any(url => !url.IsTls || options is { JoinSecret: null, PeerTrustedCaFile: "" });
 
     /// <summary>The TLS settings for connections to other members.</summary>
     /// <exception cref="CryptographicException">A file holds no certificate or key.</exception>

@@ -1,4 +1,3 @@
-using System.Net;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Etcd.Server.Hosting.Flags;
@@ -16,8 +15,6 @@ namespace Etcd.Server.Tls;
 /// </summary>
 internal static class SelfSigned
 {
-    private const string ServerAuthentication = "1.3.6.1.5.5.7.3.1";
-    private const string ClientAuthentication = "1.3.6.1.5.5.7.3.2";
     private const UnixFileMode OwnersOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
 
     /// <summary>Creates the certificates that the flags ask for.</summary>
@@ -86,35 +83,11 @@ internal static class SelfSigned
 
     private static CertificateRequest Request(ECDsa key, IReadOnlyList<EtcdUrl> urls)
     {
-        var request = new CertificateRequest("O=etcd", key, HashAlgorithmName.SHA256);
+        CertificateRequest request = new MemberCertificate(MemberCertificate.HostsOf(urls), IsAlsoClient: true).Request("O=etcd", key);
         request.CertificateExtensions.Add(new X509BasicConstraintsExtension(certificateAuthority: true, false, 0, critical: true));
         request.CertificateExtensions.Add(
             new X509KeyUsageExtension(X509KeyUsageFlags.DigitalSignature | X509KeyUsageFlags.KeyCertSign | X509KeyUsageFlags.CrlSign, critical: true));
-        AddUsagesAndHosts(request, urls);
         return request;
-    }
-
-    /// <summary>Makes a certificate valid for a server at the URLs, and for a client.</summary>
-    internal static void AddUsagesAndHosts(CertificateRequest request, IReadOnlyList<EtcdUrl> urls)
-    {
-        request.CertificateExtensions.Add(
-            new X509EnhancedKeyUsageExtension([new Oid(ServerAuthentication), new Oid(ClientAuthentication)], critical: false));
-        var names = new SubjectAlternativeNameBuilder();
-        string[] hosts = [.. urls.Where(u => !u.IsUnix).Select(u => u.Host).Distinct(StringComparer.OrdinalIgnoreCase)];
-        foreach (string host in hosts)
-        {
-            if (IPAddress.TryParse(host, out IPAddress? address))
-            {
-                names.AddIpAddress(address);
-            }
-            else
-            {
-                names.AddDnsName(host);
-            }
-        }
-
-        if (hosts.Length > 0)
-            request.CertificateExtensions.Add(names.Build());
     }
 
     private static void Write(string path, string pem)

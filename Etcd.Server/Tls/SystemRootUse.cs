@@ -8,7 +8,7 @@ internal static class SystemRootUse
     /// <summary>Whether the member uses TLS, and nothing in its settings relies on the system's roots.</summary>
     public static bool CanSkip(ServerOptions options, IReadOnlyDictionary<string, string> environment)
     {
-        bool hasTls = options.CertFile.Length > 0 || options.PeerCertFile.Length > 0 || options.AutoTls || options.PeerAutoTls
+        bool hasTls = options.CertFile.Length > 0 || options.PeerCertFile.Length > 0 || options.AutoTls || options.PeerAutoTls || options.HasIssuingCa
             || options.JoinSecret is not null;
         bool needsRoots = (options.ClientCertAuth && options.TrustedCaFile.Length == 0)
             || (options.PeerCertFile.Length > 0 && options.PeerTrustedCaFile.Length == 0)

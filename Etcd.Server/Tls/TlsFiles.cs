@@ -15,6 +15,7 @@ internal sealed class TlsFiles(ILogger log)
     private readonly ConcurrentDictionary<(string Cert, string Key), Reloaded<SslStreamCertificateContext>> _identities = new();
     private readonly ConcurrentDictionary<string, Reloaded<TrustAnchors>> _anchors = new();
     private readonly ConcurrentDictionary<Secret, JoinCertificates> _derived = new();
+    private IssuingCa? _issuer;
 
     public static TlsFiles Of(ServerOptions options) => options.TlsFiles ?? new TlsFiles(NullLogger.Instance);
 
@@ -22,6 +23,10 @@ internal sealed class TlsFiles(ILogger log)
     public static JoinCertificates? Derived(ServerOptions options) => options.JoinSecret is { } secret
         ? Of(options)._derived.GetOrAdd(secret, _ => new JoinCertificates(secret, options.InitialAdvertisePeerUrls))
         : null;
+
+    /// <summary>Null unless the member issues its own certificate for clients.</summary>
+    public IssuingCa? Issuer(ServerOptions options) =>
+        options.HasIssuingCa ? LazyInitializer.EnsureInitialized(ref _issuer, () => new IssuingCa(options, TimeProvider.System, log)) : null;
 
     public Reloaded<SslStreamCertificateContext> Identity(string certFile, string keyFile) =>
         _identities.GetOrAdd((certFile, keyFile), _ => PemFiles.Identity(certFile, keyFile, e => TlsLog.NotReloaded(log, certFile, e.Message)));

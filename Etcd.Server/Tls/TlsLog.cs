@@ -13,4 +13,7 @@ internal static partial class TlsLog
 
     [LoggerMessage(1193, LogLevel.Warning, "failed to reload TLS files; the previous certificates stay in use")]
     public static partial void NotReloaded(ILogger log, string path, string error);
+
+    [LoggerMessage(1770, LogLevel.Information, "issued a certificate for the client ports")]
+    public static partial void CertificateIssued(ILogger log, string issuer, IReadOnlyList<string> hosts);
 }

@@ -41,6 +41,8 @@ internal sealed class ConnectionScope : PipeWriter, IDuplexPipe, IClient, IDispo
     /// <summary>The token of its last call, and for whom that counted. Nearly all calls of a connection have the same.</summary>
     public KnownToken? LastCaller { get; private set; }
 
+    public ExposedClients.Connection Exposure { get; } = new();
+
     /// <inheritdoc/>
     public override bool CanGetUnflushedBytes => _output.CanGetUnflushedBytes;
 
@@ -127,6 +129,7 @@ internal sealed class ConnectionScope : PipeWriter, IDuplexPipe, IClient, IDispo
     {
         MarkUsed();
         _memory.Dispose();
+        _control.Exposed.Close(Exposure);
     }
 
     /// <inheritdoc/>

@@ -31,7 +31,7 @@ internal sealed record MethodPolicy(Slots Slots, MethodType Type, Func<long>? Wo
             ("etcdserverpb" or "grpc", "Watch") or ("v3lockpb", "Lock") or ("v3electionpb", "Campaign" or "Observe") => Own(SlotKind.Lasting),
             ("v3lockpb", "Unlock") or ("v3electionpb", "Proclaim" or "Leader" or "Resign") => Own(),
             ("oncepb", "Position") or ("grpc", "Check" or "List") or ("historypb", "RevisionAt" or "ArchiveLineage") => Own(),
-            ("usagepb", "Callers") => Reserving(static () => UsageBytes),
+            ("usagepb", "Callers" or "Security") => Reserving(static () => UsageBytes),
             ("usagepb", "ManagedUsers") => Reserving(() => metadata.UserBytes),
             ("restorepb", "Prepare" or "Switch" or "SwitchKeepingLeases" or "Discard") => Own(),
             ("etcdserverpb", "LeaseGrant" or "LeaseRevoke" or "LeaseTimeToLive" or "LeaseLeases") => Own(),

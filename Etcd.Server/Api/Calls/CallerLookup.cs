@@ -17,6 +17,15 @@ internal static class CallerLookup
     public static Caller CallerOf(this ApiContext api, HttpContext http, IHeaderDictionary metadata)
     {
         ConnectionScope? connection = http.Feature<ConnectionScope>();
+        Caller caller = Find(api, http, metadata, connection);
+        if (connection is not null && connection.Exposure.Known != caller)
+            CallExposure.Note(api, http, connection.Exposure, caller);
+
+        return caller;
+    }
+
+    private static Caller Find(ApiContext api, HttpContext http, IHeaderDictionary metadata, ConnectionScope? connection)
+    {
         string? token = api.Auth.IsEnabled ? CallerAuth.TokenOf(metadata) : null;
         if (connection?.LastCaller is { Caller.IsForgotten: false } last && last.Token == token)
             return last.Caller;

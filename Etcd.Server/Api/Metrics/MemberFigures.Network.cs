@@ -37,6 +37,10 @@ internal sealed partial class MemberFigures
             "The earliest expiry of the certificates in the flag's file, in Unix time; 0 if the file or its key is unusable.",
             () => _metrics.CertificateExpiry().Select(static c => new Sample(c.UnixSeconds, ("flag", c.Flag))))
             .As("etcd.server.certificate.expiry", "s"),
+        Gauge("etcd_server_client_plaintext_connections", "Open client connections that have made a request without TLS.", () => api.Admission.Exposed.PlaintextOpen)
+            .As("etcd.server.client.plaintext.open", "{connection}"),
+        Counter("etcd_server_client_plaintext_connects_total", "Client connections that have made a request without TLS.", () => api.Admission.Exposed.PlaintextTotal)
+            .As("etcd.server.client.plaintext.connects", "{connection}"),
         .. Connections(),
         .. SnapshotsToPeers(),
         .. SnapshotsFromPeers(),

@@ -7,7 +7,7 @@ using Grpc.Core;
 
 namespace Etcd.Server.Api.Usage;
 
-/// <summary>usagepb.Usage: the heaviest callers and the managed users of this member. Not part of etcd's protocol.</summary>
+/// <summary>usagepb.Usage: the heaviest callers, the managed users and the protection of this member. Not part of etcd's protocol.</summary>
 internal sealed class UsageService(ApiContext api, SignIns signIns) : Protocol.Usagepb.Usage.UsageBase
 {
     private const int CallersPerMeasure = 20;
@@ -48,6 +48,24 @@ internal sealed class UsageService(ApiContext api, SignIns signIns) : Protocol.U
             Differences = { api.ManagedUsers?.Differences() ?? [] },
             Overlaps = { signIns.Overlaps() },
         };
+    }
+
+    /// <inheritdoc/>
+    public override async Task<SecurityResponse> Security(SecurityRequest request, ServerCallContext context)
+    {
+        await api.Auth.RequireAdminAsync(context);
+        return new SecurityResponse
+        {
+            Header = ResponseHeader.Message(api.Status, api.Status.Revision),
+            AllowsPlaintext = api.Options.AllowsPlaintext,
+            PeerPortOpen = api.Options.IsPeerPortOpen,
+            HasAuditLog = api.Audit is not null,
+            PlaintextClients = { Clients(static use => use.IsPlaintext) },
+            RootClients = { Clients(static use => use.UsesRoot) },
+        };
+
+        IEnumerable<ExposedClient> Clients(Func<Exposure, bool> matches) => api.Admission.Exposed.List(matches).Select(static c =>
+            new ExposedClient { Address = c.Use.Address, User = c.Use.User, Open = c.Open, Closed = c.Closed, LastClosed = c.LastClosed.ToUnixTimeSeconds() });
     }
 
     private static CallerStatus MessageOf(CallerUsage caller) => new()

@@ -107,7 +107,7 @@ internal static class EffectiveSettings
 
     private static IEnumerable<KeyValuePair<string, object?>> Security(ServerOptions o) =>
     [
-        new("client-tls", Tls(o.CertFile, o.TrustedCaFile, o.AutoTls)),
+        new("client-tls", Tls(o.HasIssuingCa ? "issued" : o.CertFile, o.TrustedCaFile, o.AutoTls)),
         new("peer-tls", Tls(o.PeerCertFile, o.PeerTrustedCaFile, o.PeerAutoTls)),
         new("tls-min-version", o.TlsMinVersion == SslProtocols.Tls13 ? "TLS1.3" : "TLS1.2"),
         // The rest of the value names key files.

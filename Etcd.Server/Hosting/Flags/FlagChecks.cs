@@ -130,15 +130,32 @@ internal static class FlagChecks
         Require(!generates || options.SelfSignedCertValidityYears > 0, "selfSignedCertValidity is invalid,it should be greater than 0");
         // Otherwise every handshake would fail (dotnet/runtime#1979).
         Require(options.TlsMinVersion != SslProtocols.Tls13 || !OperatingSystem.IsMacOS(), "--tls-min-version: .NET cannot serve TLS1.3 on macOS");
+        CheckIssuingCa(options);
         CheckClientTls(options);
         CheckPeerTls(options);
+    }
+
+    private static void CheckIssuingCa(ServerOptions options)
+    {
+        bool[] sources = [options.IssuingCa is not null, options.IssuingCaFile.Length > 0, options.AutoTls || options.CertFile.Length > 0];
+        Require(sources.Count(isSet => isSet) <= 1, "--issuing-ca, --issuing-ca-file, and --cert-file or --auto-tls are mutually exclusive");
+        Require(options.IssuingCaKeyFile.Length == 0 || options.IssuingCaFile.Length > 0, "--issuing-ca-key-file needs --issuing-ca-file");
+        Require(options.IssuedCertHosts.Count == 0 || options.HasIssuingCa, "--issued-cert-hosts needs --issuing-ca or --issuing-ca-file");
+        RequireFile("issuing-ca-file", options.IssuingCaFile);
+        RequireFile("issuing-ca-key-file", options.IssuingCaKeyFile);
+        foreach (string host in options.IssuedCertHosts)
+        {
+            Require(
+                Uri.CheckHostName(host is ['*', '.', .. var domain] ? domain : host) != UriHostNameType.Unknown,
+                $"--issued-cert-hosts takes names and addresses without a scheme or port, not \"{Redaction.OfValue(host)}\"");
+        }
     }
 
     /// <summary>Like etcd, skips these checks if no client URL uses TLS.</summary>
     private static void CheckClientTls(ServerOptions options)
     {
         EtcdUrl? client = options.ListenClientUrls.Concat(options.ListenClientHttpUrls).FirstOrDefault(u => u.IsTls);
-        bool hasCertificate = options.AutoTls || (options.CertFile.Length > 0 && options.KeyFile.Length > 0);
+        bool hasCertificate = options.AutoTls || options.HasIssuingCa || (options.CertFile.Length > 0 && options.KeyFile.Length > 0);
         Require(client is null || hasCertificate, $"TLS key/cert (--cert-file, --key-file) must be provided for client url {client} with HTTPS scheme");
         bool metrics = options.ListenMetricsUrls.Any(u => u.IsTls);
         Require(!metrics || hasCertificate, "client TLS key/cert (--cert-file, --key-file) must be provided for metrics secure url");

@@ -312,6 +312,20 @@ internal sealed record ServerOptions
     /// <summary>Whether to generate a certificate for client URLs (--auto-tls).</summary>
     public bool AutoTls { get; init; }
 
+    /// <summary>The CA that issues the certificate for client URLs, and its key: PEM in base64 (--issuing-ca); null for none.</summary>
+    public Secret? IssuingCa { get; init; }
+
+    /// <summary>The same CA as a file (--issuing-ca-file).</summary>
+    public string IssuingCaFile { get; init; } = "";
+
+    /// <summary>Its key (--issuing-ca-key-file); empty if that is in <see cref="IssuingCaFile"/>.</summary>
+    public string IssuingCaKeyFile { get; init; } = "";
+
+    /// <summary>Further names and addresses in the issued certificate (--issued-cert-hosts).</summary>
+    public IReadOnlyList<string> IssuedCertHosts { get; init; } = [];
+
+    internal bool HasIssuingCa => IssuingCa is not null || IssuingCaFile.Length > 0;
+
     /// <summary>
     /// Whether members generate their own peer certificates (--peer-auto-tls). These cannot be verified: traffic is encrypted, but peers are not
     /// authenticated.

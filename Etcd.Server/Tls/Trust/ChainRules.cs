@@ -41,7 +41,7 @@ internal sealed record ChainRules(bool IsServer, DateTime Now)
     }
 
     // A version 1 root has no extensions to say that it is a CA.
-    private static bool CanIssue(X509Certificate2 issuer) => issuer.Version < 3
+    public static bool CanIssue(X509Certificate2 issuer) => issuer.Version < 3
         ? NamesIssuer(issuer, issuer)
         : issuer.Extensions.OfType<X509BasicConstraintsExtension>().Any(e => e.CertificateAuthority)
             && issuer.Extensions.OfType<X509KeyUsageExtension>().All(e => e.KeyUsages.HasFlag(X509KeyUsageFlags.KeyCertSign));

@@ -1,6 +1,7 @@
 using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using System.Text;
 
 namespace Etcd.Server.Tls.Trust;
 
@@ -9,10 +10,27 @@ internal static class PemFiles
 {
     private const string Ed25519 = "1.3.101.112";
 
-    /// <summary>The certificates of a CA file; the system's roots if no file is named.</summary>
-    public static Reloaded<TrustAnchors> Anchors(string? caFile, Action<Exception>? onStale = null) => string.IsNullOrEmpty(caFile)
-        ? new([], static _ => TrustAnchors.OfSystem)
-        : new([caFile], pem => new TrustAnchors(Certificates(caFile, pem[0])), onStale);
+    /// <summary>The certificates of a CA file and those given inline; the system's roots if there are neither.</summary>
+    public static Reloaded<TrustAnchors> Anchors(string? caFile, Action<Exception>? onStale = null, string? caData = null) => string.IsNullOrEmpty(caFile)
+        ? new([], _ => caData is null ? TrustAnchors.OfSystem : new TrustAnchors(Inline(caData)))
+        : new([caFile], pem => new TrustAnchors([.. Certificates(caFile, pem[0]), .. Inline(caData)]), onStale);
+
+    /// <summary>Parses PEM files in base64, separated by commas.</summary>
+    public static X509Certificate2Collection Inline(string? caData, string name = "CaData") =>
+    [
+        .. (caData?.Split(',') ?? []).Select(part => Decode(name, part)).SelectMany(pem => pem.Contains("PRIVATE KEY", StringComparison.Ordinal)
+            ? throw new CryptographicException($"{name} has a private key; give clients only the certificate")
+            : Certificates(name, pem)),
+    ];
+
+    /// <summary>Decodes a PEM file from base64. The error quotes nothing of it.</summary>
+    public static string Decode(string name, string base64)
+    {
+        byte[] pem = new byte[base64.Length];
+        return Convert.TryFromBase64String(base64, pem, out int length)
+            ? Encoding.UTF8.GetString(pem, 0, length)
+            : throw new CryptographicException($"{name} is not a PEM file in base64");
+    }
 
     /// <summary>The certificate to present, with the intermediates that follow it in its file.</summary>
     public static Reloaded<SslStreamCertificateContext> Identity(string certFile, string keyFile, Action<Exception>? onStale = null) => new(
@@ -21,7 +39,7 @@ internal static class PemFiles
         onStale);
 
     /// <summary>Parses all certificates of a file; at least one.</summary>
-    private static X509Certificate2Collection Certificates(string file, string pem)
+    public static X509Certificate2Collection Certificates(string file, string pem)
     {
         var all = new X509Certificate2Collection();
         try
@@ -37,7 +55,7 @@ internal static class PemFiles
     }
 
     /// <summary>Parses the first certificate of a file, and its private key.</summary>
-    private static X509Certificate2 WithKey(string file, string pem, string keyPem)
+    public static X509Certificate2 WithKey(string file, string pem, string keyPem)
     {
         try
         {

@@ -43,7 +43,7 @@ internal sealed class ConnectionSettings
 
         EtcdTlsOptions? tls = TlsOf(call, flags);
         // restore may also connect to S3, and make-mirror to a cluster without a named CA.
-        if (tls is { CaFile: not null } or { SkipServerVerification: true }
+        if (tls is { CaFile: not null } or { CaData: not null } or { SkipServerVerification: true }
             && call.Get(flags.Endpoints).Any(e => !e.StartsWith("http://", StringComparison.Ordinal))
             && call is { Program: EtcdctlCommand { OwnsProcess: true }, Command: not (RestoreCommand or MakeMirrorCommand) })
         {
@@ -68,7 +68,8 @@ internal sealed class ConnectionSettings
             options.ConnectTimeout = GoClientTimes.DialTimeout(call.Get(flags.DialTimeout));
 
         var settings = new ConnectionSettings(endpoints, tls is not null, options, requestBytes > 0 ? requestBytes : RequestBytesDefault);
-        return options.FindProblems() is [] ? settings : throw new CommandFailedException(ExitCodes.BadArguments, string.Join(' ', options.FindProblems()));
+        return options.FindProblems() is [] ? settings : throw new CommandFailedException(
+            ExitCodes.BadArguments, string.Join(' ', options.FindProblems()).Replace("Tls.CaData", call.NameOf(flags.AuthoritiesData), StringComparison.Ordinal));
     }
 
     /// <summary>The address that the client connects to.</summary>
@@ -89,7 +90,8 @@ internal sealed class ConnectionSettings
     {
         (string? certificate, string? key, string? authorities) = (FileOf(call, flags.Certificate), FileOf(call, flags.Key), FileOf(call, flags.Authorities));
         string domain = call.Get(flags.InsecureDiscovery) ? "" : call.Get(flags.DiscoveryDomain);
-        bool asks = (certificate ?? key ?? authorities) is not null || domain.Length > 0 || !call.Get(flags.InsecureTransport) || call.Get(flags.SkipVerify);
+        string? inline = FileOf(call, flags.AuthoritiesData);
+        bool asks = (certificate ?? key ?? authorities ?? inline) is not null || domain.Length > 0 || !call.Get(flags.InsecureTransport) || call.Get(flags.SkipVerify);
         if (!asks)
             return null;
 
@@ -99,6 +101,7 @@ internal sealed class ConnectionSettings
             CertFile = certificate,
             KeyFile = key,
             CaFile = authorities,
+            CaData = inline,
             ServerName = domain.Length > 0 ? domain : null,
             SkipServerVerification = call.Get(flags.SkipVerify),
         };

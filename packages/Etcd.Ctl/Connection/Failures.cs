@@ -50,7 +50,7 @@ internal static class Failures
         failure.Limit is { } limit && (limit == "reserve" || limit.StartsWith("user_", StringComparison.Ordinal)) ? $" (limit: {limit})" : "";
 
     private static string InFlags(string message) => message
-        .Replace("EtcdTlsOptions.CaFile", "the file of --cacert", StringComparison.Ordinal)
+        .Replace("EtcdTlsOptions.CaFile or CaData", "the file of --cacert or in --cacert-data", StringComparison.Ordinal)
         .Replace(" If the certificate has another name, set EtcdTlsOptions.ServerName.", "", StringComparison.Ordinal);
 
     // What may be repeated was, as long as the command had time; only then the last failure counts.

@@ -24,6 +24,7 @@ internal sealed class GlobalFlags
     public readonly Flag<bool> SkipVerify = Flag.Switch("insecure-skip-tls-verify", "skip server certificate verification (unsafe: for tests only)");
     public readonly Flag<string> Certificate = Flag.Text("cert", "client certificate file");
     public readonly Flag<string> Key = Flag.Text("key", "client private key file");
+    public readonly Flag<string> AuthoritiesData = Flag.Text("cacert-data", "CA bundle in base64, as make-ca prints it");
     public readonly Flag<string> Authorities = Flag.Text("cacert", "CA bundle for verifying server certificates");
     public readonly Flag<SecretValue> Token = Flag.Secret("auth-jwt-token", "JWT to authenticate with, instead of --user and --password");
     public readonly Flag<SecretValue> User = Flag.Secret("user", "name[:password] to authenticate with; prompts if the password is omitted");
@@ -37,7 +38,7 @@ internal sealed class GlobalFlags
         Option[] all =
         [
             Endpoints, Debug, WriteOut, Hex, DialTimeout, CommandTimeout, KeepAliveTime, KeepAliveTimeout, MaxRequestBytes, MaxReceiveBytes, InsecureTransport,
-            InsecureDiscovery, SkipVerify, Certificate, Key, Authorities, Token, User, Password, DiscoveryDomain, DiscoveryName,
+            InsecureDiscovery, SkipVerify, Certificate, Key, Authorities, AuthoritiesData, Token, User, Password, DiscoveryDomain, DiscoveryName,
         ];
         foreach (Option flag in all)
         {

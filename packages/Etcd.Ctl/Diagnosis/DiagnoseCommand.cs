@@ -10,9 +10,14 @@ namespace Etcd.Ctl.Diagnosis;
 internal sealed class DiagnoseCommand : ClientCommand
 {
     private readonly Flag<string> _bundle = Flag.Text("bundle", "also write a new ZIP file for bug reports, without values or secrets", "");
+    private readonly Flag<bool> _security = Flag.Switch("security", "report what a security review would find, instead of faults");
 
     public DiagnoseCommand()
-        : base("diagnose [options]", "Reports what is wrong with the cluster, and what to do", CommandGroups.Utility) => Add(_bundle);
+        : base("diagnose [options]", "Reports what is wrong with the cluster, and what to do", CommandGroups.Utility)
+    {
+        Add(_bundle);
+        Add(_security);
+    }
 
     public override string Details => """
         Reports what is wrong with the cluster, and what to do.
@@ -20,9 +25,12 @@ internal sealed class DiagnoseCommand : ClientCommand
         Checks the quorum, members, versions, disks, alarms, space, memory, compaction, certificates, the archive and applications' settings.
         It changes no data, and works without a quorum. With authentication, run it as root and give it all endpoints.
 
+        With --security, it lists plaintext clients, services that use root, and missing authentication, audit logs and backups instead.
+
         Exit codes: 0 for no findings, 1 for findings, 2 if no endpoint responds.
 
           etcdctl diagnose
+          etcdctl diagnose --security
           etcdctl diagnose -w json --bundle report.zip
         """;
 
@@ -42,7 +50,9 @@ internal sealed class DiagnoseCommand : ClientCommand
         if (bundle.Length > 0 && Path.GetDirectoryName(Path.GetFullPath(bundle)) is var directory && !Directory.Exists(directory))
             throw new CommandFailedException(ExitCodes.BadArguments, $"--bundle names a file in '{directory}', which is no directory");
 
-        DiagnosisReport report = await DiagnosisReport.CreateAsync(server.Client, server.Settings.Options, cancellation);
+        DiagnosisReport report = call.Get(_security)
+            ? await DiagnosisReport.CreateForSecurityAsync(server.Client, server.Settings.Options, cancellation)
+            : await DiagnosisReport.CreateAsync(server.Client, server.Settings.Options, cancellation);
         server.Answer(new Answer
         {
             Simple = output =>

@@ -10,11 +10,11 @@ internal sealed class DiagnosisReport
 {
     private const int CallersMax = 5;
 
-    private DiagnosisReport(ClusterFacts facts)
+    private DiagnosisReport(ClusterFacts facts, bool isAboutSecurity)
     {
         Facts = facts;
         // The members of different clusters would be compared with each other.
-        IEnumerable<Finding> all = facts.HasSeveralClusters ? MemberRules.OfEndpoints(facts) :
+        IEnumerable<Finding> all = facts.HasSeveralClusters ? MemberRules.OfEndpoints(facts) : isAboutSecurity ? SecurityRules.Of(facts) :
         [
             .. MemberRules.OfQuorum(facts), .. MemberRules.OfEndpoints(facts), .. MemberRules.OfMembers(facts), .. DataRules.OfIntegrity(facts),
             .. ResourceRules.OfSpace(facts), .. ResourceRules.OfMembers(facts), .. DataRules.OfArchive(facts), .. UpkeepRules.OfVersions(facts),
@@ -57,7 +57,14 @@ internal sealed class DiagnosisReport
     public static async Task<DiagnosisReport> CreateAsync(EtcdClient client, EtcdClientOptions options, CancellationToken cancellation)
     {
         await using var clients = new SurveyClients(client, options);
-        return new(await new ClusterSurvey(clients, options).RunAsync(cancellation));
+        return new(await new ClusterSurvey(clients, options).RunAsync(cancellation), isAboutSecurity: false);
+    }
+
+    /// <summary>What a security review would find.</summary>
+    public static async Task<DiagnosisReport> CreateForSecurityAsync(EtcdClient client, EtcdClientOptions options, CancellationToken cancellation)
+    {
+        await using var clients = new SurveyClients(client, options);
+        return new(await new ClusterSurvey(clients, options).RunForSecurityAsync(cancellation), isAboutSecurity: true);
     }
 
     /// <summary>The report as text. Names and reasons come from other machines, so control characters are replaced.</summary>

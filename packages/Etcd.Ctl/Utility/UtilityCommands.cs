@@ -6,7 +6,7 @@ using Etcd.Ctl.Utility.Top;
 
 namespace Etcd.Ctl.Utility;
 
-/// <summary>The commands that use a cluster for a purpose of their own.</summary>
+/// <summary>The commands that do more than call the API.</summary>
 internal static class UtilityCommands
 {
     public static IEnumerable<ConsoleCommand> All =>
@@ -15,5 +15,6 @@ internal static class UtilityCommands
         new CommandFamily("check <subcommand>", "Checks cluster performance", CommandGroups.Utility, new CheckPerfCommand(), new CheckDatascaleCommand()),
         new DiagnoseCommand(),
         new TopCommand(),
+        new MakeCaCommand(),
     ];
 }

@@ -73,6 +73,7 @@ internal static class AccessTable
         new("historypb.History/RevisionAt", new RevisionAtRequest(), Needs.User),
         new("usagepb.Usage/Callers", new CallersRequest(), Needs.Root),
         new("usagepb.Usage/ManagedUsers", new ManagedUsersRequest(), Needs.Root),
+        new("usagepb.Usage/Security", new SecurityRequest(), Needs.Root),
         new("grpc.health.v1.Health/Check", new HealthCheckRequest(), Needs.Nothing),
         new("grpc.health.v1.Health/List", new HealthListRequest(), Needs.Nothing),
         new("grpc.health.v1.Health/Watch", new HealthCheckRequest(), Needs.Nothing),

@@ -32,7 +32,11 @@ internal static class UpkeepRules
             "certificate-expiring",
             IsError: time < facts.Time,
             $"A certificate of {facts.NameOf(due.Key.Endpoint)} {state}: {string.Join(", ", due.Select(static flag => "--" + flag.TrimStart('-')))}.",
-            ["Replace the files. No restart is needed: docs/tls.md#renewal"]);
+            [
+                due.Key.Seconds != 0 && due.Any(static flag => flag.StartsWith("issuing-ca", StringComparison.Ordinal))
+                    ? "Make the clients trust a new CA, and then give it to the members: docs/tls.md#rotate-the-ca"
+                    : "Replace the files. No restart is needed: docs/tls.md#renewal",
+            ]);
 
     // etcd has no such metric, so only the certificate that it presents is known.
     private static IEnumerable<(string Flag, long Seconds)> ExpiriesOf(Observation member) =>

@@ -22,6 +22,12 @@ internal sealed record EndpointFacts(Observation First, bool IsGiven)
 
     /// <summary>Null unless the user is root and the member reports them.</summary>
     public ManagedUsersResponse? ManagedUsers { get; set; }
+
+    /// <summary>Null unless the survey is about security, the user is root and the member reports it.</summary>
+    public SecurityResponse? Security { get; set; }
+
+    /// <summary>Null if unknown.</summary>
+    public bool? HasAuthentication { get; set; }
 }
 
 /// <summary>Where a member's history ended and began after a linearizable read.</summary>

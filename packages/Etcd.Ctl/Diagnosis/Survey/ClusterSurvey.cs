@@ -63,6 +63,17 @@ internal sealed class ClusterSurvey(SurveyClients clients, EtcdClientOptions opt
         return facts;
     }
 
+    /// <summary>Asks only how the members are protected. It reads no keys, so they do not take it for a service that uses root.</summary>
+    public async Task<ClusterFacts> RunForSecurityAsync(CancellationToken cancellation)
+    {
+        ClusterFacts facts = await DiscoverAsync(cancellation);
+        await SettleAsync(facts, Stopwatch.StartNew(), cancellation);
+        EndpointFacts[] members = [.. facts.Running.Where(static e => e.Last.Status is not null)];
+        await Task.WhenAll(members.Select(e => AskForArchiveAsync(e, cancellation)));
+        facts.Gaps.AddRange((await Task.WhenAll(members.Select(e => AskForSecurityAsync(e, facts.NameOf(e), cancellation)))).OfType<string>());
+        return facts;
+    }
+
     private static MemberListResponse? NewestList(IEnumerable<Observation> observations) =>
         observations.Where(static o => o.Members is not null).MaxBy(static o => o.Applied)?.Members;
 
@@ -104,9 +115,15 @@ internal sealed class ClusterSurvey(SurveyClients clients, EtcdClientOptions opt
         };
     }
 
-    // Seen from here, an advertised URL such as localhost may be another member's, or another cluster's.
-    private async Task<Observation> ObserveAdvertisedAsync(string url, ulong id, CancellationToken cancellation) =>
-        await ObserveAsync(new(url), cancellation) is var seen && (!seen.IsRunning || seen.Id == id) ? seen : new(url);
+    private async Task<Observation> ObserveAdvertisedAsync(string url, ulong id, CancellationToken cancellation)
+    {
+        // A member that serves both protocols advertises the plaintext one, which must not get the token of a user who chose TLS.
+        if (options.Endpoints.All(static given => given.StartsWith("https://", StringComparison.Ordinal)))
+            url = url.Replace("http://", "https://", StringComparison.Ordinal);
+
+        // Seen from here, an advertised URL such as localhost may be another member's, or another cluster's.
+        return await ObserveAsync(new(url), cancellation) is var seen && (!seen.IsRunning || seen.Id == id) ? seen : new(url);
+    }
 
     private async Task ObserveAgainAsync(ClusterFacts facts, CancellationToken cancellation) =>
         await Task.WhenAll(facts.Endpoints.Where(static e => e.Last.IsRunning).Select(async e => e.Last = await ObserveAsync(e.Last, cancellation)));
@@ -192,6 +209,24 @@ internal sealed class ClusterSurvey(SurveyClients clients, EtcdClientOptions opt
         {
             return e.Code == StatusCode.Unimplemented ? null
                 : $"the managed users: {(e.ErrorId == EtcdErrorId.PermissionDenied ? "that needs the role root" : e.Message)}";
+        }
+    }
+
+    /// <summary>Returns the gap, if there is one.</summary>
+    private async Task<string?> AskForSecurityAsync(EndpointFacts member, string name, CancellationToken cancellation)
+    {
+        try
+        {
+            CallInvoker invoker = clients[member.Last.Endpoint].CreateCallInvoker(member.Last.Endpoint);
+            member.HasAuthentication = (await new Auth.AuthClient(invoker).AuthStatusAsync(new AuthStatusRequest(), cancellationToken: cancellation)).Enabled;
+            member.Security = await new Usage.UsageClient(invoker).SecurityAsync(new SecurityRequest(), cancellationToken: cancellation);
+            return null;
+        }
+        catch (EtcdException e)
+        {
+            string cause = e.Code == StatusCode.Unimplemented ? "its version does not report them"
+                : e.ErrorId == EtcdErrorId.PermissionDenied ? "that needs the role root" : e.Message;
+            return $"the clients and settings of {name}: {cause}";
         }
     }
 

@@ -70,7 +70,8 @@ internal static class MetricsReader
 
     private static SslClientAuthenticationOptions OptionsOf(EtcdTlsOptions tls, string host)
     {
-        SslClientAuthenticationOptions options = PemFiles.Anchors(tls.CaFile).Current.ForClient(tls.ServerName ?? host, tls.SkipServerVerification);
+        SslClientAuthenticationOptions options =
+            PemFiles.Anchors(tls.CaFile, caData: tls.CaData).Current.ForClient(tls.ServerName ?? host, tls.SkipServerVerification);
         if (tls is { CertFile: { } certFile, KeyFile: { } keyFile })
             options.ClientCertificateContext = PemFiles.Identity(certFile, keyFile).Current;
 

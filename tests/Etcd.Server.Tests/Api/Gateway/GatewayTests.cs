@@ -86,6 +86,7 @@ public sealed class GatewayTests : IAsyncLifetime
         /v3/restore/switchkeepingleases
         /v3/usage/callers
         /v3/usage/managedusers
+        /v3/usage/security
         /v3/watch
         """.ReplaceLineEndings("\n"),
         string.Join('\n', GatewayRoutes.Paths.Order(StringComparer.Ordinal)));
