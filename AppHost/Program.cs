@@ -30,6 +30,14 @@ if (builder.Configuration["Etcd:Archive"] is { Length: > 0 } archive)
 if (builder.Configuration.GetValue<bool>("Etcd:Tls"))
     etcd.WithTls();
 
+if (builder.Configuration["Etcd:Plaintext"] is { Length: > 0 } stage)
+{
+    if (!Enum.TryParse(stage, ignoreCase: true, out EtcdPlaintext plaintext))
+        return Answer.Failure("Etcd:Plaintext must be refused, allowed or preferred.").Print();
+
+    etcd.PublishWithTls(plaintext);
+}
+
 if (arguments.Samples)
     builder.AddSamples(etcd);
 
@@ -41,6 +49,9 @@ else
 
 try
 {
+    if (builder.Configuration["Etcd:Browser:Url"] is { Length: > 0 } url)
+        etcd.PublishWithBrowser(url, builder.Configuration.GetSection("Etcd:Browser:SignOn").Get<EtcdSingleSignOn>(), builder.Configuration["Etcd:Browser:Image"]);
+
     await using DistributedApplication application = builder.Build();
     await application.RunAsync();
     return 0;

@@ -20,6 +20,8 @@ internal sealed record Answer(string Text, int ExitCode)
           Etcd:Archive=PLACE     archive every write to a directory or s3://bucket/prefix
           Etcd:Tls=true          serve clients over TLS
           Etcd:Image=IMAGE       publish this image instead of a Dockerfile (docs/deploy.md)
+          Etcd:Plaintext=refused publish with TLS from a CA (docs/apphost.md)
+          Etcd:Browser:Url=URL   publish the key browser (docs/apphost.md)
           Section:Key=VALUE      any other configuration of the host
 
         While it runs: stop, start or restart and a member's name, status, help.

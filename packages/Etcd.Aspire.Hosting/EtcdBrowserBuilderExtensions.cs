@@ -7,7 +7,8 @@ public static class EtcdBrowserBuilderExtensions
 {
     /// <summary>
     /// Adds a web page that shows the cluster's keys, as they are and as they were, and its leases, users and members. It is a process on this machine, for
-    /// the time that the AppHost runs; a published application has none. It has the cluster's password, if there is one, so whoever can open it is "root".
+    /// the time that the AppHost runs; a published application needs <c>PublishWithBrowser</c>. It has the cluster's password, if there is one, so
+    /// whoever can open it is "root".
     /// </summary>
     /// <param name="cluster">The cluster.</param>
     /// <param name="configure">Sets further options of the page's resource; null for none.</param>

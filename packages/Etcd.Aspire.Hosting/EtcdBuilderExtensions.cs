@@ -151,7 +151,7 @@ public static class EtcdBuilderExtensions
     /// </summary>
     /// <remarks>
     /// .NET programs on Windows and macOS that do not use the package Etcd.Client have to be told the authority's file: it is in the connection
-    /// property "CaFile". A published cluster expects its certificates in a volume; see the package's README.
+    /// property "CaFile". A published cluster expects its certificates in a volume, unless it has <c>PublishWithTls</c>.
     /// </remarks>
     /// <param name="cluster">The cluster.</param>
     /// <returns>The cluster, for further calls.</returns>

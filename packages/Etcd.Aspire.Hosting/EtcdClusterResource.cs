@@ -66,6 +66,17 @@ public class EtcdClusterResource(string name) : Resource(name), IResourceWithCon
     /// <summary>What published members run; null for etcd's image.</summary>
     internal PublishedServer? PublishedServer { get; set; }
 
+    /// <summary>Null unless published members issue their own certificates.</summary>
+    internal PublishedTls? PublishedTls { get; set; }
+
+    /// <summary>Null without single sign-on.</summary>
+    internal PublishedPeople? PublishedPeople { get; set; }
+
+    internal bool PublishesBrowser { get; set; }
+
+    /// <summary>Whether published members read supplied certificates.</summary>
+    internal bool HasCertificateVolume => HasTls && PublishedTls is null;
+
     /// <summary>Whether the program asks for the key browser.</summary>
     internal bool HasBrowser { get; set; }
 
@@ -146,10 +157,32 @@ public class EtcdClusterResource(string name) : Resource(name), IResourceWithCon
 
         if (HasTls && !IsPublished)
             yield return new("CaFile", ReferenceExpression.Create($"{new CaFile(this, "")}"));
+
+        if (PublishedTls is { IsUsedByServices: true } tls)
+            yield return new("CaData", ReferenceExpression.Create($"{tls.CaData}"));
     }
 
     /// <summary>Sets which of the places are members.</summary>
     internal void SetMembers(Func<EtcdMemberResource, bool> isMember) => _members = [.. Places.Where(isMember)];
+
+    internal ReferenceExpression PublishedConnectionString(string user, ParameterResource? password)
+    {
+        ParameterResource? ca = PublishedTls is { IsUsedByServices: true } tls ? tls.CaData : null;
+        if (password is null && ca is null)
+            return Endpoints;
+
+        var all = new ReferenceExpressionBuilder();
+        all.Append($"Endpoints={Endpoints}");
+        if (ca is not null)
+            all.Append($";CaData={ca}");
+
+        if (password is not null && (PublishedServer is not null || PublishedPassword.NeedsRawForm(password)))
+            all.Append($";Username={user};RawPassword=<{password}>");
+        else if (password is not null)
+            all.Append($";Username={user};Password={password}");
+
+        return all.Build();
+    }
 
     private ReferenceExpression LocalConnectionString(string user, ParameterResource? password)
     {
@@ -166,14 +199,6 @@ public class EtcdClusterResource(string name) : Resource(name), IResourceWithCon
 
         return all.Build();
     }
-
-    private ReferenceExpression PublishedConnectionString(string user, ParameterResource? password) => password switch
-    {
-        null => Endpoints,
-        _ when PublishedServer is not null || PublishedPassword.NeedsRawForm(password) =>
-            ReferenceExpression.Create($"Endpoints={Endpoints};Username={user};RawPassword=<{password}>"),
-        _ => ReferenceExpression.Create($"Endpoints={Endpoints};Username={user};Password={password}"),
-    };
 
     private ReferenceExpression Join(Func<EtcdMemberResource, ReferenceExpression> part)
     {

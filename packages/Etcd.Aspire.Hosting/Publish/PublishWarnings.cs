@@ -58,13 +58,16 @@ internal static partial class PublishWarnings
             yield return "WithClientPort has no effect on published members: each listens on port 2379.";
 
         if (cluster.HasBrowser)
-            yield return "WithBrowser has no effect on a published application: the key browser runs only locally.";
+            yield return "WithBrowser has no effect on a published application: the key browser runs only locally. See PublishWithBrowser.";
     }
 
     private static IEnumerable<string> OwnServer(EtcdClusterResource cluster)
     {
         if (cluster.PasswordParameter is null)
             yield return "Authentication is off: anyone who reaches a member can read and write all keys. Call WithPassword.";
+
+        if (cluster.PublishedTls is { Plaintext: not EtcdPlaintext.Refused })
+            yield return "Members still serve plaintext. Refuse it once 'etcdctl diagnose --security' lists no such clients.";
     }
 
     private static IEnumerable<string> AnyImage(EtcdClusterResource cluster)

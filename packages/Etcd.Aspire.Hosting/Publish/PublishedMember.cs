@@ -37,6 +37,9 @@ internal static partial class PublishedMember
     public static async Task CompleteAsync(IResourceBuilder<EtcdMemberResource> member)
     {
         EtcdClusterResource cluster = member.Resource.Parent;
+        if (FindConflict(cluster) is { } conflict)
+            throw new DistributedApplicationException($"{cluster.Name}: {conflict}");
+
         if (cluster.PublishedServer is { } server)
         {
             await server.ApplyAsync(member);
@@ -64,6 +67,16 @@ internal static partial class PublishedMember
     public static ContainerMountAnnotation? MountAt(this EtcdMemberResource member, string target) =>
         member.Annotations.OfType<ContainerMountAnnotation>().LastOrDefault(m => m.Target == target);
 
+    private static string? FindConflict(EtcdClusterResource cluster) => cluster switch
+    {
+        { PublishedServer: null } and ({ PublishedTls: not null } or { PublishesBrowser: true }) =>
+            "PublishWithTls and PublishWithBrowser need PublishAsEtcdServer.",
+        { PublishesBrowser: true, PasswordParameter: null } => "PublishWithBrowser needs WithPassword, or every visitor could change all keys.",
+        { PublishedPeople: { } people } when cluster.Users.Find(user => people.Users.Contains(user.UserName)) is { } shared =>
+            $"'{shared.UserName}' is the user of both a service and a group of people.",
+        _ => null,
+    };
+
     /// <summary>Kubernetes requires it of a volume's name. A name that it accepts may be in use, and stays as it is.</summary>
     private static void UseDnsLabel(EtcdMemberResource member, string target)
     {
@@ -87,13 +100,17 @@ internal static partial class PublishedMember
 
         arguments.AddFlag("--name", member.Name);
         arguments.AddFlag("--data-dir", cluster.PublishedServer is null ? EtcdDataDirectory : $"{PublishedServer.DataVolumePath}/data");
-        arguments.AddFlag("--listen-client-urls", $"{member.Client.Scheme}://0.0.0.0:{ClientPort}");
-        arguments.AddFlag("--advertise-client-urls", member.Client);
+        bool servesBoth = cluster.PublishedTls is { Plaintext: not EtcdPlaintext.Refused };
+        string port = $"://0.0.0.0:{ClientPort}";
+        arguments.AddFlag("--listen-client-urls", servesBoth ? $"http{port},https{port}" : member.Client.Scheme + port);
+        // Plaintext clients that follow the advertised URLs do not have the CA.
+        arguments.AddFlag(
+            "--advertise-client-urls", servesBoth ? ReferenceExpression.Create($"http://{member.Client.Property(EndpointProperty.HostAndPort)}") : member.Client);
         arguments.AddFlag("--listen-peer-urls", $"{member.Peer.Scheme}://0.0.0.0:{PeerPort}");
         arguments.AddFlag("--initial-advertise-peer-urls", member.Peer);
         arguments.AddFlag("--initial-cluster", cluster.InitialCluster);
         arguments.AddFlag("--initial-cluster-token", cluster.Name);
-        if (cluster.HasTls)
+        if (cluster.HasCertificateVolume)
             arguments.AddClientTls(CertFile, KeyFile);
 
         if (cluster.PublishedServer is not null)

@@ -22,8 +22,9 @@ internal sealed record PublishedServer(string? Image, ParameterResource JoinSecr
         // Without compaction, history fills the quota and writes stop.
         arguments.AddAutoCompaction(cluster.AutoCompaction ?? ("periodic", "1h"));
         arguments.AddArchive(cluster.Archive?.InDirectory(static _ => $"{ArchiveVolumePath}/archive"));
-        if (cluster is { PasswordParameter: not null, Users.Count: > 0 })
-            arguments.AddFlag("--managed-users", string.Join(',', cluster.Users.SelectMany(static user => user.Grants)));
+        string[] grants = [.. cluster.Users.SelectMany(static user => user.Grants), .. cluster.PublishedPeople?.Grants ?? []];
+        if (cluster.PasswordParameter is not null && grants.Length > 0)
+            arguments.AddFlag("--managed-users", string.Join(',', grants));
     }
 
     public async Task ApplyAsync(IResourceBuilder<EtcdMemberResource> member)
@@ -38,6 +39,20 @@ internal sealed record PublishedServer(string? Image, ParameterResource JoinSecr
             member.WithOtlpExporter();
 
         member.Resource.Endpoint(EtcdMemberResource.PeerEndpointName).UriScheme = "https";
+        if (member.Resource.Parent.PublishedTls is { } tls)
+        {
+            member.Resource.Endpoint(EtcdMemberResource.ClientEndpointName).UriScheme = tls.IsUsedByServices ? "https" : "http";
+            member.WithEnvironment(context => context.EnvironmentVariables["ETCD_ISSUING_CA"] = tls.IssuingCa);
+        }
+
+        if (member.Resource.Parent.PublishedPeople is { } people)
+        {
+            if (declared.ContainsKey("ETCD_AUTH_ISSUERS") || declared.ContainsKey("ETCD_MANAGED_TOKEN_USERS") || declared.ContainsKey("ETCD_MANAGED_USERS"))
+                throw new DistributedApplicationException($"{member.Resource.Name}: EtcdSingleSignOn would replace the issuers or users in its variables.");
+
+            member.WithEnvironment("ETCD_AUTH_ISSUERS", people.Issuers).WithEnvironment("ETCD_MANAGED_TOKEN_USERS", string.Join(',', people.Users));
+        }
+
         // Publishers treat variables as secrets, but not arguments.
         member.WithEnvironment(context =>
         {
@@ -51,7 +66,7 @@ internal sealed record PublishedServer(string? Image, ParameterResource JoinSecr
 
             context.EnvironmentVariables["ETCD_INITIAL_ROOT_PASSWORD"] = password;
             // An empty list revokes the last user. The server ignores an empty variable, and a flag would override the AppHost's own list.
-            if (member.Resource.Parent.Users.Count == 0)
+            if (member.Resource.Parent is { Users.Count: 0, PublishedPeople: null })
                 context.EnvironmentVariables.TryAdd("ETCD_MANAGED_USERS", ",");
 
             foreach (ServiceUser user in member.Resource.Parent.Users)
@@ -72,7 +87,7 @@ internal sealed record PublishedServer(string? Image, ParameterResource JoinSecr
             member.Annotations.Remove(unused);
 
         Add($"{member.Name}-data", DataVolumePath);
-        if (member.Parent.HasTls)
+        if (member.Parent.HasCertificateVolume)
             Add($"{member.Parent.Name}-certificates", PublishedMember.CertificateDirectory, isReadOnly: true);
 
         if (member.Parent.Archive is { IsS3: false })

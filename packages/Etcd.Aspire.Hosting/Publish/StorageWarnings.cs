@@ -68,7 +68,7 @@ internal static class StorageWarnings
 
     private static IEnumerable<string> Certificates(PublishTarget[] targets, bool isOwnServer)
     {
-        if (!targets[0].Member.Parent.HasTls)
+        if (!targets[0].Member.Parent.HasCertificateVolume)
             yield break;
 
         const string path = PublishedMember.CertificateDirectory;

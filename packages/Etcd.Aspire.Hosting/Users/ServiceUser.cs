@@ -26,17 +26,17 @@ internal sealed class ServiceUser(EtcdClusterResource cluster, string userName, 
 
     public string PreviousPasswordVariable => $"ETCD_MANAGED_PREVIOUS_PASSWORD_{VariableSuffix}";
 
-    /// <summary>The user's entries in the server's --managed-users. Encoding also hides the braces and dollar signs that publishers expand.</summary>
-    public IEnumerable<string> Grants =>
-        from prefix in Prefixes
-        let access = prefix.Value == EtcdPermissionType.Read ? "read" : "readwrite"
-        select $"{userName}:{access}:{string.Join('/', prefix.Key.Split('/').Select(Uri.EscapeDataString))}";
+    public IEnumerable<string> Grants => Prefixes.Select(prefix => Grant(userName, prefix.Value, prefix.Key));
 
     public ReferenceExpression ConnectionStringExpression => cluster.ConnectionStringOf(userName, PasswordInUse);
 
     private string VariableSuffix => userName.ToUpperInvariant().Replace('-', '_');
 
     private ParameterResource? PasswordInUse => cluster.PasswordParameter is null ? null : password;
+
+    /// <summary>An entry of the server's --managed-users. Encoding also hides the braces and dollar signs that publishers expand.</summary>
+    public static string Grant(string user, EtcdPermissionType access, string prefix) =>
+        $"{user}:{(access == EtcdPermissionType.Read ? "read" : "readwrite")}:{string.Join('/', prefix.Split('/').Select(Uri.EscapeDataString))}";
 
     /// <summary>Validates a name and converts it to lowercase.</summary>
     public static string NameFrom(string text, string parameter)

@@ -130,9 +130,14 @@ public sealed class WalkthroughTests
     }
 
     [Fact]
-    public async Task A_client_connects_with_mutual_tls()
+    public async Task A_client_connects_with_an_issuing_CA_and_with_mutual_tls()
     {
         await using var page = new Walkthrough("docs/tls.md");
+        string[] made = (await page.FollowAsync(until: "export")).Split();
+        (page.Placeholders["ETCD_ISSUING_CA=SECRET"], page.Placeholders["ETCDCTL_CACERT_DATA=PUBLIC"]) = (made[0], made[1]);
+        Assert.Contains("OK", await page.FollowAsync(until: "--cert-file"), StringComparison.Ordinal);
+        await page.RunAsync("export ETCD_ISSUING_CA= ETCDCTL_CACERT_DATA=");
+
         using var authority = new TestAuthority();
         File.Copy(authority.File, page.Folder.File("ca.pem"));
         foreach (string name in (string[])["server", "app"])

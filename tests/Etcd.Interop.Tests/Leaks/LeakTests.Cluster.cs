@@ -7,6 +7,7 @@ using System.Text.RegularExpressions;
 using Etcd.AppHost.Tests.Telemetry;
 using Etcd.CommandLine.Commands;
 using Etcd.Ctl;
+using Etcd.Interop.Tests.Diagnosis;
 using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Primitives;
 using Etcd.Server.Tls;
@@ -31,6 +32,9 @@ public sealed partial class LeakTests
     {
         await using OtlpReceiver telemetry = await OtlpReceiver.StartAsync();
         await using FakeS3 s3 = await FakeS3.StartAsync();
+        MadeCa ca = await MadeCa.CreateAsync();
+        _markers.Add("issuing-ca", ca.WithKey);
+        _markers.Add("the CA's key", MadeCa.Pem(ca.WithKey).Split('\n')[^4]);
         int requests = 0;
         s3.Fault = http => http.Request.Method == "CONNECT" || (http.Request.Method == "PUT" && Interlocked.Increment(ref requests) == 1)
             ? FakeS3.RefuseAsync(http, 403, "AccessDenied")
@@ -87,7 +91,7 @@ public sealed partial class LeakTests
     private (string Name, string Value)[] Settings(int member, FakeS3 s3) =>
     [
         ("name", $"m{member}"), ("data-dir", _folder.File($"m{member}")), ("auto-bootstrap", "true"), ("unsafe-no-fsync", "true"),
-        ("listen-client-urls", ClientUrl(member)), ("advertise-client-urls", ClientUrl(member)),
+        ("listen-client-urls", $"{ClientUrl(member)},https://127.0.0.1:{_ports + member}"), ("advertise-client-urls", ClientUrl(member)),
         ("listen-peer-urls", PeerUrl(member)), ("initial-advertise-peer-urls", PeerUrl(member)),
         ("initial-cluster", $"m0={PeerUrl(0)},m1={PeerUrl(1)},m2={PeerUrl(2)}"),
         ("managed-users", "app:readwrite:app/"), ("bcrypt-cost", "4"), ("archive", s3.Place.Name), ("archive-s3-endpoint", s3.Url),
@@ -170,6 +174,8 @@ public sealed partial class LeakTests
         }
 
         await EtcdctlAsync(["--user", $"root:{RootPassword}", "diagnose", "--bundle", _folder.File("bundle.zip")]);
+        await EtcdctlAsync(["--user", $"root:{RootPassword}", "diagnose", "--security"]);
+        Assert.NotEqual(0, (await EtcdctlAsync(["--cacert-data", _markers["issuing-ca"], "get", "a"])).ExitCode);
         await using ZipArchive bundle = await ZipFile.OpenReadAsync(_folder.File("bundle.zip"), Cancel);
         Assert.NotEmpty(bundle.Entries);
         foreach (ZipArchiveEntry entry in bundle.Entries)

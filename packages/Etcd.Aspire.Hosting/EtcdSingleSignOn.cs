@@ -1,0 +1,23 @@
+namespace Aspire.Hosting;
+
+/// <summary>How people sign in to a published browser with OpenID Connect. Register <c>{publicUrl}/signin-oidc</c> as the redirect URI.</summary>
+public sealed class EtcdSingleSignOn
+{
+    /// <summary>The provider's https URL, exactly as its tokens state it.</summary>
+    public required string Issuer { get; init; }
+
+    /// <summary>The browser's client ID at the provider.</summary>
+    public required string ClientId { get; init; }
+
+    /// <summary>Its secret; null (the default) for a public client.</summary>
+    public IResourceBuilder<ParameterResource>? ClientSecret { get; init; }
+
+    /// <summary>The audience of the access tokens that members accept; null (the default) to use ID tokens instead.</summary>
+    public string? Audience { get; init; }
+
+    /// <summary>The claim that names a person in the audit log; "email" by default.</summary>
+    public string NameClaim { get; init; } = "email";
+
+    /// <summary>Who has access. The first group that matches a person applies.</summary>
+    public IList<EtcdUserGroup> Groups { get; } = [];
+}

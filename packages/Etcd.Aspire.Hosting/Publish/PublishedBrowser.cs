@@ -1,0 +1,47 @@
+namespace Aspire.Hosting.Publish;
+
+/// <summary>The key browser as a container. It gets no credentials for the cluster: everyone signs in.</summary>
+internal static class PublishedBrowser
+{
+    private const int Port = 8379;
+
+    // As deploy/browser.Dockerfile.
+    private const string Dockerfile = """
+        ARG BASE_IMAGE=mcr.microsoft.com/dotnet/aspnet:10.0-noble-chiseled-extra
+        FROM $BASE_IMAGE
+        COPY --chown=65532:65532 . /app
+        ENV DOTNET_EnableDiagnostics=0 ASPNETCORE_HTTP_PORTS=
+        USER 65532:65532
+        ENTRYPOINT ["dotnet", "/app/Etcd.Browser.dll", "--listen", "http://0.0.0.0:8379"]
+
+        """;
+
+    public static IResourceBuilder<ContainerResource> Add(
+        IResourceBuilder<EtcdClusterResource> cluster, string publicUrl, EtcdSingleSignOn? signOn, string? image)
+    {
+        IResourceBuilder<ContainerResource> browser = cluster.ApplicationBuilder
+            .AddContainer($"{cluster.Resource.Name}-browser", image ?? "etcd-dotnet-browser")
+            .WithHttpEndpoint(targetPort: Port, name: EtcdBrowserResource.EndpointName)
+            .WithArgs("--cluster-name", cluster.Resource.Name)
+            .WithEnvironment("ETCD_BROWSER_PUBLIC_URL", publicUrl)
+            .WithEnvironment(context => context.EnvironmentVariables["ConnectionStrings__etcd"] = cluster.Resource.PublishedConnectionString("", password: null));
+        if (image is null)
+            browser.WithDockerfileFactory(PackagedDirectory(cluster.ApplicationBuilder), static _ => Dockerfile);
+
+        if (signOn?.ClientSecret is { } secret)
+            browser.WithEnvironment("ETCD_BROWSER_OIDC_CLIENT_SECRET", secret);
+
+        return signOn is null ? browser : browser
+            .WithEnvironment("ETCD_BROWSER_OIDC_ISSUER", signOn.Issuer)
+            .WithEnvironment("ETCD_BROWSER_OIDC_CLIENT_ID", signOn.ClientId)
+            .WithEnvironment("ETCD_BROWSER_OIDC_TOKEN", signOn.Audience is null ? "id" : "access");
+    }
+
+    // A build's output only points to the scripts and styles, so a container of it would serve dead pages.
+    private static string PackagedDirectory(IDistributedApplicationBuilder builder)
+    {
+        string directory = Path.GetDirectoryName(PackagedProgram.PathOf(PackagedProgram.Browser, builder.AppHostAssembly))!;
+        return Directory.Exists(Path.Combine(directory, "wwwroot")) ? directory : throw new DistributedApplicationException(
+            "From a git checkout, PublishWithBrowser needs an image. Build it from deploy/browser.Dockerfile.");
+    }
+}

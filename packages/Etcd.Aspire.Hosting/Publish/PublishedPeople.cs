@@ -1,0 +1,56 @@
+using System.Text;
+using System.Text.Json.Nodes;
+using Aspire.Hosting.Users;
+using Etcd.Client;
+
+namespace Aspire.Hosting.Publish;
+
+/// <summary>What members need to know of <see cref="EtcdSingleSignOn"/>.</summary>
+/// <param name="Users">The users without a password.</param>
+/// <param name="Grants">Their entries in --managed-users.</param>
+/// <param name="Issuers">The value of --auth-issuers, in base64 because publishers expand braces.</param>
+internal sealed record PublishedPeople(string[] Users, string[] Grants, string Issuers)
+{
+    public static PublishedPeople Of(EtcdSingleSignOn signOn)
+    {
+        // A mistake that only the members noticed would stop them all.
+        if (!Uri.TryCreate(signOn.Issuer, UriKind.Absolute, out Uri? url) || url is not { Scheme: "https", UserInfo: "", Query: "", Fragment: "" })
+            throw new ArgumentException("The issuer must be an https URL, without credentials or a query.", nameof(signOn));
+        if (signOn.Groups.Count == 0 || signOn.Groups.Any(static g => g.Read.Count + g.ReadWrite.Count + g.EditSettings.Count == 0))
+            throw new ArgumentException("Single sign-on needs a group, and each group a prefix.", nameof(signOn));
+
+        string audience = signOn.Audience ?? signOn.ClientId;
+        IEnumerable<string> ofGroups = signOn.Groups.SelectMany(static g => (string[])[g.UserName, g.Claim, g.Value, .. g.Read, .. g.ReadWrite, .. g.EditSettings]);
+        if (ofGroups.Concat([signOn.ClientId, audience, signOn.NameClaim]).Any(string.IsNullOrWhiteSpace))
+            throw new ArgumentException("No client ID, audience, name, claim, value or prefix may be empty.", nameof(signOn));
+
+        var issuer = new JsonObject
+        {
+            ["issuer"] = signOn.Issuer,
+            ["audience"] = audience,
+            ["nameClaim"] = signOn.NameClaim,
+            ["rules"] = new JsonArray([.. signOn.Groups.Select(g => new JsonObject { ["claims"] = new JsonObject { [g.Claim] = g.Value }, ["user"] = NameOf(g) })]),
+        };
+        return new PublishedPeople(
+            [.. signOn.Groups.Select(NameOf).Distinct()],
+            [.. signOn.Groups.GroupBy(NameOf).SelectMany(GrantsOf)],
+            "base64:" + Convert.ToBase64String(Encoding.UTF8.GetBytes(new JsonObject { ["issuers"] = new JsonArray(issuer) }.ToJsonString())));
+
+        static string NameOf(EtcdUserGroup group) => ServiceUser.NameFrom(group.UserName, nameof(signOn));
+    }
+
+    private static IEnumerable<string> GrantsOf(IGrouping<string, EtcdUserGroup> user)
+    {
+        string[] write = [.. user.SelectMany(static g => g.ReadWrite.Concat(g.EditSettings.SelectMany(SettingsAreas))).Distinct()];
+        return user.SelectMany(static g => g.EditSettings.Count > 0 ? g.Read.Append("config-status/") : g.Read).Except(write)
+            .Select(prefix => ServiceUser.Grant(user.Key, EtcdPermissionType.Read, prefix))
+            .Concat(write.Select(prefix => ServiceUser.Grant(user.Key, EtcdPermissionType.ReadWrite, prefix)));
+    }
+
+    private static string[] SettingsAreas(string prefix)
+    {
+        string folder = prefix.EndsWith('/') ? prefix : prefix + "/";
+        int root = folder.IndexOf('/', StringComparison.Ordinal);
+        return [folder, folder.Insert(root, "@history"), folder.Insert(root, "@rollout")];
+    }
+}

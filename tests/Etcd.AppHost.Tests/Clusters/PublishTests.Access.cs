@@ -1,0 +1,67 @@
+using System.Text;
+using System.Text.Json.Nodes;
+
+namespace Etcd.AppHost.Tests.Clusters;
+
+/// <content>TLS from one CA, and the browser.</content>
+public sealed partial class PublishTests
+{
+    private const string BrowserUrl = "https://etcd.example";
+
+    private static EtcdSingleSignOn SignOn => new()
+    {
+        Issuer = "https://login.example",
+        ClientId = "browser",
+        Groups = { new() { UserName = "Editors", Value = "platform", Read = ["config/a/"], EditSettings = ["config/a"] } },
+    };
+
+    [Theory]
+    [InlineData(EtcdPlaintext.Preferred, "http", "http://0.0.0.0:2379,https://0.0.0.0:2379 --advertise-client-urls http://")]
+    [InlineData(EtcdPlaintext.Allowed, "https", "http://0.0.0.0:2379,https://0.0.0.0:2379 --advertise-client-urls http://")]
+    [InlineData(EtcdPlaintext.Refused, "https", "https://0.0.0.0:2379 --advertise-client-urls {etcd-0.bindings.client.url}")]
+    public async Task Members_serve_TLS_before_services_use_it_and_only_they_get_the_key(EtcdPlaintext plaintext, string scheme, string urls)
+    {
+        JsonNode all = JsonNode.Parse(await PublishAsync(b => b.AddEtcd("etcd").PublishWithTls(plaintext).WithTls().PublishAsEtcdServer("image")))!["resources"]!;
+
+        Assert.Contains($"--listen-client-urls {urls}", string.Join(' ', all["etcd-0"]!["args"]!.AsArray()), StringComparison.Ordinal);
+        Assert.Equal(scheme, (string?)all["etcd-0"]!["bindings"]!["client"]!["scheme"]);
+        Assert.Equal(scheme == "https", $"{all["etcd"]!["connectionString"]}".EndsWith(";CaData={etcd-ca-data.value}", StringComparison.Ordinal));
+        Assert.Equal("etcd-0", Assert.Single(all.AsObject(), static r => $"{r.Value}".Contains("{etcd-issuing-ca.value}", StringComparison.Ordinal)).Key);
+        Assert.DoesNotContain("certificates", $"{all}{string.Concat(Warnings)}", StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task The_browser_gets_no_password_and_members_get_its_people()
+    {
+        JsonNode all = JsonNode.Parse(await PublishAsync(static b => b.AddEtcd("etcd").PublishWithBrowser(BrowserUrl, SignOn, "browser:1")
+            .WithPassword(b.AddParameter("password", secret: true)).PublishAsEtcdServer("image").PublishWithTls()))!["resources"]!;
+
+        Assert.Equal("browser:1", (string?)all["etcd-browser"]!["image"]);
+        Assert.Equal("Endpoints={etcd-0.bindings.client.url};CaData={etcd-ca-data.value}", (string?)all["etcd-browser"]!["env"]!["ConnectionStrings__etcd"]);
+        Assert.DoesNotContain("password", $"{all["etcd-browser"]}", StringComparison.OrdinalIgnoreCase);
+        Assert.Equal(
+            "editors:read:config-status/,editors:readwrite:config/a/,editors:readwrite:config%40history/a/,editors:readwrite:config%40rollout/a/",
+            (string?)all["etcd-0"]!["args"]!.AsArray()[^1]);
+        Assert.Equal(
+            """{"issuers":[{"issuer":"https://login.example","audience":"browser","nameClaim":"email","rules":[{"claims":{"groups":"platform"},"user":"editors"}]}]}""",
+            Encoding.UTF8.GetString(Convert.FromBase64String($"{all["etcd-0"]!["env"]!["ETCD_AUTH_ISSUERS"]}"["base64:".Length..])));
+    }
+
+    [Fact]
+    public async Task A_setup_that_would_be_open_or_broken_is_not_published()
+    {
+        await RefusedAsync("need PublishAsEtcdServer", static b => b.AddEtcd("etcd").PublishWithTls());
+        await RefusedAsync("needs WithPassword", static b => b.AddEtcd("etcd").PublishAsEtcdServer("image").PublishWithBrowser(BrowserUrl, image: "b"));
+        await RefusedAsync("needs an image", static b => AddCluster(b, "compose").PublishWithBrowser(BrowserUrl));
+        await RefusedAsync("must be https", static b => AddCluster(b, "compose").PublishWithBrowser("http://etcd.example", image: "b"));
+        await RefusedAsync("both a service and a group", static b =>
+        {
+            IResourceBuilder<EtcdClusterResource> etcd = AddCluster(b, "compose").PublishWithBrowser(BrowserUrl, SignOn, "b");
+            b.AddContainer("editors", "editors").WithEtcdUser(etcd, ["a/"]);
+            return etcd;
+        });
+
+        async Task RefusedAsync(string error, Func<IDistributedApplicationBuilder, IResourceBuilder<EtcdClusterResource>> add) =>
+            Assert.Contains(error, (await Assert.ThrowsAnyAsync<Exception>(() => PublishAsync(add))).Message, StringComparison.Ordinal);
+    }
+}

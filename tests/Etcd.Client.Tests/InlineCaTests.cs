@@ -1,0 +1,35 @@
+using System.Text;
+using Etcd.TestKit.Certificates;
+
+namespace Etcd.Client.Tests;
+
+/// <summary>Goal: a connection string carries CAs, and a mistake in them fails before the first call.</summary>
+public sealed class InlineCaTests
+{
+    private static readonly Issued Ca = CertificateShapes.Ca(null);
+
+    [Fact]
+    public void Padded_CAs_need_no_quotes_beside_a_raw_password()
+    {
+        string data = string.Join(',', Enumerable.Range(0, 3).Select(static i => Encode(Ca.Pem + new string('\n', i))));
+
+        var options = EtcdClientOptions.Parse($"Endpoints=https://a:1;CaData={data};User=u;RawPassword=<p;x>");
+
+        Assert.Equal((data, "p;x"), (options.Tls!.CaData, options.Password));
+        Assert.Empty(options.FindProblems());
+    }
+
+    [Fact]
+    public void Mistakes_are_named()
+    {
+        Refused("https://a:1", "ca.pem", "not a PEM file in base64");
+        Refused("https://a:1", Encode(Ca.Pem)[..100], "no PEM certificate");
+        Refused("https://a:1", Encode(Ca.Pem + Ca.Key.ExportPkcs8PrivateKeyPem()), "has a private key");
+        Refused("a:1", Encode(Ca.Pem), "would not use TLS");
+
+        static void Refused(string endpoint, string data, string problem) =>
+            Assert.Contains(problem, Assert.Single(EtcdClientOptions.Parse($"Endpoints={endpoint};CaData={data}").FindProblems()), StringComparison.Ordinal);
+    }
+
+    private static string Encode(string pem) => Convert.ToBase64String(Encoding.ASCII.GetBytes(pem));
+}

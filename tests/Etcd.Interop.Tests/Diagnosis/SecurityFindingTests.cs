@@ -1,0 +1,87 @@
+using Etcd.Client;
+using Etcd.TestKit.Processes;
+
+namespace Etcd.Interop.Tests.Diagnosis;
+
+/// <summary>Goal: diagnose --security names what is exposed, and passes only a cluster that it has seen whole. Method: processes.</summary>
+[Collection(ClustersInTurn.Name)]
+[Trait("Category", "CI")]
+public sealed class SecurityFindingTests
+{
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    [Fact]
+    public async Task Findings_clear_as_a_cluster_moves_to_users_and_TLS()
+    {
+        MadeCa ca = await MadeCa.CreateAsync();
+        await using var cluster = new DiagnosedCluster(2, $"--issuing-ca={ca.WithKey}") { Credentials = [$"--cacert-data={ca.Public}"] };
+        string[] plain = [.. cluster.Members.Select(static m => m.Url)];
+        foreach ((DiagnosedMember member, string url) in cluster.Members.Zip(plain))
+        {
+            member.Scheme = "https";
+            await member.LaunchAsync($"--listen-client-urls={url},{member.Url}", $"--advertise-client-urls={url}");
+        }
+
+        // The other member is found by its plaintext URL.
+        cluster.Ask(0);
+        await ReviewAsync(cluster, "no-audit-log", "no-authentication", "no-backup", "plaintext-allowed");
+        await cluster.RunAsync("user", "add", "app:app");
+        await cluster.EnableAuthAsync("toor");
+        await cluster.RunAsync("put", "by", "an operator");
+        string[] rest = ["no-audit-log", "no-backup", "plaintext-allowed"];
+        Assert.EndsWith("without TLS.", (await ReviewAsync(cluster, rest)).Summary("plaintext-allowed"), StringComparison.Ordinal);
+
+        await using (var app = new EtcdClient($"Endpoints={plain[1]};User=app;Password=app;Timeout=100"))
+        await using (var root = new EtcdClient($"Endpoints={cluster[1].Url};CaData={ca.Public};User=root;Password=toor;Timeout=100"))
+        {
+            await app.Cluster.SyncEndpointsAsync(Cancel);
+            await root.Cluster.SyncEndpointsAsync(Cancel);
+            await root.Maintenance.GetStatusAsync(plain[1], cancellationToken: Cancel);
+            await root.Kv.PutAsync("by", "a service", cancellationToken: Cancel);
+            Report report = await ReviewAsync(cluster, [.. rest, "plaintext-clients", "root-in-use"]);
+            Assert.Equal("Clients are connected without TLS: app at 127.0.0.1.", report.Summary("plaintext-clients"));
+            Assert.EndsWith(": root at 127.0.0.1.", report.Summary("root-in-use"), StringComparison.Ordinal);
+        }
+
+        Assert.Matches(@"may return: app at 127\.0\.0\.1 \(until [^,]*$", (await ReviewAsync(cluster, rest)).Summary("plaintext-allowed"));
+
+        using var http = new HttpClient { DefaultRequestHeaders = { ConnectionClose = true } };
+        http.DefaultRequestHeaders.TryAddWithoutValidation("Authorization", (await PostAsync("auth/authenticate", """{"name":"root","password":"toor"}""")).Split('"')[^2]);
+        for (int i = 0; i < 20; i++)
+            await PostAsync("kv/range", """{"key":"eA=="}""");
+
+        await ReviewAsync(cluster, [.. rest, "root-in-use"]);
+
+        await Task.WhenAll(cluster.Members.Select(m => m.LaunchAsync("--audit-log=stdout", $"--archive={cluster.Folder.File("archive")}")));
+        Assert.Empty((await ReviewAsync(cluster)).Gaps);
+        cluster.Credentials = [cluster.Credentials[0], "--user=app:app"];
+        await ReviewAsync(cluster, "not-checked");
+
+        async Task<string> PostAsync(string path, string json)
+        {
+            using var body = new StringContent(json);
+            using HttpResponseMessage response = await http.PostAsync(new Uri($"{plain[0]}/v3/{path}"), body, Cancel);
+            return await response.EnsureSuccessStatusCode().Content.ReadAsStringAsync(Cancel);
+        }
+    }
+
+    [Fact]
+    [Needs("etcd")]
+    public async Task The_review_of_etcd_says_that_it_is_incomplete()
+    {
+        await using var cluster = new DiagnosedCluster(1);
+        cluster[0].Program = ServerProgram.Real;
+        await cluster.LaunchAsync();
+
+        await ReviewAsync(cluster, "no-audit-log", "no-authentication", "not-checked", "plaintext-allowed");
+    }
+
+    private static async Task<Report> ReviewAsync(DiagnosedCluster cluster, params string[] codes)
+    {
+        Report report = null!;
+        await UntilAsync(
+            async () => (report = await cluster.DiagnoseAsync("5s", "--security")).Codes.SequenceEqual(codes), string.Join(", ", codes), () => $"{report}\n{cluster[0].Log}");
+        Assert.Equal(codes.Length == 0 ? 0 : 1, report.ExitCode);
+        return report;
+    }
+}

@@ -1,0 +1,120 @@
+using System.Net.Security;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using Etcd.Server.Hosting.Flags;
+using Etcd.Server.Tls;
+using Etcd.Server.Tls.Trust;
+using Etcd.TestKit.Certificates;
+using Etcd.TestKit.Processes;
+using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Time.Testing;
+
+namespace Etcd.Server.Tests.Tls;
+
+/// <summary>Goal: a member always has a valid certificate from its issuing CA, and it is good for nothing but serving.</summary>
+public sealed class IssuingCaTests : IDisposable
+{
+    private readonly TempFolder _folder = new();
+    private readonly FakeTimeProvider _clock = new(DateTimeOffset.UtcNow);
+    private readonly Issued _ca = CertificateShapes.Ca(null);
+
+    public void Dispose() => _folder.Dispose();
+
+    [Theory]
+    [InlineData("etcd-0.etcd", true)]
+    [InlineData("a.balancer", true)]
+    [InlineData("192.0.2.7", true)]
+    [InlineData("localhost", true)]
+    [InlineData("::1", true)]
+    [InlineData("0.0.0.0", false)]
+    [InlineData(null, false)]
+    public void The_certificate_is_valid_for_the_members_hosts_and_not_for_a_client(string? host, bool isValid)
+    {
+        IssuingCa issuer = Issuer(
+            Write(_ca), "--listen-client-urls=https://0.0.0.0:1", "--advertise-client-urls=https://etcd-0.etcd:1", "--issued-cert-hosts=*.balancer,192.0.2.7");
+
+        Assert.Equal(isValid, Trusts(_ca.Certificate, issuer.Current(), host));
+    }
+
+    [Fact]
+    public void An_RSA_CA_with_a_key_file_and_an_intermediate_CA_issue()
+    {
+        using var key = RSA.Create(2048);
+        var request = new CertificateRequest("CN=helm", key, HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1);
+        request.CertificateExtensions.Add(X509BasicConstraintsExtension.CreateForCertificateAuthority());
+        using X509Certificate2 rsa = request.CreateSelfSigned(_clock.GetUtcNow(), _clock.GetUtcNow().AddDays(1));
+        IssuingCa issuer = Issuer(
+            $"--issuing-ca-file={_folder.Write("crt", rsa.ExportCertificatePem())}", $"--issuing-ca-key-file={_folder.Write("key", key.ExportRSAPrivateKeyPem())}");
+
+        Assert.True(Trusts(rsa, issuer.Current()));
+        Assert.True(Trusts(_ca.Certificate, Issuer(Write(CertificateShapes.Ca(_ca))).Current()));
+    }
+
+    [Theory]
+    [InlineData(29, false)]
+    [InlineData(30, true)]
+    [InlineData(400, true)]
+    [InlineData(-2, true)]
+    public void The_certificate_is_renewed_with_margins_for_skewed_clocks(int days, bool isRenewed)
+    {
+        IssuingCa issuer = Issuer(Write(_ca));
+        X509Certificate2 first = issuer.Current().TargetCertificate;
+
+        _clock.AdjustTime(_clock.GetUtcNow().AddDays(days));
+
+        X509Certificate2 now = issuer.Current().TargetCertificate;
+        Assert.Equal(isRenewed, now.GetPublicKeyString() != first.GetPublicKeyString());
+        Assert.InRange<DateTimeOffset>(_clock.GetUtcNow(), now.NotBefore.AddHours(22), now.NotAfter.AddDays(-59));
+    }
+
+    [Theory]
+    [InlineData("not a CA")]
+    [InlineData("has expired")]
+    [InlineData("does not match")]
+    [InlineData("must not be in --trusted-ca-file")]
+    public void An_unusable_CA_fails_a_start_but_only_alerts_on_a_running_member(string cause)
+    {
+        Issued forClients = CertificateShapes.Ca(null);
+        string[] flags = [Write(_ca), $"--trusted-ca-file={_folder.Write("clients", forClients.Pem)}"];
+        IssuingCa running = Issuer(flags);
+        SslStreamCertificateContext before = running.Current();
+        var expiry = new CertificateExpiry(Parse(flags));
+        Assert.Contains(("issuing-ca-file", (double)new DateTimeOffset(_ca.Certificate.NotAfter).ToUnixTimeSeconds()), expiry.Read());
+
+        Write(cause switch
+        {
+            "not a CA" => CertificateShapes.Leaf(_ca),
+            "has expired" => Issued.By(null, [X509BasicConstraintsExtension.CreateForCertificateAuthority()], fromDays: -3),
+            "does not match" => _ca with { Key = forClients.Key },
+            _ => forClients,
+        });
+
+        Assert.Contains(cause, Assert.Throws<CryptographicException>(() => Issuer(flags).Current()).Message, StringComparison.Ordinal);
+        Assert.Same(before, running.Current());
+        Assert.Contains(("issuing-ca-file", 0.0), expiry.Read());
+    }
+
+    [Theory]
+    [InlineData("--issuing-ca=x --auto-tls", "mutually exclusive")]
+    [InlineData("--issuing-ca=x --issuing-ca-file=x", "mutually exclusive")]
+    [InlineData("--issuing-ca-key-file=x", "needs --issuing-ca-file")]
+    [InlineData("--issued-cert-hosts=a", "needs --issuing-ca")]
+    [InlineData("--issuing-ca=x --issued-cert-hosts=a:2379", "without a scheme or port")]
+    public void Conflicting_flags_are_refused(string flags, string error) =>
+        Assert.Contains(error, Assert.Throws<FlagException>(() => Parse(flags.Split(' '))).Message, StringComparison.Ordinal);
+
+    private static ServerOptions Parse(string[] flags) => ServerFlags.Parse(flags, new Dictionary<string, string>()).Options;
+
+    private static bool Trusts(X509Certificate2 authority, SslStreamCertificateContext shown, string? host = "localhost")
+    {
+        var anchors = new TrustAnchors([authority]);
+        using var chain = new X509Chain { ChainPolicy = anchors.NewPolicy() };
+        chain.ChainPolicy.ExtraStore.AddRange(shown.IntermediateCertificates.ToArray());
+        chain.Build(shown.TargetCertificate);
+        return anchors.Verify(shown.TargetCertificate, chain, host) is null;
+    }
+
+    private IssuingCa Issuer(params string[] flags) => new(Parse(flags), _clock, NullLogger.Instance);
+
+    private string Write(Issued ca) => $"--issuing-ca-file={_folder.Write("ca", ca.Pem + ca.Key.ExportPkcs8PrivateKeyPem())}";
+}
