@@ -13,7 +13,7 @@ public sealed class CaRotationTests
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     [Fact]
-    [Needs("etcdctl")]
+    [Needs("etcd")]
     public async Task A_lock_and_a_watch_last_through_a_rotation_of_the_CA()
     {
         (MadeCa old, MadeCa next) = (await MadeCa.CreateAsync(), await MadeCa.CreateAsync());

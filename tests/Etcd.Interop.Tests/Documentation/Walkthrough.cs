@@ -127,7 +127,7 @@ internal sealed partial class Walkthrough(string page) : IAsyncDisposable
             // It saves a backup in its working directory.
             ["etcdctl", "restore", ..] =>
                 CapturedProcess.RunAsync(CtlProgram.Own.Executable, arguments, CtlProgram.Patient, folder: Folder.Path, cancellation: Token),
-            ["etcdctl", ..] => CtlProgram.Own.RunAsync(arguments, input, Token),
+            ["etcdctl", ..] => CtlProgram.Own.RunAsync(arguments, input, Token, _variables),
             ["etcdutl", ..] => CtlProgram.Own.RunUtlAsync(arguments, Token),
             ["curl", ..] => CapturedProcess.RunAsync("curl", ["--fail-with-body", "--noproxy", "*", .. arguments], cancellation: Token),
             _ => throw new NotSupportedException($"{page}: cannot run {words[0]}"),
