@@ -13,6 +13,7 @@ internal sealed class EndpointPool : IDisposable
     private readonly TimeProvider _time;
     private readonly HangDetector _hangs;
     private readonly bool _sendsProbes;
+    private readonly bool _expectsTls;
     private readonly Lock _gate = new();
     private Endpoint[] _endpoints;
     private uint _turn;
@@ -25,6 +26,8 @@ internal sealed class EndpointPool : IDisposable
         _hangs = new HangDetector(this, options, log);
         _sendsProbes = options.HangTimeout != Timeout.InfiniteTimeSpan;
         _endpoints = [.. options.Endpoints.Distinct(StringComparer.Ordinal).Select(Create)];
+        // Without CaData, TLS may end at a proxy in front of plaintext members.
+        _expectsTls = options.Tls?.CaData is not null && _endpoints.All(static endpoint => endpoint.Address.IsTls);
         _turn = (uint)_time.Random.Next(_endpoints.Length);
     }
 
@@ -71,7 +74,7 @@ internal sealed class EndpointPool : IDisposable
 
         // A member that serves both protocols on one port advertises the plaintext one.
         string secure = address.Replace("http://", "https://", StringComparison.Ordinal);
-        return secure != address && Addresses().Contains(secure) ? EnterAt(secure) : Create(address);
+        return secure != address && (_expectsTls || Addresses().Contains(secure)) ? EnterAt(secure) : Create(address);
     }
 
     /// <summary>Replaces the endpoints. Calls that are running at removed ones continue to their end.</summary>

@@ -20,7 +20,7 @@ internal sealed class CertificateExpiry
         AddTrusted("trusted-ca-file", options.TrustedCaFile);
         AddTrusted("peer-trusted-ca-file", options.PeerTrustedCaFile);
         if (files.Issuer(options) is { } issuer)
-            _files.Add((options.IssuingCa is null ? "issuing-ca-file" : "issuing-ca", () => [issuer.Read()]));
+            _files.Add((options.IssuingCa is null ? "issuing-ca-file" : "issuing-ca", issuer.Read));
 
         void AddOwn(string flag, string certFile, string keyFile)
         {

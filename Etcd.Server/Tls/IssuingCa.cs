@@ -13,6 +13,9 @@ namespace Etcd.Server.Tls;
 /// </summary>
 internal sealed class IssuingCa
 {
+    private const string SharedTrust =
+        "the issuing CA and those above it must not be in --trusted-ca-file or --peer-trusted-ca-file, unless its extended key usage excludes clients";
+
     private static readonly TimeSpan Lifetime = TimeSpan.FromDays(90);
     private static readonly TimeSpan RenewalAge = TimeSpan.FromDays(30);
     private static readonly TimeSpan ClockSkewMax = TimeSpan.FromDays(1);
@@ -23,6 +26,7 @@ internal sealed class IssuingCa
     private readonly ILogger _log;
     private readonly MemberCertificate _own;
     private readonly Reloaded<Authority> _authority;
+    private bool _hasLoaded;
 
     /// <summary>Does not read the files yet.</summary>
     public IssuingCa(ServerOptions options, TimeProvider clock, ILogger log)
@@ -37,8 +41,9 @@ internal sealed class IssuingCa
             : new(options.IssuingCaKeyFile is "" ? [file] : [file, options.IssuingCaKeyFile], pem => Load(file, pem), e => TlsLog.NotReloaded(log, file, e.Message));
     }
 
-    /// <summary>The CA's certificate. Throws if its files are unusable.</summary>
-    public X509Certificate2 Read() => _authority.Read().Signer;
+    /// <summary>The CA's certificate and those above it. Throws if its files are unusable, or if a trusted CA file has come to include it.</summary>
+    public X509Certificate2Collection Read() =>
+        _authority.Read().Chain is var chain && VouchesForCallers(chain) ? throw new CryptographicException(SharedTrust) : chain;
 
     /// <summary>The certificate to present. While the CA's files are unusable, the previous CA issues it. Throws if there is none.</summary>
     public SslStreamCertificateContext Current()
@@ -49,7 +54,7 @@ internal sealed class IssuingCa
             // A negative age means that the clock was ahead when the certificate was issued.
             TimeSpan age = _clock.GetUtcNow() - authority.Issued.At;
             if (age >= RenewalAge || age < TimeSpan.Zero)
-                authority.Issued = Issue(authority.Signer, authority.Chain);
+                authority.Issued = Issue(authority.Chain);
 
             return authority.Issued.Certificate;
         }
@@ -58,33 +63,44 @@ internal sealed class IssuingCa
     private Authority Load(string name, string[] pem)
     {
         X509Certificate2 signer = PemFiles.WithKey(name, pem[0], pem[^1]);
-        if (FindProblem(signer) is { } problem)
+        X509Certificate2Collection chain = [signer];
+        X509Certificate2Collection all = PemFiles.Certificates(name, pem[0]);
+        while (all.FirstOrDefault(c => ChainRules.NamesIssuer(chain[^1], c) && !ChainRules.NamesIssuer(chain[^1], chain[^1]) && !chain.Contains(c)) is { } above)
+            chain.Add(above);
+
+        if (FindProblem(chain) is { } problem)
             throw new CryptographicException($"{name}: {problem}");
 
-        X509Certificate2Collection chain = PemFiles.Certificates(name, pem[0]);
-        return new Authority(signer, chain) { Issued = Issue(signer, chain) };
+        _hasLoaded = true;
+        return new Authority(chain) { Issued = Issue(chain) };
     }
 
-    // A CA that is not valid yet is accepted: the clock of the machine that made it may be ahead.
-    private string? FindProblem(X509Certificate2 signer) =>
-        !ChainRules.CanIssue(signer) ? "the first certificate is not a CA"
-        : signer.NotAfter < _clock.GetUtcNow() ? "the CA has expired"
-        : IsIn(_options.TrustedCaFile, signer) || IsIn(_options.PeerTrustedCaFile, signer)
-            ? "the issuing CA must not be in --trusted-ca-file or --peer-trusted-ca-file; use another CA for clients and peers"
-        : null;
-
-    private bool IsIn(string caFile, X509Certificate2 signer) =>
-        TlsFiles.Of(_options).Anchors(caFile).Current.Named.Any(trusted => trusted.GetPublicKeyString() == signer.GetPublicKeyString());
-
-    private (SslStreamCertificateContext, DateTimeOffset) Issue(X509Certificate2 signer, X509Certificate2Collection chain)
+    private string? FindProblem(X509Certificate2Collection chain)
     {
         DateTimeOffset now = _clock.GetUtcNow();
-        SslStreamCertificateContext issued = _own.Issue(signer, chain, now - ClockSkewMax, now + Lifetime);
-        TlsLog.CertificateIssued(_log, signer.Subject, _own.Hosts);
+        return !ChainRules.CanIssue(chain[0]) ? "the first certificate is not a CA"
+            : chain.Any(c => c.NotAfter < now) ? "the CA has expired"
+            // A start does not depend on the clock of the machine that made the CA. A running member can wait, with the previous one.
+            : _hasLoaded && chain.Any(c => c.NotBefore > now) ? "the CA is not valid yet"
+            : !chain.All(new ChainRules(IsServer: true, now.UtcDateTime).AllowsUsage) ? "the CA's extended key usage excludes servers"
+            : VouchesForCallers(chain) ? SharedTrust
+            : null;
+    }
+
+    private bool VouchesForCallers(X509Certificate2Collection chain) => new ChainRules(IsServer: false, default).AllowsUsage(chain[0])
+        && ((string[])[_options.TrustedCaFile, _options.PeerTrustedCaFile]).SelectMany(file => TlsFiles.Of(_options).Anchors(file).Current.Named)
+            .Any(trusted => chain.Any(c => c.GetPublicKeyString() == trusted.GetPublicKeyString()
+                || (ChainRules.NamesIssuer(c, trusted) && !ChainRules.NamesIssuer(c, c))));
+
+    private (SslStreamCertificateContext, DateTimeOffset) Issue(X509Certificate2Collection chain)
+    {
+        DateTimeOffset now = _clock.GetUtcNow();
+        SslStreamCertificateContext issued = _own.Issue(chain[0], chain, now - ClockSkewMax, now + Lifetime);
+        TlsLog.CertificateIssued(_log, chain[0].Subject, _own.Hosts);
         return (issued, now);
     }
 
-    private sealed record Authority(X509Certificate2 Signer, X509Certificate2Collection Chain)
+    private sealed record Authority(X509Certificate2Collection Chain)
     {
         public required (SslStreamCertificateContext Certificate, DateTimeOffset At) Issued { get; set; }
     }

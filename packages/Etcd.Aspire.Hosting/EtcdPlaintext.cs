@@ -1,8 +1,8 @@
 namespace Aspire.Hosting;
 
 /// <summary>
-/// Whether a cluster with TLS still serves plaintext. Move a deployed one through <see cref="Preferred"/> and <see cref="Allowed"/>, one
-/// deployment each.
+/// Whether a cluster with TLS still serves plaintext. Move one that has plaintext clients through <see cref="Preferred"/> and
+/// <see cref="Allowed"/>, one deployment each.
 /// </summary>
 public enum EtcdPlaintext
 {

@@ -50,6 +50,6 @@ internal sealed record ChainRules(bool IsServer, DateTime Now)
     private static bool HasWeakSignature(X509Certificate2 certificate) => certificate.SignatureAlgorithm.Value
         is "1.2.840.113549.1.1.4" or "1.2.840.113549.1.1.5" or "1.3.14.3.2.29" or "1.2.840.10040.4.3" or "1.2.840.10045.4.1";
 
-    private bool AllowsUsage(X509Certificate2 certificate) => certificate.Extensions.OfType<X509EnhancedKeyUsageExtension>()
+    public bool AllowsUsage(X509Certificate2 certificate) => certificate.Extensions.OfType<X509EnhancedKeyUsageExtension>()
         .All(e => e.EnhancedKeyUsages.Cast<Oid>().Any(usage => usage.Value == AnyUsage || usage.Value == (IsServer ? ServerUsage : ClientUsage)));
 }

@@ -68,6 +68,12 @@ internal static partial class PublishWarnings
 
         if (cluster.PublishedTls is { Plaintext: not EtcdPlaintext.Refused })
             yield return "Members still serve plaintext. Refuse it once 'etcdctl diagnose --security' lists no such clients.";
+
+        if (cluster is { HasTls: true, PublishedTls.Plaintext: not EtcdPlaintext.Refused })
+            yield return "If the cluster is deployed with WithTls, this opens it to PLAINTEXT. Call PublishWithTls without an argument.";
+
+        if (cluster is { PublishesBrowser: true, HasTls: false, PublishedTls: null })
+            yield return "The browser sends people's passwords and tokens to the members in plaintext. Call PublishWithTls.";
     }
 
     private static IEnumerable<string> AnyImage(EtcdClusterResource cluster)

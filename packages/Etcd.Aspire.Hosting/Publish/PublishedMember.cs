@@ -37,7 +37,7 @@ internal static partial class PublishedMember
     public static async Task CompleteAsync(IResourceBuilder<EtcdMemberResource> member)
     {
         EtcdClusterResource cluster = member.Resource.Parent;
-        if (FindConflict(cluster) is { } conflict)
+        if ((FindConflict(cluster) ?? cluster.PublishedTls?.FindProblem(member.ApplicationBuilder)) is { } conflict)
             throw new DistributedApplicationException($"{cluster.Name}: {conflict}");
 
         if (cluster.PublishedServer is { } server)

@@ -8,14 +8,15 @@ internal static class RequiredSecret
 {
     public static ParameterResource Create(IDistributedApplicationBuilder builder, string name, string? advice = null)
     {
-        // Aspire accepts both spellings, because shells allow no hyphens in a variable's name. The variable wins over what this machine has saved.
-        string plain = name.Replace('-', '_');
         advice ??= "Every deployment needs the same value. For a new one, generate it with 'openssl rand -hex 32' and store it with "
             + "your pipeline's secrets. For an existing one, copy it from a member's environment.";
         return new ParameterResource(name, _ => Read(), secret: true) { Description = advice };
 
-        string Read() => (builder.Configuration[$"Parameters:{plain}"] ?? builder.Configuration[$"Parameters:{name}"]) is { Length: > 0 } value
-            ? value
-            : throw new MissingParameterValueException($"The secret '{name}' has no value: set the variable Parameters__{plain}. {advice}");
+        string Read() => Find(builder, name) ?? throw new MissingParameterValueException(
+            $"The secret '{name}' has no value: set the variable Parameters__{name.Replace('-', '_')}. {advice}");
     }
+
+    // Aspire accepts both spellings, because shells allow no hyphens in a variable's name. The variable wins over what this machine has saved.
+    public static string? Find(IDistributedApplicationBuilder builder, string name) =>
+        (builder.Configuration[$"Parameters:{name.Replace('-', '_')}"] ?? builder.Configuration[$"Parameters:{name}"]) is { Length: > 0 } value ? value : null;
 }

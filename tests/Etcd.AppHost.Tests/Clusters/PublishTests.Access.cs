@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Json.Nodes;
+using Etcd.TestKit.Certificates;
 
 namespace Etcd.AppHost.Tests.Clusters;
 
@@ -60,6 +61,20 @@ public sealed partial class PublishTests
             b.AddContainer("editors", "editors").WithEtcdUser(etcd, ["a/"]);
             return etcd;
         });
+
+        Issued ca = CertificateShapes.Ca(null);
+        (string withKey, string other) = (ca.Pem + ca.Key.ExportPkcs8PrivateKeyPem(), CertificateShapes.Ca(null).Pem);
+        await RefusedAsync("has a private key", b => WithCa(b, ca.Pem, withKey));
+        await RefusedAsync("private key does not match", b => WithCa(b, ca.Pem, ca.Pem));
+        await RefusedAsync("lacks the CA", b => WithCa(b, withKey, other));
+        await PublishAsync(b => WithCa(b, withKey, other + ca.Pem));
+
+        static IResourceBuilder<EtcdClusterResource> WithCa(IDistributedApplicationBuilder builder, string issuing, string trusted)
+        {
+            builder.Configuration["Parameters:etcd_issuing_ca"] = Convert.ToBase64String(Encoding.ASCII.GetBytes(issuing));
+            builder.Configuration["Parameters:etcd_ca_data"] = Convert.ToBase64String(Encoding.ASCII.GetBytes(trusted));
+            return AddCluster(builder, "compose").PublishWithTls();
+        }
 
         async Task RefusedAsync(string error, Func<IDistributedApplicationBuilder, IResourceBuilder<EtcdClusterResource>> add) =>
             Assert.Contains(error, (await Assert.ThrowsAnyAsync<Exception>(() => PublishAsync(add))).Message, StringComparison.Ordinal);

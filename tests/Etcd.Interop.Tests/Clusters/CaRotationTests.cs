@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using Etcd.Client;
 using Etcd.Interop.Tests.Comparison;
 using Etcd.Interop.Tests.Diagnosis;
@@ -46,6 +47,10 @@ public sealed class CaRotationTests
             await WriteAndSeeAsync($"step/{member.Place.Name}");
         }
 
+        string lease = (await cluster.RunAsync("lease", "list")).Trim().Split('\n')[^1];
+        long left = long.MaxValue;
+        await UntilAsync(
+            async () => left < (left = (long)JsonNode.Parse(await cluster.RunAsync("lease", "timetolive", lease, "-w", "json"))!["ttl"]!), "a renewal");
         Assert.False(held.IsLost);
         string[] stock = [$"--endpoints={endpoints}", $"--cacert={cluster.Folder.Write("ca.pem", MadeCa.Pem(next.Public))}", "get", $"{held.Key}"];
         Assert.StartsWith($"{held.Key}", (await CtlProgram.Original.RunAsync(stock, "", Cancel, CtlProgram.Patient)).Stdout, StringComparison.Ordinal);

@@ -36,7 +36,7 @@ public sealed class SecurityFindingTests
         {
             await app.Cluster.SyncEndpointsAsync(Cancel);
             await root.Cluster.SyncEndpointsAsync(Cancel);
-            await root.Maintenance.GetStatusAsync(plain[1], cancellationToken: Cancel);
+            await root.Maintenance.GetStatusAsync(plain[0], cancellationToken: Cancel);
             await root.Kv.PutAsync("by", "a service", cancellationToken: Cancel);
             Report report = await ReviewAsync(cluster, [.. rest, "plaintext-clients", "root-in-use"]);
             Assert.Equal("Clients are connected without TLS: app at 127.0.0.1.", report.Summary("plaintext-clients"));

@@ -71,6 +71,8 @@ public sealed class IssuingCaTests : IDisposable
     [InlineData("not a CA")]
     [InlineData("has expired")]
     [InlineData("does not match")]
+    [InlineData("excludes servers")]
+    [InlineData("those above it")]
     [InlineData("must not be in --trusted-ca-file")]
     public void An_unusable_CA_fails_a_start_but_only_alerts_on_a_running_member(string cause)
     {
@@ -86,12 +88,27 @@ public sealed class IssuingCaTests : IDisposable
             "not a CA" => CertificateShapes.Leaf(_ca),
             "has expired" => Issued.By(null, [X509BasicConstraintsExtension.CreateForCertificateAuthority()], fromDays: -3),
             "does not match" => _ca with { Key = forClients.Key },
+            "excludes servers" => CertificateShapes.Ca(null, new X509EnhancedKeyUsageExtension([new Oid("1.3.6.1.5.5.7.3.2")], critical: false)),
+            "those above it" => CertificateShapes.Ca(forClients),
             _ => forClients,
         });
 
         Assert.Contains(cause, Assert.Throws<CryptographicException>(() => Issuer(flags).Current()).Message, StringComparison.Ordinal);
         Assert.Same(before, running.Current());
         Assert.Contains(("issuing-ca-file", 0.0), expiry.Read());
+    }
+
+    [Fact]
+    public void A_CA_from_the_future_blocks_no_start_and_replaces_another_only_once_it_is_valid()
+    {
+        IssuingCa running = Issuer(Write(_ca));
+        SslStreamCertificateContext before = running.Current();
+        var next = Issued.By(null, [X509BasicConstraintsExtension.CreateForCertificateAuthority()], fromDays: 1);
+
+        Assert.Equal(next.Certificate.Subject, Issuer(Write(next)).Current().TargetCertificate.Issuer);
+        Assert.Same(before, running.Current());
+        _clock.Advance(TimeSpan.FromDays(2));
+        Assert.Equal(next.Certificate.Subject, running.Current().TargetCertificate.Issuer);
     }
 
     [Theory]

@@ -34,13 +34,15 @@ internal static class SecurityRules
                 "Use a join secret or peer certificates: docs/bootstrap.md#protect-the-peer-port");
         }
 
-        if (Clients(facts, static s => s.RootClients, static (open, closed) => open > 0 || closed >= ServiceConnectionsMin) is { } roots)
+        // Over all addresses, because a job may have another one each time.
+        bool isFrequent = facts.Running.Sum(static e => e.Security?.RootClients.Sum(static c => c.Closed)) >= ServiceConnectionsMin;
+        if (Clients(facts, static s => s.RootClients, open => open > 0 || isFrequent) is { } roots)
             yield return Finding.Warning("root-in-use", $"Clients use keys with the role root: {roots}.", "Give each service its own user: docs/services.md");
     }
 
     private static IEnumerable<Finding> OfPlaintext(ClusterFacts facts)
     {
-        if (Clients(facts, static s => s.PlaintextClients, static (open, _) => open > 0) is { } connected)
+        if (Clients(facts, static s => s.PlaintextClients, static open => open > 0) is { } connected)
         {
             yield return Finding.Warning(
                 "plaintext-clients", $"Clients are connected without TLS: {connected}.", "Give them https endpoints and the CA: docs/tls.md#move-to-tls");
@@ -48,7 +50,7 @@ internal static class SecurityRules
 
         if (Members(facts, e => e.Security?.AllowsPlaintext ?? UrlsOf(e).Any(static url => url.StartsWith("http://", StringComparison.Ordinal))) is { } members)
         {
-            string? earlier = Clients(facts, static s => s.PlaintextClients, static (open, _) => open == 0);
+            string? earlier = Clients(facts, static s => s.PlaintextClients, static open => open == 0);
             yield return Finding.Warning(
                 "plaintext-allowed",
                 $"Clients may connect to {members} without TLS.{(earlier is null ? "" : $" These did, and may return: {earlier}.")}",
@@ -89,15 +91,15 @@ internal static class SecurityRules
     private static string? Members(ClusterFacts facts, Func<EndpointFacts, bool> matches) =>
         string.Join(", ", facts.Running.Where(matches).Select(facts.NameOf).Order(StringComparer.Ordinal)) is { Length: > 0 } names ? names : null;
 
-    /// <summary>The clients whose open and closed connections, summed over the members, match; null for none.</summary>
-    private static string? Clients(ClusterFacts facts, Func<SecurityResponse, IEnumerable<ExposedClient>> list, Func<long, long, bool> matches)
+    /// <summary>The clients whose open connections, summed over the members, match; null for none.</summary>
+    private static string? Clients(ClusterFacts facts, Func<SecurityResponse, IEnumerable<ExposedClient>> list, Func<long, bool> matches)
     {
         string[] clients =
         [
             .. from client in facts.Running.Select(static e => e.Security).OfType<SecurityResponse>().SelectMany(list)
                group client by client.User.Length > 0 ? $"{client.User} at {client.Address}" : client.Address into same
                let open = same.Sum(static c => c.Open)
-               where matches(open, same.Sum(static c => c.Closed))
+               where matches(open)
                let last = DateTimeOffset.FromUnixTimeSeconds(same.Max(static c => c.LastClosed))
                orderby open descending, last descending
                select open > 0 ? same.Key : $"{same.Key} (until {last.ToString("u", CultureInfo.InvariantCulture)})",
