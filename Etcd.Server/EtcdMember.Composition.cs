@@ -1,6 +1,7 @@
 using Etcd.Server.Admission;
 using Etcd.Server.Admission.Estimates;
 using Etcd.Server.Api.Authentication;
+using Etcd.Server.Api.Issuers;
 using Etcd.Server.Api.Metrics;
 using Etcd.Server.Api.Provisioning;
 using Etcd.Server.Apply;
@@ -206,7 +207,7 @@ internal sealed partial class EtcdMember
         if (damage is not null)
             Store.ReportDamage(damage);
 
-        _auth = new CallerAuth(auth, this, this, AuthSettings.Callers(_options, _log), _log);
+        _auth = new CallerAuth(auth, this, this, AuthSettings.Callers(_options, _log), _log) { Issuers = OpenIssuers() };
         _managedUsers = _options.ManagedUsers is { } users ? new ManagedUsers(_options.Name, users, _auth, _log) : null;
         _replacement = new MemberReplacement(_node, _cluster, _changes, _peers, _starts, recovered.Log.HardState.Commit)
         {
@@ -238,6 +239,16 @@ internal sealed partial class EtcdMember
         _meter = new MemberMeter(MemberId, new MemberFigures(Api).All, _metrics.Grpc);
         // Only recovery needs the entries. Keeping them would hold the whole log in memory.
         _recovered = recovered with { Log = recovered.Log with { Entries = [] } };
+    }
+
+    private ExternalTokens? OpenIssuers()
+    {
+        if (_options.InitialIssuers is not { } issuers)
+            return null;
+
+        var folder = new FolderFiles(_host.Files, _settings.Folders.Member, !_options.UnsafeNoFsync);
+        var parts = new IssuerParts(folder, _metrics.IssuerFailures, _metrics.SignInFailures, _clock, _log, _stopping.Token);
+        return new ExternalTokens(_options.AuthIssuers, issuers, _settings.Memory.QueueBytes / 2, parts);
     }
 
     /// <summary>Names the first starts that are announced to nobody. They too begin a new history, usually under the old IDs.</summary>

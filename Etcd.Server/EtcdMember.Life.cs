@@ -35,6 +35,7 @@ internal sealed partial class EtcdMember
         _ = new ReplacedMember(MemberId, _node, _cluster, _peers.Calls, _starts, _settings.RequestTimeout, _clock, _log)
             .VoteAgainAsync(_stopping.Token);
         _monitoring = _versions.RunAsync(_stopping.Token);
+        _followingIssuers = _auth.Issuers?.RunAsync() ?? Task.CompletedTask;
         _upkeep.Start(_stopping.Token);
         _restores.Start();
     }
@@ -99,6 +100,7 @@ internal sealed partial class EtcdMember
         Fail(_started);
         Fail(_serving);
         await _monitoring;
+        await _followingIssuers;
         await _upkeep.EndedAsync();
         await FinishArchiveAsync();
         await _prepared.StopAsync();

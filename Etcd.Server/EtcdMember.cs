@@ -96,6 +96,7 @@ internal sealed partial class EtcdMember : IMemberStatus, IReads, IWatchesAndLea
     private readonly TaskCompletionSource _removed = TaskSource.New();
     private readonly CancellationTokenSource _stopping = new();
     private Task _monitoring = Task.CompletedTask;
+    private Task _followingIssuers = Task.CompletedTask;
     private int _ticksToAdvance;
     private uint _ticks;
     private int _peersReached;

@@ -239,4 +239,7 @@ public enum EtcdErrorId
 
     /// <summary>The member is stalled and refused the call without running it. Another member may serve it.</summary>
     MemberStalled,
+
+    /// <summary>The member lacks the key for the call's token, and cannot reach its issuer. The call did not run, and another member may serve it.</summary>
+    IssuerUnavailable,
 }

@@ -260,6 +260,9 @@ public static class EtcdErrors
     /// <summary>The member is stalled and refused the call without running it. Another member may serve it.</summary>
     public static readonly EtcdError MemberStalled = Add(new(EtcdErrorId.MemberStalled, StatusCode.Unavailable, "etcdserver: member is stalled"));
 
+    /// <summary>The member lacks the key for the call's token, and cannot reach its issuer. The call did not run, and another member may serve it.</summary>
+    public static readonly EtcdError IssuerUnavailable = Add(new(EtcdErrorId.IssuerUnavailable, StatusCode.Unavailable, "etcdserver: signing keys of the token issuer are unavailable"));
+
     // Must stay below the members, which fill the table.
     private static readonly FrozenDictionary<string, EtcdError> ByText =
         Table.ToFrozenDictionary(error => error.Text, StringComparer.Ordinal);

@@ -146,14 +146,14 @@ internal sealed partial class AdmissionControl
             CountWatchers(call, call.HasEnded ? 0 : -1);
     }
 
-    /// <summary>Counts a connection for the user whom one of its calls has named, instead of its address.</summary>
+    /// <summary>Counts a connection, or a Watch call without watchers, for the user whom a token has named, instead of its address.</summary>
     public void Assign(Reservation connection, Caller user)
     {
         Slots slots = connection.Slots;
         bool isExcess;
         lock (_gate)
         {
-            if (connection.HasEnded || connection.Caller is { IsUser: true })
+            if (connection.HasEnded || connection.Watchers > 0 || connection.Caller is { IsUser: true })
                 return;
 
             Count(connection, -1);

@@ -10,4 +10,7 @@ internal readonly record struct AuthInfo(string Username, ulong Revision)
 {
     /// <summary>An anonymous caller.</summary>
     public static AuthInfo Anonymous => new("", 0);
+
+    /// <summary>The token that names the user, if it is an issuer's.</summary>
+    public ExternalIdentity? External { get; init; }
 }

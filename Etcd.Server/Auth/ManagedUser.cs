@@ -8,6 +8,9 @@ internal sealed record ManagedUser(string Name, Secret Password, IReadOnlyList<K
     /// <summary>Precedes the user's name in that of its role, and so marks the user as managed.</summary>
     public const string RolePrefix = "managed:";
 
+    /// <summary>The password of a user in --managed-token-users. No sign-in matches it.</summary>
+    public static readonly Secret NoPassword = new("");
+
     public string Role => RolePrefix + Name;
 
     /// <summary>The password that is being replaced; never equal to <see cref="Password"/>.</summary>

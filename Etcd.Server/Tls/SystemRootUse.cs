@@ -14,6 +14,7 @@ internal static class SystemRootUse
             || (options.PeerCertFile.Length > 0 && options.PeerTrustedCaFile.Length == 0)
             || (options.Discovery.Endpoints.Count > 0 && options.Discovery.CaFile.Length == 0)
             || options.Archive.IsS3
+            || options.AuthIssuers.Length > 0
             || environment.Any(v => v.Key.StartsWith("OTEL_", StringComparison.OrdinalIgnoreCase)
                 && v.Value.Contains("https:", StringComparison.OrdinalIgnoreCase));
         return hasTls && !needsRoots;

@@ -4,6 +4,7 @@ using System.Text.Json;
 using Etcd.Protocol.Errors;
 using Etcd.Protocol.Etcdserverpb;
 using Etcd.Server.Api.Authentication;
+using Etcd.Server.Auth;
 using Etcd.Server.Commands;
 using Etcd.Server.Node;
 using Grpc.Core;
@@ -48,8 +49,8 @@ internal sealed class AuditLog(IAuditOutput output, CallerAuth auth, IMemberStat
     }
 
     /// <summary>Records that open watches have lost their access.</summary>
-    public void WatchEnded(string user, string address, string reason) =>
-        Write(new AuditRecord(user, address, "Watch", Request: null) { Error = reason, IsDenied = true });
+    public void WatchEnded(AuthInfo who, string address, string reason) =>
+        Write(new AuditRecord(who.Username, address, "Watch", Request: null) { External = who.External, Error = reason, IsDenied = true });
 
     public static string AddressOf(ConnectionInfo connection) => connection.RemoteIpAddress is { } ip
         ? new IPEndPoint(ip.IsIPv4MappedToIPv6 ? ip.MapToIPv4() : ip, connection.RemotePort).ToString()
@@ -58,20 +59,21 @@ internal sealed class AuditLog(IAuditOutput output, CallerAuth auth, IMemberStat
     private AuditRecord RecordOf(ServerCallContext call, object? request)
     {
         HttpContext http = call.GetHttpContext();
+        AuthInfo who = auth.RanAs(http);
         string user = request switch
         {
             // An unknown name may be a password that was typed into the wrong field.
             AuthenticateRequest login => auth.Current.Users.ContainsKey(login.Name) ? login.Name : "",
-            _ => auth.NameOf(http),
+            _ => who.Username,
         };
-        return new AuditRecord(user, AddressOf(http.Connection), AuditPolicy.MethodOf(call.Method).ToString(), request);
+        return new AuditRecord(user, AddressOf(http.Connection), AuditPolicy.MethodOf(call.Method).ToString(), request) { External = who.External };
     }
 
     // By text, because the lock and election services replace the status code.
     private bool IsDenial(string text, string user) => EtcdErrors.TryFromText(text, out EtcdError? error) && error.Id switch
     {
         EtcdErrorId.PermissionDenied or EtcdErrorId.InvalidAuthToken or EtcdErrorId.AuthOldRevision => true,
-        EtcdErrorId.AuthFailed or EtcdErrorId.NoPasswordUser => true,
+        EtcdErrorId.AuthFailed or EtcdErrorId.NoPasswordUser or EtcdErrorId.IssuerUnavailable => true,
         // These refer either to the caller or to the user in an administrator's request.
         EtcdErrorId.UserEmpty or EtcdErrorId.UserNotFound => auth.IsEnabled && !auth.Current.Users.ContainsKey(user),
         _ => false,

@@ -4,6 +4,7 @@ using Etcd.Protocol.Etcdserverpb;
 using Etcd.Protocol.Restorepb;
 using Etcd.Protocol.Wire;
 using Etcd.Server.Api.Kv;
+using Etcd.Server.Auth;
 using Etcd.Server.Commands;
 using Etcd.Server.Primitives;
 
@@ -12,6 +13,8 @@ namespace Etcd.Server.Api.Audit;
 /// <summary>One audit record. Only fields that this type or <see cref="AuditKeys"/> names are written: no value, password, hash or token.</summary>
 internal readonly record struct AuditRecord(string User, string Address, string Operation, object? Request)
 {
+    public ExternalIdentity? External { get; init; }
+
     public object? Response { get; init; }
 
     /// <summary>Null if the call succeeded.</summary>
@@ -30,6 +33,14 @@ internal readonly record struct AuditRecord(string User, string Address, string 
     public void WriteFields(Utf8JsonWriter json)
     {
         WriteText(json, "user", User);
+        if (External is not null)
+        {
+            WriteText(json, "issuer", External.Issuer);
+            WriteText(json, "subject", External.Subject);
+            if (External.Name is { } person)
+                WriteText(json, "name", person);
+        }
+
         json.WriteString("address", Address);
         json.WriteString("operation", Operation);
         json.WriteString("result", Error is null ? "ok" : IsDenied ? "denied" : "error");

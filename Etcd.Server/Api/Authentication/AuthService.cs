@@ -19,6 +19,13 @@ internal sealed class AuthService(ApiContext api, PasswordHasher passwords, Sign
     {
         // Otherwise a password that was changed on another member might still work here.
         await api.Reads.LinearizeAsync(context.CancellationToken);
+        if (api.Auth.IsEnabled && api.Auth.IsExternal(request.Password))
+        {
+            // It is not exchanged for a token of this cluster, which would outlive it.
+            await api.Auth.CheckAsPasswordAsync(request.Name, request.Password, context);
+            return new() { Header = ResponseHeader.Message(api.Status, api.Status.Revision), Token = request.Password };
+        }
+
         while (true)
         {
             (ulong revision, string prefix) = await signIns.CheckAsync(request, context);
@@ -72,8 +79,14 @@ internal sealed class AuthService(ApiContext api, PasswordHasher passwords, Sign
     }
 
     /// <inheritdoc/>
-    public override Task<AuthUserGetResponse> UserGet(AuthUserGetRequest request, ServerCallContext context) =>
-        Look(RaftCommandKind.AuthUserGet, request, AuthUserGetResponse.Parser, static (response, header) => response.Header = header, context);
+    public override async Task<AuthUserGetResponse> UserGet(AuthUserGetRequest request, ServerCallContext context)
+    {
+        // The holder of an external token does not know its user's name.
+        if (request.Name.Length == 0 && await api.Auth.IdentifyAsync(context) is { External: not null } caller)
+            request.Name = caller.Username;
+
+        return await Look(RaftCommandKind.AuthUserGet, request, AuthUserGetResponse.Parser, static (response, header) => response.Header = header, context);
+    }
 
     /// <inheritdoc/>
     public override Task<AuthUserListResponse> UserList(AuthUserListRequest request, ServerCallContext context) =>

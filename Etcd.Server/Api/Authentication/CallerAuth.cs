@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using System.Text;
 using Etcd.Protocol.Errors;
+using Etcd.Server.Api.Issuers;
 using Etcd.Server.Auth;
 using Etcd.Server.Auth.Tokens;
 using Etcd.Server.Node;
@@ -38,6 +39,9 @@ internal sealed class CallerAuth(AuthStore store, IMemberStatus status, IReads r
 
     public ITokens Tokens => store.Tokens;
 
+    /// <summary>Null without --auth-issuers.</summary>
+    public ExternalTokens? Issuers { get; init; }
+
     public CallerAuthOptions Options => options;
 
     /// <summary>Bytes to reserve in a command for the user's name.</summary>
@@ -57,23 +61,23 @@ internal sealed class CallerAuth(AuthStore store, IMemberStatus status, IReads r
         return options.IsAudited ? RememberAsync(found, http) : found;
     }
 
-    /// <summary>The user as whom a call ran, even if its token has since been revoked; empty if there is none. Never waits.</summary>
-    public string NameOf(HttpContext http)
+    /// <summary>The user as whom a call ran, even if its token has since been revoked; anonymous if there is none. Never waits.</summary>
+    public AuthInfo RanAs(HttpContext http)
     {
-        if (http.Features.Get<IdentifiedCaller>()?.Name is { } name)
-            return name;
+        if (http.Features.Get<IdentifiedCaller>()?.Who is { } who)
+            return who;
 
         // Authentication is off, or the call was refused before its user mattered.
         return UserOf(TokenOf(http.Request.Headers), http);
     }
 
-    /// <summary>The user of a token or, without one, of the request's certificate; empty if there is none. Never waits.</summary>
-    public string UserOf(string? token, HttpContext http)
+    /// <summary>The user of a token or, without one, of the request's certificate; anonymous if there is none. Never waits.</summary>
+    public AuthInfo UserOf(string? token, HttpContext http)
     {
         if (token is not null)
-            return IsEnabled && TryFind(WithoutScheme(token), out AuthInfo who, out _) ? who.Username : "";
+            return IsEnabled && TryFind(WithoutScheme(token), out AuthInfo who, out _) ? who : AuthInfo.Anonymous;
 
-        return options.ByCertificate ? NamedByCertificate(http)?.Username ?? "" : "";
+        return (options.ByCertificate ? NamedByCertificate(http) : null) ?? AuthInfo.Anonymous;
     }
 
     /// <summary>Identifies the caller; <see cref="AuthInfo.Anonymous"/> if the call names no user.</summary>
@@ -102,11 +106,33 @@ internal sealed class CallerAuth(AuthStore store, IMemberStatus status, IReads r
         if (TryFind(token, out AuthInfo who, out bool isAhead))
             return isAhead ? FindLaterAsync(token, cancellation) : new ValueTask<AuthInfo?>(who);
 
+        if (IsExternal(token))
+            return FindExternalAsync(token, cancellation);
+
         LogIndex origin = store.Tokens.OriginOf(token);
         // An index further ahead than members can be from each other is made up.
         return origin > applied && origin <= status.Committed + Limits.CommittedApplyGapMax
             ? FindLaterAsync(token, cancellation)
             : ValueTask.FromException<AuthInfo?>(Refuse(token));
+    }
+
+    /// <summary>Whether a token, or a password, is for <see cref="Issuers"/> to judge.</summary>
+    public bool IsExternal(string token) => Issuers is not null && TokenRules.LooksLikeJwt(token) && !(Tokens is JwtTokens own && own.IsOwnKind(token));
+
+    /// <summary>Checks an external token that a client has sent as a user's password.</summary>
+    /// <returns>Fails with AuthFailed or IssuerUnavailable. After InvalidAuthToken, etcd's client would sign in again without end.</returns>
+    public async Task CheckAsPasswordAsync(string user, string token, ServerCallContext call)
+    {
+        try
+        {
+            AuthInfo? who = await RememberAsync(FindExternalAsync(token, call.CancellationToken), call.GetHttpContext());
+            if (who?.Username != user)
+                throw Issuers!.Refuse($"its user is '{who?.Username}', but the client has sent another name", EtcdErrors.AuthFailed);
+        }
+        catch (EtcdErrorException e) when (e.Error == EtcdErrors.InvalidAuthToken)
+        {
+            throw EtcdErrors.AuthFailed.ToException();
+        }
     }
 
     /// <summary>Refuses anonymous calls.</summary>
@@ -167,9 +193,7 @@ internal sealed class CallerAuth(AuthStore store, IMemberStatus status, IReads r
         // Before the wait, which may outlast the call: Kestrel reuses its context.
         IdentifiedCaller caller = http.Features.Get<IdentifiedCaller>() ?? new();
         http.Features.Set(caller);
-        AuthInfo? who = await found;
-        caller.Name = who?.Username;
-        return who;
+        return caller.Who = await found;
     }
 
     private static string WithoutScheme(string token) => token.StartsWith(Bearer, StringComparison.Ordinal) ? token[Bearer.Length..] : token;
@@ -216,12 +240,34 @@ internal sealed class CallerAuth(AuthStore store, IMemberStatus status, IReads r
         return isAhead ? throw EtcdErrors.AuthOldRevision.ToException() : who;
     }
 
+    private async ValueTask<AuthInfo?> FindExternalAsync(string token, CancellationToken cancellation)
+    {
+        ExternalIdentity identity = await Issuers!.VerifyAsync(token, cancellation);
+        // The user may just have been added through another member.
+        if (!Current.Users.ContainsKey(identity.User))
+            await reads.LinearizeAsync(cancellation);
+
+        return TryMap(identity, Current, out AuthInfo who)
+            ? who
+            : throw Issuers.Refuse($"its rule names the user '{identity.User}', which does not exist", EtcdErrors.InvalidAuthToken);
+    }
+
+    private static bool TryMap(ExternalIdentity identity, AuthSnapshot now, out AuthInfo who)
+    {
+        who = new AuthInfo(identity.User, now.Revision) { External = identity };
+        return now.Users.ContainsKey(identity.User);
+    }
+
     /// <summary>Also fails for a JWT that is older than its user's password. One that is ahead of this member cannot be judged yet.</summary>
     private bool TryFind(string token, out AuthInfo who, out bool isAhead)
     {
         // The state before the token: see AuthStore.
         AuthSnapshot now = Current;
-        bool isKnown = store.Tokens.TryFind(token, now.Revision, out who);
+        (who, isAhead) = (AuthInfo.Anonymous, false);
+        if (Issuers?.Find(token) is { } identity)
+            return TryMap(identity, now, out who);
+
+        bool isKnown = !IsExternal(token) && store.Tokens.TryFind(token, now.Revision, out who);
         isAhead = who.Revision > now.Revision;
         return isKnown && (who.Revision >= now.Revision || now.HasSamePassword(who));
     }
@@ -235,7 +281,7 @@ internal sealed class CallerAuth(AuthStore store, IMemberStatus status, IReads r
 
     private sealed class IdentifiedCaller
     {
-        public string? Name { get; set; }
+        public AuthInfo? Who { get; set; }
     }
 }
 

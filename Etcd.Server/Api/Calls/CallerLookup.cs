@@ -21,12 +21,12 @@ internal static class CallerLookup
         if (connection?.LastCaller is { Caller.IsForgotten: false } last && last.Token == token)
             return last.Caller;
 
-        string user = api.Auth.UserOf(token, http);
+        string user = api.Auth.UserOf(token, http).Username;
         Caller caller = user.Length > 0
             ? api.Admission.CallerOf(user, isUser: true)
             : api.Admission.CallerOf(ConnectionScope.NameOf(http.Connection.RemoteIpAddress), isUser: false);
 
-        // A token that is unknown now may be one that this member is about to apply.
+        // A token that is unknown now may be one that this member is about to apply or to verify.
         if (token is null || caller.IsUser)
             connection?.Remember(token, caller);
 

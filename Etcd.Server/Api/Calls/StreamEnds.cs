@@ -34,8 +34,8 @@ internal static class StreamEnds
         context.CancellationToken.IsCancellationRequested || CallErrors.IsOfConnection(failure);
 
     /// <summary>
-    /// Ends a stream whose password was replaced, or that began before auth was enabled. After Unavailable, etcd's client signs in and resumes;
-    /// after Unauthenticated, it gives up.
+    /// Ends a stream whose password was replaced, whose external token is no longer valid, or that began before auth was enabled.
+    /// After Unavailable, etcd's client signs in and resumes; after Unauthenticated, it gives up.
     /// </summary>
     public static RpcException SignedOut() => new(new Status(StatusCode.Unavailable, "etcdserver: credentials have changed; sign in again"));
 

@@ -15,6 +15,7 @@ internal sealed class KeyWatch : IWatchAccess, IDisposable
 {
     private readonly WatchOutput _output = new();
     private readonly WatchStream _stream;
+    private readonly CancellationTokenSource? _guard;
     private volatile bool _isSignedOut;
 
     /// <summary>Watches for the changes after a read, as the user of that read.</summary>
@@ -25,6 +26,11 @@ internal sealed class KeyWatch : IWatchAccess, IDisposable
         _stream.Create(new WatchCreate(
             WatchId: 0, key, rangeEnd, seen.Header.Revision + 1, WatchFilters.None, WithPreviousKeyValue: false, ProgressNotify: false, Fragment: false));
         _stream.Submit();
+        if (User.External is { } identity)
+        {
+            _guard = new CancellationTokenSource();
+            _ = api.Auth.Issuers!.GuardAsync(identity, OnSignedOut, _guard.Token);
+        }
     }
 
     /// <inheritdoc/>
@@ -74,5 +80,10 @@ internal sealed class KeyWatch : IWatchAccess, IDisposable
     }
 
     /// <inheritdoc/>
-    public void Dispose() => _stream.Close();
+    public void Dispose()
+    {
+        _guard?.Cancel();
+        _guard?.Dispose();
+        _stream.Close();
+    }
 }

@@ -80,6 +80,8 @@ internal sealed record MemberMetrics
     /// <summary>Damage to the store, and repairs.</summary>
     public IntegrityMetrics Integrity { get; } = new();
 
+    public Tally IssuerFailures { get; } = new();
+
     public Tally SignInFailures { get; } = new();
 
     public HealthMetrics Health { get; } = new();

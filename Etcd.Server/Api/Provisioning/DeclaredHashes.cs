@@ -8,11 +8,17 @@ namespace Etcd.Server.Api.Provisioning;
 /// <summary>Hashes and compares declared passwords, and pays for each comparison once. It blocks the thread. Thread-safe.</summary>
 internal sealed class DeclaredHashes(int cost)
 {
+    // No version takes it for a bcrypt hash. etcd's NoPassword option would do too, but cannot be changed without deleting the user.
+    private const string Locked = "!";
+
     private readonly ConcurrentDictionary<(string Hash, Secret Password), bool> _compared = new();
 
     /// <summary>Returns a hash with a new salt.</summary>
     public string Make(Secret password)
     {
+        if (password == ManagedUser.NoPassword)
+            return Locked;
+
         string hash = Encoding.ASCII.GetString(PasswordHash.Make(password.Value, cost));
         _compared[(hash, password)] = true;
         return hash;
@@ -23,5 +29,6 @@ internal sealed class DeclaredHashes(int cost)
         : _compared.FirstOrDefault(pair => pair.Value && pair.Key.Password == password).Key.Hash ?? Make(password);
 
     public bool Matches(string hash, Secret? password) => password is null ? hash == ManagedRecord.None
+        : password == ManagedUser.NoPassword ? hash is Locked or ""
         : _compared.GetOrAdd((hash, password), static pair => PasswordHash.Matches(Encoding.ASCII.GetBytes(pair.Hash), pair.Password.Value));
 }

@@ -131,7 +131,8 @@ internal sealed class UserPlan(ManagedUser user, AuthSnapshot state, DeclaredHas
             return Works(user.Password) ? [] : [Beside(StoredHash)];
 
         // A rolled-back deployment looks like a new password, but may declare one that root has replaced.
-        string? restored = _stored is null || Works(user.Password) ? null : "the declared password, in place of the current one";
+        string? restored = _stored is null || user.Password == ManagedUser.NoPassword || Works(user.Password) ? null
+            : "the declared password, in place of the current one";
         return hashes.Matches(StoredHash, user.Password) && !NewHashes.Any() ? [] : [Store(hashes.Make(user.Password)) with { Restores = restored }];
     }
 

@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using Etcd.Protocol.Errors;
 using Etcd.Protocol.Etcdserverpb;
+using Etcd.Server.Admission.Calls;
 using Etcd.Server.Api.Audit;
 using Etcd.Server.Api.Calls;
 using Etcd.Server.Auth;
@@ -33,13 +34,13 @@ internal sealed class WatchPermission(ApiContext api, ServerCallContext call) : 
     public Task SignedOut => _signedOut.Task;
 
     /// <inheritdoc/>
-    public void OnDenied() => api.Audit?.WatchEnded(User.Username, _address, EtcdErrors.PermissionDenied.Text);
+    public void OnDenied() => api.Audit?.WatchEnded(User, _address, EtcdErrors.PermissionDenied.Text);
 
     /// <inheritdoc/>
     public void OnSignedOut()
     {
         RpcException reason = StreamEnds.SignedOut();
-        api.Audit?.WatchEnded(User.Username, _address, reason.Status.Detail);
+        api.Audit?.WatchEnded(User, _address, reason.Status.Detail);
         _signedOut.TryFail(reason);
     }
 
@@ -55,11 +56,19 @@ internal sealed class WatchPermission(ApiContext api, ServerCallContext call) : 
             ValueTask<AuthInfo> identified = api.Auth.IdentifyOrAnonymousAsync(call);
             // A new token may wait for a leader, which must not delay the end of the stream.
             AuthInfo who = identified.IsCompleted ? await identified : await identified.AsTask().MayFailLate().WaitAsync(ended);
+            bool isGuarded = User.External is not null;
             _user = new(api.Auth.StreamUser(who, call));
+            if (who.External is { } identity && !isGuarded)
+            {
+                // A call that arrives before its token is verified counts for its address, which has none of the user's limits.
+                api.Admission.Assign(call.Memory(), api.Admission.CallerOf(who.Username, isUser: true));
+                _ = api.Auth.Issuers!.GuardAsync(identity, OnSignedOut, ended);
+            }
+
             WatchCreateRequest create = request.CreateRequest;
             return api.Auth.Current.CheckKeys(who, KeyAccess.Read, create.Key.IsEmpty ? SmallestKey : create.Key.Span, create.RangeEnd.Span);
         }
-        catch (EtcdErrorException e) when (!Outage.IsRefusal(e.Error))
+        catch (EtcdErrorException e) when (!Outage.IsRefusal(e.Error) && e.Error != EtcdErrors.IssuerUnavailable)
         {
             // An outage ends the stream instead, so that the client resumes on another member.
             return e.Error;

@@ -83,6 +83,9 @@ internal sealed class JwtTokens(JwtKey key, TimeSpan lifetime, TimeProvider cloc
         return true;
     }
 
+    /// <summary>Whether a JWT has the claims of such a token, valid or not.</summary>
+    public bool IsOwnKind(string token) => _checked.ContainsKey(token) || TryRead(token.Split('.')[1]) is not null;
+
     private Claims? Check(string token)
     {
         TokenValidationResult result;
@@ -90,10 +93,15 @@ internal sealed class JwtTokens(JwtKey key, TimeSpan lifetime, TimeProvider cloc
         lock (_gate)
             result = _handler.ValidateTokenAsync(token, _validation).GetAwaiter().GetResult();
 
+        // The library's accessors would convert a number to a user name, or a string to a revision. etcd rejects both.
+        return result is { IsValid: true, SecurityToken: JsonWebToken valid } ? TryRead(valid.EncodedPayload) : null;
+    }
+
+    private static Claims? TryRead(string payload)
+    {
         try
         {
-            // The library's accessors would convert a number to a user name, or a string to a revision. etcd rejects both.
-            return result is { IsValid: true, SecurityToken: JsonWebToken valid } ? Read(Base64Url.DecodeFromChars(valid.EncodedPayload)) : null;
+            return Read(Base64Url.DecodeFromChars(payload));
         }
         catch (Exception e) when (e is FormatException or JsonException or InvalidOperationException)
         {

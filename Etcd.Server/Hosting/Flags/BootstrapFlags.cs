@@ -1,4 +1,5 @@
 using System.Text;
+using Etcd.Server.Api.Issuers;
 using Etcd.Server.Auth;
 using Etcd.Server.Primitives;
 using static Etcd.Server.Hosting.Flags.FlagChecks;
@@ -20,8 +21,10 @@ internal static class BootstrapFlags
         {
             JoinSecret = Either("join-secret", options.JoinSecret, options.JoinSecretFile),
             InitialRootPassword = Either("initial-root-password", options.InitialRootPassword, options.InitialRootPasswordFile),
-            ManagedUsers = options.ManagedUserGrants is { } grants ? ManagedUserFlag.Parse(grants, environment) : null,
+            ManagedUsers = options.ManagedUserGrants is { } grants ? ManagedUserFlag.Parse(grants, environment, options.ManagedTokenUsers) : null,
+            InitialIssuers = options.AuthIssuers.Length > 0 ? ReadIssuers(options.AuthIssuers) : null,
         };
+        Require(options.ManagedUsers is not null || options.ManagedTokenUsers.Length == 0, "--managed-token-users needs --managed-users");
         CheckRootPassword(options.InitialRootPassword, environment);
         Require(options.ManagedUsers is null || options.InitialRootPassword is not null, "--managed-users needs an initial root password");
         if (options.JoinSecret is { } secret)
@@ -32,6 +35,18 @@ internal static class BootstrapFlags
 
         Require(!options.AutoRestore || (options.AutoBootstrap && options.Archive.Name.Length > 0), "--auto-restore needs --auto-bootstrap and --archive");
         return options;
+    }
+
+    private static IssuerList ReadIssuers(string flag)
+    {
+        try
+        {
+            return IssuerList.Read(flag);
+        }
+        catch (FormatException e)
+        {
+            throw new FlagException(e.Message);
+        }
     }
 
     private static Secret? Either(string flag, Secret? value, string? file)

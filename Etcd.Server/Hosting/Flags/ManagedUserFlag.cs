@@ -18,15 +18,18 @@ internal static class ManagedUserFlag
     public static string[] VariablesOf(string user) => [Variable(PasswordPrefix, user), Variable(PreviousPasswordPrefix, user)];
 
     /// <exception cref="FlagException">A grant is malformed, a password is missing, or a previous one has no user.</exception>
-    public static ManagedUser[] Parse(string grants, IReadOnlyDictionary<string, string> environment)
+    public static ManagedUser[] Parse(string grants, IReadOnlyDictionary<string, string> environment, string tokenUsers = "")
     {
+        string[] passwordless = tokenUsers.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
         ManagedUser[] users =
         [
             .. grants.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)
                 .Select(ParseGrant)
                 .GroupBy(static grant => grant.User, static grant => grant.Permission)
-                .Select(user => Declare(user.Key, [.. Widest(user)], environment)),
+                .Select(user => Declare(user.Key, [.. Widest(user)], !passwordless.Contains(user.Key), environment)),
         ];
+        string? undeclared = passwordless.Except(users.Select(static user => user.Name)).FirstOrDefault();
+        Require(undeclared is null, $"--managed-token-users: {undeclared} is not in --managed-users");
 
         // Without its overlap, the new password would lock out every running instance.
         string? misspelled = environment.Keys.Except(users.SelectMany(static user => VariablesOf(user.Name)))
@@ -53,8 +56,15 @@ internal static class ManagedUserFlag
     private static IEnumerable<KeyPermission> Widest(IEnumerable<KeyPermission> permissions) =>
         permissions.OrderByDescending(static p => p.Kind).DistinctBy(static p => Convert.ToHexString(p.Key));
 
-    private static ManagedUser Declare(string name, KeyPermission[] permissions, IReadOnlyDictionary<string, string> environment)
+    private static ManagedUser Declare(string name, KeyPermission[] permissions, bool hasPassword, IReadOnlyDictionary<string, string> environment)
     {
+        if (!hasPassword)
+        {
+            string? given = VariablesOf(name).FirstOrDefault(secret => environment.GetValueOrDefault(secret, "").Length > 0);
+            Require(given is null, $"{name} is in --managed-token-users, so it has no password, but {given} is set");
+            return new ManagedUser(name, ManagedUser.NoPassword, permissions);
+        }
+
         var user = new ManagedUser(name, Password(Variable(PasswordPrefix, name), environment), permissions);
         string variable = Variable(PreviousPasswordPrefix, name);
         string previous = environment.GetValueOrDefault(variable, "");

@@ -245,6 +245,15 @@ internal sealed record ServerOptions
     /// <summary>The text of --managed-users.</summary>
     public string? ManagedUserGrants { get; init; }
 
+    /// <summary>The text of --managed-token-users.</summary>
+    public string ManagedTokenUsers { get; init; } = "";
+
+    /// <summary>A file with the issuers of external tokens, or its contents (--auth-issuers); empty for none.</summary>
+    public string AuthIssuers { get; init; } = "";
+
+    /// <summary>What <see cref="AuthIssuers"/> held at startup.</summary>
+    public Api.Issuers.IssuerList? InitialIssuers { get; init; }
+
     /// <summary>The users of <see cref="ManagedUserGrants"/>, with their passwords; null to leave all users as they are.</summary>
     public IReadOnlyList<Auth.ManagedUser>? ManagedUsers { get; init; }
 

@@ -1,0 +1,135 @@
+using System.Collections.Concurrent;
+using Etcd.Protocol.Errors;
+using Etcd.Server.Auth;
+using Etcd.Server.Primitives;
+
+namespace Etcd.Server.Api.Issuers;
+
+/// <summary>
+/// Accepts the tokens of --auth-issuers, and follows changes of that list and of the issuers' keys. Only a token that no known key verifies waits
+/// for its issuer. Thread-safe.
+/// </summary>
+internal sealed class ExternalTokens(string flag, IssuerList initial, long cacheBytes, IssuerParts parts)
+{
+    private static readonly TimeSpan ReloadInterval = TimeSpan.FromSeconds(2);
+
+    // Less than the usual timeout of a client, so that it can still try another member.
+    private static readonly TimeSpan KeyWaitMax = TimeSpan.FromSeconds(3);
+
+    // Timers do not follow a step of the wall clock.
+    private static readonly TimeSpan ExpiryCheckInterval = TimeSpan.FromMinutes(1);
+
+    private readonly ConcurrentDictionary<KeySource, SigningKeys> _keys = new();
+    private volatile IssuerList _list = initial;
+    private VerifiedTokens _verified = new(cacheBytes);
+    private string? _reloadError;
+
+    /// <summary>Runs until the member stops.</summary>
+    public async Task RunAsync()
+    {
+        IssuerLog.Loaded(parts.Logger, _list.Issuers.Length);
+        while (!parts.Stopping.IsCancellationRequested)
+        {
+            Reload();
+            foreach (IssuerEntry entry in _list.Issuers)
+                KeysOf(entry.Source).RefreshIfDue();
+
+            await Task.Delay(ReloadInterval, parts.Clock, parts.Stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        // They write to the member's folder.
+        await Task.WhenAll(_keys.Values.Select(static keys => keys.Fetched));
+    }
+
+    /// <summary>Finds a token that has been verified and has not expired. Quick enough for any thread.</summary>
+    public ExternalIdentity? Find(string token) =>
+        Volatile.Read(ref _verified).Find(token) is { } known && parts.Clock.GetUtcNow() < known.Expires ? known : null;
+
+    /// <returns>Fails with InvalidAuthToken or IssuerUnavailable.</returns>
+    public async Task<ExternalIdentity> VerifyAsync(string token, CancellationToken cancellation)
+    {
+        await Trampoline.LeaveAsync();
+        TokenRules.Verdict verdict = await JudgeAsync(token);
+        if (verdict.LacksKey is { } source)
+        {
+            SigningKeys keys = KeysOf(source);
+            Task fetch = keys.RefreshAsync();
+            if (!keys.IsFailing)
+                await fetch.WaitAsync(KeyWaitMax, parts.Clock, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
+            bool isCurrent = fetch.IsCompleted && !keys.IsFailing;
+            verdict = await JudgeAsync(token);
+            // Another member may have the key.
+            if (verdict.LacksKey is not null && !isCurrent)
+                throw Refuse($"{verdict.Cause}, and the issuer's current keys are unavailable", EtcdErrors.IssuerUnavailable);
+        }
+
+        return verdict.Identity ?? throw Refuse(verdict.Cause, EtcdErrors.InvalidAuthToken);
+    }
+
+    /// <summary>Logs and counts a refusal. The caller learns only the error.</summary>
+    public EtcdErrorException Refuse(string cause, EtcdError error)
+    {
+        parts.Refusals.Add();
+        IssuerLog.Refused(parts.Logger, cause);
+        return error.ToException();
+    }
+
+    /// <summary>Ends a stream once its token has expired, or has lost its rule or its key.</summary>
+    public async Task GuardAsync(ExternalIdentity identity, Action signOut, CancellationToken ended)
+    {
+        await Trampoline.LeaveAsync();
+        while (!ended.IsCancellationRequested)
+        {
+            Task outdated = Volatile.Read(ref _verified).Outdated.Task;
+            if ((await JudgeAsync(identity.Token.Value)).Identity?.User != identity.User)
+            {
+                signOut();
+                return;
+            }
+
+            var wait = TimeSpan.FromTicks(Math.Clamp((identity.Expires - parts.Clock.GetUtcNow()).Ticks, TimeSpan.TicksPerMillisecond, ExpiryCheckInterval.Ticks));
+            await outdated.WaitAsync(wait, parts.Clock, ended).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    private async Task<TokenRules.Verdict> JudgeAsync(string token)
+    {
+        if (Find(token) is { } known)
+            return new("") { Identity = known };
+
+        // Before the rules and keys are read: if they change meanwhile, the result goes into a cache that is no longer used.
+        VerifiedTokens cache = Volatile.Read(ref _verified);
+        TokenRules.Verdict verdict = await TokenRules.JudgeAsync(token, _list, source => KeysOf(source).Keys, parts.Clock.GetUtcNow());
+        if (verdict.Identity is { } identity)
+            cache.Add(identity);
+
+        return verdict;
+    }
+
+    private SigningKeys KeysOf(KeySource source) => _keys.GetOrAdd(source, added => new SigningKeys(added, parts, Invalidate));
+
+    private void Invalidate() => Interlocked.Exchange(ref _verified, new VerifiedTokens(cacheBytes)).Outdated.SetResult();
+
+    private void Reload()
+    {
+        try
+        {
+            var list = IssuerList.Read(flag, _list);
+            if (_reloadError is null && list.ToJson() == _list.ToJson())
+                return;
+
+            (_list, _reloadError) = (list, null);
+            Invalidate();
+            IssuerLog.Loaded(parts.Logger, list.Issuers.Length);
+        }
+        catch (FormatException e)
+        {
+            parts.Failures.Add();
+            if (e.Message != _reloadError)
+                IssuerLog.NotReloaded(parts.Logger, e.Message);
+
+            _reloadError = e.Message;
+        }
+    }
+}

@@ -1,0 +1,98 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+
+namespace Etcd.Server.Api.Issuers;
+
+/// <summary>The contents of --auth-issuers, as in docs/tokens.md. It is read strictly: a misspelled field could widen a rule.</summary>
+internal sealed partial record IssuerList(IssuerEntry[] Issuers)
+{
+    private const string Base64 = "base64:";
+
+    /// <summary>Equal for lists with equal contents.</summary>
+    public string ToJson() => JsonSerializer.Serialize(this, Json.Default.IssuerList);
+
+    /// <param name="flag">A path, or the JSON itself, also after "base64:".</param>
+    /// <param name="previous">The list in effect; null at startup.</param>
+    /// <exception cref="FormatException">It is unreadable or invalid.</exception>
+    public static IssuerList Read(string flag, IssuerList? previous = null)
+    {
+        try
+        {
+            string text = flag.StartsWith(Base64, StringComparison.Ordinal) ? Encoding.UTF8.GetString(Convert.FromBase64String(flag[Base64.Length..]))
+                : flag.TrimStart().StartsWith('{') ? flag
+                : File.ReadAllText(flag);
+            IssuerList? list = JsonSerializer.Deserialize(text, Json.Default.IssuerList);
+            Require(list is not null, "expected an object with issuers");
+            return new IssuerList([.. list.Issuers.Select(entry => Complete(entry, previous))]);
+        }
+        catch (Exception e) when (e is JsonException or FormatException or IOException or UnauthorizedAccessException or ArgumentException)
+        {
+            throw new FormatException($"--auth-issuers: {e.Message}", e);
+        }
+    }
+
+    private static IssuerEntry Complete(IssuerEntry? entry, IssuerList? previous)
+    {
+        Require(entry is { Audience.Length: > 0 }, "each issuer needs an audience");
+        Require(
+            entry.Rules.All(static rule => rule is { User.Length: > 0, Claims.Count: > 0 } && !rule.Claims.Values.Any(string.IsNullOrEmpty)),
+            "each rule needs a user and at least one claim, and no claim may be empty");
+        Require(entry.KeysUrl is null || entry.KeysFile is null, "keysUrl and keysFile are mutually exclusive");
+        // Discovery may lead to any host, which must not get this member's token.
+        Require(entry.TokenFile is null || entry.KeysUrl is not null, "tokenFile needs keysUrl");
+        Require(entry.Issuer.Length > 0 || entry.TokenFile is not null, "each entry needs an issuer, or a tokenFile whose token names one");
+        Require(
+            entry.KeysFile is not null || KeySource.IsSecure(entry.KeysUrl ?? entry.Issuer, allowsLoopback: true),
+            "keysUrl, or else issuer, must be an https URL without credentials");
+        return entry is { Issuer: "", TokenFile: { } file }
+            ? entry with { Issuer = IssuerOf(file) ?? previous?.Issuers.FirstOrDefault(old => old.TokenFile == file)?.Issuer ?? "" }
+            : entry;
+    }
+
+    private static string? IssuerOf(string tokenFile)
+    {
+        try
+        {
+            return TokenRules.Parse(File.ReadAllText(tokenFile).Trim())?.Issuer;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // The file comes from the issuer, for which no start may wait. Fetching the keys reports it.
+            return null;
+        }
+    }
+
+    private static void Require([DoesNotReturnIf(false)] bool holds, string problem)
+    {
+        if (!holds)
+            throw new JsonException(problem);
+    }
+
+    [JsonSourceGenerationOptions(
+        PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
+        UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow,
+        AllowDuplicateProperties = false,
+        RespectNullableAnnotations = true,
+        RespectRequiredConstructorParameters = true)]
+    [JsonSerializable(typeof(IssuerList))]
+    private sealed partial class Json : JsonSerializerContext;
+}
+
+/// <summary>One issuer and audience. The issuer is empty until the token file has named it.</summary>
+internal sealed record IssuerEntry(
+    string Audience,
+    IssuerRule[] Rules,
+    string Issuer = "",
+    string? NameClaim = null,
+    string? KeysUrl = null,
+    string? KeysFile = null,
+    string? CaFile = null,
+    string? TokenFile = null)
+{
+    internal KeySource Source => new(Issuer, KeysUrl, KeysFile, CaFile, TokenFile);
+}
+
+/// <summary>A token with all of these claims acts as the user.</summary>
+internal sealed record IssuerRule(Dictionary<string, string> Claims, string User);

@@ -1,0 +1,113 @@
+using System.Buffers.Text;
+using System.Text.Json;
+using Etcd.Server.Auth;
+using Etcd.Server.Primitives;
+using Microsoft.IdentityModel.JsonWebTokens;
+using Microsoft.IdentityModel.Tokens;
+
+namespace Etcd.Server.Api.Issuers;
+
+/// <summary>Judges a token by the listed issuers and their known keys, without any I/O. It takes too long for the socket thread.</summary>
+internal static class TokenRules
+{
+    private const int TokenCharsMax = 32 * 1024;
+    private const int QuoteCharsMax = 200;
+
+    // An issuer's clock may be ahead. The expiry has no such leeway.
+    private static readonly TimeSpan NotBeforeLeeway = TimeSpan.FromMinutes(5);
+    private static readonly string[] Algorithms = ["RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "ES512"];
+    private static readonly JsonWebTokenHandler Handler = new();
+
+    /// <summary>Whether a text has the form of a signed JWT. No password or simple token is that long.</summary>
+    public static bool LooksLikeJwt(string text) => text.Length > PasswordHash.PasswordBytesMax && text.AsSpan().Count('.') == 2;
+
+    /// <summary>Reads a token without verifying it; null if it is malformed.</summary>
+    public static JsonWebToken? Parse(string token)
+    {
+        try
+        {
+            return token.Length <= TokenCharsMax ? new JsonWebToken(token) : null;
+        }
+        catch (Exception e) when (e is ArgumentException or FormatException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Bounds a text from outside, for the log.</summary>
+    public static string Quote(string? text) => $"'{(text?.Length > QuoteCharsMax ? text[..QuoteCharsMax] : text)}'";
+
+    public static async Task<Verdict> JudgeAsync(string token, IssuerList list, Func<KeySource, IReadOnlyList<SecurityKey>> keysOf, DateTimeOffset now)
+    {
+        if (Parse(token) is not { } jwt)
+            return new("it is not a well-formed JWT");
+
+        if (!Algorithms.Contains(jwt.Alg))
+            return new($"its algorithm {Quote(jwt.Alg)} is not one of {string.Join(", ", Algorithms)}");
+
+        IssuerEntry[] entries = [.. list.Issuers.Where(entry => entry.Issuer == jwt.Issuer)];
+        if (entries is [])
+            return new($"its issuer {Quote(jwt.Issuer)} is not in --auth-issuers");
+
+        if (jwt.ValidTo <= now.UtcDateTime)
+            return new(jwt.ValidTo == default ? "it has no expiry" : $"it expired at {jwt.ValidTo:u}, and claims the subject {Quote(jwt.Subject)}");
+
+        if (jwt.ValidFrom > now.UtcDateTime + NotBeforeLeeway)
+            return new($"it is not valid before {jwt.ValidFrom:u}");
+
+        var verdict = new Verdict($"its audience {Quote(string.Join(", ", jwt.Audiences))} is not {string.Join(" or ", entries.Select(static e => Quote(e.Audience)))}");
+        foreach (IssuerEntry entry in entries.Where(entry => jwt.Audiences.Contains(entry.Audience)))
+        {
+            verdict = await VerifyAsync(jwt, entry, keysOf(entry.Source));
+            if (verdict is not { Identity: null, LacksKey: null })
+                break;
+        }
+
+        return verdict;
+    }
+
+    private static async Task<Verdict> VerifyAsync(JsonWebToken jwt, IssuerEntry entry, IReadOnlyList<SecurityKey> keys)
+    {
+        SecurityKey[] candidates = [.. keys.Where(key => string.IsNullOrEmpty(jwt.Kid) || key.KeyId == jwt.Kid)];
+        var validation = new TokenValidationParameters
+        {
+            IssuerSigningKeys = candidates,
+            ValidAlgorithms = Algorithms,
+            ValidIssuer = entry.Issuer,
+            ValidAudience = entry.Audience,
+            // The caller has checked it, by the member's clock.
+            ValidateLifetime = false,
+        };
+        if (candidates is [] || !(await Handler.ValidateTokenAsync(jwt, validation)).IsValid)
+            return new($"no key of {Quote(entry.Issuer)} verifies its signature; its key ID is {Quote(jwt.Kid)}") { LacksKey = entry.Source };
+
+        using var payload = JsonDocument.Parse(Base64Url.DecodeFromChars(jwt.EncodedPayload));
+        JsonElement claims = payload.RootElement;
+        if (entry.Rules.FirstOrDefault(rule => rule.Claims.All(claim => ValuesOf(claims, claim.Key).Contains(claim.Value))) is not { } matched)
+        {
+            string names = string.Join(' ', claims.EnumerateObject().Select(static claim => claim.Name));
+            return new($"no rule of {Quote(entry.Issuer)} matches the subject {Quote(jwt.Subject)}, which has the claims {Quote(names)}");
+        }
+
+        string? name = entry.NameClaim is null ? null : ValuesOf(claims, entry.NameClaim).FirstOrDefault();
+        var expires = new DateTimeOffset(jwt.ValidTo.Ticks, TimeSpan.Zero);
+        return new("") { Identity = new ExternalIdentity(new Secret(jwt.EncodedToken), matched.User, entry.Issuer, jwt.Subject, name, expires) };
+    }
+
+    // Not the library's claims, which reformat strings that look like dates.
+    private static IEnumerable<string> ValuesOf(JsonElement claims, string name)
+    {
+        JsonElement[] values = !claims.TryGetProperty(name, out JsonElement claim) ? [] : claim.ValueKind == JsonValueKind.Array ? [.. claim.EnumerateArray()] : [claim];
+        return values.Where(static value => value.ValueKind != JsonValueKind.Null)
+            .Select(static value => value.ValueKind == JsonValueKind.String ? value.GetString()! : value.GetRawText());
+    }
+
+    /// <summary>The identity of a token, or else the cause of its refusal.</summary>
+    internal sealed record Verdict(string Cause)
+    {
+        public ExternalIdentity? Identity { get; init; }
+
+        /// <summary>The source whose newer keys could change the verdict.</summary>
+        public KeySource? LacksKey { get; init; }
+    }
+}
