@@ -33,7 +33,7 @@ public interface IEtcdAuth
     /// <param name="cancellationToken">Cancels the call.</param>
     ValueTask AddUserAsync(string user, string? password, EtcdCallOptions? options = null, CancellationToken cancellationToken = default);
 
-    /// <summary>Lists the roles of a user.</summary>
+    /// <summary>Lists the roles of a user. With the token of an external issuer, an empty name means the caller.</summary>
     ValueTask<IReadOnlyList<string>> GetUserRolesAsync(string user, EtcdCallOptions? options = null, CancellationToken cancellationToken = default);
 
     /// <summary>Lists all users.</summary>

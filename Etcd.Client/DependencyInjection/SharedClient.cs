@@ -14,7 +14,7 @@ internal static class SharedClient
     public static void Configure(EtcdClientOptions options, string? key, Action<EtcdClientOptions> configure)
     {
         string[] earlier = [.. options.Endpoints ?? []];
-        (string? prefix, string? user) = (options.Namespace, options.Username);
+        (string? prefix, string? user, string? tokenFile) = (options.Namespace, options.Username, options.TokenFile);
         configure(options);
         // A registration that names no endpoints changes settings; one that replaces them all wins.
         if (earlier.Length == 0 || options.Endpoints is not { } now || now.Count <= earlier.Length || !now.Take(earlier.Length).SequenceEqual(earlier))
@@ -26,6 +26,8 @@ internal static class SharedClient
             throw Refuse(key, $"the namespaces '{prefix}' and '{options.Namespace}'");
         if (user is not null && options.Username != user)
             throw Refuse(key, $"the users '{user}' and '{options.Username}'");
+        if (tokenFile is not null && options.TokenFile != tokenFile)
+            throw Refuse(key, $"the token files '{tokenFile}' and '{options.TokenFile}'");
     }
 
     private static InvalidOperationException Refuse(string? key, string difference) => new(

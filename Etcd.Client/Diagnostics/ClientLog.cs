@@ -38,6 +38,9 @@ internal static partial class ClientLog
     [LoggerMessage(10, LogLevel.Warning, "The password file {Path} {Problem}; still using the previous password.")]
     public static partial void PasswordFileNotUsed(ILogger log, string path, string problem);
 
+    [LoggerMessage(11, LogLevel.Warning, "Failed to renew the token; calls, watches and locks will fail when it expires at {Expires:u}: {Reason}")]
+    public static partial void TokenNotRenewed(ILogger log, DateTimeOffset expires, string reason);
+
     [LoggerMessage(20, LogLevel.Debug, "The watch stream to {Endpoint} broke; resuming {Watches} watches: {Reason}")]
     public static partial void WatchStreamBroke(ILogger log, string endpoint, int watches, string reason);
 

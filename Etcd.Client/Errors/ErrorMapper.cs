@@ -214,7 +214,7 @@ internal static class ErrorMapper
     private static RetryAdvice AdviceFor(EtcdError error) => error.Id switch
     {
         EtcdErrorId.InvalidAuthToken or EtcdErrorId.AuthOldRevision or EtcdErrorId.UserEmpty => RetryAdvice.WithNewToken,
-        EtcdErrorId.NoLeader or EtcdErrorId.MemberStalled => RetryAdvice.Always,
+        EtcdErrorId.NoLeader or EtcdErrorId.MemberStalled or EtcdErrorId.IssuerUnavailable => RetryAdvice.Always,
         EtcdErrorId.TooManyRequests => RetryAdvice.AfterPause,
         EtcdErrorId.NotSupportedForLearner => RetryAdvice.Elsewhere,
         EtcdErrorId.Canceled or EtcdErrorId.DeadlineExceeded or EtcdErrorId.TimeoutLeaderTransfer => RetryAdvice.IfRepeatable,

@@ -2,7 +2,7 @@ using Grpc.Core;
 
 namespace Etcd.Client;
 
-/// <summary>The headers for one token, created once and shared by all calls. Immutable.</summary>
+/// <summary>The headers for one token, created once and shared by all calls. Safe for concurrent use.</summary>
 internal sealed class CallHeaders
 {
     private const string TokenKey = "token";
@@ -12,12 +12,31 @@ internal sealed class CallHeaders
 
     private readonly Metadata _plain;
     private readonly Metadata _requiringLeader;
+    private readonly TaskCompletionSource _replaced = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     public CallHeaders(string? token)
     {
+        (Token, Life) = (token, TokenLife.Of(token));
         _plain = Create(token);
         _requiringLeader = Create(token);
         _requiringLeader.Add(RequireLeaderKey, "true");
+    }
+
+    public string? Token { get; }
+
+    /// <summary>Null unless the token is an issuer's.</summary>
+    public TokenLife? Life { get; }
+
+    /// <summary>Completes when calls use a newer token.</summary>
+    public Task Replaced => _replaced.Task;
+
+    public void MarkReplaced() => _replaced.TrySetResult();
+
+    /// <summary>Tells a stream when to move to the next token, if it would end with this one.</summary>
+    public void WhenReplaced(Action move, CancellationToken ended)
+    {
+        if (Life is not null)
+            _ = Replaced.ContinueWith(_ => move(), ended, TaskContinuationOptions.None, TaskScheduler.Default);
     }
 
     public Metadata For(bool requireLeader) => requireLeader ? _requiringLeader : _plain;

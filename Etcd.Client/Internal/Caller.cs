@@ -144,9 +144,9 @@ internal sealed class Caller
                     Telemetry.Succeeded(rpc.Operation, endpoint, started, activity);
                     return response;
                 }
-                catch (RpcException e) when (ErrorMapper.Map(e, address, changes: false).Advice == RetryAdvice.WithNewToken)
+                catch (RpcException e) when (ErrorMapper.Map(e, address, changes: false) is { Advice: RetryAdvice.WithNewToken } refusal)
                 {
-                    _tokens.Refused(headers);
+                    _tokens.Refused(headers, refusal);
                     if (!mayRetry)
                         throw;
                 }
@@ -194,7 +194,7 @@ internal sealed class Caller
     public void NoteFailure(EtcdException failure, Endpoint? endpoint, CallHeaders? headers)
     {
         if (failure.Advice == RetryAdvice.WithNewToken && headers is not null)
-            _tokens.Refused(headers);
+            _tokens.Refused(headers, failure);
         if (!IsOfTheMember(failure))
             return;
         endpoint?.Failed(isStalled: failure.ErrorId == Protocol.Errors.EtcdErrorId.MemberStalled);
@@ -235,7 +235,7 @@ internal sealed class Caller
     {
         _ when failure.Advice == RetryAdvice.WithNewToken => false,
         null => (failure.IsTransient || failure.Advice == RetryAdvice.Elsewhere) && failure.Trailer is null,
-        Protocol.Errors.EtcdErrorId.NoLeader or Protocol.Errors.EtcdErrorId.Stopped
+        Protocol.Errors.EtcdErrorId.NoLeader or Protocol.Errors.EtcdErrorId.Stopped or Protocol.Errors.EtcdErrorId.IssuerUnavailable
             or Protocol.Errors.EtcdErrorId.MemberStalled or Protocol.Errors.EtcdErrorId.NotSupportedForLearner => true,
         _ => false,
     };

@@ -10,6 +10,9 @@ namespace Etcd.Client;
 /// <summary>The state that a client and its namespaces share: endpoints, token, calls, the watch stream and the keep-alive stream.</summary>
 internal sealed class EtcdConnection : IAsyncDisposable
 {
+    // A member's limit for all headers of a call.
+    private const int TokenCharsMax = 32 * 1024;
+
     private static readonly TimeSpan LongestTokenWait = TimeSpan.FromDays(1);
 
     private readonly CancellationTokenSource _ending = new();
@@ -112,8 +115,22 @@ internal sealed class EtcdConnection : IAsyncDisposable
         if (Options.Password is { } password)
             return new TokenSource(null, cancellation => AuthenticateAsync(password, cancellation)) { SignsIn = true };
         if (Options.TokenProvider is { } provider)
-            return new TokenSource(null, cancellation => AskAsync(provider, cancellation));
+            return new TokenSource(null, cancellation => AskAsync(provider, cancellation)) { Renewal = new(this, Ending) };
+        if (Options.TokenFile is not null && Path.GetFullPath(Options.TokenFile) is var path)
+            return new TokenSource(null, cancellation => ReadTokenAsync(path, cancellation)) { Renewal = new(this, Ending) };
         return new TokenSource(new CallHeaders(Options.Token), null);
+    }
+
+    private static async ValueTask<string?> ReadTokenAsync(string path, CancellationToken cancellation)
+    {
+        SecretFile.Content file = await new SecretFile(path, TokenCharsMax).ReadAsync(SecretFile.Grace, cancellation).ConfigureAwait(false);
+        return file.Secret?.Trim() is { Length: > 0 } token && !token.AsSpan().ContainsAnyExceptInRange(' ', '~')
+            ? token
+            : throw ErrorMapper.Make(new Failure
+            {
+                Message = $"The token file {path} {file.Problem ?? "must have one line of ASCII"}.",
+                Code = StatusCode.Unauthenticated,
+            });
     }
 
     // All calls wait for the provider, so it must not take longer than a call. Its own cancellations must not pass for the caller's.

@@ -1,3 +1,5 @@
+using Etcd.Protocol.Errors;
+
 namespace Etcd.Client;
 
 /// <summary>
@@ -9,7 +11,11 @@ namespace Etcd.Client;
 internal sealed class TokenSource(CallHeaders? fixedHeaders, Func<CancellationToken, ValueTask<string?>>? ask) : IDisposable
 {
     private readonly SemaphoreSlim _asking = new(1);
+    private readonly Lock _gate = new();
     private CallHeaders? _current = fixedHeaders;
+
+    // Unlike the current headers, it stays after a refusal.
+    private volatile CallHeaders? _last = fixedHeaders;
 
     /// <summary>Whether a refused token can be replaced by a new one.</summary>
     public bool CanRenew => ask is not null;
@@ -20,8 +26,11 @@ internal sealed class TokenSource(CallHeaders? fixedHeaders, Func<CancellationTo
     /// <summary>Whether tokens come from the cluster, and so are current when they are issued. An application's own may never be.</summary>
     public bool SignsIn { get; init; }
 
+    /// <summary>Renews the tokens of an issuer early; null if there can be none.</summary>
+    public TokenRenewal? Renewal { get; init; }
+
     /// <summary>Whether a refusal only means that users or roles changed again. Provisioning makes many changes in a row.</summary>
-    public bool Outlasts(EtcdException refusal) => SignsIn && refusal.ErrorId == Protocol.Errors.EtcdErrorId.AuthOldRevision;
+    public bool Outlasts(EtcdException refusal) => (SignsIn || _last?.Life is not null) && refusal.ErrorId == EtcdErrorId.AuthOldRevision;
 
     /// <summary>Gets the headers, requesting a token if needed.</summary>
     public async ValueTask<CallHeaders> GetAsync(CancellationToken cancellation)
@@ -33,9 +42,12 @@ internal sealed class TokenSource(CallHeaders? fixedHeaders, Func<CancellationTo
         {
             if (Current is { } meanwhile)
                 return meanwhile;
-            var fresh = new CallHeaders(await ask!(cancellation).ConfigureAwait(false));
-            Volatile.Write(ref _current, fresh);
-            return fresh;
+            return Replace(_last, HeadersOf(await ask!(cancellation).ConfigureAwait(false)));
+        }
+        catch (EtcdException) when (_last is { } last && Renewal?.IsValid(last) == true)
+        {
+            // There is no better token, and another member may accept this one.
+            return Replace(last, last);
         }
         finally
         {
@@ -43,12 +55,48 @@ internal sealed class TokenSource(CallHeaders? fixedHeaders, Func<CancellationTo
         }
     }
 
-    /// <summary>Discards headers that a member refused. No effect if newer ones are known.</summary>
-    public void Refused(CallHeaders headers)
+    /// <summary>Requests a token, but does not use it yet.</summary>
+    public async Task<CallHeaders> AskAsync(CancellationToken cancellation)
     {
-        if (CanRenew)
+        await _asking.WaitAsync(cancellation).ConfigureAwait(false);
+        try
+        {
+            return HeadersOf(await ask!(cancellation).ConfigureAwait(false));
+        }
+        finally
+        {
+            _asking.Release();
+        }
+    }
+
+    /// <summary>Uses the next headers, unless others have replaced the old ones first. Returns those in use.</summary>
+    public CallHeaders Replace(CallHeaders? old, CallHeaders next)
+    {
+        lock (_gate)
+        {
+            if (_last != old)
+                return _last!;
+            _last = next;
+            Volatile.Write(ref _current, next);
+        }
+
+        if (next == old)
+            return next;
+        old?.MarkReplaced();
+        if (next.Life is { } life)
+            _ = Renewal?.RunAsync(next, life);
+        return next;
+    }
+
+    /// <summary>Discards headers that a member refused. No effect if newer ones are known.</summary>
+    public void Refused(CallHeaders headers, EtcdException refusal)
+    {
+        // An issuer's token outlasts changes of users and roles, and the issuer may be down.
+        if (CanRenew && (Renewal?.IsValid(headers) != true || refusal.ErrorId == EtcdErrorId.InvalidAuthToken))
             Interlocked.CompareExchange(ref _current, null, headers);
     }
 
     public void Dispose() => _asking.Dispose();
+
+    private CallHeaders HeadersOf(string? token) => _last is { Life: not null } last && last.Token == token ? last : new CallHeaders(token);
 }

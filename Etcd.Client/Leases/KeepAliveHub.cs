@@ -320,6 +320,7 @@ internal sealed class KeepAliveHub : IAsyncDisposable
             using AsyncDuplexStreamingCall<LeaseKeepAliveRequest, LeaseKeepAliveResponse> call =
                 endpoint.Streams.AsyncDuplexStreamingCall(Methods.LeaseKeepAlive, null, options.WithCancellationToken(attempt.Token));
             writing = call.RequestStream.WriteAllAsync(Open().Reader, ending.Token);
+            headers.WhenReplaced(() => Leave(ending), ending.Token);
             while (await call.ResponseStream.MoveNext(attempt.Token).ConfigureAwait(false))
             {
                 _connection.Caller.NoteSuccess(endpoint, hasLeader: true);
@@ -331,7 +332,7 @@ internal sealed class KeepAliveHub : IAsyncDisposable
         }
         catch (Exception) when (ending.IsCancellationRequested)
         {
-            // It was closed because the endpoint did not answer, so avoid that endpoint; or because no lease needs it.
+            // It was closed because the endpoint did not answer, so avoid that endpoint; or because no lease needs it, or for a newer token.
             if (_isCutOff)
                 endpoint?.Failed(isStalled: true);
             return null;
@@ -359,6 +360,15 @@ internal sealed class KeepAliveHub : IAsyncDisposable
         _connection.Caller.NoteFailure(failure, endpoint, headers);
         ClientLog.KeepAliveStreamBroke(_connection.Log, endpoint?.Address.Text ?? "none", _leases.Count, failure.Message);
         return failure;
+    }
+
+    private void Leave(CancellationTokenSource session)
+    {
+        lock (_gate)
+        {
+            if (_session == session)
+                EndSession();
+        }
     }
 
     private void SetSession(CancellationTokenSource ending)

@@ -207,6 +207,9 @@ public sealed class EtcdClientOptions
             problems.Add("Username is empty.");
         if (TokenFile is { Length: 0 })
             problems.Add("TokenFile is empty.");
+        // Errors name the file.
+        if (TokenLife.Of(TokenFile) is not null)
+            problems.Add("TokenFile must be a path, not the token itself.");
         int ways = (Username is null ? 0 : 1) + (Token is null ? 0 : 1) + (TokenFile is null ? 0 : 1) + (TokenProvider is null ? 0 : 1);
         if (ways > 1)
             problems.Add("Username, Token, TokenFile and TokenProvider are mutually exclusive: set only one of them.");

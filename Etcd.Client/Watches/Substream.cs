@@ -160,12 +160,14 @@ internal sealed class Substream
         else
         {
             OnProgress(news.Revision);
-            // A watch that starts at a future revision stays there.
-            NextRevision = Math.Max(NextRevision, news.Revision + 1);
+            Pass(news.Revision);
         }
 
         return true;
     }
+
+    /// <summary>Resumes after this revision from now on. A watch that starts at a future revision stays there.</summary>
+    public void Pass(long revision) => NextRevision = Math.Max(NextRevision, revision + 1);
 
     /// <summary>Handles a member's report that everything up to this revision was sent.</summary>
     /// <remarks>

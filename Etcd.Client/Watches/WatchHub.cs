@@ -178,7 +178,7 @@ internal sealed class WatchHub(EtcdConnection connection, bool requireLeader) : 
         return failure.IsTransient || failure.Advice == RetryAdvice.Elsewhere || failure.Code is StatusCode.Internal or StatusCode.Cancelled;
     }
 
-    /// <summary>Runs one call until it ends; returns null if no substream needs it any more.</summary>
+    /// <summary>Runs one call until it ends; returns null if no substream needs it any more, or there is a newer token.</summary>
     private async Task<EtcdException?> RunSessionAsync(Backoff backoff)
     {
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(connection.Ending);
@@ -193,6 +193,7 @@ internal sealed class WatchHub(EtcdConnection connection, bool requireLeader) : 
             using AsyncDuplexStreamingCall<WatchRequest, WatchResponseFields> call =
                 endpoint.Streams.AsyncDuplexStreamingCall(_method, null, options.WithCancellationToken(attempt.Token));
             WatchSession session = Open(ending);
+            headers.WhenReplaced(() => Leave(session), ending.Token);
             writing = session.WriteAsync(call.RequestStream, ending.Token);
             while (await NextAsync(call.ResponseStream, attempt.Token).ConfigureAwait(false))
             {
@@ -272,6 +273,15 @@ internal sealed class WatchHub(EtcdConnection connection, bool requireLeader) : 
         return session;
     }
 
+    private void Leave(WatchSession session)
+    {
+        lock (_gate)
+        {
+            if (_session == session)
+                session.Leave();
+        }
+    }
+
     private void Close()
     {
         lock (_gate)
@@ -311,7 +321,7 @@ internal sealed class WatchHub(EtcdConnection connection, bool requireLeader) : 
             else if (news.Canceled || news.CompactRevision != 0)
                 TakeCanceled(session, news, endpoint);
             else if (news.WatchId < 0)
-                TakeProgress(session, news.Revision);
+                session.TakeProgress(news.Revision);
             else if (session.Find(news.WatchId) is { } substream && !substream.TryTake(news))
                 Pause(session, substream);
         }
@@ -423,12 +433,6 @@ internal sealed class WatchHub(EtcdConnection connection, bool requireLeader) : 
         // No substream is found if this answers a cancel request.
         if (session.Find(news.WatchId) is { } substream)
             End(session, substream, ReasonOf(news, endpoint));
-    }
-
-    private static void TakeProgress(WatchSession session, long revision)
-    {
-        foreach (Substream substream in session.Running)
-            substream.OnProgress(revision);
     }
 
     // If a new token or another member can help, the whole stream fails and all its watches resume elsewhere.

@@ -16,8 +16,7 @@ internal sealed class WatchSession(CancellationTokenSource ending)
     private readonly Channel<WatchRequest> _requests =
         Channel.CreateUnbounded<WatchRequest>(new UnboundedChannelOptions { SingleReader = true });
     private bool _idsAreKept;
-
-    public IEnumerable<Substream> Running => _running.Values;
+    private bool _isLeaving;
 
     /// <summary>
     /// Watches that know a higher revision than the member has, with the revision that each knew at the time. The hub checks how far the cluster is.
@@ -52,6 +51,31 @@ internal sealed class WatchSession(CancellationTokenSource ending)
 
     public void RequestProgress() =>
         _requests.Writer.TryWrite(new WatchRequest { ProgressRequest = new WatchProgressRequest() });
+
+    /// <summary>Ends the call after a progress report. Without one, an idle watch might resume at a compacted revision.</summary>
+    public void Leave()
+    {
+        _isLeaving = true;
+        if (_running.Count == 0)
+            Close();
+        else
+            RequestProgress();
+    }
+
+    /// <summary>Handles a report for the whole stream.</summary>
+    public void TakeProgress(long revision)
+    {
+        foreach (Substream substream in _running.Values)
+        {
+            substream.OnProgress(revision);
+            // Members that accept an issuer's tokens send it only after all events.
+            if (_isLeaving)
+                substream.Pass(revision);
+        }
+
+        if (_isLeaving)
+            Close();
+    }
 
     /// <summary>Finds the substream whose request was accepted; null if the substream is gone.</summary>
     /// <param name="id">

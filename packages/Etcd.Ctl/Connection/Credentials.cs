@@ -11,6 +11,15 @@ internal static class Credentials
     public static void Apply(Invocation call, GlobalFlags flags, EtcdClientOptions options)
     {
         (string user, string password, string token) = (call.Get(flags.User).Value, call.Get(flags.Password).Value, call.Get(flags.Token).Value);
+        if (call.Get(flags.TokenFile) is { Length: > 0 } file)
+        {
+            // One of them may come from the environment, and the command must not run as somebody else than was meant.
+            options.TokenFile = user.Length + token.Length == 0
+                ? file
+                : throw new CommandFailedException(ExitCodes.BadArguments, "--token-file cannot be combined with --user or --auth-jwt-token");
+            return;
+        }
+
         if (token.Length > 0)
         {
             options.Token = token;

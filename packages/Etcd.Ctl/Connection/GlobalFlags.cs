@@ -28,6 +28,7 @@ internal sealed class GlobalFlags
     public readonly Flag<SecretValue> Token = Flag.Secret("auth-jwt-token", "JWT to authenticate with, instead of --user and --password");
     public readonly Flag<SecretValue> User = Flag.Secret("user", "name[:password] to authenticate with; prompts if the password is omitted");
     public readonly Flag<SecretValue> Password = Flag.Secret("password", "password to authenticate with; --user is then only the name");
+    public readonly Flag<string> TokenFile = Flag.Text("token-file", "file with a token to authenticate with; read again when it is rotated");
     public readonly Flag<string> DiscoveryDomain = Flag.Text("discovery-srv", "domain whose SRV records list the members", letter: 'd');
     public readonly Flag<string> DiscoveryName = Flag.Text("discovery-srv-name", "suffix of the service name in SRV discovery");
 
@@ -37,7 +38,7 @@ internal sealed class GlobalFlags
         Option[] all =
         [
             Endpoints, Debug, WriteOut, Hex, DialTimeout, CommandTimeout, KeepAliveTime, KeepAliveTimeout, MaxRequestBytes, MaxReceiveBytes, InsecureTransport,
-            InsecureDiscovery, SkipVerify, Certificate, Key, Authorities, Token, User, Password, DiscoveryDomain, DiscoveryName,
+            InsecureDiscovery, SkipVerify, Certificate, Key, Authorities, Token, User, Password, TokenFile, DiscoveryDomain, DiscoveryName,
         ];
         foreach (Option flag in all)
         {

@@ -91,7 +91,7 @@ internal sealed class ServerConnection : IAsyncDisposable
     }
 
     /// <summary>Whether a stream has failed only for its token, as after a restart. The client signs in again for the next one.</summary>
-    public bool CanSignInAfter(string error) => Settings.Options.Username is not null
+    public bool CanSignInAfter(string error) => (Settings.Options.Username ?? Settings.Options.TokenFile) is not null
         && new[] { EtcdErrors.InvalidAuthToken, EtcdErrors.AuthOldRevision, EtcdErrors.UserEmpty }.Any(e => error.EndsWith(e.Text, StringComparison.Ordinal));
 
     /// <summary>Runs an idempotent streaming call at one endpoint after another, until one is available.</summary>

@@ -28,6 +28,9 @@ internal sealed class KeyWatch(ServerConnection server, WatchCreateRequest reque
     /// <summary>Yields what the member sends, but not that it has accepted the watch. Ends behind the answer that the member has cancelled it.</summary>
     public async IAsyncEnumerable<WatchResponse> ReadAsync([EnumeratorCancellation] CancellationToken cancellation)
     {
+        // The stream ends with each token. Without progress reports, an idle watch would resume at a compacted revision.
+        bool hidesProgress = !request.ProgressNotify && server.Settings.Options.TokenFile is not null;
+        request.ProgressNotify |= hidesProgress;
         while (true)
         {
             using AsyncDuplexStreamingCall<WatchRequest, WatchResponse> stream = server.Watches.Watch(cancellationToken: cancellation);
@@ -48,6 +51,8 @@ internal sealed class KeyWatch(ServerConnection server, WatchCreateRequest reque
 
                 if (response.Created)
                     Accepted(response, stream.RequestStream);
+                else if (hidesProgress && response is { Events.Count: 0, WatchId: >= 0 })
+                    Seen(response);
                 else
                     yield return Seen(response);
             }
