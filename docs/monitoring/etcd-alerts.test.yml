@@ -727,3 +727,19 @@ tests:
             exp_annotations:
               summary: Sign-ins to etcd keep failing
               description: An instance has an outdated password, or somebody is guessing. The members' logs name the address.
+
+  - name: an issuer keeps failing, and one failed fetch does not count
+    interval: 1m
+    input_series:
+      - series: etcd_server_auth_issuer_failures_total{job="etcd", instance="a"}
+        values: 0+6x10
+      - series: etcd_server_auth_issuer_failures_total{job="etcd", instance="b"}
+        values: 0x9 1
+    alert_rule_test:
+      - alertname: EtcdTokenIssuerFailing
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: etcd, instance: a}
+            exp_annotations:
+              summary: a cannot refresh its token issuers or their keys
+              description: Changed rules and keys have no effect. If the issuer is down, clients lose access when their tokens expire.

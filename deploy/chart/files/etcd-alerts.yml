@@ -340,6 +340,15 @@ groups:
           summary: "Sign-ins to {{ $labels.job }} keep failing"
           description: An instance has an outdated password, or somebody is guessing. The members' logs name the address.
 
+      - alert: EtcdTokenIssuerFailing
+        expr: increase(etcd_server_auth_issuer_failures_total[2m]) > 0
+        for: 3m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} cannot refresh its token issuers or their keys"
+          description: Changed rules and keys have no effect. If the issuer is down, clients lose access when their tokens expire.
+
       - alert: EtcdAuditRecordsDropped
         expr: increase(etcd_server_audit_dropped_records_total[15m]) > 0
         labels:
