@@ -36,11 +36,18 @@ public sealed partial class LeakTests
             ? FakeS3.RefuseAsync(http, 403, "AccessDenied")
             : Task.FromResult(false);
         Dictionary<string, string> environment = MemberEnvironment(telemetry);
+        await using FakeIssuer issuer = await FakeIssuer.StartAsync();
+        string tokenFile = _folder.Write("own-token", Marked("the member's token", issuer.Token("member")));
+        issuer.List(
+            new { audience = "etcd", keysUrl = issuer.Url + "/keys", tokenFile, rules = FakeIssuer.RulesFor("root") },
+            new { audience = "failing", keysUrl = issuer.Url + "/missing", tokenFile, rules = FakeIssuer.RulesFor() });
+        environment["ETCD_AUTH_ISSUERS"] = issuer.ListFile;
         await using CapturedProcess first = Start(0, s3, environment), second = Start(1, s3, environment), third = Start(2, s3, environment);
         CapturedProcess[] members = [first, second, third];
         await Task.WhenAll(members.Select(static member => member.WaitForLineAsync("ready to serve client requests", Cancel)));
 
         await UseTokenAsync();
+        await UseExternalTokensAsync(issuer);
         await UseEtcdctlAsync();
         await UseBrowserAsync();
         await ReadRoutesAsync();
@@ -141,6 +148,27 @@ public sealed partial class LeakTests
         _markers.Add("root's token", token.Split('.')[0]);
         Assert.Equal(0, (await EtcdctlAsync(["--auth-jwt-token", token, "user", "list"])).ExitCode);
         Assert.NotEqual(0, (await EtcdctlAsync(["--auth-jwt-token", token + "x", "user", "list"])).ExitCode);
+    }
+
+    private string Marked(string secret, string token)
+    {
+        _markers.Add(secret, token.Split('.')[2]);
+        return token;
+    }
+
+    private async Task UseExternalTokensAsync(FakeIssuer issuer)
+    {
+        string valid = Marked("an external token", issuer.Token("root"));
+        string[] refused = [Marked("an expired token", issuer.Token("root", seconds: 0)), Marked("a token without a rule", issuer.Token("ann")), "x" + valid];
+        foreach (string token in refused.Prepend(valid))
+        {
+            Assert.Equal(token == valid, (await EtcdctlAsync(["--token-file", _folder.Write("token", token), "put", "t", "1"])).ExitCode == 0);
+            Assert.Equal(token == valid, (await EtcdctlAsync(["--user=root", "--password", token, "put", "t", "1"])).ExitCode == 0);
+        }
+
+        // In the wrong place.
+        Assert.NotEqual(0, (await EtcdctlAsync(["--user", valid, "--password", valid, "get", "t"])).ExitCode);
+        Assert.NotEqual(0, (await EtcdctlAsync(["--token-file", valid, "get", "t"])).ExitCode);
     }
 
     private async Task UseEtcdctlAsync()

@@ -1,4 +1,5 @@
 using Etcd.Protocol.Etcdserverpb;
+using Etcd.TestKit;
 using Etcd.TestKit.Processes;
 using Etcd.TestKit.Processes.Clusters;
 using Google.Protobuf;
@@ -66,7 +67,9 @@ public sealed class UserClusterTests
         ClusterMember leader = await cluster.StartAsync(Token);
         await cluster.AddMemberAsync(leader, places[3].PeerUrl, isLearner: false, Token);
         ClusterMember ours = cluster.Add(places[3], ServerProgram.Ours);
-        ours.Flags = [.. OursFlags, "--claimed-version=3.5"];
+        await using FakeIssuer issuer = await FakeIssuer.StartAsync();
+        issuer.Map("certified");
+        ours.Flags = [.. OursFlags, "--claimed-version=3.5", $"--auth-issuers={issuer.ListFile}"];
         await ours.StartAsync(Token);
         await Setup.WriteAsync(ours.Place.Client);
         await Setup.RequireAsync(ours.Place.Client);
@@ -82,10 +85,24 @@ public sealed class UserClusterTests
         await SignInAsync(cluster.Members[2]);
         await new KV.KVClient(cluster.Members[2].Channel).PutAsync(
             new PutRequest { Key = ByteString.CopyFromUtf8("app/k"), Value = ByteString.CopyFromUtf8("v") }, [new("token", other)], cancellationToken: Token);
-        // Their databases differ in what is not about users, so their hashes of everything do too.
-        foreach (ClusterMember member in cluster.Members)
-            await Setup.OkAsync(member.Place.Client, "--user root:toor get app/k");
 
+        // etcd refuses an external token, but applies what its user has written.
+        string external = $"--user certified:{issuer.Token("certified")} put app/k external";
+        await Setup.FailsAsync(ours.Place.Client, external);
+        await Setup.OkAsync(ours.Place.Client, "--user root:toor user grant-role certified app");
+        await Setup.FailsAsync(cluster.Members[0].Place.Client, external);
+        await Setup.OkAsync(ours.Place.Client, external);
+
+        // Their databases differ in what is not about users, so only their hashes of the keys are equal.
+        HashSet<uint> hashes = [];
+        foreach (ClusterMember member in cluster.Members)
+        {
+            Assert.Equal("app/k\nexternal\n", await Setup.OkAsync(member.Place.Client, "--user root:toor get app/k"));
+            Metadata root = [new("token", await SignInAsync(member, "root", "toor"))];
+            hashes.Add((await new Maintenance.MaintenanceClient(member.Channel).HashKVAsync(new HashKVRequest(), root, cancellationToken: Token)).Hash);
+        }
+
+        Assert.Single(hashes);
         var told = new HashSet<string>(StringComparer.Ordinal);
         foreach (ClusterMember member in cluster.Members)
         {

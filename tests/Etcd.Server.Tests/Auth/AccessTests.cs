@@ -32,7 +32,7 @@ namespace Etcd.Server.Tests.Auth;
 /// <summary>
 /// Goal: every endpoint needs what <see cref="AccessTable"/> and SECURITY.md say, and no denied call reaches the log. In etcd, MemberList, Alarm and
 /// the lease calls once needed nothing (CVE-2026-33413). Method: the endpoints come from the descriptors and the routing. Each is called by nobody,
-/// by a user without permissions, and by former administrators.
+/// by a user without permissions, and by former administrators, with the cluster's tokens and with external ones.
 /// </summary>
 public sealed class AccessTests
 {
@@ -74,11 +74,21 @@ public sealed class AccessTests
     {
         using var folder = new TempFolder();
         string httpUrl = $"http://127.0.0.1:{FreePorts.Take()}";
+        await using FakeIssuer issuer = await FakeIssuer.StartAsync();
+        issuer.Map("root", "bob", "deleted");
         await using AuthHost host = await StartAsync(
-            o => o with { AuthToken = Tokens(tokens, folder), ListenClientHttpUrls = hasHttpPort ? [EtcdUrl.Parse(httpUrl)] : [] });
+            o => issuer.Configure(o) with { AuthToken = Tokens(tokens, folder), ListenClientHttpUrls = hasHttpPort ? [EtcdUrl.Parse(httpUrl)] : [] });
         using var http = new HttpClient { BaseAddress = hasHttpPort ? new Uri(httpUrl) : host.Http.BaseAddress };
         AssertSame([.. Methods, .. MonitoringRoutes, .. ClientRoutes, .. GatewayRoots], RoutesOf(host.Host.Services));
-        Caller[] callers = await CallersAsync(host, tokens);
+        await issuer.UntilKnownAsync(host.Host.Member);
+        Caller[] callers =
+        [
+            .. await CallersAsync(host, tokens),
+            new("bob", issuer.Token("bob"), null),
+            new("root", issuer.Token("root", seconds: 0), EtcdErrors.InvalidAuthToken),
+            new("deleted", issuer.Token("deleted"), EtcdErrors.InvalidAuthToken),
+            new("alice", issuer.Token("alice"), EtcdErrors.InvalidAuthToken),
+        ];
         // The member's own last entry.
         await UntilAsync(() => host.Host.Member.ClusterVersion is not null, "the cluster version");
         List<string> wrong = [];

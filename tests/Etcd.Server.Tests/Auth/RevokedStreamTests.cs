@@ -118,7 +118,7 @@ public sealed class RevokedStreamTests
 
     private static ByteString Bytes(string text) => ByteString.CopyFromUtf8(text);
 
-    private static async Task<WatchCall> WatchAsync(AuthHost host, Metadata user, params string[] keys)
+    internal static async Task<WatchCall> WatchAsync(AuthHost host, Metadata user, params string[] keys)
     {
         WatchCall call = new Protocol.Etcdserverpb.Watch.WatchClient(host.Invoker).Watch(user, Deadline, Cancel);
         foreach (string key in keys)
@@ -131,7 +131,7 @@ public sealed class RevokedStreamTests
     }
 
     /// <summary>The next values, the reason of a cancellation, or the status of the stream's end.</summary>
-    private static async Task<string> NextAsync(WatchCall call)
+    internal static async Task<string> NextAsync(WatchCall call)
     {
         try
         {

@@ -11,6 +11,7 @@ namespace Etcd.Server.Tests.Clusters;
 public sealed class ManagedUsersTests : IAsyncDisposable
 {
     private const string OnlyA = "a:read:own/";
+    private const string TokensOnly = "-";
 
     private InProcessCluster? _cluster;
     private ServerOptions _flags = new();
@@ -148,6 +149,23 @@ public sealed class ManagedUsersTests : IAsyncDisposable
             log.GetSnapshot().Select(static record => record.GetStructuredStateValue("access")).OfType<string>());
     }
 
+    [Fact]
+    public async Task A_token_user_has_no_password_and_can_get_and_lose_one()
+    {
+        foreach ((string passwords, string working) in new[] { (TokensOnly, ""), ("1", "1"), ("2+1", "12"), (TokensOnly, "") })
+        {
+            await DeployAsync(OnlyA, passwords);
+            Assert.Equal(working, await WorkingAsync());
+            Assert.Equal((null, null), (await First.SignInAsync("a", ""), await First.SignInAsync("a", "!")));
+            Assert.Equal(["a Read own/ own0"], Grants);
+            Assert.Empty(First.Member.Api.ManagedUsers!.Differences());
+        }
+
+        await First.Auth.UserDelete(new() { Name = "a" }, await RootAsync());
+        await DeployAsync(OnlyA + ",a:read:x/", TokensOnly);
+        Assert.DoesNotContain("a", State.Users.Keys);
+    }
+
     private async Task<TestCall> RootAsync() => TestCall.With(await First.SignInAsync("root", "pw"));
 
     /// <summary>The passwords with which the user a can sign in, the same on all members.</summary>
@@ -163,6 +181,9 @@ public sealed class ManagedUsersTests : IAsyncDisposable
             variables[$"ETCD_MANAGED_PASSWORD_{user}"] = passwords[..1];
             variables[$"ETCD_MANAGED_PREVIOUS_PASSWORD_{user}"] = passwords[1..].TrimStart('+');
         }
+
+        if (passwords == TokensOnly)
+            (variables["ETCD_MANAGED_TOKEN_USERS"], variables["ETCD_MANAGED_PASSWORD_A"]) = ("a", "");
 
         FlagSet<ServerOptions>.Result parsed = ServerFlags.Parse(users is null ? [] : [$"--managed-users={users}"], variables);
         Assert.Empty(parsed.Warnings);

@@ -101,6 +101,7 @@ public sealed class TrustTests : IDisposable
     [InlineData(false, "", "--client-cert-auth")]
     [InlineData(false, "", "--peer-cert-file=FILE", "--peer-key-file=FILE")]
     [InlineData(false, "", "--archive=s3://bucket/prefix")]
+    [InlineData(false, "", "--auth-issuers=base64:eyJpc3N1ZXJzIjpbXX0=")]
     public void The_system_roots_are_skipped_unless_a_setting_needs_them(bool expected, string collector, params string[] flags)
     {
         var environment = new Dictionary<string, string> { ["OTEL_EXPORTER_OTLP_ENDPOINT"] = collector };

@@ -23,6 +23,7 @@ internal sealed class InProcessMember : IAsyncDisposable
     private WebApplication? _server;
 
     private readonly TimeProvider? _clock;
+    private TimeProvider _memberClock = TimeProvider.System;
 
     private InProcessMember(string url, Func<ServerOptions, ServerOptions> configure, TimeProvider? clock)
     {
@@ -40,11 +41,12 @@ internal sealed class InProcessMember : IAsyncDisposable
     /// <param name="url">The listen URL; with port 0, it picks a port and keeps it across restarts.</param>
     /// <param name="configure">Modifies its options.</param>
     /// <param name="clock">The time by which leases expire and writes are timed; null for the system's.</param>
+    /// <param name="memberClock">The clock for everything else, such as tokens.</param>
     public static async Task<InProcessMember> StartAsync(
-        string url = "http://127.0.0.1:0", Func<ServerOptions, ServerOptions>? configure = null, TimeProvider? clock = null)
+        string url = "http://127.0.0.1:0", Func<ServerOptions, ServerOptions>? configure = null, TimeProvider? clock = null, TimeProvider? memberClock = null)
     {
         string place = url.EndsWith(":0", StringComparison.Ordinal) ? $"{url[..^1]}{FreePorts.Take()}" : url;
-        var member = new InProcessMember(place, configure ?? (options => options), clock);
+        var member = new InProcessMember(place, configure ?? (options => options), clock) { _memberClock = memberClock ?? TimeProvider.System };
         await member.StartAgainAsync();
         return member;
     }
@@ -61,7 +63,7 @@ internal sealed class InProcessMember : IAsyncDisposable
             BcryptCost = 4,
         });
 
-        _member = MemberThreads.Open(options, OsFileSystem.Instance, TimeProvider.System, NullLogger.Instance, leaseClock: _clock);
+        _member = MemberThreads.Open(options, OsFileSystem.Instance, _memberClock, NullLogger.Instance, leaseClock: _clock);
         _server = ClientServer.Build(options, _member, NullLoggerFactory.Instance);
         await _server.StartAsync();
         _member.Start();

@@ -42,6 +42,7 @@ public sealed class BootstrapFlagsTests
     [InlineData($"--initial-root-password={Joins}{Joins}{Joins}", "1 to 72 bytes")]
     [InlineData("--initial-root-password-file=missing", "--initial-root-password-file: ")]
     [InlineData("--managed-users=", "needs an initial root password")]
+    [InlineData("--managed-token-users=a", "needs --managed-users")]
     [InlineData("--managed-users=a:read:", "expected USER:read:PREFIX")]
     [InlineData("--managed-users=a:all:x", "expected USER:read:PREFIX")]
     [InlineData("--managed-users=root:read:x", "is not root")]

@@ -1,0 +1,169 @@
+using Etcd.TestKit;
+using Etcd.TestKit.Members;
+using Etcd.TestKit.Processes;
+using Microsoft.Extensions.Logging.Testing;
+
+namespace Etcd.Client.Tests;
+
+/// <summary>
+/// Goal: a lock and a watch last as long as their client has a valid token, and no longer. Method: a member and an issuer, whose tokens expire
+/// only when the test moves the date.
+/// </summary>
+public sealed class ExternalTokenTests : IAsyncLifetime
+{
+    private const int Life = 2;
+
+    private readonly StoppedWallClock _clock = new();
+    private readonly TempFolder _folder = new();
+    private readonly FakeLogCollector _log = new();
+    private FakeIssuer _issuer = null!;
+    private InProcessMember _member = null!;
+    private EtcdClient _root = null!;
+    private volatile string? _provided;
+
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    public async ValueTask InitializeAsync()
+    {
+        _issuer = await FakeIssuer.StartAsync(_clock);
+        _member = await InProcessMember.StartAsync(configure: _issuer.Configure, memberClock: _clock);
+        _root = new EtcdClient($"Endpoints={_member.Url};Username=root;Password=pw");
+        foreach (string user in (string[])["root", "alice"])
+        {
+            await _root.Auth.AddUserAsync(user, user == "root" ? "pw" : null, null, Cancel);
+            await _root.Auth.GrantRoleAsync(user, "root", null, Cancel);
+        }
+
+        await _issuer.UntilKnownAsync(_member.Member);
+        Issue();
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _root.DisposeAsync();
+        await _member.DisposeAsync();
+        await _issuer.DisposeAsync();
+        _folder.Dispose();
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_lock_and_a_watch_last_through_a_renewal_a_key_rotation_and_an_outage(bool usesFile)
+    {
+        await _root.Auth.EnableAsync(null, Cancel);
+        await using EtcdClient client = Connect(usesFile);
+        await using var locks = new EtcdLocks(client, new EtcdLocksOptions { TimeToLive = TimeSpan.FromSeconds(12) });
+        await using EtcdLock held = await locks.AcquireAsync("job", Cancel);
+        await using EtcdSession session = await client.Leases.CreateSessionAsync(TimeSpan.FromSeconds(12), Cancel);
+        await using EtcdWatcher watcher = await client.Watch.StartAsync(EtcdRange.Prefix("k"), new EtcdWatchOptions { ReportCreated = true }, Cancel);
+        await using IAsyncEnumerator<EtcdWatchBatch> batches = watcher.GetAsyncEnumerator(Cancel);
+        Assert.Equal(EtcdWatchBatchKind.Created, (await NextAsync(batches)).Kind);
+        foreach (bool rotatesKey in (bool[])[false, true])
+        {
+            // An idle watch must not resume at its last event.
+            await _root.Kv.PutAsync("other", "", null, Cancel);
+            await _root.Kv.CompactAsync((await _root.Kv.PutAsync("other", "", null, Cancel)).Header.Revision, null, Cancel);
+            _issuer.Keys = rotatesKey ? [.. _issuer.Keys, FakeIssuer.NewKey()] : _issuer.Keys;
+            _clock.Advance(Life / 2);
+            Issue();
+            Assert.Equal(EtcdWatchBatchKind.Created, (await NextAsync(batches)).Kind);
+            await AssertDeliversAsync(client, batches);
+        }
+
+        (_issuer.Fault, _provided) = (FakeIssuer.Down, null);
+        _clock.Advance(Life / 2);
+        await _root.Auth.AddUserAsync("another", null, null, Cancel);
+        await UntilRenewedAsync(session);
+        // The streams have moved before their tokens expired.
+        Assert.DoesNotContain(_log.Messages, static message => message.Contains("invalid auth token", StringComparison.Ordinal));
+
+        File.Delete(_folder.File("token"));
+        await _member.StopAsync();
+        await _member.StartAgainAsync();
+        await AssertDeliversAsync(client, batches);
+        await UntilWarnedAsync(usesFile ? "does not exist" : "the issuer is down");
+        Assert.False(held.IsLost);
+        Assert.True((await client.Kv.CommitAsync(new EtcdTxn().If(held.StillHeld), null, Cancel)).Succeeded);
+    }
+
+    [Fact]
+    public async Task A_new_token_that_the_member_cannot_verify_does_not_replace_a_valid_one()
+    {
+        await using EtcdClient client = Connect(usesFile: true, retries: 1);
+        await using EtcdWatcher watcher = await client.Watch.StartAsync(EtcdRange.Prefix("k"), null, Cancel);
+        await using IAsyncEnumerator<EtcdWatchBatch> batches = watcher.GetAsyncEnumerator(Cancel);
+        await _root.Auth.EnableAsync(null, Cancel);
+        await AssertDeliversAsync(client, batches);
+
+        (_issuer.Fault, _issuer.Keys) = (FakeIssuer.Down, [FakeIssuer.NewKey()]);
+        Issue();
+        await UntilWarnedAsync("signing keys of the token issuer are unavailable");
+        await AssertDeliversAsync(client, batches);
+    }
+
+    [Fact]
+    public async Task After_the_token_has_expired_the_lock_is_lost_before_another_acquires_it()
+    {
+        await _root.Auth.EnableAsync(null, Cancel);
+        await using EtcdClient client = Connect(usesFile: true);
+        await using EtcdLocks locks = new(client, new EtcdLocksOptions { TimeToLive = TimeSpan.FromSeconds(4) }), rival = new(_root);
+        await using EtcdLock held = await locks.AcquireAsync("job", Cancel);
+        CancellationToken lost = held.LostToken;
+
+        _clock.Advance(Life);
+        await using EtcdLock next = await rival.AcquireAsync("job", Cancel);
+
+        Assert.True(lost.IsCancellationRequested);
+        await Assert.ThrowsAsync<EtcdAuthException>(async () => await client.Kv.GetAsync("k", null, Cancel));
+        await UntilWarnedAsync("still has the same token");
+        Issue();
+        await client.Kv.PutAsync("k", "", null, Cancel);
+    }
+
+    [Fact]
+    public async Task A_file_that_holds_no_token_is_named_but_not_quoted()
+    {
+        string path = _folder.Write("token", "first\nsecond");
+        await using EtcdClient client = Connect(usesFile: true);
+        EtcdAuthException error = await Assert.ThrowsAsync<EtcdAuthException>(async () => await client.Kv.GetAsync("k", null, Cancel));
+        Assert.Equal($"The token file {path} must have one line of ASCII.", error.Message);
+    }
+
+    private static async Task<EtcdWatchBatch> NextAsync(IAsyncEnumerator<EtcdWatchBatch> batches)
+    {
+        Assert.True(await batches.MoveNextAsync().AsTask().WaitAsync(Patience, Cancel));
+        return batches.Current;
+    }
+
+    private static async Task AssertDeliversAsync(EtcdClient client, IAsyncEnumerator<EtcdWatchBatch> batches)
+    {
+        long written = (await client.Kv.PutAsync("k", "", null, Cancel)).Header.Revision;
+        EtcdWatchBatch batch;
+        do
+            batch = await NextAsync(batches);
+        while (batch.Kind == EtcdWatchBatchKind.Created);
+        Assert.Equal(written, batch.Revision);
+    }
+
+    private static Task UntilRenewedAsync(EtcdSession session)
+    {
+        TimeSpan remaining = session.Remaining;
+        return UntilAsync(() => remaining < (remaining = session.Remaining), "a lease renewal");
+    }
+
+    private Task UntilWarnedAsync(string reason) => UntilAsync(
+        () => _log.Warnings.Any(w => w.StartsWith("Failed to renew the token", StringComparison.Ordinal) && w.Contains(reason, StringComparison.Ordinal)),
+        reason,
+        () => string.Join('\n', _log.Warnings));
+
+    private void Issue() => _folder.Write("token", (_provided = _issuer.Token("alice", Life)) + "\n");
+
+    private EtcdClient Connect(bool usesFile, int retries = 100)
+    {
+        var options = EtcdClientOptions.Parse($"Endpoints={_member.Url}" + (usesFile ? $";TokenFile={_folder.File("token")}" : ""));
+        (options.TimeProvider, options.Timeout, options.Retry.MaxRetries) = (_clock, Patience, retries);
+        options.TokenProvider = usesFile ? null : _ => new(_provided ?? throw new HttpRequestException("the issuer is down"));
+        return new EtcdClient(options, _log.Factory);
+    }
+}
