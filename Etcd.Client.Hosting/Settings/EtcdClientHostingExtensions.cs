@@ -66,6 +66,8 @@ public static class EtcdClientHostingExtensions
             builder.Services.AddEtcdClient(Configure);
         else
             builder.Services.AddKeyedEtcdClient(key, Configure);
+        builder.Services.AddOptions<EtcdLocksOptions>(key)
+            .PostConfigure<IServiceProvider>(static (locks, services) => locks.ServiceName ??= ServiceNames.Of(services));
         AddTelemetry(builder, settings);
         if (!settings.DisableHealthChecks)
             AddHealthCheck(builder, key, settings);

@@ -25,7 +25,8 @@ public static class EtcdServiceBuilderExtensions
     /// <param name="readWrite">Further prefixes that it may also write.</param>
     /// <param name="locks">
     /// Prefixes of the names of the locks, semaphores, elections, schedules and partitions that it may use; null (the default) for all, or empty
-    /// for none. <c>[service]</c> stands for the name of its settings layer, as it does in the names of its hosted work.
+    /// for none. <c>[service]</c> stands for the name of its settings layer, as it does in the names of its locks and hosted work.
+    /// With the default, it can release the locks of other services.
     /// </param>
     /// <param name="settingsPrefix">The prefix above the settings layers, <c>config/</c> by default.</param>
     /// <param name="connectionName">The name of the connection string; null (the default) for the cluster's name.</param>
@@ -35,7 +36,7 @@ public static class EtcdServiceBuilderExtensions
     /// <example>
     /// <code>
     /// var etcd = builder.AddEtcd("etcd", password: builder.AddParameter("etcd-password", secret: true)).PublishAsEtcdServer();
-    /// builder.AddProject&lt;Projects.Orders&gt;("orders").WithEtcdService(etcd, readWrite: ["orders/"]).WaitFor(etcd);
+    /// builder.AddProject&lt;Projects.Orders&gt;("orders").WithEtcdService(etcd, readWrite: ["orders/"], locks: ["[service]/"]).WaitFor(etcd);
     /// </code>
     /// </example>
     public static IResourceBuilder<T> WithEtcdService<T>(

@@ -1,3 +1,4 @@
+using Etcd.Client;
 using Etcd.Client.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -18,5 +19,29 @@ public sealed class ServiceNameTests
         using IHost host = builder.Build();
 
         Assert.Equal("elections/Orders/a", host.Services.GetRequiredService<IEtcdLeaderElection>().Name);
+    }
+
+    [Theory]
+    [InlineData(null)]
+    [InlineData("etcd")]
+    public async Task The_name_scopes_locks_as_their_grants_expect(string? key)
+    {
+        CancellationToken cancellation = TestContext.Current.CancellationToken;
+        await using EtcdTestServer etcd = await EtcdTestServer.StartAsync(new(), cancellation);
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new() { ApplicationName = "Orders" });
+        builder.AddEtcdClient("etcd", settings => settings.ConnectionString = etcd.ConnectionString);
+        builder.AddKeyedEtcdClient("etcd", settings => settings.ConnectionString = etcd.ConnectionString);
+        using IHost host = builder.Build();
+        IEtcdLocks locks = host.Services.GetRequiredKeyedService<IEtcdLocks>(key);
+        IEtcdClient client = host.Services.GetRequiredService<IEtcdClient>();
+
+        await using EtcdLock mutex = await locks.AcquireAsync("[service]/a", cancellation);
+        await using EtcdLock reader = await locks.AcquireReadAsync("[Service]/a", cancellation);
+        await using EtcdLock slot = await locks.AcquireSemaphoreAsync("[service]/a", 2, cancellation);
+
+        foreach (string prefix in (string[])["locks/Orders/a/", "rwlocks/Orders%2Fa/", "semaphores/Orders%2Fa/"])
+            Assert.NotEqual(0, await client.Kv.CountAsync(EtcdRange.Prefix(prefix), null, cancellation));
+        await using var nameless = new EtcdLocks(client);
+        await Assert.ThrowsAsync<ArgumentException>("name", async () => await nameless.AcquireAsync("[service]/a", cancellation));
     }
 }

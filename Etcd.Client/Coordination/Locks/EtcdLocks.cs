@@ -23,6 +23,7 @@ public sealed class EtcdLocks : IEtcdLocks, IAsyncDisposable
     private readonly IEtcdClient _client;
     private readonly ILogger _log;
     private readonly bool _throwsIfUnavailable;
+    private readonly string? _serviceName;
 
     /// <summary>Creates the locks of a client. Sends no request.</summary>
     /// <param name="client">The client, whose namespace the locks are in. It is not disposed of with the locks.</param>
@@ -39,6 +40,7 @@ public sealed class EtcdLocks : IEtcdLocks, IAsyncDisposable
         _client = client;
         _log = connection?.Log ?? NullLogger.Instance;
         _throwsIfUnavailable = options?.ThrowIfUnavailable ?? false;
+        _serviceName = options?.ServiceName;
         _sessions = new SharedSession(client.Leases, timeToLive);
     }
 
@@ -51,7 +53,7 @@ public sealed class EtcdLocks : IEtcdLocks, IAsyncDisposable
     /// <inheritdoc/>
     public ValueTask<EtcdLock?> TryAcquireAsync(string name, TimeSpan timeout = default, CancellationToken cancellationToken = default)
     {
-        EtcdKey key = KeyOf("locks/", name);
+        EtcdKey key = "locks/" + Expand(name);
         return TakeAsync(key, (session, wait, token) => new EtcdMutex(session, key).TryLockAsync(wait, token), timeout, cancellationToken);
     }
 
@@ -62,7 +64,7 @@ public sealed class EtcdLocks : IEtcdLocks, IAsyncDisposable
     /// <inheritdoc/>
     public ValueTask<EtcdLock?> TryAcquireReadAsync(string name, TimeSpan timeout = default, CancellationToken cancellationToken = default)
     {
-        EtcdKey key = KeyOf("rwlocks/", OneLevel(name));
+        EtcdKey key = "rwlocks/" + OneLevel(name);
         return TakeAsync(key, (session, wait, token) => new EtcdReadWriteLock(session, key).TryReadLockAsync(wait, token), timeout, cancellationToken);
     }
 
@@ -73,7 +75,7 @@ public sealed class EtcdLocks : IEtcdLocks, IAsyncDisposable
     /// <inheritdoc/>
     public ValueTask<EtcdLock?> TryAcquireWriteAsync(string name, TimeSpan timeout = default, CancellationToken cancellationToken = default)
     {
-        EtcdKey key = KeyOf("rwlocks/", OneLevel(name));
+        EtcdKey key = "rwlocks/" + OneLevel(name);
         return TakeAsync(key, (session, wait, token) => new EtcdReadWriteLock(session, key).TryWriteLockAsync(wait, token), timeout, cancellationToken);
     }
 
@@ -85,7 +87,7 @@ public sealed class EtcdLocks : IEtcdLocks, IAsyncDisposable
     public ValueTask<EtcdLock?> TryAcquirePlaceAsync(
         string name, int places, TimeSpan timeout = default, CancellationToken cancellationToken = default)
     {
-        EtcdKey key = KeyOf("semaphores/", OneLevel(name));
+        EtcdKey key = "semaphores/" + OneLevel(name);
         ArgumentOutOfRangeException.ThrowIfLessThan(places, 1);
         return TakeAsync(key, (session, wait, token) => new EtcdSemaphore(session, key, places).TryAcquireAsync(wait, token), timeout, cancellationToken);
     }
@@ -102,18 +104,17 @@ public sealed class EtcdLocks : IEtcdLocks, IAsyncDisposable
     /// <summary>Releases all locks and ends the session. Never throws: if the cluster cannot be reached, the locks expire.</summary>
     public ValueTask DisposeAsync() => _sessions.DisposeAsync();
 
-    private static EtcdKey KeyOf(string folder, string name)
+    // Taken literally, the placeholder would give all services one lock.
+    private string Expand(string name)
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
-        return folder + name;
+        return string.IsNullOrEmpty(_serviceName) && name.Contains("[service]", StringComparison.OrdinalIgnoreCase)
+            ? throw new ArgumentException("[service] needs EtcdLocksOptions.ServiceName. Set it, or call AddEtcdClient on the host builder.", nameof(name))
+            : name.Replace("[service]", _serviceName, StringComparison.OrdinalIgnoreCase);
     }
 
     // These locks count all keys below their name, so names must not contain each other.
-    private static string OneLevel(string name)
-    {
-        ArgumentException.ThrowIfNullOrEmpty(name);
-        return WorkNames.Escape(name);
-    }
+    private string OneLevel(string name) => WorkNames.Escape(Expand(name));
 
     private ValueTask<EtcdLock?> TakeAsync(EtcdKey key, Take take, TimeSpan timeout, CancellationToken cancellation) =>
         LockCalls.MeasureAsync(() => TakeInAnySessionAsync(key, take, timeout, cancellation));

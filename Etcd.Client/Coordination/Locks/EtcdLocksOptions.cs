@@ -14,4 +14,10 @@ public sealed class EtcdLocksOptions
     /// it returns null and logs a warning.
     /// </summary>
     public bool ThrowIfUnavailable { get; set; }
+
+    /// <summary>
+    /// What <c>[service]</c> in a lock's name stands for. A host builder's <c>AddEtcdClient</c> sets it to the service's name. Without it, such
+    /// names are refused.
+    /// </summary>
+    public string? ServiceName { get; set; }
 }

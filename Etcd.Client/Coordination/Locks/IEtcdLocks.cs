@@ -21,7 +21,7 @@ public interface IEtcdLocks
     /// <summary>Waits for a lock and takes it; first come, first served.</summary>
     /// <param name="name">
     /// The lock's name. Its keys are below <c>locks/</c>, so "report" is the same lock as <c>etcdctl lock locks/report</c> and an
-    /// <see cref="EtcdMutex"/> named "locks/report".
+    /// <see cref="EtcdMutex"/> named "locks/report". In all names, <c>[service]</c> stands for <see cref="EtcdLocksOptions.ServiceName"/>.
     /// </param>
     /// <param name="cancellationToken">Cancels the wait, and leaves the queue.</param>
     /// <returns>The lock. Dispose of it to release it.</returns>

@@ -63,13 +63,13 @@ public sealed partial class ServicesPageTests : IDisposable
         await UntilKeysAsync(root, "services/orders/", 2);
         await UntilKeysAsync(root, "elections/Orders/reports/", 1);
         IEtcdLocks locks = service.Services.GetRequiredService<IEtcdLocks>();
-        await (await locks.AcquireAsync("a/b", Cancel)).DisposeAsync();
-        await (await locks.AcquireWriteAsync("a/b", Cancel)).DisposeAsync();
-        await (await locks.AcquirePlaceAsync("a/b", 2, Cancel)).DisposeAsync();
+        await (await locks.AcquireAsync("[service]/b", Cancel)).DisposeAsync();
+        await (await locks.AcquireWriteAsync("[service]/b", Cancel)).DisposeAsync();
+        await (await locks.AcquirePlaceAsync("[service]/b", 2, Cancel)).DisposeAsync();
         IEtcdClient orders = service.Services.GetRequiredService<IEtcdClient>();
         await orders.Kv.PutAsync("orders/1", "new", null, Cancel);
         Assert.Null(await orders.Kv.GetAsync("services/payments/1", null, Cancel));
-        await RequireDeniedAsync(orders, read: ["config/Payments/a", "reports/1"], write: ["config/Orders/a", "services/payments/1"]);
+        await RequireDeniedAsync(orders, read: ["config/Payments/a", "reports/1"], write: ["config/Orders/a", "services/payments/1", "locks/Payments/a"]);
 
         await using var report = new EtcdClient(await ConnectionOfAsync(application, "report"));
         await report.Kv.PutAsync("reports/1", (await report.Kv.GetAsync("orders/1", null, Cancel))!.Value, null, Cancel);
