@@ -1,4 +1,5 @@
 # Three members with authentication. Set ETCD_ROOT_PASSWORD and ETCD_JOIN_SECRET in a .env file beside this one (docs/deploy.md).
+# With the two lines of "etcdctl make-ca" in it, they require TLS. ETCD_KEEP_SCHEME=http keeps serving plaintext clients too.
 name: etcd
 
 x-environment: &environment
@@ -7,7 +8,7 @@ x-environment: &environment
   ETCD_INITIAL_ROOT_PASSWORD: ${ETCD_ROOT_PASSWORD:?set it in .env}
   ETCD_JOIN_SECRET: ${ETCD_JOIN_SECRET:?set it in .env, to at least 16 random characters}
   ETCD_DATA_DIR: /var/lib/etcd/data
-  ETCD_LISTEN_CLIENT_URLS: http://0.0.0.0:2379
+  ETCD_LISTEN_CLIENT_URLS: ${ETCD_KEEP_SCHEME:-http${ETCD_ISSUING_CA:+s}}://0.0.0.0:2379${ETCD_KEEP_SCHEME:+${ETCD_ISSUING_CA:+,https://0.0.0.0:2379}}
   ETCD_LISTEN_PEER_URLS: https://0.0.0.0:2380
   ETCD_LISTEN_METRICS_URLS: http://0.0.0.0:2381
   ETCD_AUTO_COMPACTION_RETENTION: 1h
@@ -15,7 +16,13 @@ x-environment: &environment
   ETCD_QUOTA_RESERVE_PERCENT: ${ETCD_QUOTA_RESERVE_PERCENT:-10}
   ETCD_QUOTA_AUTO_DISARM: "true"
   ETCD_USER_LIMITS: ${ETCD_USER_LIMITS:-}
+  # Variables without a value come from .env, if it has them.
+  ETCD_ISSUING_CA:
+  ETCD_ISSUED_CERT_HOSTS:
+  ETCD_AUTH_ISSUERS:
+  ETCD_AUDIT_LOG:
   # For "docker compose exec etcd-0 etcdctl".
+  ETCDCTL_CACERT_DATA:
   ETCDCTL_USER: root
   ETCDCTL_PASSWORD: ${ETCD_ROOT_PASSWORD}
 
@@ -40,7 +47,7 @@ services:
     environment:
       <<: *environment
       ETCD_NAME: etcd-0
-      ETCD_ADVERTISE_CLIENT_URLS: http://etcd-0:2379
+      ETCD_ADVERTISE_CLIENT_URLS: ${ETCD_KEEP_SCHEME:-http${ETCD_ISSUING_CA:+s}}://etcd-0:2379
       ETCD_INITIAL_ADVERTISE_PEER_URLS: https://etcd-0:2380
     ports: ["127.0.0.1:2379:2379"]
     volumes: ["data-0:/var/lib/etcd"]
@@ -50,7 +57,7 @@ services:
     environment:
       <<: *environment
       ETCD_NAME: etcd-1
-      ETCD_ADVERTISE_CLIENT_URLS: http://etcd-1:2379
+      ETCD_ADVERTISE_CLIENT_URLS: ${ETCD_KEEP_SCHEME:-http${ETCD_ISSUING_CA:+s}}://etcd-1:2379
       ETCD_INITIAL_ADVERTISE_PEER_URLS: https://etcd-1:2380
     ports: ["127.0.0.1:22379:2379"]
     volumes: ["data-1:/var/lib/etcd"]
@@ -60,10 +67,31 @@ services:
     environment:
       <<: *environment
       ETCD_NAME: etcd-2
-      ETCD_ADVERTISE_CLIENT_URLS: http://etcd-2:2379
+      ETCD_ADVERTISE_CLIENT_URLS: ${ETCD_KEEP_SCHEME:-http${ETCD_ISSUING_CA:+s}}://etcd-2:2379
       ETCD_INITIAL_ADVERTISE_PEER_URLS: https://etcd-2:2380
     ports: ["127.0.0.1:32379:2379"]
     volumes: ["data-2:/var/lib/etcd"]
+
+  # It has no credentials of its own: people sign in.
+  browser:
+    profiles: [browser]
+    image: ${ETCD_BROWSER_IMAGE:-etcd-dotnet-browser:0.2.0}
+    restart: unless-stopped
+    read_only: true
+    cap_drop: [ALL]
+    security_opt: [no-new-privileges]
+    environment:
+      ConnectionStrings__etcd: >-
+        Endpoints=http${ETCD_ISSUING_CA:+s}://etcd-0:2379,http${ETCD_ISSUING_CA:+s}://etcd-1:2379,http${ETCD_ISSUING_CA:+s}://etcd-2:2379;
+        ${ETCDCTL_CACERT_DATA:+CaData=${ETCDCTL_CACERT_DATA}}
+      ETCD_BROWSER_PUBLIC_URL:
+      ETCD_BROWSER_OIDC_ISSUER:
+      ETCD_BROWSER_OIDC_CLIENT_ID:
+      ETCD_BROWSER_OIDC_CLIENT_SECRET:
+      ETCD_BROWSER_OIDC_SCOPE:
+      ETCD_BROWSER_OIDC_PARAMETER:
+      ETCD_BROWSER_OIDC_TOKEN:
+    ports: ["127.0.0.1:8379:8379"]
 
 volumes:
   data-0:

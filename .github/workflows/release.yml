@@ -78,6 +78,12 @@ jobs:
           docker build -f deploy/Dockerfile --build-arg "COMMIT=$GITHUB_SHA" --build-context "programs=$RUNNER_TEMP/etcd-$version-$TARGET" -t "etcd-dotnet:$version" .
           docker run --rm --read-only "etcd-dotnet:$version" etcd --version
           docker save "etcd-dotnet:$version" | gzip >"artifacts/release/image-$version-$TARGET.tar.gz"
+      - name: Build the browser's image
+        run: |
+          version=${GITHUB_REF_NAME#v}
+          docker build -f deploy/browser.Dockerfile --build-arg "COMMIT=$GITHUB_SHA" -t "etcd-dotnet-browser:$version" .
+          docker run --rm --read-only "etcd-dotnet-browser:$version" --help
+          docker save "etcd-dotnet-browser:$version" | gzip >"artifacts/release/browser-image-$version-$TARGET.tar.gz"
       - uses: actions/upload-artifact@v6
         with:
           name: release-${{ matrix.runtime }}

@@ -19,20 +19,80 @@ auth:
   enabled: true
   # A Secret with root's password in the key "password". If empty, the chart generates one.
   existingSecret: ""
+  # For users with a serviceAccount.
+  kubernetes:
+    # The audience of their tokens. If empty, NAME.NAMESPACE.
+    audience: ""
+    # The cluster's public issuer URL, if members cannot get the signing keys from the API server.
+    issuer: ""
+  # OpenID Connect providers, with issuer, audience, rules, and optionally nameClaim and keysUrl (docs/tokens.md).
+  #   - {issuer: "https://login.example.com", audience: etcd, nameClaim: email, rules: [{claims: {groups: platform}, user: editors}]}
+  issuers: []
+  # A ConfigMap with the CAs of these providers in the key "ca.crt". If empty, the system's roots.
+  issuerCaConfigMap: ""
+
+# Each user gets the Secret NAME-user-USER, with a connection string. docs/kubernetes.md lists the fields.
+# Once this is set, even to {}, the members delete managed users that it does not list.
+# users:
+#   orders: {service: Orders, serviceAccount: orders, namespace: shop, locks: ["[service]/"], readWrite: [orders/]}
+#   report: {read: [orders/]}
+#   editors: {editSettings: [config/], password: false}
+
+# Writes the audit log to the members' standard output.
+audit:
+  enabled: false
+
+# The web UI. It has no credentials of its own: people sign in with single sign-on, or with their etcd password.
+browser:
+  enabled: false
+  # Build deploy/browser.Dockerfile. If empty, the members' repository with "-browser" appended, and their tag.
+  image: {repository: "", tag: ""}
+  # The address that people open, such as https://etcd.example.com. Register URL/signin-oidc with the provider.
+  url: ""
+  # Single sign-on (packages/Etcd.Browser/README.md). List the provider in auth.issuers too.
+  oidc:
+    issuer: ""
+    clientId: ""
+    # A Secret with the key "clientSecret". Empty for a public client.
+    existingSecret: ""
+    # If empty: profile, email and offline_access.
+    scopes: []
+    # Further parameters of the sign-in request, such as {audience: etcd}.
+    parameters: {}
+    # Which token the members get: access or id. If empty, access.
+    token: ""
+  # An Ingress for the url.
+  ingress: {enabled: false, className: "", tlsSecret: "", annotations: {}}
+  resources:
+    requests: {cpu: 50m, memory: 256Mi}
+  extraEnv: []
 
 # Members derive mutual TLS from the join secret, unless tls.peer gives them a certificate.
 join:
   # A Secret with at least 16 random characters in the key "secret". If empty, the chart generates one.
   existingSecret: ""
 
-# For each port, name either a Secret with tls.crt, tls.key and ca.crt, or a cert-manager issuer that provides ca.crt.
+# To bring your own certificate for a port, name either a Secret with tls.crt, tls.key and ca.crt, or a cert-manager issuer that provides ca.crt.
 # A certificate must cover *.NAME-headless.NAMESPACE.svc.CLUSTER_DOMAIN, for both server and client authentication.
 tls:
   client:
+    # Recommended: the members issue and renew their own certificates, from a CA that the chart generates.
+    auto: false
+    # To move a running cluster to TLS, go through these in turn (docs/kubernetes.md):
+    #   preferred   members serve both protocols, and connection strings have http
+    #   allowed     connection strings have https
+    #   refused     members serve only TLS
+    plaintext: refused
+    # The generated CAs. The first issues, and clients trust all. To rotate: [1, 2], then [2, 1], then [2].
+    caVersions: [1]
+    # Instead of those, a Secret with a CA in tls.crt and tls.key.
+    existingCaSecret: ""
+    # Further CA certificates for clients to trust, in PEM. Needed where the chart cannot read the CA, as with Argo CD.
+    caBundle: ""
     existingSecret: ""
     # For example: {name: my-ca, kind: ClusterIssuer}
     issuerRef: {}
-    # Further names to request from cert-manager.
+    # Further names for the certificates of auto or cert-manager.
     extraDnsNames: []
     # Require clients to present a certificate signed by ca.crt.
     clientCertAuth: false
@@ -87,7 +147,7 @@ monitoring:
   # The labels by which your Prometheus selects them.
   labels: {}
 
-# An upgrade that would cost the quorum is refused.
+# An upgrade that would cost the quorum or lock clients out is refused.
 upgrade:
   # To override a refusal, the number that it names. That is the StatefulSet's generation, so it applies only once.
   force: 0
@@ -98,7 +158,7 @@ upgrade:
 # Limits incoming connections. Only members reach the peer port. The lists take the "from" entries of a NetworkPolicy.
 networkPolicy:
   enabled: false
-  # Who reaches the client port. If empty, the pods of this namespace.
+  # Who reaches the client port. If empty, the pods of this namespace and of the users' namespaces.
   clients: []
   # Who reaches the metrics port. If empty, the pods of all namespaces.
   metrics: []
@@ -132,7 +192,7 @@ podSecurityContext:
 serviceAccount:
   annotations: {}
 
-# Also for the job that shrinks the cluster. A sidecar that they inject must be a native one, or that job never completes.
+# Also for the browser, and for the job that shrinks the cluster. A sidecar that they inject must be a native one, or that job never completes.
 podAnnotations: {}
 podLabels: {}
 

@@ -52,6 +52,9 @@ spec:
         - {name: data, mountPath: /var/lib/etcd}
         {{- include "etcd.tlsMount" (list . "client") | nindent 8 }}
         {{- include "etcd.tlsMount" (list . "peer") | nindent 8 }}
+        {{- range $name, $_ := include "etcd.accessVolumes" . | fromYaml }}
+        - {name: {{ $name }}, mountPath: /etc/etcd/{{ $name }}, readOnly: true}
+        {{- end }}
         {{- if .Values.archive.existingClaim }}
         - {name: archive, mountPath: /var/etcd}
         {{- end }}
@@ -61,6 +64,9 @@ spec:
   volumes:
     {{- include "etcd.tlsVolume" (list . "client") | nindent 4 }}
     {{- include "etcd.tlsVolume" (list . "peer") | nindent 4 }}
+    {{- range $name, $source := include "etcd.accessVolumes" . | fromYaml }}
+    - {{ set $source "name" $name | toJson }}
+    {{- end }}
     {{- with .Values.archive.existingClaim }}
     - name: archive
       persistentVolumeClaim: {claimName: {{ include "etcd.strings" . }}}

@@ -7,17 +7,9 @@
 {{ include "etcd.name" . }}-headless.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
 {{- end }}
 
-{{/* The URLs of the pod named POD. */}}
+{{/* The peer URL of the pod named POD. */}}
 {{- define "etcd.peerUrl" -}}
 https://POD.{{ include "etcd.domain" . }}:2380
-{{- end }}
-
-{{- define "etcd.clientUrl" -}}
-{{ include "etcd.clientScheme" . }}://POD.{{ include "etcd.domain" . }}:2379
-{{- end }}
-
-{{- define "etcd.clientScheme" -}}
-http{{ if include "etcd.tlsSecret" (list . "client") }}s{{ end }}
 {{- end }}
 
 {{/* (list ROOT PATTERN): the pattern for each member, comma-separated, with its name in place of POD. */}}
@@ -29,7 +21,7 @@ http{{ if include "etcd.tlsSecret" (list . "client") }}s{{ end }}
 {{- end }}
 
 {{- define "etcd.endpoints" -}}
-{{ include "etcd.eachMember" (list . (include "etcd.clientUrl" .)) }}
+{{ include "etcd.eachMember" (list . (include "etcd.clientUrl" (list . "clients"))) }}
 {{- end }}
 
 {{/* (list ROOT PORT): the Secret with the certificate of the "client" or "peer" port; empty if it has none. */}}
@@ -54,6 +46,11 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{/* Not the members' labels, or the Services would route to the job's pod. */}}
 {{- define "etcd.shrinkLabels" -}}
 etcd-dotnet/shrinks: {{ include "etcd.name" . | quote }}
+{{- end }}
+
+{{- define "etcd.browserLabels" -}}
+app.kubernetes.io/name: {{ .Chart.Name }}-browser
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- end }}
 
 {{/* Ends inside the labels, so that a caller can add more. */}}

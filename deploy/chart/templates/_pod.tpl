@@ -1,4 +1,4 @@
-{{/* What the members' pods share with the shrink job's. */}}
+{{/* What the members' pods share with the shrink job's and the browser's. */}}
 
 {{/* (list ROOT TEMPLATE): the template gives the pod's own labels. */}}
 {{- define "etcd.podMetadata" -}}
@@ -55,7 +55,7 @@ securityContext:
   valueFrom:
     secretKeyRef: {name: {{ include "etcd.rootSecret" . | quote }}, key: password}
 {{- end }}
-{{- if include "etcd.tlsSecret" (list . "client") }}
+{{- if include "etcd.tlsVolume" (list . "client") }}
 - name: ETCDCTL_CACERT
   value: /etc/etcd/client/ca.crt
 {{- end }}
@@ -73,10 +73,15 @@ securityContext:
 - name: {{ last $ }}-tls
   secret: {secretName: {{ quote . }}}
 {{- end }}
+{{- /* Only etcdctl reads this. An upgrade may delete it while pods of the previous release must still be able to restart. */}}
+{{- if (get (first .).Values.tls (last .)).auto -}}
+- name: {{ last . }}-tls
+  configMap: {name: {{ include "etcd.name" (first .) }}-ca, optional: true}
+{{- end }}
 {{- end }}
 
 {{- define "etcd.tlsMount" -}}
-{{- if include "etcd.tlsSecret" . -}}
+{{- if include "etcd.tlsVolume" . -}}
 - {name: {{ last . }}-tls, mountPath: /etc/etcd/{{ last . }}, readOnly: true}
 {{- end }}
 {{- end }}

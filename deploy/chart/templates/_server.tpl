@@ -6,8 +6,8 @@
 - --data-dir=/var/lib/etcd/data
 - --initial-cluster={{ include "etcd.eachMember" (list . (print "POD=" (include "etcd.peerUrl" .))) }}
 - --initial-advertise-peer-urls={{ include "etcd.peerUrl" . | replace "POD" "$(POD_NAME)" }}
-- --advertise-client-urls={{ include "etcd.clientUrl" . | replace "POD" "$(POD_NAME)" }}
-- --listen-client-urls={{ include "etcd.clientScheme" . }}://0.0.0.0:2379
+- --advertise-client-urls={{ include "etcd.clientUrl" (list . "advertised") | replace "POD" "$(POD_NAME)" }}
+- --listen-client-urls={{ include "etcd.listenUrls" . }}
 - --listen-peer-urls=https://0.0.0.0:2380
 - --listen-metrics-urls=http://0.0.0.0:2381
 - --quota-backend-bytes={{ int64 .Values.quotaBackendBytes }}
@@ -70,6 +70,51 @@
 {{- end }}
 {{- end }}
 
+{{/* As JSON. Variables reach one member at a time, so a mistake stops the rollout. A mounted file would change on all members at once. */}}
+{{- define "etcd.accessVariables" -}}
+{{- $variables := dict }}
+{{- if .Values.tls.client.auto }}
+{{- $variables = dict "ETCD_ISSUING_CA_FILE" "/etc/etcd/issuing-ca/tls.crt" "ETCD_ISSUING_CA_KEY_FILE" "/etc/etcd/issuing-ca/tls.key"
+  "ETCD_ISSUED_CERT_HOSTS" (include "etcd.serviceHosts" .) }}
+{{- end }}
+{{- if (.Values.audit).enabled }}{{ $_ := set $variables "ETCD_AUDIT_LOG" "stdout" }}{{ end }}
+{{- if and .Values.auth.enabled (kindIs "map" .Values.users) }}
+{{- $grants := "" }}
+{{- $tokenUsers := list }}
+{{- range $name, $user := include "etcd.users" . | fromJson }}
+{{- $grants = print $grants (include "etcd.grants" (list $name $user)) }}
+{{- if not (or $user.generatedSecrets $user.existingSecret) }}{{ $tokenUsers = append $tokenUsers $name }}{{ end }}
+{{- end }}
+{{- /* An empty variable would leave the last user in place. */}}
+{{- $_ := set $variables "ETCD_MANAGED_USERS" (trimSuffix "," $grants | default ",") }}
+{{- with $tokenUsers }}{{ $_ := set $variables "ETCD_MANAGED_TOKEN_USERS" (join "," .) }}{{ end }}
+{{- end }}
+{{- with include "etcd.issuers" . | fromJsonArray }}
+{{- /* Kubernetes would expand dollar signs. */}}
+{{- $_ := set $variables "ETCD_AUTH_ISSUERS" (dict "issuers" . | toJson | replace "$" "\\u0024") }}
+{{- end }}
+{{- toJson $variables }}
+{{- end }}
+
+{{/* The volumes that those variables name, by their folder in /etc/etcd. No start waits for what only an issuer needs. */}}
+{{- define "etcd.accessVolumes" -}}
+{{- if .Values.tls.client.auto }}
+issuing-ca:
+  secret: {secretName: {{ include "etcd.issuingCaSecret" . | quote }}}
+{{- end }}
+{{- with .Values.auth.issuerCaConfigMap }}
+issuers:
+  configMap: {name: {{ include "etcd.strings" . }}, optional: true}
+{{- end }}
+{{- if (include "etcd.issuers" . | fromJsonArray | first | default dict).tokenFile }}
+kubernetes:
+  projected:
+    sources:
+      - serviceAccountToken: {path: token}
+      - configMap: {name: kube-root-ca.crt, optional: true}
+{{- end }}
+{{- end }}
+
 {{- define "etcd.env" -}}
 - name: POD_NAME
   valueFrom:
@@ -90,12 +135,17 @@
   value: "true"
 {{- end }}
 {{- include "etcd.fairShares" . }}
+{{- range $name, $value := include "etcd.accessVariables" . | fromJson }}
+- name: {{ $name }}
+  value: {{ toJson $value }}
+{{- end }}
+{{- include "etcd.passwordEnv" . }}
 {{- with .Values.archive.s3.region }}
 - name: AWS_REGION
   value: {{ include "etcd.strings" . }}
 {{- end }}
 - name: ETCDCTL_ENDPOINTS
-  value: {{ include "etcd.clientUrl" . | replace "POD" "$(POD_NAME)" }}
+  value: {{ include "etcd.clientUrl" (list . "own") | replace "POD" "$(POD_NAME)" }}
 {{- include "etcd.credentials" . }}
 {{- range .Values.extraEnv }}
 - {{ include "etcd.withStringValue" . }}

@@ -1,9 +1,8 @@
-{{- /* The checks of _upgrade.tpl and shrink-job.yaml need Helm's view of the cluster. For other tools, the API server makes them. */}}
+{{- /* The checks of _upgrade.tpl, _lockout.tpl and shrink-job.yaml need Helm's view of the cluster. For other tools, the API server makes them. */}}
 {{- $setting := .Values.upgrade | default dict | dig "admissionPolicy" "auto" | toString }}
-{{- /* With access to the cluster, lookup returns a list object even if it has no items. */}}
 {{- if or (eq $setting "true") (and
   (eq $setting "auto") (.Capabilities.APIVersions.Has "admissionregistration.k8s.io/v1/ValidatingAdmissionPolicy")
-  (not (lookup "apps/v1" "StatefulSet" .Release.Namespace ""))) }}
+  (not (include "etcd.seesCluster" .))) }}
 {{- $name := include "etcd.name" . }}
 {{- $kubectl := print "kubectl -n " .Release.Namespace }}
 {{- $metadata := omit (include "etcd.metadata" . | fromYaml) "namespace" | merge (dict "name" (print $name "." .Release.Namespace ".etcd-dotnet")) }}
@@ -43,6 +42,10 @@ spec:
         oldObject.spec.updateStrategy.type == 'RollingUpdate' && oldObject.spec.updateStrategy.?rollingUpdate.?partition.orValue(0) == 0
         && oldObject.status.?observedGeneration.orValue(0) == oldObject.metadata.generation && variables.after == variables.before
         && oldObject.status.?updatedReplicas.orValue(0) == 1 && oldObject.status.?currentReplicas.orValue(0) == variables.before - 1
+    - name: stages
+      expression: >-
+        [oldObject, object].map(o, {'only': 0, 'preferred': 1, 'allowed': 2, 'refused': 3}[o.metadata.?annotations[?'etcd-dotnet/plaintext'].orValue(
+        o.spec.template.spec.containers[0].args.exists(a, a.startsWith('--listen-client-urls=https')) ? 'refused' : 'only')])
     # Helm records a refused rollback as a revision. The next one would count from it, and Helm 3 would also compute its patch from it.
     - name: override
       expression: >-
@@ -55,6 +58,12 @@ spec:
       message: >-
         The surplus pods would remain voters. Set the value replicas and upgrade the chart instead.
         If Helm reports a conflict, add --force-conflicts
+    - expression: >-
+        variables.isScale || variables.isForced || ![oldObject, object].exists(o, o.metadata.?annotations[?'etcd-dotnet/plaintext'].hasValue())
+        || variables.stages[1] - variables.stages[0] in [-1, 0, 1]
+      messageExpression: >-
+        'This change would lock clients out. Go step by step between no TLS and tls.client.plaintext=preferred, allowed and refused.'
+        + variables.override
     # A removed member is not ready.
     - expression: variables.isScale || !variables.shrinks || variables.isForced || variables.ready <= variables.after
       messageExpression: >-

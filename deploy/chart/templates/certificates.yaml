@@ -18,14 +18,8 @@ spec:
   dnsNames:
     - "*.{{ include "etcd.domain" $ }}"
     {{- if eq $port "client" }}
-    - {{ $name }}
-    - {{ $name }}.{{ $.Release.Namespace }}
-    - {{ $name }}.{{ $.Release.Namespace }}.svc
-    - {{ $name }}.{{ $.Release.Namespace }}.svc.{{ $.Values.clusterDomain }}
-    # For "kubectl port-forward".
-    - localhost
-    {{- range $tls.extraDnsNames }}
-    - {{ include "etcd.strings" . }}
+    {{- range include "etcd.serviceHosts" $ | splitList "," }}
+    - {{ quote . }}
     {{- end }}
     {{- end }}
 {{- end }}

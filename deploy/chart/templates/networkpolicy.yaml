@@ -2,7 +2,14 @@
 {{- if $policy.enabled }}
 {{- $members := dict "podSelector" (dict "matchLabels" (include "etcd.selector" . | fromYaml)) }}
 {{- $shrinkJob := dict "podSelector" (dict "matchLabels" (include "etcd.shrinkLabels" . | fromYaml)) }}
-{{- $namespace := list (dict "podSelector" dict) }}
+{{- $own := list $members $shrinkJob }}
+{{- if (.Values.browser).enabled }}
+{{- $own = append $own (dict "podSelector" (dict "matchLabels" (include "etcd.browserLabels" . | fromYaml))) }}
+{{- end }}
+{{- $namespaces := list (dict "podSelector" dict) }}
+{{- range include "etcd.users" . | fromJson }}
+{{- $namespaces = append $namespaces (dict "namespaceSelector" (dict "matchLabels" (dict "kubernetes.io/metadata.name" .namespace))) }}
+{{- end }}
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -15,7 +22,7 @@ spec:
     - ports: [{port: 2380, protocol: TCP}]
       from: {{ toJson (list $members) }}
     - ports: [{port: 2379, protocol: TCP}]
-      from: {{ include "etcd.strings" (concat (list $members $shrinkJob) ($policy.clients | default $namespace)) }}
+      from: {{ include "etcd.strings" (concat $own ($policy.clients | default (uniq $namespaces))) }}
     # Probes come from the pod's node, which no policy blocks.
     - ports: [{port: 2381, protocol: TCP}]
       from: {{ include "etcd.strings" (concat (list $members) ($policy.metrics | default (list (dict "namespaceSelector" dict)))) }}

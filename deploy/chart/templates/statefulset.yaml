@@ -1,3 +1,4 @@
+{{- include "etcd.requireNoLockout" . -}}
 {{- include "etcd.requireSpareMember" . -}}
 apiVersion: apps/v1
 kind: StatefulSet
@@ -6,6 +7,7 @@ metadata:
   {{- include "etcd.metadata" . | nindent 2 }}
   annotations:
     etcd-dotnet/pod-checksum: {{ include "etcd.podChecksum" . | quote }}
+    {{- with include "etcd.accessAnnotations" . | fromJson }}{{ toYaml . | nindent 4 }}{{ end }}
     {{- /* For the admission policy. When Helm shrinks the cluster, its hook has removed the surplus members. */}}
     {{- if include "etcd.isShrinking" . }}
     etcd-dotnet/force: {{ (include "etcd.live" . | fromJson).metadata.generation | int | quote }}

@@ -2,6 +2,11 @@
 {{- if not (regexMatch "^[a-z][-a-z0-9]{0,51}$" (include "etcd.name" .)) }}
 {{- fail "the name must be a DNS label of at most 52 characters; set fullnameOverride" }}
 {{- end }}
+{{- range and .Release.IsUpgrade (not (include "etcd.live" . | fromJson)) (lookup "apps/v1" "StatefulSet" .Release.Namespace "").items | default list }}
+{{- if eq (toJson .spec.selector.matchLabels) (include "etcd.selector" $ | fromYaml | toJson) }}
+{{- fail (printf "another name would replace all members with an empty cluster; set fullnameOverride=%s" .metadata.name) }}
+{{- end }}
+{{- end }}
 {{- range $port, $tls := .Values.tls }}
 {{- if and $tls.existingSecret $tls.issuerRef }}
 {{- fail (printf "tls.%s takes either existingSecret or issuerRef" $port) }}
@@ -10,8 +15,8 @@
 {{- if and .Values.tls.client.clientCertAuth (not (include "etcd.tlsSecret" (list . "client"))) }}
 {{- fail "tls.client.clientCertAuth needs existingSecret or issuerRef" }}
 {{- end }}
-{{- if and .Values.tls.client.extraDnsNames (not .Values.tls.client.issuerRef) }}
-{{- fail "tls.client.extraDnsNames needs issuerRef" }}
+{{- if and .Values.tls.client.extraDnsNames (not (or .Values.tls.client.issuerRef .Values.tls.client.auto)) }}
+{{- fail "tls.client.extraDnsNames needs auto or issuerRef" }}
 {{- end }}
 {{- if and .Values.join.existingSecret (include "etcd.tlsSecret" (list . "peer")) }}
 {{- fail "set either join.existingSecret or tls.peer" }}

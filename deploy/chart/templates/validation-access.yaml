@@ -1,0 +1,68 @@
+{{- /* Rules for TLS, users, issuers and the browser. A new cluster's members start together, so what the server would refuse is refused here. */}}
+{{- $tls := .Values.tls.client }}
+{{- $browser := .Values.browser | default dict }}
+{{- $oidc := $browser.oidc | default dict }}
+{{- $plaintext := $tls.plaintext | default "refused" }}
+{{- $hasVersions := ne (join "," ($tls.caVersions | default (list 1))) "1" }}
+{{- $issuers := .Values.auth.issuers }}
+{{- range $message, $isBroken := dict
+  "tls.client takes either auto, existingSecret or issuerRef" (and $tls.auto (include "etcd.tlsSecret" (list . "client")))
+  "tls.client.existingCaSecret or caVersions needs auto" (and (or $tls.existingCaSecret $hasVersions) (not $tls.auto))
+  "tls.client takes either existingCaSecret or caVersions" (and $tls.existingCaSecret $hasVersions)
+  "tls.client.plaintext or caBundle needs auto, existingSecret or issuerRef" (and (or $tls.caBundle (ne $plaintext "refused")) (eq (include "etcd.plaintext" .) "only"))
+  "tls.client.caBundle takes only whole PEM certificates" (and $tls.caBundle (not (regexMatch "^(\\s*-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----)+\\s*$" $tls.caBundle)))
+  "tls.client.clientCertAuth needs plaintext=refused, or clients could avoid it" (and $tls.clientCertAuth (ne $plaintext "refused"))
+  "users, auth.issuers or browser needs auth.enabled" (and (or .Values.users $issuers $browser.enabled) (not .Values.auth.enabled))
+  "auth.issuerCaConfigMap needs auth.issuers" (and .Values.auth.issuerCaConfigMap (not $issuers))
+  "the browser has no client certificate, which tls.client.clientCertAuth needs" (and $browser.enabled $tls.clientCertAuth)
+  "browser.oidc needs issuer, clientId and browser.url" (and $browser.enabled (values $oidc | compact) (not (and $oidc.issuer $oidc.clientId $browser.url)))
+  "browser.oidc.issuer needs an entry in auth.issuers" (and $browser.enabled $oidc.issuer (not $issuers))
+  "browser.ingress needs a browser.url with https" (and $browser.enabled ($browser.ingress).enabled (not (hasPrefix "https" (toString $browser.url)))) }}
+{{- if $isBroken }}{{ fail $message }}{{ end }}
+{{- end }}
+
+{{- /* buildCustomCert fails unless it can parse a certificate and a key. A broken bundle would reach all clients at once. */}}
+{{- range include "etcd.certificates" ($tls.caBundle | default "") | fromJsonArray }}
+{{- $_ := buildCustomCert (b64enc .) (genPrivateKey "ecdsa" | b64enc) }}
+{{- end }}
+{{- with and $tls.existingCaSecret (include "etcd.existingEntry" (list . $tls.existingCaSecret "tls.key")) }}
+{{- $ca := buildCustomCert (include "etcd.existingEntry" (list $ $tls.existingCaSecret "tls.crt") | b64enc) (b64enc .) }}
+{{- /* Fails if the key is not the certificate's. */}}
+{{- $_ := genSignedCertWithKey "trial" nil nil 1 $ca (genPrivateKey "ecdsa") }}
+{{- end }}
+
+{{- $accounts := dict }}
+{{- range $name, $user := include "etcd.users" . | fromJson }}
+{{- $account := and $user.serviceAccount (print $user.namespace "/" $user.serviceAccount) | default "" }}
+{{- range $message, $isBroken := dict
+  "needs a permission: service, read, readWrite, locks or editSettings" (not (include "etcd.grants" (list $name $user)))
+  "needs service, for [service] in locks" (and (join "," $user.locks | lower | contains "[service]") (not $user.service))
+  "needs a generated password, for passwordVersions" (and $user.passwordVersions (not $user.generatedSecrets))
+  "takes either existingSecret or password=false" (and $user.existingSecret (not (dig "password" true $user)))
+  "needs a password of at most 72 bytes" (and $user.existingSecret (gt (include "etcd.existingEntry" (list $ $user.existingSecret "password") | len) 72))
+  (print "has the service account of users." (get $accounts $account)) (and $account (hasKey $accounts $account)) }}
+{{- if $isBroken }}{{ fail (print "users." $name " " $message) }}{{ end }}
+{{- end }}
+{{- $_ := set $accounts $account $name }}
+{{- end }}
+
+{{- $seen := list }}
+{{- range include "etcd.issuers" . | fromJsonArray }}
+{{- if has (list .issuer .audience) $seen }}{{ fail (printf "auth.issuers lists %s twice with the audience %s" .issuer .audience) }}{{ end }}
+{{- $seen = append $seen (list .issuer .audience) }}
+{{- end }}
+
+{{- $variables := include "etcd.accessVariables" . | fromJson }}
+{{- range $name, $value := $variables }}
+{{- /* Linux starts no program with a variable of 128 KiB. */}}
+{{- if gt (len $value) 130000 }}{{ fail (printf "%s would exceed 130,000 bytes: declare fewer users, prefixes or rules" $name) }}{{ end }}
+{{- end }}
+{{- $taken := concat (keys $variables) (empty $tls.auto | ternary list (list "ETCD_CERT_FILE" "ETCD_KEY_FILE" "ETCD_AUTO_TLS" "ETCD_ISSUING_CA")) }}
+{{- $extra := list }}
+{{- range .Values.extraEnv }}{{ $extra = append $extra (toString .name) }}{{ end }}
+{{- range .Values.extraArgs }}{{ $extra = append $extra (splitList "=" . | first | trimPrefix "-" | replace "-" "_" | upper | print "ETCD") }}{{ end }}
+{{- range $extra }}
+{{- if or (has . $taken) (and $variables.ETCD_MANAGED_USERS (hasPrefix "ETCD_MANAGED_" .)) }}
+{{- fail (printf "%s in extraEnv, or its flag in extraArgs, conflicts with tls.client.auto, users, auth.issuers or audit: remove either" .) }}
+{{- end }}
+{{- end }}
