@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # Source this first. It restarts the script in its own network, mount and PID namespaces, with a private podman and no route out.
-# Afterwards the working directory is the repository's root, $work is a temporary directory, and the native programs are on the PATH.
-#   ETCD_PROGRAMS   an unpacked Linux archive; by default, tools/archive builds one
+# Afterwards the working directory is the repository's root, $work is a temporary directory, and the programs are on the PATH.
+#   ETCD_PROGRAMS   an unpacked Linux archive, or "debug" for the last ordinary build; by default, tools/archive builds an archive
 set -euo pipefail
 shopt -s inherit_errexit
 
@@ -43,11 +43,45 @@ import_base_image() {
     podman import -q -c 'ENV PATH=/usr/local/bin:/usr/bin' -c 'ENV ASPNETCORE_HTTP_PORTS=8080' - localhost/base >/dev/null
 }
 
+# This machine's .NET runtime stands in for Microsoft's image.
+import_dotnet_image() {
+  local root
+  ! podman image exists localhost/dotnet || return 0
+  podman image exists localhost/base || import_base_image
+  root=$(dirname "$(realpath "$(command -v dotnet)")")
+  ldd "$root"/shared/Microsoft.NETCore.App/*/*.so 2>/dev/null | grep -oP '/\S+(?= \(0x)' | sort -u | xargs cp --parents -Lt "$work/base"
+  cp --parents -rLt "$work/base" "$root"/{dotnet,host,shared}
+  tar -cC "$work/base" . | podman import -q -c "ENV PATH=/usr/local/bin:$root" -c "ENV DOTNET_ROOT=$root" \
+    -c 'ENV DOTNET_SYSTEM_GLOBALIZATION_INVARIANT=1' - localhost/dotnet >/dev/null
+}
+
+# gather_programs DIRECTORY BUILD...: lays out ordinary builds like an archive. Programs that they lack are empty.
+gather_programs() {
+  local build
+  mkdir -p "$1/third-party-notices"
+  for build in "${@:2}"; do cp -r "$build/." "$1"; done
+  cp "$1/Etcd.Server" "$1/etcd"
+  touch "$1"/etcd{ctl,utl}
+}
+
 # build_image TAG [OPTION...]
 build_image() {
-  podman image exists localhost/base || import_base_image
-  podman build -q --pull-never -f deploy/Dockerfile -t "$@" --build-context "programs=$ETCD_PROGRAMS" \
-    --build-arg BASE_IMAGE=localhost/base . >/dev/null
+  local base=localhost/base
+  podman image exists $base || import_base_image
+  if [[ -e $ETCD_PROGRAMS/Etcd.Server.dll ]]; then
+    import_dotnet_image
+    base=localhost/assemblies
+    podman build -q --pull-never -t $base -f - "$ETCD_PROGRAMS" <<<$'FROM localhost/dotnet\nCOPY . /usr/local/bin' >/dev/null
+  fi
+  podman build -q --pull-never -f deploy/Dockerfile -t "$@" --build-context "programs=$ETCD_PROGRAMS" --build-arg BASE_IMAGE=$base . >/dev/null
+}
+
+# build_browser_image TAG: from the last build of packages/Etcd.Browser.
+build_browser_image() {
+  import_dotnet_image
+  dotnet publish packages/Etcd.Browser -c Debug --no-build -v quiet -o "$work/browser" --disable-build-servers
+  podman build -q --pull-never -f deploy/browser.Dockerfile -t "$1" --build-context "programs=$work/browser" \
+    --build-arg BASE_IMAGE=localhost/dotnet . >/dev/null
 }
 
 restart_in_namespaces() {
@@ -59,10 +93,13 @@ restart_in_namespaces() {
     ETCD_PROGRAMS=$work/programs
     mkdir "$ETCD_PROGRAMS"
     tar -xzf "$("$repository/tools/archive" "$work")" --strip-components=1 -C "$ETCD_PROGRAMS"
+  elif [[ $ETCD_PROGRAMS == debug ]]; then
+    ETCD_PROGRAMS=$work/programs
+    gather_programs "$ETCD_PROGRAMS" "$repository"/{packages/Etcd.Utl,packages/Etcd.Ctl,Etcd.Server}/bin/Debug/net10.0
   fi
   # An empty environment keeps the caller's kubeconfig, Docker context, proxies and cloud credentials out of the test.
   env -i PATH="$PATH" HOME="$work" ETCD_TEST_WORK="$work" ETCD_PROGRAMS="$(realpath "$ETCD_PROGRAMS")" \
-    unshare --net --pid --mount-proc --kill-child bash "$0" "$@"
+    ETCD_REFERENCE="${ETCD_REFERENCE:-}" DOTNET_NOLOGO=1 DOTNET_CLI_TELEMETRY_OPTOUT=1 unshare --net --pid --mount-proc --kill-child bash "$0" "$@"
 }
 
 configure_podman() {

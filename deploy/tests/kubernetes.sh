@@ -2,6 +2,7 @@
 # A Kubernetes cluster for the chart's tests. The API server and the controllers are real, and store their state in this server.
 # A kubelet would change the machine's settings, so a loop stands in for it and for CoreDNS: it runs each pod with podman, reports the
 # results of its probes, and publishes the Endpoints in dnsmasq. It never restarts a container, so a member that exits fails the test.
+# Mounted files and tokens stay as they were at the start of their pod.
 # While $work/dns-frozen exists, DNS records do not change. Source this after containers.sh.
 need kube-apiserver kube-controller-manager kubectl dnsmasq
 
@@ -10,38 +11,43 @@ node_address=10.53.0.1
 
 start_control_plane() {
   local token
+  ip address add "$node_address" dev lo
   token=$(openssl rand -hex 16)
   echo "$token,admin,admin,system:masters" >"$work/tokens.csv"
   openssl genrsa -out "$work/accounts.key" 2048
   etcd --data-dir "$work/control-plane" &>"$work/control-plane.log" &
-  kube-apiserver --etcd-servers http://127.0.0.1:2379 --bind-address 127.0.0.1 --advertise-address "$node_address" \
+  kube-apiserver --etcd-servers http://127.0.0.1:2379 --bind-address "$node_address" --secure-port 443 --authorization-mode RBAC \
     --cert-dir "$work/apiserver" --token-auth-file "$work/tokens.csv" --service-cluster-ip-range 10.96.0.0/24 \
     --service-account-key-file "$work/accounts.key" --service-account-signing-key-file "$work/accounts.key" \
     --service-account-issuer https://kubernetes.default.svc &>"$work/apiserver.log" &
 
   export KUBECONFIG=$work/kubeconfig
   {
-    kubectl config set-cluster test --server https://127.0.0.1:6443 --certificate-authority "$work/apiserver/apiserver.crt"
+    kubectl config set-cluster test --server "https://$node_address" --certificate-authority "$work/apiserver/apiserver.crt"
     kubectl config set-credentials admin --token "$token"
     kubectl config set-context test --cluster test --user admin
     kubectl config use-context test
   } >/dev/null
   eventually kubectl get --raw /readyz
-  kube-controller-manager --kubeconfig "$KUBECONFIG" --leader-elect=false --secure-port 0 \
-    --controllers statefulset,job,endpoint,disruption,garbagecollector,pvc-protection &>"$work/controllers.log" &
+  kube-controller-manager --kubeconfig "$KUBECONFIG" --leader-elect=false --secure-port 0 --root-ca-file "$work/apiserver/apiserver.crt" \
+    --controllers statefulset,deployment,replicaset,job,endpoint,disruption,garbagecollector,pvc-protection,root-ca-cert-publisher \
+    &>"$work/controllers.log" &
 }
 
 # query FILTER: applies a filter from node.jq to the cluster's objects, for the pod $uid.
 query() { jq -r -L deploy/tests --arg uid "${uid:-}" "include \"node\"; $1" "$work/objects.json"; }
 
 start_pod() {
-  local arguments path content
+  local arguments path content options
   # A pod stays pending while a claim or a Secret is missing.
   query 'podman_arguments' >"$work/arguments" || return
+  query 'volume_files' >"$work/files" || return
   query binding | kubectl create -f - || return
   mapfile -t arguments <"$work/arguments"
   query 'claim_directories' | xargs -r install -d -m 2770 -g "$(query 'pod.spec.securityContext.fsGroup')"
-  query 'secret_files' | while read -r path content; do base64 -d <<<"$content" | install -D -m 644 /dev/stdin "$path"; done
+  query 'file_directories' | xargs -r install -d
+  while read -r path content; do base64 -d <<<"$content" | install -D -m 644 /dev/stdin "$path"; done <"$work/files"
+  query 'token_requests' | while read -r path options; do xargs kubectl create token <<<"$options" >"$path"; done
   podman run -d --replace --label "pod=$uid" --network pods --dns "$node_address" --read-only-tmpfs=false "${arguments[@]}"
 }
 
@@ -72,7 +78,7 @@ stop_pod() {
 
 sync_node() {
   local started uid name namespace restart_policy deleted_at
-  kubectl get pods,pvc,secrets,endpoints -A -o json >"$work/objects.json" || return
+  kubectl get pods,pvc,secrets,configmaps,endpoints -A -o json >"$work/objects.json" || return
   started=$(podman ps -a --format '{{.Labels.pod}}')
   while read -r uid name namespace restart_policy deleted_at; do
     if [[ $deleted_at ]]; then
@@ -86,10 +92,10 @@ sync_node() {
 }
 
 start_kubernetes() {
-  ip address add "$node_address" dev lo
   start_control_plane
   podman network create --disable-dns pods >/dev/null
-  dnsmasq --no-daemon --conf-file=/dev/null --no-resolv --no-hosts --addn-hosts "$work/hosts" --address '/#/' &>/dev/null &
+  dnsmasq --no-daemon --conf-file=/dev/null --no-resolv --no-hosts --addn-hosts "$work/hosts" --address '/#/' \
+    --host-record "kubernetes.default.svc,$node_address" &>/dev/null &
   dns=$!
   while sleep 0.5; do sync_node || true; done &>"$work/node.log" &
 }
@@ -122,6 +128,8 @@ is_rolled_out() {
   kubectl get statefulset etcd -o json | jq -e --argjson n "$1" '
     .metadata.generation == .status.observedGeneration and all(.status | .replicas, .readyReplicas, .updatedReplicas; . == $n)'
 }
+
+has_exited() { [[ $(podman inspect -f '{{.State.Status}} {{.State.ExitCode}}' "$1") == "exited "[12] ]]; }
 
 # check_members COUNT: the chart runs that many members, at the first of $urls. Needs clients.sh.
 check_members() {

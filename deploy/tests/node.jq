@@ -11,23 +11,37 @@ def find($kind; $name):
   | (all_of($kind) | select(.metadata | .name == $name and .namespace == $namespace and .deletionTimestamp == null))
     // error("\($kind) \($name) is missing");
 
-# The Secret or claim behind a volume.
-def source($volume):
-  if $volume.secret then find("Secret"; $volume.secret.secretName)
-  else find("PersistentVolumeClaim"; $volume.persistentVolumeClaim.claimName) end;
+# A claim's is named by its uid, so a recreated claim is empty.
+def directory($volume):
+  "\(env.ETCD_TEST_WORK)/volumes/" + if $volume.persistentVolumeClaim
+  then find("PersistentVolumeClaim"; $volume.persistentVolumeClaim.claimName).metadata.uid else "\($uid)-\($volume.name)" end;
 
-# By uid, so a recreated claim is empty.
-def directory: "\(env.ETCD_TEST_WORK)/volumes/\(.metadata.uid)";
+def claim_directories: directory(pod.spec.volumes[]? | select(.persistentVolumeClaim));
 
-def claim_directories: source(pod.spec.volumes[]? | select(.persistentVolumeClaim)) | directory;
+def file_directories: directory(pod.spec.volumes[]? | select(.persistentVolumeClaim | not));
 
-def secret_files: source(pod.spec.volumes[]? | select(.secret)) | directory as $to | .data | to_entries[] | "\($to)/\(.key) \(.value)";
+# The entries of a Secret or a ConfigMap, in base64.
+def entries($kind; $reference):
+  if $reference.optional and ([all_of($kind).metadata | [.namespace, .name]] | index([[$reference.namespace, $reference.name]]) | not) then {}
+  else find($kind; $reference.secretName // $reference.name).data | if $kind == "Secret" then . else map_values(@base64) end end;
+
+def volume_files:
+  pod.spec.volumes[]? as $volume | directory($volume) as $to | ($volume.projected.sources // [$volume])[] as $source
+  | entries("Secret"; $source.secret // empty), entries("ConfigMap"; ($source.configMap // empty) + (pod.metadata | {namespace}))
+  | to_entries[] | "\($to)/\(.key) \(.value)";
+
+# A file, then the arguments of "kubectl create token".
+def token_requests:
+  pod.spec.volumes[]? as $volume | ($volume.projected.sources[]?.serviceAccountToken | values) as $token
+  | "\(directory($volume))/\($token.path) \(pod.spec.serviceAccountName) -n \(pod.metadata.namespace) --duration \($token.expirationSeconds)s"
+    + if $token.audience then " --audience \($token.audience)" else "" end;
 
 def expand($variables): gsub("\\$\\((?<name>\\w+)\\)"; $variables[.name]);
 
 def value_from($from):
   if $from.fieldRef then pod | getpath($from.fieldRef.fieldPath / ".")
-  else find("Secret"; $from.secretKeyRef.name).data[$from.secretKeyRef.key] // error("the key is missing") | @base64d end;
+  else find("Secret"; $from.secretKeyRef.name).data[$from.secretKeyRef.key]
+    // if $from.secretKeyRef.optional then "" else error("the key is missing") end | @base64d end;
 
 def variables:
   . as $list
@@ -42,9 +56,9 @@ def podman_arguments:
     (container.securityContext | "--read-only=\(.readOnlyRootFilesystem)", "--cap-drop=\(.capabilities.drop[])"),
     ($variables | to_entries[] | "--env=\(.key)=\(.value)"),
     (container.volumeMounts[]? as $mount
-      | source(pod.spec.volumes[] | select(.name == $mount.name))
-      | "--volume=\(directory):\($mount.mountPath):\(if $mount.readOnly then "ro" else "rw" end)"),
-    (container | .image, (.command[], .args[] | expand($variables)));
+      | directory(pod.spec.volumes[] | select(.name == $mount.name))
+      | "--volume=\(.):\($mount.mountPath):\(if $mount.readOnly then "ro" else "rw" end)"),
+    (container | .image, (.command[]?, .args[]? | expand($variables)));
 
 def probe_target(probe): container | probe.httpGet as $get | .ports[]? | select(.name == $get.port) | "\(.containerPort)\($get.path)";
 

@@ -13,6 +13,9 @@ switch (args)
     case ["--partitions", string instance, string url, string count]:
         await PartitionWorker.RunAsync(instance, url, int.Parse(count, CultureInfo.InvariantCulture));
         return;
+    case ["--steady", string instance, string connectionString]:
+        await SteadyWorker.RunAsync(instance, connectionString);
+        return;
     case ["--deployed", string instance, string url]:
         await DeployedWorker.RunAsync(instance, url);
         return;

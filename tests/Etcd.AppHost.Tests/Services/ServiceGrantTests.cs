@@ -1,4 +1,5 @@
 using Etcd.Client;
+using Etcd.TestKit;
 
 namespace Etcd.AppHost.Tests.Services;
 
@@ -67,6 +68,21 @@ public sealed class ServiceGrantTests : IDisposable
         _builder.AddExecutable("cart", "cart", _directory).WithEtcdService(_etcd, "Cart", locks: ["[service]/"]);
 
         Assert.Equivalent((string[])["elections/Cart/", "partitions/Cart%2F", "schedules/Cart%2F"], Granted(EtcdPermissionType.ReadWrite));
+    }
+
+    // deploy/tests/values compares the chart's output with the same file.
+    [Fact]
+    public async Task The_chart_grants_the_same()
+    {
+        _builder.AddExecutable("cart", "cart", _directory)
+            .WithEtcdService(_etcd, "Cart", read: ["x,y"], locks: ["[Service]/", "5% off"], settingsPrefix: "a/b");
+        _builder.AddExecutable("shop", "shop", _directory).WithEtcdService(_etcd, "Shop", readWrite: ["ü:$(A)"]);
+
+        await using DistributedApplication application = await _builder.PrepareAsync();
+
+        Assert.Equal(
+            File.ReadLines(Path.Combine(Repository.Root, "deploy/tests/service-grants.txt")),
+            _etcd.Resource.Users.SelectMany(static user => user.Grants).Order(StringComparer.Ordinal));
     }
 
     [Fact]

@@ -1,0 +1,21 @@
+# Like all-values.yaml, for the options that exclude those.
+tls:
+  client: {auto: true, plaintext: allowed, caVersions: [2, 1], extraDnsNames: [etcd.example.test]}
+audit: {enabled: true}
+networkPolicy: {enabled: true}
+users:
+  # ServiceGrantTests declares these two in an AppHost. Both must give service-grants.txt.
+  cart: {service: Cart, environments: [Local], settingsPrefix: a/b, locks: ["[Service]/", "5% off"], read: ["x,y"], serviceAccount: cart}
+  shop: {service: Shop, environments: [Local], readWrite: ["ü:$(A)"], passwordVersions: [2, 1], namespace: default}
+  editors: {editSettings: [config/], password: false}
+auth:
+  kubernetes: {audience: store, issuer: "https://cluster.example.test"}
+  issuerCaConfigMap: login
+  issuers:
+    - {issuer: "https://login.example.test", audience: etcd, nameClaim: email, rules: [{claims: {groups: 7}, user: editors}]}
+browser:
+  enabled: true
+  url: https://etcd.example.test
+  oidc: {issuer: "https://login.example.test", clientId: 20260131, existingSecret: login, scopes: [email], parameters: {audience: etcd}, token: id}
+  ingress: {enabled: true, className: public, tlsSecret: browser, annotations: {timeout: 3600}}
+  extraEnv: [{name: A, value: 1}]
