@@ -1,7 +1,7 @@
 # shellcheck shell=bash disable=SC2154
 # A Kubernetes cluster for the chart's tests. The API server and the controllers are real, and store their state in this server.
 # A kubelet would change the machine's settings, so a loop stands in for it and for CoreDNS: it runs each pod with podman, reports the
-# results of its probes, and publishes the Endpoints in dnsmasq. It never restarts a container, so a member that exits fails the test.
+# results of its probes, and publishes the Endpoints in dnsmasq. It restarts only removed containers, so a member that exits fails the test.
 # Mounted files and tokens stay as they were at the start of their pod.
 # While $work/dns-frozen exists, DNS records do not change. Source this after containers.sh.
 need kube-apiserver kube-controller-manager kubectl dnsmasq
@@ -42,7 +42,7 @@ start_pod() {
   # A pod stays pending while a claim or a Secret is missing.
   query 'podman_arguments' >"$work/arguments" || return
   query 'volume_files' >"$work/files" || return
-  query binding | kubectl create -f - || return
+  [[ $(query pod.spec.nodeName) != null ]] || query binding | kubectl create -f - || return
   mapfile -t arguments <"$work/arguments"
   query 'claim_directories' | xargs -r install -d -m 2770 -g "$(query 'pod.spec.securityContext.fsGroup')"
   query 'file_directories' | xargs -r install -d

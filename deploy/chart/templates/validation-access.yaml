@@ -27,6 +27,11 @@
 {{- end }}
 {{- with and $tls.existingCaSecret (include "etcd.existingEntry" (list . $tls.existingCaSecret "tls.key")) }}
 {{- $ca := buildCustomCert (include "etcd.existingEntry" (list $ $tls.existingCaSecret "tls.crt") | b64enc) (b64enc .) }}
+{{- /* Helm has no function that reads extensions. This is the DER of basicConstraints with CA:TRUE. */}}
+{{- $der := regexReplaceAll "-----[^-]+-----|\\s" (include "etcd.certificates" $ca.Cert | fromJsonArray | first) "" | b64dec }}
+{{- if not (regexMatch "0603551d13(0101..)?04..30..0101ff" (printf "%x" $der)) }}
+{{- fail "tls.client.existingCaSecret holds no CA; a server's certificate goes in existingSecret" }}
+{{- end }}
 {{- /* Fails if the key is not the certificate's. */}}
 {{- $_ := genSignedCertWithKey "trial" nil nil 1 $ca (genPrivateKey "ecdsa") }}
 {{- end }}
