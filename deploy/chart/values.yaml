@@ -151,6 +151,8 @@ monitoring:
 upgrade:
   # To override a refusal, the number that it names. That is the StatefulSet's generation, so it applies only once.
   force: 0
+  # The same for locking clients out. That number is the release's revision.
+  allowLockout: 0
   # Has the API server check all changes to the StatefulSet. Needs Kubernetes 1.30, and the right to create cluster-wide
   # ValidatingAdmissionPolicies. true, false or auto: only where the chart cannot see the cluster but is told that it has them, as by Argo CD.
   admissionPolicy: auto

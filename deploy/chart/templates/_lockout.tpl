@@ -42,10 +42,9 @@ The value users is missing, so the services would lose their Secrets. To delete 
 {{- end }}
 {{- end }}
 
+{{/* upgrade.force would not do: a change that restarts nothing keeps the generation, so it would apply again. */}}
 {{- define "etcd.requireNoLockout" -}}
-{{- with $generation := include "etcd.live" . | fromJson | dig "metadata" "generation" 0 | int }}
-{{- with and (ne (include "etcd.forcedGeneration" $ | int) $generation) (include "etcd.lockouts" $) }}
-{{- fail (printf "This upgrade would lock clients out. Nothing was changed.%s\nTo accept an outage instead, add: --set upgrade.force=%d" . $generation) }}
-{{- end }}
+{{- with and (include "etcd.live" . | fromJson) (ne (int (.Values.upgrade).allowLockout) .Release.Revision) (include "etcd.lockouts" .) }}
+{{- fail (printf "This upgrade would lock clients out. Nothing was changed.%s\nTo accept that, add: --set upgrade.allowLockout=%d" . $.Release.Revision) }}
 {{- end }}
 {{- end }}
