@@ -10,6 +10,9 @@ namespace Etcd.Client;
 /// <summary>The state that a client and its namespaces share: endpoints, token, calls, the watch stream and the keep-alive stream.</summary>
 internal sealed class EtcdConnection : IAsyncDisposable
 {
+    // A member's limit for all headers of a call.
+    private const int TokenCharsMax = 32 * 1024;
+
     private static readonly TimeSpan LongestTokenWait = TimeSpan.FromDays(1);
 
     private readonly CancellationTokenSource _ending = new();
@@ -85,7 +88,12 @@ internal sealed class EtcdConnection : IAsyncDisposable
         MemberListResponse list = await Caller.CallAsync(
             Methods.MemberList, new MemberListRequest { Linearizable = true }, null, cancellation).ConfigureAwait(false);
         // A member without a name has not started, and a learner answers few requests.
-        string[] urls = [.. list.Members.Where(m => m.Name.Length != 0 && !m.IsLearner).SelectMany(m => m.ClientURLs).Where(IsUsable)];
+        Member[] voters = [.. list.Members.Where(m => m.Name.Length != 0 && !m.IsLearner)];
+        // A cluster that moves to TLS advertises plaintext URLs until the end. Following them would expose the password.
+        bool needsTls = Options.Endpoints.All(IsTls);
+        if (needsTls && voters.Any(m => m.ClientURLs.Count > 0 && !m.ClientURLs.Any(IsTls)))
+            return;
+        string[] urls = [.. voters.SelectMany(m => m.ClientURLs).Where(url => needsTls ? IsTls(url) : IsUsable(url))];
         if (Pool.Replace(urls))
             ClientLog.EndpointsChanged(Log, string.Join(", ", urls));
     }
@@ -105,6 +113,8 @@ internal sealed class EtcdConnection : IAsyncDisposable
 
     private static bool IsUsable(string url) => EndpointAddress.TryParse(url, out _);
 
+    private static bool IsTls(string url) => EndpointAddress.TryParse(url, out EndpointAddress? address) && address.IsTls;
+
     private TokenSource CreateTokens()
     {
         if (Options.PasswordFile is { } file)
@@ -112,8 +122,22 @@ internal sealed class EtcdConnection : IAsyncDisposable
         if (Options.Password is { } password)
             return new TokenSource(null, cancellation => AuthenticateAsync(password, cancellation)) { SignsIn = true };
         if (Options.TokenProvider is { } provider)
-            return new TokenSource(null, cancellation => AskAsync(provider, cancellation));
+            return new TokenSource(null, cancellation => AskAsync(provider, cancellation)) { Renewal = new(this, Ending) };
+        if (Options.TokenFile is not null && Path.GetFullPath(Options.TokenFile) is var path)
+            return new TokenSource(null, cancellation => ReadTokenAsync(path, cancellation)) { Renewal = new(this, Ending) };
         return new TokenSource(new CallHeaders(Options.Token), null);
+    }
+
+    private static async ValueTask<string?> ReadTokenAsync(string path, CancellationToken cancellation)
+    {
+        SecretFile.Content file = await new SecretFile(path, TokenCharsMax).ReadAsync(SecretFile.Grace, cancellation).ConfigureAwait(false);
+        return file.Secret?.Trim() is { Length: > 0 } token && !token.AsSpan().ContainsAnyExceptInRange(' ', '~')
+            ? token
+            : throw ErrorMapper.Make(new Failure
+            {
+                Message = $"The token file {path} {file.Problem ?? "must have one line of ASCII"}.",
+                Code = StatusCode.Unauthenticated,
+            });
     }
 
     // All calls wait for the provider, so it must not take longer than a call. Its own cancellations must not pass for the caller's.
