@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
 using Etcd.Browser.Hosting;
+using Etcd.Browser.SignIn;
 using Etcd.Client;
 using Etcd.Server.Primitives;
 
@@ -47,6 +48,8 @@ internal sealed class BrowserCommand : RootCommand
         Description = "name to show in the header, such as production (default: the first endpoint's host and port)",
     };
 
+    private readonly SignInFlags _signIn = new();
+
     public BrowserCommand()
         : base("A web UI for browsing and editing an etcd store.")
     {
@@ -58,6 +61,7 @@ internal sealed class BrowserCommand : RootCommand
         Add(_listen);
         Add(_names);
         Add(_clusterName);
+        Array.ForEach(_signIn.All, Add);
         // The parser would quote them all, including the value of a misspelled --user.
         TreatUnmatchedTokensAsErrors = false;
         SetAction(RunAsync);
@@ -76,9 +80,14 @@ internal sealed class BrowserCommand : RootCommand
             return null;
 
         EtcdClientOptions store;
+        Uri? publicUrl;
+        OidcOptions? oidc;
         try
         {
             store = ReadStore(values);
+            (publicUrl, oidc) = _signIn.Read(values);
+            if (oidc is not null && (store.Username ?? store.Token ?? store.TokenFile) is not null)
+                throw new FormatException($"Single sign-on allows no shared user. Remove --user, and any credentials in {ConnectionVariable}.");
         }
         catch (FormatException e)
         {
@@ -95,6 +104,8 @@ internal sealed class BrowserCommand : RootCommand
         return new BrowserOptions
         {
             Store = store,
+            PublicUrl = publicUrl,
+            Oidc = oidc,
             Listen = values.GetValue(_listen)!,
             HostNames = [.. Split(values.GetValue(_names))],
             ClusterName = values.GetValue(_clusterName) is { Length: > 0 } name ? name : store.Endpoints[0].Split("://")[^1].TrimEnd('/'),

@@ -1,3 +1,4 @@
+using Etcd.Browser.SignIn;
 using Etcd.Client;
 
 namespace Etcd.Browser;
@@ -18,4 +19,10 @@ internal sealed record BrowserOptions
 
     /// <summary>Further names by which browsers may ask for the page.</summary>
     public IReadOnlyList<string> HostNames { get; init; } = [];
+
+    /// <summary>The URL that people open, which may be a proxy's.</summary>
+    public Uri? PublicUrl { get; init; }
+
+    /// <summary>Null without single sign-on.</summary>
+    public OidcOptions? Oidc { get; init; }
 }

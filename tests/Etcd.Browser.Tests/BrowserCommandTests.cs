@@ -4,6 +4,8 @@ namespace Etcd.Browser.Tests;
 
 public sealed class BrowserCommandTests
 {
+    private const string SignOn = "--public-url=https://a.example --oidc-issuer=https://b.example --oidc-client-id=c";
+
     [Fact]
     public void It_shows_the_usual_member_on_this_machine_alone()
     {
@@ -43,6 +45,25 @@ public sealed class BrowserCommandTests
             Assert.Null(command.Read(values, out problem));
 
         Assert.Equal(expected, problem);
+    }
+
+    [Theory]
+    [InlineData("requires --oidc-issuer", "--oidc-client-id=c")]
+    [InlineData("--public-url", "--oidc-issuer=https://b.example --oidc-client-id=c")]
+    [InlineData("cannot have a path", "--public-url=https://a.example/etcd")]
+    [InlineData("takes a URL", "--public-url=a.example")]
+    [InlineData("requires https", "--public-url=http://a.example --oidc-issuer=https://b.example --oidc-client-id=c")]
+    [InlineData("requires https", "--public-url=https://a.example --oidc-issuer=http://b.example --oidc-client-id=c")]
+    [InlineData("no shared user", SignOn + " --user=root:secret")]
+    [InlineData("access or id", SignOn + " --oidc-token=refresh")]
+    [InlineData("NAME=VALUE", SignOn + " --oidc-parameter=audience")]
+    [InlineData("cannot set scope", SignOn + " --oidc-parameter=a=b --oidc-parameter=scope=groups")]
+    [InlineData("cannot be read", SignOn + " --oidc-cacert=none.pem")]
+    public void A_mistake_in_single_sign_on_stops_the_start(string expected, string arguments)
+    {
+        var command = new BrowserCommand();
+        Assert.Null(command.Read(command.Parse(arguments), out string? problem));
+        Assert.Contains(expected, problem, StringComparison.Ordinal);
     }
 
     private static BrowserOptions? Read(params string[] arguments)

@@ -40,6 +40,12 @@ internal static class BrowserServer
         builder.Services.AddSingleton(TimeProvider.System);
         builder.Services.AddSingleton<RolloutRunner>();
         AddCookies(builder.Services, options);
+        if (options.Oidc is { } oidc)
+        {
+            builder.Services.AddScoped<SingleSignOn>().AddAuthentication().AddOpenIdConnect(handler => SingleSignOn.Configure(handler, oidc));
+            // SingleSignOn logs each failure in one line.
+            builder.Logging.AddFilter("Microsoft.AspNetCore.Authentication.OpenIdConnect", LogLevel.None);
+        }
 
         WebApplication app = builder.Build();
         app.UseMiddleware<RequestGuard>();
@@ -50,6 +56,9 @@ internal static class BrowserServer
         app.MapBlazorScript();
         app.MapGet("/health", static () => Results.Text("healthy"));
         app.MapGet("/ready", Readiness.CheckAsync);
+        if (options.Oidc is not null)
+            app.MapGet(SingleSignOn.StartPath, static (HttpContext http, SingleSignOn signOn) => signOn.StartAsync(http));
+
         app.MapRazorComponents<App>().AddInteractiveServerRenderMode(static mode => mode.ContentSecurityFrameAncestorsPolicy = null);
         return app;
     }
@@ -64,7 +73,7 @@ internal static class BrowserServer
             cookie.Cookie.SameSite = SameSiteMode.Strict;
             cookie.ExpireTimeSpan = Sessions.Lifetime;
         });
-        services.AddAntiforgery(antiforgery => antiforgery.Cookie.Name = $"{name}-form");
+        services.AddAntiforgery(form => (form.Cookie.Name, form.Cookie.SecurePolicy) = ($"{name}-form", CookieSecurePolicy.SameAsRequest));
         services.AddCascadingAuthenticationState();
         // Sessions end with the program, so nothing needs the keys of cookies afterwards.
         services.AddDataProtection().UseEphemeralDataProtectionProvider();

@@ -1,4 +1,5 @@
 using System.Net;
+using Etcd.Browser.SignIn;
 
 namespace Etcd.Browser.Hosting;
 
@@ -21,6 +22,10 @@ internal sealed class RequestGuard(RequestDelegate next, BrowserOptions options)
         if (!IsKnown(request.Host.Host))
             return Refuse(http, StatusCodes.Status421MisdirectedRequest, $"The host name '{request.Host.Host}' is not allowed. Add it with --host-name.");
 
+        // Redirects and Secure cookies follow the public URL, so no forwarded header has to be trusted.
+        if (options.PublicUrl is { } url && IsFor(url, request))
+            (request.Scheme, request.Host) = (url.Scheme, new HostString(url.Authority));
+
         if (request.Headers.Origin is [{ } origin] && (!Uri.TryCreate(origin, UriKind.Absolute, out Uri? from) || !from.Authority.Equals(request.Host.Value, StringComparison.OrdinalIgnoreCase)))
             return Refuse(http, StatusCodes.Status403Forbidden, "Cross-site requests are not allowed.");
 
@@ -32,6 +37,11 @@ internal sealed class RequestGuard(RequestDelegate next, BrowserOptions options)
         return next(http);
     }
 
+    // A proxy may replace the Host header. Other addresses, such as a forwarded port, keep working for passwords.
+    private static bool IsFor(Uri url, HttpRequest request) =>
+        request.Host == new HostString(url.Authority) || request.Headers.Origin == url.GetLeftPart(UriPartial.Authority)
+        || request.Path == SingleSignOn.StartPath || request.Path == SingleSignOn.CallbackPath;
+
     private static Task Refuse(HttpContext http, int status, string reason)
     {
         http.Response.StatusCode = status;
@@ -41,5 +51,5 @@ internal sealed class RequestGuard(RequestDelegate next, BrowserOptions options)
     // An address cannot be somebody else's name.
     private bool IsKnown(string host) =>
         IPAddress.TryParse(host, out _) || _names.Contains(host) || host.Equals("localhost", StringComparison.OrdinalIgnoreCase)
-        || host.EndsWith(".localhost", StringComparison.OrdinalIgnoreCase);
+        || host.EndsWith(".localhost", StringComparison.OrdinalIgnoreCase) || host.Equals(options.PublicUrl?.Host, StringComparison.OrdinalIgnoreCase);
 }

@@ -1,9 +1,12 @@
 using System.Collections.Concurrent;
+using System.Security.Claims;
 using System.Security.Cryptography;
+using Etcd.Client;
+using Microsoft.AspNetCore.Authentication.Cookies;
 
 namespace Etcd.Browser.SignIn;
 
-/// <summary>Who is signed in. Passwords stay here; browsers get a random id.</summary>
+/// <summary>Who is signed in. Passwords and tokens stay here; browsers get a random id.</summary>
 internal sealed class Sessions : IDisposable
 {
     /// <summary>How long a session lasts after it was last used to open a page.</summary>
@@ -22,11 +25,13 @@ internal sealed class Sessions : IDisposable
         _sweep = clock.CreateTimer(_ => EndOld(), null, SweepPause, SweepPause);
     }
 
-    public string Add(string user, string password)
+    /// <summary>Starts a session, and returns the content of its cookie.</summary>
+    public ClaimsPrincipal Add(string name, EtcdClientOptions connection, SessionToken? token = null)
     {
         string id = RandomNumberGenerator.GetHexString(32);
-        _all[id] = new Session(user, password) { UsedAt = _clock.GetUtcNow() };
-        return id;
+        _all[id] = new Session(name, connection, token) { UsedAt = _clock.GetUtcNow() };
+        Claim[] claims = [new(ClaimTypes.Name, name), new(ClaimTypes.Sid, id)];
+        return new ClaimsPrincipal(new ClaimsIdentity(claims, CookieAuthenticationDefaults.AuthenticationScheme));
     }
 
     public Session? Find(string? id)
@@ -38,9 +43,9 @@ internal sealed class Sessions : IDisposable
         return session;
     }
 
-    public void End(string id)
+    public void End(string? id)
     {
-        if (_all.TryRemove(id, out Session? session))
+        if (id is not null && _all.TryRemove(id, out Session? session))
             session.Dispose();
     }
 
@@ -66,16 +71,22 @@ internal sealed class Session : IDisposable
 {
     private readonly CancellationTokenSource _end = new();
 
-    public Session(string user, string password)
+    public Session(string name, EtcdClientOptions connection, SessionToken? token)
     {
-        User = user;
-        Password = password;
+        Name = name;
+        Connection = connection;
+        Token = token;
         Ended = _end.Token;
     }
 
-    public string User { get; }
+    /// <summary>The etcd user; after single sign-on, the person, who may share a user with others.</summary>
+    public string Name { get; }
 
-    public string Password { get; }
+    /// <summary>The store's options with the person's credentials.</summary>
+    public EtcdClientOptions Connection { get; }
+
+    /// <summary>The token from single sign-on.</summary>
+    public SessionToken? Token { get; }
 
     public DateTimeOffset UsedAt { get; set; }
 

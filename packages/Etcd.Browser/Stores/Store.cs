@@ -9,6 +9,9 @@ namespace Etcd.Browser.Stores;
 /// <summary>The store as the person sees it who has the page open. Each open page has its own.</summary>
 internal sealed class Store(BrowserOptions options, Sessions sessions, AuthenticationStateProvider people, ILoggerFactory log) : IAsyncDisposable
 {
+    /// <summary>The name by which the holder of an external token asks for its own roles.</summary>
+    public const string UserOfToken = "";
+
     private const string RootRole = "root";
 
     // A page that shows nothing for longer seems broken.
@@ -23,8 +26,11 @@ internal sealed class Store(BrowserOptions options, Sessions sessions, Authentic
     /// <summary>How the client connects, for work that outlives the page.</summary>
     public EtcdClientOptions Connection => _connection ?? throw new InvalidOperationException("The store was not opened.");
 
-    /// <summary>Who the person is for the store; null if it does not ask.</summary>
+    /// <summary>The etcd user, or the person after single sign-on; null if the store does not ask.</summary>
     public string? User { get; private set; }
+
+    /// <summary>The token from single sign-on.</summary>
+    public SessionToken? Token { get; private set; }
 
     /// <summary>Whether the program was started with the user, so that nobody signs in.</summary>
     public bool IsSharedUser { get; private set; }
@@ -50,15 +56,24 @@ internal sealed class Store(BrowserOptions options, Sessions sessions, Authentic
     public async Task<bool> OpenAsync(CancellationToken cancellationToken)
     {
         Session? session = sessions.Find(SessionOf((await people.GetAuthenticationStateAsync()).User));
-        EtcdClientOptions own = session is null ? options.Store : As(options.Store, session.User, session.Password);
+        // The store might admit the visitor, by this program's client certificate or because authentication is off.
+        if (session is null && options.Oidc is not null)
+            return false;
+
+        EtcdClientOptions own = session?.Connection ?? options.Store;
+        Token = session?.Token;
         IsSharedUser = session is null && own.Username is not null;
         SignedOut = session?.Ended ?? CancellationToken.None;
         _client ??= new EtcdClient(_connection = own, log);
         try
         {
             // Any request that is refused tells that authentication is on; the status itself is for administrators only.
-            await _client.Kv.GetRangeAsync(EtcdRange.Single("\0"), Question, cancellationToken);
-            User = own.Username;
+            if (Token is null)
+                await _client.Kv.GetRangeAsync(EtcdRange.Single("\0"), Question, cancellationToken);
+            else
+                Readable = await FindRangesAsync(UserOfToken, EtcdPermissionType.Read, cancellationToken);
+
+            User = session?.Name ?? own.Username;
             return true;
         }
         catch (EtcdException e) when (e.ErrorId == EtcdErrorId.PermissionDenied && own.Username is not null)
@@ -67,7 +82,8 @@ internal sealed class Store(BrowserOptions options, Sessions sessions, Authentic
             Readable = await FindRangesAsync(User, EtcdPermissionType.Read, cancellationToken);
             return true;
         }
-        catch (EtcdException e) when (e.ErrorId is EtcdErrorId.UserEmpty or EtcdErrorId.AuthFailed or EtcdErrorId.InvalidAuthToken or EtcdErrorId.PermissionDenied)
+        catch (EtcdException e) when (e.ErrorId is EtcdErrorId.UserEmpty or EtcdErrorId.AuthFailed or EtcdErrorId.InvalidAuthToken or EtcdErrorId.PermissionDenied
+            or EtcdErrorId.UserNotFound || Token?.Problem is not null)
         {
             return false;
         }
@@ -85,7 +101,7 @@ internal sealed class Store(BrowserOptions options, Sessions sessions, Authentic
     {
         try
         {
-            return User is null ? KeyRanges.All : await FindRangesAsync(User, EtcdPermissionType.Write, cancellationToken);
+            return User is null ? KeyRanges.All : await FindRangesAsync(Token is null ? User : UserOfToken, EtcdPermissionType.Write, cancellationToken);
         }
         catch (EtcdException)
         {
@@ -94,14 +110,12 @@ internal sealed class Store(BrowserOptions options, Sessions sessions, Authentic
         }
     }
 
-    /// <summary>The store's options for a user.</summary>
-    public static EtcdClientOptions As(EtcdClientOptions store, string user, string password) => new()
+    /// <summary>The store's options without credentials.</summary>
+    public static EtcdClientOptions WithoutUser(EtcdClientOptions store) => new()
     {
         Endpoints = [.. store.Endpoints],
         Tls = store.Tls,
         Namespace = store.Namespace,
-        Username = user,
-        Password = password,
     };
 
     /// <summary>The id of a person's session.</summary>

@@ -34,4 +34,23 @@ public sealed class RequestGuardTests
         if (status == (int)HttpStatusCode.OK)
             Assert.Contains("script-src 'self';", http.Response.Headers.ContentSecurityPolicy.ToString(), StringComparison.Ordinal);
     }
+
+    [Theory]
+    [InlineData("store.example", "/", null, "https://store.example")]
+    [InlineData("127.0.0.1:8379", "/_blazor", "https://store.example", "https://store.example")]
+    [InlineData("127.0.0.1:8379", "/sign-in/oidc", null, "https://store.example")]
+    [InlineData("localhost:8379", "/sign-in", "http://localhost:8379", "http://localhost:8379")]
+    [InlineData("store.example", "/signin-oidc", "https://other.example", null)]
+    [InlineData("other.example", "/signin-oidc", "https://store.example", null)]
+    public async Task A_request_through_a_proxy_gets_the_public_URL(string host, string path, string? origin, string? expected)
+    {
+        string? served = null;
+        var guard = new RequestGuard(
+            next => Task.FromResult(served = $"{next.Request.Scheme}://{next.Request.Host}"),
+            new BrowserOptions { Store = new EtcdClientOptions(), PublicUrl = new Uri("https://store.example") });
+
+        await guard.InvokeAsync(new DefaultHttpContext { Request = { Scheme = "http", Host = new(host), Path = path, Headers = { Origin = origin } } });
+
+        Assert.Equal(expected, served);
+    }
 }

@@ -32,7 +32,7 @@ public sealed class ShownStore : IAsyncLifetime
 
     public EtcdClient Client { get; private set; } = null!;
 
-    public string Address { get; private set; } = "";
+    public string Address { get; } = $"http://127.0.0.1:{FreePorts.Take()}";
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
@@ -51,8 +51,13 @@ public sealed class ShownStore : IAsyncLifetime
 
         _etcd = await EtcdTestServer.StartAsync(new() { RootPassword = _rootPassword }, Cancel);
         Client = _etcd.CreateClient();
-        Address = $"http://127.0.0.1:{FreePorts.Take()}";
-        _program = CapturedProcess.Start(Program, ["--endpoints", _etcd.Url, "--listen", Address], folder: Path.GetTempPath());
+        await ShowAsync(_etcd.Url);
+    }
+
+    /// <summary>Starts only the program and the browser, for a test that has its own member.</summary>
+    internal async Task ShowAsync(string endpoint, Dictionary<string, string>? variables = null)
+    {
+        _program = CapturedProcess.Start(Program, ["--endpoints", endpoint, "--listen", Address], variables, folder: Path.GetTempPath());
         await _program.WaitForLineAsync(Address, Cancel);
         _playwright = await Playwright.CreateAsync();
         _browser = await _playwright.Chromium.LaunchAsync(new()

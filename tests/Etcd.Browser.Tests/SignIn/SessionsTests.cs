@@ -1,4 +1,5 @@
 using Etcd.Browser.SignIn;
+using Etcd.Browser.Stores;
 
 namespace Etcd.Browser.Tests.SignIn;
 
@@ -10,7 +11,7 @@ public sealed class SessionsTests
     {
         var clock = new FakeTimeProvider();
         using var sessions = new Sessions(clock);
-        string id = sessions.Add("ann", "secret");
+        string? id = Store.SessionOf(sessions.Add("ann", new() { Password = "secret" }));
         clock.Advance(TimeSpan.FromHours(11));
         Session session = Assert.IsType<Session>(sessions.Find(id));
         clock.Advance(TimeSpan.FromHours(11));

@@ -215,7 +215,7 @@ public sealed partial class LeakTests
         string url = $"http://127.0.0.1:{_ports + 8}";
         await using var browser = CapturedProcess.Start(
             BrowserProgram,
-            ["--listen", url, .. BrowserFlags.Where(IsSecret).Select(flag => $"{flag.Name}=ann:{_markers[flag.Name]}")],
+            ["--listen", url, .. BrowserFlags.Where(IsSecret).ExceptBy([ClientSecretFlag], static f => f.Name).Select(f => $"{f.Name}=ann:{_markers[f.Name]}")],
             new Dictionary<string, string>
             {
                 ["ConnectionStrings__etcd"] = $"Endpoints={ClientUrl(0)};Username=root;Password={RootPassword}",

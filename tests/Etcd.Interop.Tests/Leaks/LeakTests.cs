@@ -119,7 +119,7 @@ public sealed partial class LeakTests : IDisposable
         string[][] mistakes =
         [
             .. BrowserFlags.Where(IsSecret).SelectMany(flag => _markers.Spellings(flag.Name[2..])),
-            ["--listen", _markers.Urls[^1]], ["--endpoints", _markers.Urls[^1]],
+            ["--listen", _markers.Urls[^1]], ["--endpoints", _markers.Urls[^1]], ["--oidc-issuer", _markers.Urls[0]],
         ];
         foreach (string[] arguments in mistakes)
         {

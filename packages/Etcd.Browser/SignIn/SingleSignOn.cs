@@ -1,0 +1,169 @@
+using System.Security.Authentication;
+using System.Security.Claims;
+using System.Security.Cryptography.X509Certificates;
+using Etcd.Browser.Stores;
+using Etcd.Client;
+using Etcd.Protocol.Errors;
+using Microsoft.AspNetCore.Authentication;
+using Microsoft.AspNetCore.Authentication.OpenIdConnect;
+using Microsoft.IdentityModel.JsonWebTokens;
+using Microsoft.IdentityModel.Protocols.OpenIdConnect;
+
+namespace Etcd.Browser.SignIn;
+
+/// <summary>
+/// Turns a sign-in at the provider into a session, if the cluster accepts the token. Every failure leads back to the sign-in page, where
+/// passwords still work. Each request has its own instance.
+/// </summary>
+internal sealed partial class SingleSignOn(BrowserOptions options, Sessions sessions, TimeProvider clock, ILogger<SingleSignOn> logger)
+    : OpenIdConnectEvents
+{
+    public const string StartPath = "/sign-in/oidc";
+    public const string CallbackPath = "/signin-oidc";
+
+    // In a URL, the text could come from anybody's link.
+    private const string ProblemCookie = "etcd-browser-problem";
+    private const int ProblemLengthMax = 400;
+    private const string PreviousSession = "previous";
+
+    private static readonly string[] NameClaims = ["email", "preferred_username", "name", "sub"];
+
+    private OpenIdConnectMessage? _tokens;
+
+    public static void Configure(OpenIdConnectOptions handler, OidcOptions oidc)
+    {
+        (handler.Authority, handler.ClientId, handler.ClientSecret) = (oidc.Issuer.AbsoluteUri, oidc.ClientId, oidc.ClientSecret?.Value);
+        handler.RequireHttpsMetadata = oidc.Issuer.Scheme == Uri.UriSchemeHttps;
+        handler.EventsType = typeof(SingleSignOn);
+        handler.MapInboundClaims = false;
+        (handler.CallbackPath, handler.RemoteSignOutPath, handler.SignedOutCallbackPath) = (CallbackPath, default, default);
+        // A form post from the provider would be a cross-site request, which RequestGuard refuses.
+        (handler.ResponseType, handler.ResponseMode) = (OpenIdConnectResponseType.Code, OpenIdConnectResponseMode.Query);
+        handler.CorrelationCookie.SameSite = handler.NonceCookie.SameSite = SameSiteMode.Lax;
+        handler.CorrelationCookie.SecurePolicy = handler.NonceCookie.SecurePolicy = CookieSecurePolicy.SameAsRequest;
+        handler.Scope.Clear();
+        foreach (string scope in oidc.Scopes.Prepend(OpenIdConnectScope.OpenId))
+            handler.Scope.Add(scope);
+
+        foreach ((string name, string value) in oidc.Parameters)
+            handler.AdditionalAuthorizationParameters[name] = value;
+
+        handler.BackchannelTimeout = TimeSpan.FromSeconds(10);
+        if (oidc.Authorities is { } authorities)
+        {
+            var trust = new X509ChainPolicy { TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck };
+            trust.CustomTrustStore.AddRange(authorities);
+            handler.BackchannelHttpHandler = new SocketsHttpHandler { SslOptions = { CertificateChainPolicy = trust } };
+        }
+    }
+
+    /// <summary>Returns why the visitor's last attempt failed, once.</summary>
+    public static string? TakeProblem(HttpContext http)
+    {
+        if (http.Request.Cookies.TryGetValue(ProblemCookie, out string? problem))
+            http.Response.Cookies.Delete(ProblemCookie);
+
+        return problem;
+    }
+
+    /// <summary>Redirects to the provider.</summary>
+    public async Task StartAsync(HttpContext http)
+    {
+        // The session cookie is SameSite=Strict, so the redirect from the provider does not carry it.
+        var state = new AuthenticationProperties { RedirectUri = "/" };
+        state.SetString(PreviousSession, Store.SessionOf(http.User));
+        try
+        {
+            await http.ChallengeAsync(OpenIdConnectDefaults.AuthenticationScheme, state);
+        }
+        catch (Exception e) when (!http.RequestAborted.IsCancellationRequested)
+        {
+            Fail(http, TokenEndpoint.Explain(e));
+        }
+    }
+
+    public override Task AuthorizationCodeReceived(AuthorizationCodeReceivedContext context)
+    {
+        context.TokenEndpointRequest!.Resource = options.Oidc!.Resource;
+        return Task.CompletedTask;
+    }
+
+    public override Task TokenResponseReceived(TokenResponseReceivedContext context)
+    {
+        _tokens = context.TokenEndpointResponse;
+        return Task.CompletedTask;
+    }
+
+    // TokenValidated would be too early: the handler checks the nonce after it.
+    public override async Task TicketReceived(TicketReceivedContext context)
+    {
+        try
+        {
+            var endpoint = new TokenEndpoint(options.Oidc!, (OpenIdConnectOptions)context.Options, logger);
+            Grant grant = endpoint.Read(_tokens ?? new());
+            var jwt = new JsonWebToken(grant.Token.Value);
+            var claims = new ClaimsIdentity(context.Principal!.Claims.Concat(jwt.Claims));
+            string name = NameClaims.Select(type => claims.FindFirst(type)?.Value).First(static value => !string.IsNullOrEmpty(value))!;
+            await CheckAsync(name, jwt, context.HttpContext.RequestAborted);
+
+            var token = new SessionToken(grant, refreshToken => endpoint.RenewAsync(name, refreshToken), clock);
+            EtcdClientOptions connection = Store.WithoutUser(options.Store);
+            connection.TokenProvider = token.GetAsync;
+            sessions.End(context.Properties!.GetString(PreviousSession));
+            context.Principal = sessions.Add(name, connection, token);
+        }
+        catch (AuthenticationException e)
+        {
+            Fail(context.HttpContext, e.Message);
+            context.HandleResponse();
+        }
+    }
+
+    public override Task AccessDenied(AccessDeniedContext context)
+    {
+        Fail(context.HttpContext, "The identity provider denied access, or the sign-in was canceled.");
+        context.HandleResponse();
+        return Task.CompletedTask;
+    }
+
+    public override Task RemoteFailure(RemoteFailureContext context)
+    {
+        Fail(context.HttpContext, context.Failure is null or AuthenticationFailureException
+            ? "This sign-in has expired, or was started elsewhere. Try again."
+            : TokenEndpoint.Explain(context.Failure));
+        context.HandleResponse();
+        return Task.CompletedTask;
+    }
+
+    [LoggerMessage(LogLevel.Warning, "Single sign-on failed. {Reason}")]
+    private static partial void LogFailure(ILogger logger, string reason);
+
+    private async Task CheckAsync(string name, JsonWebToken token, CancellationToken cancellationToken)
+    {
+        EtcdClientOptions connection = Store.WithoutUser(options.Store);
+        connection.Token = token.EncodedToken;
+        await using var client = new EtcdClient(connection);
+        try
+        {
+            await client.Auth.GetUserRolesAsync(Store.UserOfToken, cancellationToken: cancellationToken);
+        }
+        catch (EtcdException e)
+        {
+            throw new AuthenticationException(e.ErrorId switch
+            {
+                EtcdErrorId.InvalidAuthToken => $"The cluster does not accept {name}. Ask an administrator for access: the members' log has "
+                    + $"the cause. Issuer: {token.Issuer}, audience: {string.Join(' ', token.Audiences)}, subject: {token.Subject}",
+                EtcdErrorId.UserNotFound => $"The cluster has no user for {name}, or its authentication is disabled.",
+                _ => $"The cluster could not check the token. {e.Message}",
+            }, e);
+        }
+    }
+
+    private void Fail(HttpContext http, string problem)
+    {
+        problem = problem[..Math.Min(problem.Length, ProblemLengthMax)].ReplaceLineEndings(" ");
+        LogFailure(logger, problem);
+        http.Response.Cookies.Append(ProblemCookie, problem, new() { HttpOnly = true, Secure = http.Request.IsHttps, SameSite = SameSiteMode.Lax });
+        http.Response.Redirect("/sign-in");
+    }
+}

@@ -1,0 +1,88 @@
+using System.Security.Authentication;
+using Etcd.Server.Primitives;
+using Microsoft.AspNetCore.Authentication.OpenIdConnect;
+using Microsoft.IdentityModel.JsonWebTokens;
+using Microsoft.IdentityModel.Protocols.OpenIdConnect;
+
+namespace Etcd.Browser.SignIn;
+
+/// <summary>Reads the provider's tokens and renews them, which ASP.NET Core's handler does not. The cluster validates them.</summary>
+internal sealed partial class TokenEndpoint(OidcOptions oidc, OpenIdConnectOptions handler, ILogger logger)
+{
+    /// <exception cref="AuthenticationException">The response has no token that a cluster could accept.</exception>
+    public Grant Read(OpenIdConnectMessage response)
+    {
+        string token = (oidc.UsesIdToken ? response.IdToken : response.AccessToken)
+            ?? throw new AuthenticationException($"The identity provider returned no {(oidc.UsesIdToken ? "ID" : "access")} token.");
+        if (Parse(token) is not { IsEncrypted: false } jwt)
+        {
+            throw new AuthenticationException("The identity provider issued an opaque access token, which the cluster cannot verify. "
+                + "Request the cluster's audience with --oidc-scope or --oidc-parameter, or use --oidc-token id.");
+        }
+
+        Secret? refreshToken = response.RefreshToken is { Length: > 0 } given ? new Secret(given) : null;
+        return new Grant(new Secret(token), new DateTimeOffset(jwt.ValidTo, TimeSpan.Zero), refreshToken);
+    }
+
+    /// <summary>Redeems a refresh token; returns null if the provider has revoked it.</summary>
+    /// <exception cref="AuthenticationException">Any other failure.</exception>
+    public async Task<Grant?> RenewAsync(string person, Secret refreshToken)
+    {
+        var request = new OpenIdConnectMessage
+        {
+            GrantType = OpenIdConnectGrantTypes.RefreshToken,
+            RefreshToken = refreshToken.Value,
+            ClientId = oidc.ClientId,
+            ClientSecret = oidc.ClientSecret?.Value,
+            Resource = oidc.Resource,
+        };
+        try
+        {
+            OpenIdConnectConfiguration provider = await handler.ConfigurationManager!.GetConfigurationAsync(CancellationToken.None);
+            using var form = new FormUrlEncodedContent(request.Parameters);
+            using HttpResponseMessage response = await handler.Backchannel.PostAsync(new Uri(provider.TokenEndpoint), form);
+            OpenIdConnectMessage body = response.Content.Headers.ContentType?.MediaType == "application/json"
+                ? new(await response.Content.ReadAsStringAsync())
+                : new();
+            return response.IsSuccessStatusCode ? Read(body)
+                : body.Error == "invalid_grant" ? null
+                : throw new AuthenticationException($"The identity provider responded with {body.Error ?? $"status {response.StatusCode:D}"}.");
+        }
+        catch (Exception e)
+        {
+            string reason = Explain(e);
+            LogFailure(logger, person, reason);
+            throw new AuthenticationException(reason, e);
+        }
+    }
+
+    /// <summary>Describes a failed request to the provider, for the person and the log.</summary>
+    public static string Explain(Exception failure) => failure switch
+    {
+        AuthenticationException => failure.Message,
+        HttpRequestException => $"The identity provider is unreachable: {failure.GetBaseException().Message}",
+        OperationCanceledException => "The identity provider did not respond.",
+        // The parser may quote the response, with its tokens.
+        ArgumentException or System.Text.Json.JsonException => "The identity provider's response is invalid.",
+        { InnerException: { } cause } => Explain(cause),
+        _ when failure.Data["status_code"] is System.Net.HttpStatusCode status =>
+            $"The identity provider's metadata is unavailable (status {status:D}). Check --oidc-issuer.",
+        _ when failure.Data["error"] is string error => $"The identity provider responded with {error}. {failure.Data["error_description"]}",
+        _ => failure.Message,
+    };
+
+    private static JsonWebToken? Parse(string token)
+    {
+        try
+        {
+            return new JsonWebToken(token);
+        }
+        catch (Exception e) when (e is ArgumentException or FormatException)
+        {
+            return null;
+        }
+    }
+
+    [LoggerMessage(LogLevel.Warning, "The token of {Person} was not renewed. {Reason}")]
+    private static partial void LogFailure(ILogger logger, string person, string reason);
+}
