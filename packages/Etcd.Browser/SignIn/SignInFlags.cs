@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using System.Text.RegularExpressions;
 using Etcd.Server.Primitives;
 
 namespace Etcd.Browser.SignIn;
@@ -54,7 +55,7 @@ internal sealed class SignInFlags
         {
             ClientSecret = Text(values, _secret) is { } secret ? new Secret(secret) : null,
             Scopes = (Text(values, _scopes) ?? DefaultScopes).Split([',', ' '], StringSplitOptions.RemoveEmptyEntries),
-            Parameters = ReadParameters(Text(values, _parameters) ?? ""),
+            Parameters = ReadParameters(Text(values, _parameters)),
             UsesIdToken = Text(values, _token) switch
             {
                 null or "access" => false,
@@ -71,13 +72,14 @@ internal sealed class SignInFlags
 
     private static bool IsPrivate(Uri url) => url.Scheme == Uri.UriSchemeHttps || url.IsLoopback;
 
-    private static Dictionary<string, string> ReadParameters(string text)
+    private static Dictionary<string, string> ReadParameters(string? text)
     {
         var parameters = new Dictionary<string, string>();
-        foreach (string pair in text.Split(' ', StringSplitOptions.RemoveEmptyEntries))
+        // A value may have spaces too: prompt=login consent audience=etcd
+        foreach (string pair in text is null ? [] : Regex.Split(text, @"\s+(?=[\w.-]+=)"))
         {
-            if (pair.Split('=', 2) is not [[_, ..] name, [_, ..] value] || !parameters.TryAdd(name, Uri.UnescapeDataString(value)))
-                throw new FormatException("--oidc-parameter takes NAME=VALUE, once per name. Write a space as %20.");
+            if (pair.Split('=', 2) is not [[_, ..] name, [_, ..] value] || !parameters.TryAdd(name, value))
+                throw new FormatException("--oidc-parameter takes NAME=VALUE, once per name.");
 
             if (OwnParameters.Contains(name))
                 throw new FormatException($"--oidc-parameter cannot set {name}.");
