@@ -60,6 +60,8 @@ internal sealed partial class TokenEndpoint(OidcOptions oidc, OpenIdConnectOptio
     public static string Explain(Exception failure) => failure switch
     {
         AuthenticationException => failure.Message,
+        HttpRequestException { InnerException: AuthenticationException tls } =>
+            $"TLS to the identity provider failed. For a private CA, set --oidc-cacert. {tls.Message}",
         HttpRequestException => $"The identity provider is unreachable: {failure.GetBaseException().Message}",
         OperationCanceledException => "The identity provider did not respond.",
         // The parser may quote the response, with its tokens.
@@ -67,7 +69,8 @@ internal sealed partial class TokenEndpoint(OidcOptions oidc, OpenIdConnectOptio
         { InnerException: { } cause } => Explain(cause),
         _ when failure.Data["status_code"] is System.Net.HttpStatusCode status =>
             $"The identity provider's metadata is unavailable (status {status:D}). Check --oidc-issuer.",
-        _ when failure.Data["error"] is string error => $"The identity provider responded with {error}. {failure.Data["error_description"]}",
+        _ when failure.Data["error"] is string error =>
+            $"The identity provider responded with {error}: {failure.Data["error_description"]}".TrimEnd(':', ' '),
         _ => failure.Message,
     };
 
