@@ -65,6 +65,8 @@ browser:
   ingress: {enabled: false, className: "", tlsSecret: "", annotations: {}}
   resources:
     requests: {cpu: 50m, memory: 256Mi}
+  podAnnotations: {}
+  podLabels: {}
   extraEnv: []
 
 # Members derive mutual TLS from the join secret, unless tls.peer gives them a certificate.
@@ -164,6 +166,8 @@ networkPolicy:
   clients: []
   # Who reaches the metrics port. If empty, the pods of all namespaces.
   metrics: []
+  # Who reaches the browser, such as your ingress controller. If empty, only "kubectl port-forward".
+  browser: []
 
 # "required" needs a node per member. "preferred" lets members share a node, whose failure can then cost the quorum.
 antiAffinity: required
@@ -194,7 +198,7 @@ podSecurityContext:
 serviceAccount:
   annotations: {}
 
-# Also for the browser, and for the job that shrinks the cluster. A sidecar that they inject must be a native one, or that job never completes.
+# Also for the job that shrinks the cluster. A sidecar that they inject must be a native one, or that job never completes.
 podAnnotations: {}
 podLabels: {}
 

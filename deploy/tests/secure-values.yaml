@@ -2,7 +2,8 @@
 tls:
   client: {auto: true, plaintext: allowed, caVersions: [2, 1], extraDnsNames: [etcd.example.test]}
 audit: {enabled: true}
-networkPolicy: {enabled: true}
+networkPolicy: {enabled: true, browser: [{podSelector: {matchLabels: {app: proxy}}}]}
+podAnnotations: {role: archive-role}
 users:
   # ServiceGrantTests declares these two in an AppHost. Both must give service-grants.txt.
   cart: {service: Cart, environments: [Local], settingsPrefix: a/b, locks: ["[Service]/", "5% off"], read: ["x,y"], serviceAccount: cart}
@@ -19,3 +20,5 @@ browser:
   oidc: {issuer: "https://login.example.test", clientId: 20260131, existingSecret: login, scopes: [email], parameters: {audience: etcd}, token: id}
   ingress: {enabled: true, className: public, tlsSecret: browser, annotations: {timeout: 3600}}
   extraEnv: [{name: A, value: 1}]
+  podAnnotations: {a: 1}
+  podLabels: {a: 1}

@@ -33,7 +33,7 @@
 {{- toJson .generated }}
 {{- end }}
 
-{{/* Metadata for an object that copies generated data. Unlike its source it cannot be immutable, but its uid is. Creation ignores the field. */}}
+{{/* For an object that copies generated data. It cannot be immutable, but its uid is. Creation ignores that field, except by server-side apply. */}}
 {{- define "etcd.copyOfGenerated" -}}
 {{- if not (include "etcd.seesCluster" .) -}}
 # Rendered without the cluster, so this has a new CA or password, and must not replace the one in use. Set existingCaSecret and existingSecret.

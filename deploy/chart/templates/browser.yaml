@@ -8,7 +8,7 @@
 {{- $image := dict "pullPolicy" .Values.image.pullPolicy
   "repository" (($browser.image).repository | default (print .Values.image.repository "-browser"))
   "tag" (include "etcd.text" ($browser.image).tag | default (include "etcd.text" .Values.image.tag | splitList "@" | first)) }}
-# Not the members' account, which may have access to the archive.
+# Not the members' account, labels or annotations, which may give access to the archive.
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -29,12 +29,14 @@ spec:
     matchLabels: {{ toJson $labels }}
   template:
     metadata:
-      {{- include "etcd.podMetadata" (list . "etcd.browserLabels") | nindent 6 }}
+      labels: {{ merge (deepCopy $labels) ($browser.podLabels | default dict) | include "etcd.strings" }}
+      {{- with $browser.podAnnotations }}
+      annotations: {{ include "etcd.strings" . }}
+      {{- end }}
     spec:
       {{- set (include "etcd.pod" . | fromYaml) "serviceAccountName" $name | toYaml | nindent 6 }}
       containers:
-        # Named like the members' container, because annotations such as AppArmor's refer to it.
-        - name: etcd
+        - name: browser
           {{- include "etcd.container" (dict "Chart" .Chart "Values" (dict "image" $image "resources" ($browser.resources | default dict))) | nindent 10 }}
           args:
             - --cluster-name={{ .Release.Namespace }}/{{ include "etcd.name" . }}

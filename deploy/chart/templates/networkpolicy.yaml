@@ -26,4 +26,21 @@ spec:
     # Probes come from the pod's node, which no policy blocks.
     - ports: [{port: 2381, protocol: TCP}]
       from: {{ include "etcd.strings" (concat (list $members) ($policy.metrics | default (list (dict "namespaceSelector" dict)))) }}
+{{- if (.Values.browser).enabled }}
+---
+# Otherwise any pod could reach the members through the browser.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: {{ include "etcd.name" . }}-browser
+  {{- include "etcd.metadata" . | nindent 2 }}
+spec:
+  podSelector: {{ toJson (last $own).podSelector }}
+  policyTypes: [Ingress]
+  {{- with $policy.browser }}
+  ingress:
+    - ports: [{port: 8379, protocol: TCP}]
+      from: {{ include "etcd.strings" . }}
+  {{- end }}
+{{- end }}
 {{- end }}

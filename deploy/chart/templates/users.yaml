@@ -7,14 +7,15 @@
 {{- range $name, $user := $users }}
 {{- $data := dict "username" $name "endpoints" (include "etcd.endpoints" $) "ca.crt" $ca "port" "2379"
   "host" (printf "%s.%s.svc.%s" (include "etcd.name" $) $.Release.Namespace $.Values.clusterDomain) }}
-{{- $credentials := printf "TokenFile=%s/token" $files }}
+{{- $token := printf "TokenFile=%s/token" $files }}
+{{- $credentials := $token }}
 {{- if $user.existingSecret }}
 {{- $credentials = printf "Username=%s;PasswordFile=%s/password" $name $files }}
 {{- else if $user.generatedSecrets }}
 {{- $_ := index (include "etcd.generated" $ | fromJson) (first $user.generatedSecrets) "password" | b64dec | set $data "password" }}
 {{- $credentials = printf "Username=%s;Password=%s" $name $data.password }}
 {{- end }}
-{{- $_ := set $data "connectionString" (print $connection ";" $credentials) }}
+{{- $_ := set $data "connectionString" (print $connection ";" (empty $user.serviceAccount | ternary $credentials $token)) }}
 {{- if $user.serviceAccount }}{{ $_ := set $data "audience" (include "etcd.audience" $) }}{{ end }}
 ---
 apiVersion: v1

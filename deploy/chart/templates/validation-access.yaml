@@ -17,6 +17,7 @@
   "the browser has no client certificate, which tls.client.clientCertAuth needs" (and $browser.enabled $tls.clientCertAuth)
   "browser.oidc needs issuer, clientId and browser.url" (and $browser.enabled (values $oidc | compact) (not (and $oidc.issuer $oidc.clientId $browser.url)))
   "browser.oidc.issuer needs an entry in auth.issuers" (and $browser.enabled $oidc.issuer (not $issuers))
+  "browser.ingress needs networkPolicy.browser, to admit the ingress controller" (and $browser.enabled ($browser.ingress).enabled (.Values.networkPolicy).enabled (not .Values.networkPolicy.browser))
   "browser.ingress needs a browser.url with https" (and $browser.enabled ($browser.ingress).enabled (not (hasPrefix "https" (toString $browser.url)))) }}
 {{- if $isBroken }}{{ fail $message }}{{ end }}
 {{- end }}
@@ -38,13 +39,14 @@
 
 {{- $accounts := dict }}
 {{- range $name, $user := include "etcd.users" . | fromJson }}
+{{- $password := and $user.existingSecret (include "etcd.existingEntry" (list $ $user.existingSecret "password")) | default "" }}
 {{- $account := and $user.serviceAccount (print $user.namespace "/" $user.serviceAccount) | default "" }}
 {{- range $message, $isBroken := dict
   "needs a permission: service, read, readWrite, locks or editSettings" (not (include "etcd.grants" (list $name $user)))
   "needs service, for [service] in locks" (and (join "," $user.locks | lower | contains "[service]") (not $user.service))
-  "needs a generated password, for passwordVersions" (and $user.passwordVersions (not $user.generatedSecrets))
+  "takes either existingSecret or passwordVersions" (and $user.existingSecret (gt (len ($user.passwordVersions | default list)) 1))
   "takes either existingSecret or password=false" (and $user.existingSecret (not (dig "password" true $user)))
-  "needs a password of at most 72 bytes" (and $user.existingSecret (gt (include "etcd.existingEntry" (list $ $user.existingSecret "password") | len) 72))
+  "needs a password of at most 72 bytes, without a line break" (or (gt (len $password) 72) (regexMatch "[\r\n]" $password))
   (print "has the service account of users." (get $accounts $account)) (and $account (hasKey $accounts $account)) }}
 {{- if $isBroken }}{{ fail (print "users." $name " " $message) }}{{ end }}
 {{- end }}
@@ -68,6 +70,6 @@
 {{- range .Values.extraArgs }}{{ $extra = append $extra (splitList "=" . | first | trimPrefix "-" | replace "-" "_" | upper | print "ETCD") }}{{ end }}
 {{- range $extra }}
 {{- if or (has . $taken) (and $variables.ETCD_MANAGED_USERS (hasPrefix "ETCD_MANAGED_" .)) }}
-{{- fail (printf "%s in extraEnv, or its flag in extraArgs, conflicts with tls.client.auto, users, auth.issuers or audit: remove either" .) }}
+{{- fail (printf "%s in extraEnv, or its flag in extraArgs, conflicts with tls.client.auto, users, auth.issuers or audit: remove either (for users, see docs/kubernetes.md first)" .) }}
 {{- end }}
 {{- end }}
