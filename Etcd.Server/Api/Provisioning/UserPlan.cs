@@ -25,7 +25,7 @@ internal sealed class UserPlan(ManagedUser user, AuthSnapshot state, DeclaredHas
 
     private bool IsNew => Last[0] == ManagedRecord.None;
 
-    private string StoredHash => Encoding.ASCII.GetString(_stored?.PasswordHash ?? []);
+    private string StoredHash => _stored is null ? ManagedRecord.None : Encoding.ASCII.GetString(_stored.PasswordHash);
 
     private IEnumerable<string> NewHashes => _stored is null ? [] : ManagedRecord.NewHashesOf(state, _stored);
 
