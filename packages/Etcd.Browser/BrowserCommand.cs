@@ -88,6 +88,9 @@ internal sealed class BrowserCommand : RootCommand
             (publicUrl, oidc) = _signIn.Read(values);
             if (oidc is not null && (store.Username ?? store.Token ?? store.TokenFile) is not null)
                 throw new FormatException($"Single sign-on allows no shared user. Remove --user, and any credentials in {ConnectionVariable}.");
+
+            if (publicUrl is not null && store.Username == "root")
+                throw new FormatException("With --public-url, visitors cannot share root. Remove the user, so that each visitor signs in.");
         }
         catch (FormatException e)
         {

@@ -55,6 +55,7 @@ public sealed class BrowserCommandTests
     [InlineData("requires https", "--public-url=http://a.example --oidc-issuer=https://b.example --oidc-client-id=c")]
     [InlineData("requires https", "--public-url=https://a.example --oidc-issuer=http://b.example --oidc-client-id=c")]
     [InlineData("no shared user", SignOn + " --user=root:secret")]
+    [InlineData("cannot share root", "--public-url=https://a.example --user=root:secret")]
     [InlineData("access or id", SignOn + " --oidc-token=refresh")]
     [InlineData("NAME=VALUE", SignOn + " --oidc-parameter=audience")]
     [InlineData("cannot set scope", SignOn + " --oidc-parameter=a=b --oidc-parameter=scope=groups")]

@@ -68,6 +68,14 @@ internal sealed class FakeIdentityProvider : IAsyncDisposable
         return provider;
     }
 
+    /// <summary>Issues a code or a refresh token.</summary>
+    public string NewGrant(string nonce)
+    {
+        string grant = RandomNumberGenerator.GetHexString(32);
+        _nonces[grant] = Fault == Faults.WrongNonce ? "wrong" : nonce;
+        return grant;
+    }
+
     public async ValueTask DisposeAsync()
     {
         await _server.DisposeAsync();
@@ -91,13 +99,6 @@ internal sealed class FakeIdentityProvider : IAsyncDisposable
         "/token" => Redeem(await request.ReadFormAsync()),
         _ => Results.NotFound(),
     };
-
-    private string NewGrant(string nonce)
-    {
-        string grant = RandomNumberGenerator.GetHexString(32);
-        _nonces[grant] = Fault == Faults.WrongNonce ? "wrong" : nonce;
-        return grant;
-    }
 
     private IResult Redeem(IFormCollection form)
     {

@@ -1,5 +1,5 @@
 // People at the key browser, in Chromium. A TLS proxy stands in for the ingress controller. Screenshots go to artifacts/sign-in.
-//   usage: node person.mjs CHROMIUM BROWSER_URL BACKEND_HOST:PORT PEM_FILE PROVIDER_LOG
+//   usage: node person.mjs CHROMIUM BROWSER_URL BACKEND_HOST:PORT PEM_FILE PROVIDER_LOG     with ROOT_PASSWORD
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { connect } from 'node:net';
@@ -20,11 +20,21 @@ let frames = 0;
 const screenshot = name => page.screenshot({ path: `artifacts/sign-in/${name}.png` });
 const renewals = () => readFileSync(providerLog, 'utf8').split('granted refresh_token').length - 1;
 
-async function signOn(name) {
+async function open() {
   page = await browser.newPage({ ignoreHTTPSErrors: true });
   page.setDefaultTimeout(120_000);
   page.on('websocket', socket => socket.on('framereceived', () => frames++));
   await page.goto(url);
+}
+
+async function usePassword() {
+  await page.getByLabel('User').fill('root');
+  await page.getByLabel('Password').fill(process.env.ROOT_PASSWORD);
+  await page.getByRole('button', { name: 'Sign in' }).click();
+  await page.getByRole('treeitem').filter({ hasText: 'customers/' }).waitFor();
+}
+
+async function signOn(name) {
   await page.getByText('Continue with single sign-on').click();
   await page.getByPlaceholder('Enter any login').fill(name);
   await page.getByPlaceholder('and password').fill('any');
@@ -33,10 +43,18 @@ async function signOn(name) {
 }
 
 try {
+  // Passwords work too, even when a visitor with a session returns from the provider's site.
+  await open();
+  await usePassword();
+  await page.getByRole('link', { name: 'root' }).click();
   await signOn('bob');
   await page.getByText('The cluster does not accept bob@example.com').waitFor();
   await screenshot('refused');
+  await usePassword();
+  await page.getByRole('link', { name: 'root' }).click();
+  await page.getByRole('button', { name: 'Sign out' }).click();
 
+  await open();
   await signOn('ann');
   await page.getByRole('treeitem').filter({ hasText: 'config/' }).waitFor();
   assert.equal(await page.getByRole('treeitem').filter({ hasText: 'customers/' }).count(), 0, "ann sees the service's keys");

@@ -70,7 +70,14 @@ internal static class BrowserServer
         services.AddAuthentication(CookieAuthenticationDefaults.AuthenticationScheme).AddCookie(cookie =>
         {
             cookie.Cookie.Name = name;
-            cookie.Cookie.SameSite = SameSiteMode.Strict;
+            // The redirect from the provider is a cross-site navigation.
+            cookie.Cookie.SameSite = options.Oidc is null ? SameSiteMode.Strict : SameSiteMode.Lax;
+            cookie.Events.OnCheckSlidingExpiration = check =>
+            {
+                // Behind a proxy that replaces the Host header, a GET looks like http, and the new cookie would not be Secure.
+                check.ShouldRenew &= check.Request.IsHttps || options.PublicUrl?.Scheme != Uri.UriSchemeHttps;
+                return Task.CompletedTask;
+            };
             cookie.ExpireTimeSpan = Sessions.Lifetime;
         });
         services.AddAntiforgery(form => (form.Cookie.Name, form.Cookie.SecurePolicy) = ($"{name}-form", CookieSecurePolicy.SameAsRequest));

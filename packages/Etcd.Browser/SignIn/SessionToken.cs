@@ -11,11 +11,12 @@ internal sealed record Grant(Secret Token, DateTimeOffset Expiry, Secret? Refres
 /// Safe for concurrent use.
 /// </summary>
 /// <param name="first">The result of the sign-in.</param>
-/// <param name="renew">Redeems a refresh token; returns null if the provider has revoked it.</param>
+/// <param name="renew">Redeems a refresh token; returns null if a retry cannot succeed.</param>
 /// <param name="clock">The clock.</param>
 internal sealed class SessionToken(Grant first, Func<Secret, Task<Grant?>> renew, TimeProvider clock)
 {
-    private static readonly TimeSpan RetryPause = TimeSpan.FromSeconds(2);
+    private const int PauseSecondsMin = 2;
+    private const int PauseSecondsMax = 30;
 
     // A silent provider must not hold up a page whose token is still valid.
     private static readonly TimeSpan RenewalWait = TimeSpan.FromSeconds(1);
@@ -24,6 +25,7 @@ internal sealed class SessionToken(Grant first, Func<Secret, Task<Grant?>> renew
     private volatile Grant _grant = first;
     private volatile string? _failure;
     private DateTimeOffset _renewAt = HalfwayTo(first.Expiry, clock);
+    private int _pauseSeconds = PauseSecondsMin;
     private Task _renewal = Task.CompletedTask;
 
     /// <summary>When the token expires, if it cannot be renewed.</summary>
@@ -59,7 +61,8 @@ internal sealed class SessionToken(Grant first, Func<Secret, Task<Grant?>> renew
             await renewal.WaitAsync(cancellationToken);
     }
 
-    private static DateTimeOffset HalfwayTo(DateTimeOffset expiry, TimeProvider clock) => expiry - ((expiry - clock.GetUtcNow()) / 2);
+    private static DateTimeOffset HalfwayTo(DateTimeOffset expiry, TimeProvider clock) =>
+        clock.GetUtcNow().AddSeconds(Math.Max((expiry - clock.GetUtcNow()).TotalSeconds / 2, PauseSecondsMin));
 
     private async Task RenewAsync(Secret refreshToken)
     {
@@ -68,13 +71,14 @@ internal sealed class SessionToken(Grant first, Func<Secret, Task<Grant?>> renew
             _grant = await renew(refreshToken) is { } next
                 ? next with { RefreshToken = next.RefreshToken ?? refreshToken }
                 : _grant with { RefreshToken = null };
-            _failure = null;
+            (_failure, _pauseSeconds) = (null, PauseSecondsMin);
             _renewAt = HalfwayTo(_grant.Expiry, clock);
         }
         catch (AuthenticationException e)
         {
             _failure = $"Your session could not be renewed. {e.Message}";
-            _renewAt = clock.GetUtcNow() + RetryPause;
+            _renewAt = clock.GetUtcNow().AddSeconds(_pauseSeconds);
+            _pauseSeconds = Math.Min(_pauseSeconds * 2, PauseSecondsMax);
         }
     }
 }

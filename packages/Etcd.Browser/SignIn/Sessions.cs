@@ -88,6 +88,12 @@ internal sealed class Session : IDisposable
     /// <summary>The token from single sign-on.</summary>
     public SessionToken? Token { get; }
 
+    /// <summary>Whether the store refused the credentials when a page was last opened.</summary>
+    public bool IsRefused { get; set; }
+
+    /// <summary>Why the person has to sign in again.</summary>
+    public string? Problem => Token?.Problem ?? (IsRefused ? "The cluster no longer accepts your session." : null);
+
     public DateTimeOffset UsedAt { get; set; }
 
     /// <summary>Is cancelled when the person signs out, for the pages that are open.</summary>

@@ -24,7 +24,6 @@ internal sealed partial class SingleSignOn(BrowserOptions options, Sessions sess
     // In a URL, the text could come from anybody's link.
     private const string ProblemCookie = "etcd-browser-problem";
     private const int ProblemLengthMax = 400;
-    private const string PreviousSession = "previous";
 
     private static readonly string[] NameClaims = ["email", "preferred_username", "name", "sub"];
 
@@ -69,12 +68,9 @@ internal sealed partial class SingleSignOn(BrowserOptions options, Sessions sess
     /// <summary>Redirects to the provider.</summary>
     public async Task StartAsync(HttpContext http)
     {
-        // The session cookie is SameSite=Strict, so the redirect from the provider does not carry it.
-        var state = new AuthenticationProperties { RedirectUri = "/" };
-        state.SetString(PreviousSession, Store.SessionOf(http.User));
         try
         {
-            await http.ChallengeAsync(OpenIdConnectDefaults.AuthenticationScheme, state);
+            await http.ChallengeAsync(OpenIdConnectDefaults.AuthenticationScheme, new() { RedirectUri = "/" });
         }
         catch (Exception e) when (!http.RequestAborted.IsCancellationRequested)
         {
@@ -109,7 +105,7 @@ internal sealed partial class SingleSignOn(BrowserOptions options, Sessions sess
             var token = new SessionToken(grant, refreshToken => endpoint.RenewAsync(name, refreshToken), clock);
             EtcdClientOptions connection = Store.WithoutUser(options.Store);
             connection.TokenProvider = token.GetAsync;
-            sessions.End(context.Properties!.GetString(PreviousSession));
+            sessions.End(Store.SessionOf((await context.HttpContext.AuthenticateAsync()).Principal ?? new()));
             context.Principal = sessions.Add(name, connection, token);
         }
         catch (AuthenticationException e)

@@ -1,3 +1,4 @@
+using System.Net;
 using System.Security.Authentication;
 using Etcd.Server.Primitives;
 using Microsoft.AspNetCore.Authentication.OpenIdConnect;
@@ -24,7 +25,7 @@ internal sealed partial class TokenEndpoint(OidcOptions oidc, OpenIdConnectOptio
         return new Grant(new Secret(token), new DateTimeOffset(jwt.ValidTo, TimeSpan.Zero), refreshToken);
     }
 
-    /// <summary>Redeems a refresh token; returns null if the provider has revoked it.</summary>
+    /// <summary>Redeems a refresh token; returns null if a retry cannot succeed.</summary>
     /// <exception cref="AuthenticationException">Any other failure.</exception>
     public async Task<Grant?> RenewAsync(string person, Secret refreshToken)
     {
@@ -36,6 +37,7 @@ internal sealed partial class TokenEndpoint(OidcOptions oidc, OpenIdConnectOptio
             ClientSecret = oidc.ClientSecret?.Value,
             Resource = oidc.Resource,
         };
+        bool isFinal = false;
         try
         {
             OpenIdConnectConfiguration provider = await handler.ConfigurationManager!.GetConfigurationAsync(CancellationToken.None);
@@ -44,15 +46,19 @@ internal sealed partial class TokenEndpoint(OidcOptions oidc, OpenIdConnectOptio
             OpenIdConnectMessage body = response.Content.Headers.ContentType?.MediaType == "application/json"
                 ? new(await response.Content.ReadAsStringAsync())
                 : new();
-            return response.IsSuccessStatusCode ? Read(body)
-                : body.Error == "invalid_grant" ? null
+            // After a success the refresh token may be spent, even if the response is of no use.
+            isFinal = response.IsSuccessStatusCode ? body.AccessToken is not null
+                : response.StatusCode is HttpStatusCode.BadRequest or HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden
+                    && body.Error is not (null or "server_error" or "temporarily_unavailable");
+            return response.IsSuccessStatusCode
+                ? Read(body)
                 : throw new AuthenticationException($"The identity provider responded with {body.Error ?? $"status {response.StatusCode:D}"}.");
         }
         catch (Exception e)
         {
             string reason = Explain(e);
             LogFailure(logger, person, reason);
-            throw new AuthenticationException(reason, e);
+            return isFinal ? null : throw new AuthenticationException(reason);
         }
     }
 
@@ -67,7 +73,7 @@ internal sealed partial class TokenEndpoint(OidcOptions oidc, OpenIdConnectOptio
         // The parser may quote the response, with its tokens.
         ArgumentException or System.Text.Json.JsonException => "The identity provider's response is invalid.",
         { InnerException: { } cause } => Explain(cause),
-        _ when failure.Data["status_code"] is System.Net.HttpStatusCode status =>
+        _ when failure.Data["status_code"] is HttpStatusCode status =>
             $"The identity provider's metadata is unavailable (status {status:D}). Check --oidc-issuer.",
         _ when failure.Data["error"] is string error =>
             $"The identity provider responded with {error}: {failure.Data["error_description"]}".TrimEnd(':', ' '),

@@ -62,6 +62,7 @@ internal sealed class Store(BrowserOptions options, Sessions sessions, Authentic
 
         EtcdClientOptions own = session?.Connection ?? options.Store;
         Token = session?.Token;
+        session?.IsRefused = false;
         IsSharedUser = session is null && own.Username is not null;
         SignedOut = session?.Ended ?? CancellationToken.None;
         _client ??= new EtcdClient(_connection = own, log);
@@ -85,6 +86,7 @@ internal sealed class Store(BrowserOptions options, Sessions sessions, Authentic
         catch (EtcdException e) when (e.ErrorId is EtcdErrorId.UserEmpty or EtcdErrorId.AuthFailed or EtcdErrorId.InvalidAuthToken or EtcdErrorId.PermissionDenied
             or EtcdErrorId.UserNotFound || Token?.Problem is not null)
         {
+            session?.IsRefused = true;
             return false;
         }
     }

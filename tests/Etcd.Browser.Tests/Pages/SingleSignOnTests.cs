@@ -76,6 +76,7 @@ public sealed class SingleSignOnTests : IAsyncLifetime
         // This revokes root's tokens. A session that had kept the password would get a new one.
         await _root.Auth.ChangePasswordAsync("root", "secret", null, Cancel);
         await _page.ReloadAsync();
+        await Expect(Alert).ToContainTextAsync("no longer accepts your session");
         await SignOnAsync(Faults.NoRefreshToken);
         await Expect(_page.Row("config/")).ToBeVisibleAsync();
         await Expect(_page.Row("private/")).ToHaveCountAsync(0);
@@ -111,7 +112,7 @@ public sealed class SingleSignOnTests : IAsyncLifetime
         await Expect(_page.GetByRole(AriaRole.Region, new() { Name = "History" })).ToContainTextAsync(Person);
 
         _provider.Fault = Faults.Revoked;
-        await Expect(_page.GetByRole(AriaRole.Heading, new() { Name = "Sign-in required" })).ToBeVisibleAsync();
+        await Expect(_page.GetByRole(AriaRole.Link, new() { Name = "Sign in again" })).ToBeVisibleAsync();
         await _page.ReloadAsync();
         await Expect(_page.Button("Sign in")).ToBeVisibleAsync();
         await Expect(Alert).ToContainTextAsync("Your session has expired");

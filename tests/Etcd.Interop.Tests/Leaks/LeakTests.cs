@@ -46,9 +46,9 @@ public sealed partial class LeakTests : IDisposable
             .. LibraryOptions.Where(static option => !IsSecret(option)).Select(static option => option.Name),
         ];
 
-        // The first names a kind of token and its key files. The others name a cluster or users, and grant no access.
+        // These name a kind of token, a cluster or users, and grant no access.
         Assert.Equal(
-            ["--auth-token", "--discovery-token", "--initial-cluster-token", "--managed-token-users"],
+            ["--auth-token", "--discovery-token", "--initial-cluster-token", "--managed-token-users", "--oidc-token"],
             plain.Where(static name => LooksSecret.IsMatch(name)).Distinct().Order(StringComparer.Ordinal));
     }
 
