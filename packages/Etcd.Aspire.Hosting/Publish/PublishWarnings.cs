@@ -58,13 +58,22 @@ internal static partial class PublishWarnings
             yield return "WithClientPort has no effect on published members: each listens on port 2379.";
 
         if (cluster.HasBrowser)
-            yield return "WithBrowser has no effect on a published application: the key browser runs only locally.";
+            yield return "WithBrowser has no effect on a published application: the key browser runs only locally. See PublishWithBrowser.";
     }
 
     private static IEnumerable<string> OwnServer(EtcdClusterResource cluster)
     {
         if (cluster.PasswordParameter is null)
             yield return "Authentication is off: anyone who reaches a member can read and write all keys. Call WithPassword.";
+
+        if (cluster.PublishedTls is { Plaintext: not EtcdPlaintext.Refused })
+            yield return "Members still serve plaintext. Refuse it once 'etcdctl diagnose --security' lists no such clients.";
+
+        if (cluster is { HasTls: true, PublishedTls.Plaintext: not EtcdPlaintext.Refused })
+            yield return "If the cluster is deployed with WithTls, this opens it to PLAINTEXT. Call PublishWithTls without an argument.";
+
+        if (cluster is { PublishesBrowser: true, HasTls: false, PublishedTls: null })
+            yield return "The browser sends people's passwords and tokens to the members in plaintext. Call PublishWithTls.";
     }
 
     private static IEnumerable<string> AnyImage(EtcdClusterResource cluster)

@@ -7,6 +7,7 @@ using System.Text.RegularExpressions;
 using Etcd.AppHost.Tests.Telemetry;
 using Etcd.CommandLine.Commands;
 using Etcd.Ctl;
+using Etcd.Interop.Tests.Diagnosis;
 using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Primitives;
 using Etcd.Server.Tls;
@@ -31,16 +32,26 @@ public sealed partial class LeakTests
     {
         await using OtlpReceiver telemetry = await OtlpReceiver.StartAsync();
         await using FakeS3 s3 = await FakeS3.StartAsync();
+        MadeCa ca = await MadeCa.CreateAsync();
+        _markers.Add("issuing-ca", ca.WithKey);
+        _markers.Add("the CA's key", MadeCa.Pem(ca.WithKey).Split('\n')[^4]);
         int requests = 0;
         s3.Fault = http => http.Request.Method == "CONNECT" || (http.Request.Method == "PUT" && Interlocked.Increment(ref requests) == 1)
             ? FakeS3.RefuseAsync(http, 403, "AccessDenied")
             : Task.FromResult(false);
         Dictionary<string, string> environment = MemberEnvironment(telemetry);
+        await using FakeIssuer issuer = await FakeIssuer.StartAsync();
+        string tokenFile = _folder.Write("own-token", Marked("the member's token", issuer.Token("member")));
+        issuer.List(
+            new { audience = "etcd", keysUrl = issuer.Url + "/keys", tokenFile, rules = FakeIssuer.RulesFor("root") },
+            new { audience = "failing", keysUrl = issuer.Url + "/missing", tokenFile, rules = FakeIssuer.RulesFor() });
+        environment["ETCD_AUTH_ISSUERS"] = issuer.ListFile;
         await using CapturedProcess first = Start(0, s3, environment), second = Start(1, s3, environment), third = Start(2, s3, environment);
         CapturedProcess[] members = [first, second, third];
         await Task.WhenAll(members.Select(static member => member.WaitForLineAsync("ready to serve client requests", Cancel)));
 
         await UseTokenAsync();
+        await UseExternalTokensAsync(issuer);
         await UseEtcdctlAsync();
         await UseBrowserAsync();
         await ReadRoutesAsync();
@@ -87,7 +98,7 @@ public sealed partial class LeakTests
     private (string Name, string Value)[] Settings(int member, FakeS3 s3) =>
     [
         ("name", $"m{member}"), ("data-dir", _folder.File($"m{member}")), ("auto-bootstrap", "true"), ("unsafe-no-fsync", "true"),
-        ("listen-client-urls", ClientUrl(member)), ("advertise-client-urls", ClientUrl(member)),
+        ("listen-client-urls", $"{ClientUrl(member)},https://127.0.0.1:{_ports + member}"), ("advertise-client-urls", ClientUrl(member)),
         ("listen-peer-urls", PeerUrl(member)), ("initial-advertise-peer-urls", PeerUrl(member)),
         ("initial-cluster", $"m0={PeerUrl(0)},m1={PeerUrl(1)},m2={PeerUrl(2)}"),
         ("managed-users", "app:readwrite:app/"), ("bcrypt-cost", "4"), ("archive", s3.Place.Name), ("archive-s3-endpoint", s3.Url),
@@ -143,6 +154,27 @@ public sealed partial class LeakTests
         Assert.NotEqual(0, (await EtcdctlAsync(["--auth-jwt-token", token + "x", "user", "list"])).ExitCode);
     }
 
+    private string Marked(string secret, string token)
+    {
+        _markers.Add(secret, token.Split('.')[2]);
+        return token;
+    }
+
+    private async Task UseExternalTokensAsync(FakeIssuer issuer)
+    {
+        string valid = Marked("an external token", issuer.Token("root"));
+        string[] refused = [Marked("an expired token", issuer.Token("root", seconds: 0)), Marked("a token without a rule", issuer.Token("ann")), "x" + valid];
+        foreach (string token in refused.Prepend(valid))
+        {
+            Assert.Equal(token == valid, (await EtcdctlAsync(["--token-file", _folder.Write("token", token), "put", "t", "1"])).ExitCode == 0);
+            Assert.Equal(token == valid, (await EtcdctlAsync(["--user=root", "--password", token, "put", "t", "1"])).ExitCode == 0);
+        }
+
+        // In the wrong place.
+        Assert.NotEqual(0, (await EtcdctlAsync(["--user", valid, "--password", valid, "get", "t"])).ExitCode);
+        Assert.NotEqual(0, (await EtcdctlAsync(["--token-file", valid, "get", "t"])).ExitCode);
+    }
+
     private async Task UseEtcdctlAsync()
     {
         await AsRootAsync("user", "add", $"ann:{_markers["a new password"]}");
@@ -170,6 +202,8 @@ public sealed partial class LeakTests
         }
 
         await EtcdctlAsync(["--user", $"root:{RootPassword}", "diagnose", "--bundle", _folder.File("bundle.zip")]);
+        await EtcdctlAsync(["--user", $"root:{RootPassword}", "diagnose", "--security"]);
+        Assert.NotEqual(0, (await EtcdctlAsync(["--cacert-data", _markers["issuing-ca"], "get", "a"])).ExitCode);
         await using ZipArchive bundle = await ZipFile.OpenReadAsync(_folder.File("bundle.zip"), Cancel);
         Assert.NotEmpty(bundle.Entries);
         foreach (ZipArchiveEntry entry in bundle.Entries)
@@ -215,7 +249,7 @@ public sealed partial class LeakTests
         string url = $"http://127.0.0.1:{_ports + 8}";
         await using var browser = CapturedProcess.Start(
             BrowserProgram,
-            ["--listen", url, .. BrowserFlags.Where(IsSecret).Select(flag => $"{flag.Name}=ann:{_markers[flag.Name]}")],
+            ["--listen", url, .. BrowserFlags.Where(IsSecret).ExceptBy([ClientSecretFlag], static f => f.Name).Select(f => $"{f.Name}=ann:{_markers[f.Name]}")],
             new Dictionary<string, string>
             {
                 ["ConnectionStrings__etcd"] = $"Endpoints={ClientUrl(0)};Username=root;Password={RootPassword}",
