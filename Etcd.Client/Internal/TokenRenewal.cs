@@ -1,15 +1,20 @@
 using System.Diagnostics;
+using Etcd.Protocol.Errors;
 using Etcd.Protocol.Etcdserverpb;
 using Etcd.Protocol.Testing;
-using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Etcd.Client;
 
-/// <summary>Replaces an issuer's token before it expires. No call waits for that, and the token stays in use until a member has accepted the next.</summary>
+/// <summary>Replaces an issuer's token before it expires. The token stays in use until the members accept the next.</summary>
 internal sealed class TokenRenewal(EtcdConnection connection, CancellationToken ending)
 {
     private static readonly TimeSpan IntervalMin = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan IntervalMax = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan RefusedWaitMax = TimeSpan.FromSeconds(1);
+    private static readonly EtcdCallOptions Probe = new() { Timeout = TimeSpan.FromSeconds(5), RequireLeader = false };
+
+    private readonly Lock _gate = new();
+    private Task _hurried = Task.CompletedTask;
 
     private TimeProvider Clock => connection.Time.ForRetries;
 
@@ -40,6 +45,16 @@ internal sealed class TokenRenewal(EtcdConnection connection, CancellationToken 
         }
     }
 
+    /// <summary>Renews a refused token now, but waits only briefly: a silent provider must not hold up lease renewals.</summary>
+    public async Task HurryAsync(CallHeaders refused, CancellationToken cancellation)
+    {
+        Task hurried;
+        lock (_gate)
+            hurried = _hurried.IsCompleted ? _hurried = TryRenewAsync(refused, isOverdue: true) : _hurried;
+        await hurried.WaitAsync(RefusedWaitMax, Clock, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        cancellation.ThrowIfCancellationRequested();
+    }
+
     /// <returns>The problem; null if there is none.</returns>
     private async Task<string?> TryRenewAsync(CallHeaders held, bool isOverdue)
     {
@@ -48,16 +63,44 @@ internal sealed class TokenRenewal(EtcdConnection connection, CancellationToken 
             CallHeaders next = await connection.Tokens.AskAsync(ending).ConfigureAwait(false);
             if (next == held)
                 return isOverdue ? $"The token {(IsFile ? "file" : "provider")} still has the same token." : null;
-            // Its issuer may have failed before the members got a new signing key.
-            using var candidate = new TokenSource(next, null);
-            var caller = new Caller(connection.Pool, candidate, connection.Options, new ClusterContact(NullLogger.Instance), connection.Log);
-            await caller.CallAsync(Methods.MemberList, new MemberListRequest(), null, ending).ConfigureAwait(false);
+            if (await ProbeAsync(next, isOneEnough: isOverdue).ConfigureAwait(false) is { } failure)
+                return $"The new token failed at {failure.Endpoint}: {failure.Message}";
             connection.Tokens.Replace(held, next);
             return null;
         }
         catch (Exception e)
         {
             return e.Message;
+        }
+    }
+
+    /// <summary>Tries a token at each endpoint: its issuer may have failed before all members got a new signing key.</summary>
+    /// <returns>Null if one accepts it, and none refuses it.</returns>
+    private async Task<EtcdException?> ProbeAsync(CallHeaders next, bool isOneEnough)
+    {
+        using var candidate = new TokenSource(next, null);
+        var caller = new Caller(connection.Pool, candidate, connection.Options, new ClusterContact(connection.Log), connection.Log);
+        List<EtcdException?> results = [];
+        await foreach (Task<EtcdException?> probe in Task.WhenEach(connection.Pool.All.Select(TryAtAsync)).ConfigureAwait(false))
+        {
+            results.Add(await probe.ConfigureAwait(false));
+            if (isOneEnough && results[^1] is null)
+                return null;
+        }
+
+        return results.Find(static e => e?.ErrorId is EtcdErrorId.InvalidAuthToken or EtcdErrorId.IssuerUnavailable) ?? (results.Contains(null) ? null : results[0]);
+
+        async Task<EtcdException?> TryAtAsync(Endpoint endpoint)
+        {
+            try
+            {
+                await caller.CallAtAsync(endpoint.Address.Text, Methods.MemberList, new MemberListRequest(), Probe, ending).ConfigureAwait(false);
+                return null;
+            }
+            catch (EtcdException e)
+            {
+                return e;
+            }
         }
     }
 }

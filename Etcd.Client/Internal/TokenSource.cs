@@ -37,17 +37,22 @@ internal sealed class TokenSource(CallHeaders? fixedHeaders, Func<CancellationTo
     {
         if (Current is { } known)
             return known;
+        if (_last is not { } last || Renewal?.IsValid(last) != true)
+            return await ObtainAsync(cancellation).ConfigureAwait(false);
+
+        // Other members may accept the refused token, so it stays in use unless a better one comes soon.
+        await Renewal.HurryAsync(last, cancellation).ConfigureAwait(false);
+        return Replace(last, last);
+    }
+
+    private async ValueTask<CallHeaders> ObtainAsync(CancellationToken cancellation)
+    {
         await _asking.WaitAsync(cancellation).ConfigureAwait(false);
         try
         {
             if (Current is { } meanwhile)
                 return meanwhile;
             return Replace(_last, HeadersOf(await ask!(cancellation).ConfigureAwait(false)));
-        }
-        catch (EtcdException) when (_last is { } last && Renewal?.IsValid(last) == true)
-        {
-            // There is no better token, and another member may accept this one.
-            return Replace(last, last);
         }
         finally
         {

@@ -15,6 +15,9 @@ internal sealed class WatchHub(EtcdConnection connection, bool requireLeader) : 
     private const int RefusedTokensMax = 3;
     private const int ResponsesAtOnceMax = 64;
     private const int EventsAtOnceMax = 256;
+    private const int ProgressRequestsMax = 4;
+
+    private static readonly TimeSpan ProgressWait = TimeSpan.FromSeconds(1);
 
     // Some programs open one watch after the other, for example to wait for locks. They should not pay for a stream each time.
     private static readonly TimeSpan UnusedMax = TimeSpan.FromSeconds(5);
@@ -193,7 +196,7 @@ internal sealed class WatchHub(EtcdConnection connection, bool requireLeader) : 
             using AsyncDuplexStreamingCall<WatchRequest, WatchResponseFields> call =
                 endpoint.Streams.AsyncDuplexStreamingCall(_method, null, options.WithCancellationToken(attempt.Token));
             WatchSession session = Open(ending);
-            headers.WhenReplaced(() => Leave(session), ending.Token);
+            headers.WhenReplaced(() => _ = LeaveAsync(session), ending.Token);
             writing = session.WriteAsync(call.RequestStream, ending.Token);
             while (await NextAsync(call.ResponseStream, attempt.Token).ConfigureAwait(false))
             {
@@ -273,12 +276,22 @@ internal sealed class WatchHub(EtcdConnection connection, bool requireLeader) : 
         return session;
     }
 
-    private void Leave(WatchSession session)
+    // A member ignores a progress request while any watch lags, or starts in the future.
+    private async Task LeaveAsync(WatchSession session)
     {
-        lock (_gate)
+        for (int requests = 0; ; requests++)
         {
-            if (_session == session)
-                session.Leave();
+            lock (_gate)
+            {
+                if (_session != session)
+                    return;
+                if (requests < ProgressRequestsMax)
+                    session.CloseAfterProgress();
+                else
+                    session.Close();
+            }
+
+            await Task.Delay(ProgressWait, connection.Time.ForRetries).ConfigureAwait(false);
         }
     }
 
@@ -431,8 +444,13 @@ internal sealed class WatchHub(EtcdConnection connection, bool requireLeader) : 
     private void TakeCanceled(WatchSession session, WatchResponseFields news, string endpoint)
     {
         // No substream is found if this answers a cancel request.
-        if (session.Find(news.WatchId) is { } substream)
-            End(session, substream, ReasonOf(news, endpoint));
+        if (session.Find(news.WatchId) is not { } substream)
+            return;
+        EtcdException reason = ReasonOf(news, endpoint);
+        // A member keeps a compacted watch until it is cancelled, and reports no progress for its stream meanwhile.
+        if (reason is EtcdCompactedException)
+            session.Cancel(substream);
+        End(session, substream, reason);
     }
 
     // If a new token or another member can help, the whole stream fails and all its watches resume elsewhere.

@@ -53,13 +53,10 @@ internal sealed class WatchSession(CancellationTokenSource ending)
         _requests.Writer.TryWrite(new WatchRequest { ProgressRequest = new WatchProgressRequest() });
 
     /// <summary>Ends the call after a progress report. Without one, an idle watch might resume at a compacted revision.</summary>
-    public void Leave()
+    public void CloseAfterProgress()
     {
         _isLeaving = true;
-        if (_running.Count == 0)
-            Close();
-        else
-            RequestProgress();
+        RequestProgress();
     }
 
     /// <summary>Handles a report for the whole stream.</summary>

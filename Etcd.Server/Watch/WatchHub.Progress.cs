@@ -18,7 +18,9 @@ internal sealed partial class WatchHub
         }
     }
 
-    private bool IsThere(Watcher watcher) => watcher.State == WatcherState.Synced && _revision >= watcher.StartRevision;
+    // As in etcd, a watch from the next revision holds up reports. But a stream that ends with its token needs one to resume its idle watches.
+    private bool IsThere(Watcher watcher) => watcher.State == WatcherState.Synced
+        && (_revision >= watcher.StartRevision || (_revision + 1 == watcher.StartRevision && watcher.Stream.Access?.User.External is not null));
 
     private void StartProgressTimer(WatchStream stream)
     {

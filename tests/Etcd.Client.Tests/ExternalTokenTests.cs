@@ -1,3 +1,4 @@
+using Etcd.Server.Primitives;
 using Etcd.TestKit;
 using Etcd.TestKit.Members;
 using Etcd.TestKit.Processes;
@@ -64,6 +65,8 @@ public sealed class ExternalTokenTests : IAsyncLifetime
             // An idle watch must not resume at its last event.
             await _root.Kv.PutAsync("other", "", null, Cancel);
             await _root.Kv.CompactAsync((await _root.Kv.PutAsync("other", "", null, Cancel)).Header.Revision, null, Cancel);
+            await Assert.ThrowsAsync<EtcdCompactedException>(
+                async () => await client.Watch.WatchAsync(EtcdRange.Prefix("k"), new EtcdWatchOptions { StartRevision = 1 }, Cancel).FirstAsync(Cancel));
             _issuer.Keys = rotatesKey ? [.. _issuer.Keys, FakeIssuer.NewKey()] : _issuer.Keys;
             _clock.Advance(Life / 2);
             Issue();
@@ -88,18 +91,56 @@ public sealed class ExternalTokenTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_new_token_that_the_member_cannot_verify_does_not_replace_a_valid_one()
+    public async Task A_watch_outlasts_the_enabling_of_authentication_and_moves_without_a_progress_report()
     {
-        await using EtcdClient client = Connect(usesFile: true, retries: 1);
-        await using EtcdWatcher watcher = await client.Watch.StartAsync(EtcdRange.Prefix("k"), null, Cancel);
+        await using EtcdClient client = Connect(usesFile: true);
+        await using EtcdWatcher watcher = await client.Watch.StartAsync(EtcdRange.Prefix("k"), new EtcdWatchOptions { ReportCreated = true }, Cancel);
         await using IAsyncEnumerator<EtcdWatchBatch> batches = watcher.GetAsyncEnumerator(Cancel);
+        await NextAsync(batches);
         await _root.Auth.EnableAsync(null, Cancel);
-        await AssertDeliversAsync(client, batches);
+        Assert.Equal(EtcdWatchBatchKind.Created, (await NextAsync(batches)).Kind);
 
-        (_issuer.Fault, _issuer.Keys) = (FakeIssuer.Down, [FakeIssuer.NewKey()]);
+        await using EtcdWatcher future = await client.Watch.StartAsync(EtcdRange.Prefix("k"), new EtcdWatchOptions { StartRevision = 1000 }, Cancel);
         Issue();
-        await UntilWarnedAsync("signing keys of the token issuer are unavailable");
+        Assert.Equal(EtcdWatchBatchKind.Created, (await NextAsync(batches)).Kind);
         await AssertDeliversAsync(client, batches);
+    }
+
+    [Fact]
+    public async Task A_token_that_only_some_members_can_verify_works_but_replaces_no_valid_one()
+    {
+        await _root.Auth.EnableAsync(null, Cancel);
+        _issuer.Keys = [.. _issuer.Keys, FakeIssuer.NewKey()];
+        await using InProcessMember informed = await InProcessMember.StartAsync(
+            configure: o => _issuer.Configure(o) with { InitialRootPassword = new Secret("pw") }, memberClock: _clock);
+        await _issuer.UntilKnownAsync(informed.Member);
+        _issuer.Fault = FakeIssuer.Down;
+        _folder.Write("token", _issuer.Token("root", Life, key: _issuer.Keys[0]));
+        await using EtcdClient running = Connect(usesFile: true, informed.Url), started = Connect(usesFile: true, informed.Url);
+        await running.Kv.GetAsync("k", null, Cancel);
+
+        _folder.Write("token", _issuer.Token("root", Life));
+        await UntilWarnedAsync("signing keys of the token issuer are unavailable");
+        for (int i = 0; i < 2; i++)
+            await started.Auth.AddUserAsync($"not repeatable {i}", null, null, Cancel);
+        await informed.StopAsync();
+        await running.Kv.GetAsync("k", null, Cancel);
+    }
+
+    [Fact]
+    public async Task One_members_refusal_does_not_make_a_valid_token_wait_for_a_silent_provider()
+    {
+        await _root.Auth.EnableAsync(null, Cancel);
+        await using InProcessMember refusing = await InProcessMember.StartAsync(configure: o => o with { InitialRootPassword = new Secret("pw") });
+        int asked = 0;
+        await using var client = new EtcdClient(new EtcdClientOptions
+        {
+            Endpoints = { refusing.Url, _member.Url },
+            Timeout = Patience,
+            TokenProvider = _ => asked++ == 0 ? new(_issuer.Token("alice")) : new(new TaskCompletionSource<string>().Task),
+        });
+
+        await UntilAsync(async () => await client.Kv.GetAsync("k", null, Cancel) is null && asked > 1);
     }
 
     [Fact]
@@ -159,10 +200,10 @@ public sealed class ExternalTokenTests : IAsyncLifetime
 
     private void Issue() => _folder.Write("token", (_provided = _issuer.Token("alice", Life)) + "\n");
 
-    private EtcdClient Connect(bool usesFile, int retries = 100)
+    private EtcdClient Connect(bool usesFile, params string[] others)
     {
-        var options = EtcdClientOptions.Parse($"Endpoints={_member.Url}" + (usesFile ? $";TokenFile={_folder.File("token")}" : ""));
-        (options.TimeProvider, options.Timeout, options.Retry.MaxRetries) = (_clock, Patience, retries);
+        var options = EtcdClientOptions.Parse($"Endpoints={string.Join(',', others.Append(_member.Url))}" + (usesFile ? $";TokenFile={_folder.File("token")}" : ""));
+        (options.TimeProvider, options.Timeout) = (_clock, Patience);
         options.TokenProvider = usesFile ? null : _ => new(_provided ?? throw new HttpRequestException("the issuer is down"));
         return new EtcdClient(options, _log.Factory);
     }

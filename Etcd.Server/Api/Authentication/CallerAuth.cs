@@ -127,7 +127,7 @@ internal sealed class CallerAuth(AuthStore store, IMemberStatus status, IReads r
         {
             AuthInfo? who = await RememberAsync(FindExternalAsync(token, call.CancellationToken), call.GetHttpContext());
             if (who?.Username != user)
-                throw Issuers!.Refuse($"its user is '{who?.Username}', but the client has sent another name", EtcdErrors.AuthFailed);
+                throw Issuers!.Refuse(who?.External?.Subject, $"its user is '{who?.Username}', but the client has sent another name", EtcdErrors.AuthFailed);
         }
         catch (EtcdErrorException e) when (e.Error == EtcdErrors.InvalidAuthToken)
         {
@@ -249,7 +249,7 @@ internal sealed class CallerAuth(AuthStore store, IMemberStatus status, IReads r
 
         return TryMap(identity, Current, out AuthInfo who)
             ? who
-            : throw Issuers.Refuse($"its rule names the user '{identity.User}', which does not exist", EtcdErrors.InvalidAuthToken);
+            : throw Issuers.Refuse(identity.Subject, $"its rule names the user '{identity.User}', which does not exist", EtcdErrors.InvalidAuthToken);
     }
 
     private static bool TryMap(ExternalIdentity identity, AuthSnapshot now, out AuthInfo who)

@@ -61,17 +61,17 @@ internal sealed class ExternalTokens(string flag, IssuerList initial, long cache
             verdict = await JudgeAsync(token);
             // Another member may have the key.
             if (verdict.LacksKey is not null && !isCurrent)
-                throw Refuse($"{verdict.Cause}, and the issuer's current keys are unavailable", EtcdErrors.IssuerUnavailable);
+                throw Refuse(verdict.Subject, $"{verdict.Cause}, and the issuer's current keys are unavailable", EtcdErrors.IssuerUnavailable);
         }
 
-        return verdict.Identity ?? throw Refuse(verdict.Cause, EtcdErrors.InvalidAuthToken);
+        return verdict.Identity ?? throw Refuse(verdict.Subject, verdict.Cause, EtcdErrors.InvalidAuthToken);
     }
 
     /// <summary>Logs and counts a refusal. The caller learns only the error.</summary>
-    public EtcdErrorException Refuse(string cause, EtcdError error)
+    public EtcdErrorException Refuse(string? subject, string cause, EtcdError error)
     {
         parts.Refusals.Add();
-        IssuerLog.Refused(parts.Logger, cause);
+        IssuerLog.Refused(parts.Logger, TokenRules.Quote(subject), cause);
         return error.ToException();
     }
 

@@ -6,7 +6,7 @@ namespace Etcd.Server.Api.Issuers;
 internal static partial class IssuerLog
 {
     [LoggerMessage(1530, LogLevel.Warning, "refused an external token")]
-    public static partial void Refused(ILogger log, string cause);
+    public static partial void Refused(ILogger log, string claimedSubject, string cause);
 
     [LoggerMessage(1531, LogLevel.Information, "loaded the token issuers")]
     public static partial void Loaded(ILogger log, int issuers);

@@ -42,6 +42,11 @@ internal static class TokenRules
         if (Parse(token) is not { } jwt)
             return new("it is not a well-formed JWT");
 
+        return await JudgeAsync(jwt, list, keysOf, now) with { Subject = jwt.Subject };
+    }
+
+    private static async Task<Verdict> JudgeAsync(JsonWebToken jwt, IssuerList list, Func<KeySource, IReadOnlyList<SecurityKey>> keysOf, DateTimeOffset now)
+    {
         if (!Algorithms.Contains(jwt.Alg))
             return new($"its algorithm {Quote(jwt.Alg)} is not one of {string.Join(", ", Algorithms)}");
 
@@ -50,7 +55,7 @@ internal static class TokenRules
             return new($"its issuer {Quote(jwt.Issuer)} is not in --auth-issuers");
 
         if (jwt.ValidTo <= now.UtcDateTime)
-            return new(jwt.ValidTo == default ? "it has no expiry" : $"it expired at {jwt.ValidTo:u}, and claims the subject {Quote(jwt.Subject)}");
+            return new(jwt.ValidTo == default ? "it has no expiry" : $"it expired at {jwt.ValidTo:u}");
 
         if (jwt.ValidFrom > now.UtcDateTime + NotBeforeLeeway)
             return new($"it is not valid before {jwt.ValidFrom:u}");
@@ -86,7 +91,7 @@ internal static class TokenRules
         if (entry.Rules.FirstOrDefault(rule => rule.Claims.All(claim => ValuesOf(claims, claim.Key).Contains(claim.Value))) is not { } matched)
         {
             string names = string.Join(' ', claims.EnumerateObject().Select(static claim => claim.Name));
-            return new($"no rule of {Quote(entry.Issuer)} matches the subject {Quote(jwt.Subject)}, which has the claims {Quote(names)}");
+            return new($"no rule of {Quote(entry.Issuer)} matches its claims, which are {Quote(names)}");
         }
 
         string? name = entry.NameClaim is null ? null : ValuesOf(claims, entry.NameClaim).FirstOrDefault();
@@ -106,6 +111,9 @@ internal static class TokenRules
     internal sealed record Verdict(string Cause)
     {
         public ExternalIdentity? Identity { get; init; }
+
+        /// <summary>As the token claims it.</summary>
+        public string Subject { get; init; } = "";
 
         /// <summary>The source whose newer keys could change the verdict.</summary>
         public KeySource? LacksKey { get; init; }

@@ -17,10 +17,15 @@ internal sealed class KeyWatch(ServerConnection server, WatchCreateRequest reque
     private const int RefusedTokensMax = 3;
 
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan ProgressInterval = TimeSpan.FromSeconds(2);
+
+    private readonly Lock _gate = new();
 
     // Known once the member has accepted the watch; null if it has ended it.
     private TaskCompletionSource<IClientStreamWriter<WatchRequest>?> _requests = NewRequests();
+    private Task _asking = Task.CompletedTask;
     private int _refusedTokens;
+    private bool _isProgressWanted;
 
     /// <summary>Why the member has not accepted the watch; null if it has.</summary>
     public string? Refusal { get; private set; }
@@ -29,8 +34,7 @@ internal sealed class KeyWatch(ServerConnection server, WatchCreateRequest reque
     public async IAsyncEnumerable<WatchResponse> ReadAsync([EnumeratorCancellation] CancellationToken cancellation)
     {
         // The stream ends with each token. Without progress reports, an idle watch would resume at a compacted revision.
-        bool hidesProgress = !request.ProgressNotify && server.Settings.Options.TokenFile is not null;
-        request.ProgressNotify |= hidesProgress;
+        await using Timer? progress = server.Settings.Options.TokenFile is null ? null : new(_ => RequestProgressAsync(cancellation), null, ProgressInterval, ProgressInterval);
         while (true)
         {
             using AsyncDuplexStreamingCall<WatchRequest, WatchResponse> stream = server.Watches.Watch(cancellationToken: cancellation);
@@ -51,7 +55,7 @@ internal sealed class KeyWatch(ServerConnection server, WatchCreateRequest reque
 
                 if (response.Created)
                     Accepted(response, stream.RequestStream);
-                else if (hidesProgress && response is { Events.Count: 0, WatchId: >= 0 })
+                else if (progress is not null && response.WatchId < 0 && !Interlocked.Exchange(ref _isProgressWanted, false))
                     Seen(response);
                 else
                     yield return Seen(response);
@@ -65,7 +69,20 @@ internal sealed class KeyWatch(ServerConnection server, WatchCreateRequest reque
     }
 
     /// <summary>Asks the member to tell up to which revision it has sent everything, as soon as it has accepted the watch.</summary>
-    public async Task AskForProgressAsync(CancellationToken cancellation)
+    public Task AskForProgressAsync(CancellationToken cancellation)
+    {
+        Volatile.Write(ref _isProgressWanted, true);
+        return RequestProgressAsync(cancellation);
+    }
+
+    // A stream allows one write at a time.
+    private Task RequestProgressAsync(CancellationToken cancellation)
+    {
+        lock (_gate)
+            return _asking.IsCompleted ? _asking = WriteProgressRequestAsync(cancellation) : _asking;
+    }
+
+    private async Task WriteProgressRequestAsync(CancellationToken cancellation)
     {
         if (await _requests.Task.WaitAsync(cancellation) is { } requests)
             await TryAsync(() => requests.WriteAsync(new WatchRequest { ProgressRequest = new WatchProgressRequest() }, cancellation));

@@ -59,7 +59,7 @@ public sealed class IssuerTests : IAsyncLifetime
             (_issuer.Token("alice", seconds: 0), "it expired at 2030-01-01"),
             (_issuer.Token("alice", change: static claims => claims.Remove("exp")), "it has no expiry"),
             (With("nbf", _clock.GetUtcNow().ToUnixTimeSeconds() + 3000), "not valid before"),
-            (With("sub", "ID:ALICE"), "matches the subject 'ID:ALICE'"),
+            (With("sub", "ID:ALICE"), "matches its claims"),
             (With("exp", "soon"), "not a well-formed JWT"),
             (With("iss", new JsonObject()), "not a well-formed JWT"),
             ("a.b.c", "not a well-formed JWT"),
@@ -76,6 +76,7 @@ public sealed class IssuerTests : IAsyncLifetime
 
         _clock.Advance(TimeSpan.FromHours(1));
         Assert.Equal("InvalidAuthToken", await UserOfAsync(good));
+        Assert.Equal("'id:alice'", Logged("claimedSubject").Last());
     }
 
     [Fact]
