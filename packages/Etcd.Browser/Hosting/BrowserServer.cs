@@ -40,6 +40,12 @@ internal static class BrowserServer
         builder.Services.AddSingleton(TimeProvider.System);
         builder.Services.AddSingleton<RolloutRunner>();
         AddCookies(builder.Services, options);
+        if (options.Oidc is { } oidc)
+        {
+            builder.Services.AddScoped<SingleSignOn>().AddAuthentication().AddOpenIdConnect(handler => SingleSignOn.Configure(handler, oidc));
+            // SingleSignOn logs each failure in one line.
+            builder.Logging.AddFilter("Microsoft.AspNetCore.Authentication.OpenIdConnect", LogLevel.None);
+        }
 
         WebApplication app = builder.Build();
         app.UseMiddleware<RequestGuard>();
@@ -50,6 +56,9 @@ internal static class BrowserServer
         app.MapBlazorScript();
         app.MapGet("/health", static () => Results.Text("healthy"));
         app.MapGet("/ready", Readiness.CheckAsync);
+        if (options.Oidc is not null)
+            app.MapGet(SingleSignOn.StartPath, static (HttpContext http, SingleSignOn signOn) => signOn.StartAsync(http));
+
         app.MapRazorComponents<App>().AddInteractiveServerRenderMode(static mode => mode.ContentSecurityFrameAncestorsPolicy = null);
         return app;
     }
@@ -61,10 +70,17 @@ internal static class BrowserServer
         services.AddAuthentication(CookieAuthenticationDefaults.AuthenticationScheme).AddCookie(cookie =>
         {
             cookie.Cookie.Name = name;
-            cookie.Cookie.SameSite = SameSiteMode.Strict;
+            // The redirect from the provider is a cross-site navigation.
+            cookie.Cookie.SameSite = options.Oidc is null ? SameSiteMode.Strict : SameSiteMode.Lax;
+            cookie.Events.OnCheckSlidingExpiration = check =>
+            {
+                // Behind a proxy that replaces the Host header, a GET looks like http, and the new cookie would not be Secure.
+                check.ShouldRenew &= check.Request.IsHttps || options.PublicUrl?.Scheme != Uri.UriSchemeHttps;
+                return Task.CompletedTask;
+            };
             cookie.ExpireTimeSpan = Sessions.Lifetime;
         });
-        services.AddAntiforgery(antiforgery => antiforgery.Cookie.Name = $"{name}-form");
+        services.AddAntiforgery(form => (form.Cookie.Name, form.Cookie.SecurePolicy) = ($"{name}-form", CookieSecurePolicy.SameAsRequest));
         services.AddCascadingAuthenticationState();
         // Sessions end with the program, so nothing needs the keys of cookies afterwards.
         services.AddDataProtection().UseEphemeralDataProtectionProvider();
