@@ -118,6 +118,8 @@ internal sealed partial class EtcdMember : IMemberStatus, IReads, IWatchesAndLea
     /// </summary>
     public Task Serving => _serving.Task;
 
+    public bool IsStarting => !Serving.IsCompleted;
+
     /// <summary>Completes when this member was removed from its cluster. It must then stop for good.</summary>
     public Task Removed => _removed.Task;
 

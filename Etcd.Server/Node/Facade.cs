@@ -55,6 +55,9 @@ internal interface IMemberStatus
     /// <summary>Whether clients still wait for the member to compare its data with the archive.</summary>
     bool AwaitsArchive => false;
 
+    /// <summary>Whether the client ports still hold calls back, for example until the managed users exist.</summary>
+    bool IsStarting => false;
+
     /// <summary>
     /// Cancelled once this member has had no leader for three election timeouts, or when it stalls; a new token replaces it then.
     /// Ends the streams whose clients require a leader.

@@ -33,8 +33,7 @@ internal sealed class HealthChecks
         "readyz",
         ("data_corruption", _ => Task.FromResult(Corruption(api))),
         ("serializable_read", stop => ReadCheck.RunAsync(api, serializable: true, stop)),
-        ("linearizable_read", async stop =>
-            await ReadCheck.RunAsync(api, serializable: false, stop) ?? (api.Status.AwaitsArchive ? "comparing the data with the archive" : null)),
+        ("linearizable_read", async stop => await ReadCheck.RunAsync(api, serializable: false, stop) ?? Delay(api)),
         ("non_learner", _ => Task.FromResult(api.Status.IsLearner ? "not supported for learner" : null)));
 
     /// <summary>Maps the combined path and one for each check.</summary>
@@ -44,6 +43,10 @@ internal sealed class HealthChecks
         foreach ((string Name, Func<CancellationToken, Task<string?>> Run) check in _checks)
             app.MapExact($"/{_type}/{check.Name}", http => Handle(http, [check]));
     }
+
+    // The metrics port responds before the client ports do. A rolling update must not go on to the next member meanwhile.
+    private static string? Delay(ApiContext api) =>
+        api.Status.AwaitsArchive ? "comparing the data with the archive" : api.Status.IsStarting ? "not serving clients yet" : null;
 
     private static string? Corruption(ApiContext api)
     {

@@ -43,6 +43,24 @@ public sealed class AutoBootstrapTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_member_is_not_ready_while_it_creates_its_users()
+    {
+        // At this cost, a hash takes days.
+        _flags = [.. _flags, "--bcrypt-cost=30"];
+        using var http = new HttpClient();
+        CapturedProcess member = Launch(listed: 1, 0);
+        await member.WaitForLineAsync("became leader", Cancel);
+        await member.WaitUntilAsync("a read", () => ProbeAsync(0, "readyz/serializable_read"), Cancel);
+
+        await member.WaitUntilAsync("the cause", async () =>
+        {
+            using HttpResponseMessage ready = await http.GetAsync(new Uri($"http://127.0.0.1:{_ports[0].Metrics}/readyz"), Cancel);
+            Assert.False(ready.IsSuccessStatusCode);
+            return (await ready.Content.ReadAsStringAsync(Cancel)).Contains("not serving clients yet", StringComparison.Ordinal);
+        }, Cancel);
+    }
+
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task Three_members_become_five_then_three_then_five_on_their_old_volumes()
     {
