@@ -59,7 +59,7 @@ internal sealed partial class MarkdownPage(string name, string text)
 
     private static IEnumerable<string> Walk(DirectoryInfo directory, string prefix) =>
         from entry in directory.EnumerateFileSystemInfos()
-        where entry.Name is ".ci" or ".github" or not (['.', ..] or "bin" or "obj" or "artifacts" or "TestResults")
+        where entry.Name is ".ci" or ".github" or not (['.', ..] or "bin" or "obj" or "artifacts" or "node_modules" or "TestResults")
         let children = entry is DirectoryInfo child ? Walk(child, $"{prefix}{child.Name}/") : []
         from path in children.Prepend(prefix + entry.Name)
         select path;
