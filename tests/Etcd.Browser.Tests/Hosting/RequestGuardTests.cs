@@ -46,7 +46,11 @@ public sealed class RequestGuardTests
     {
         string? served = null;
         var guard = new RequestGuard(
-            next => Task.FromResult(served = $"{next.Request.Scheme}://{next.Request.Host}"),
+            next =>
+            {
+                served = $"{next.Request.Scheme}://{next.Request.Host}";
+                return Task.CompletedTask;
+            },
             new BrowserOptions { Store = new EtcdClientOptions(), PublicUrl = new Uri("https://store.example") });
 
         await guard.InvokeAsync(new DefaultHttpContext { Request = { Scheme = "http", Host = new(host), Path = path, Headers = { Origin = origin } } });

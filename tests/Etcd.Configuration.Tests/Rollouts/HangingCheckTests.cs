@@ -67,7 +67,7 @@ public sealed class HangingCheckTests(OurEtcd etcd) : ApplicationSuite(etcd)
         var release = new TaskCompletionSource();
         WebApplication app = await StartAsync(_ => Task.FromResult(release.Task.Wait(Patience * 2, CancellationToken.None)));
         HealthCheckService health = app.Services.GetRequiredService<HealthCheckService>();
-        var hanging = Task.WhenAll(Enumerable.Range(0, 4).Select(_ => CheckAsync("Mode=hang")));
+        Task hanging = Task.WhenAll(Enumerable.Range(0, 4).Select(_ => CheckAsync("Mode=hang")));
 
         await UntilAsync(async () => (await health.CheckHealthAsync(Token)).Entries.Values.Single().Description?.Contains("earlier checks", StringComparison.Ordinal) == true);
         Assert.Equal(HealthStatus.Healthy, (await health.CheckHealthAsync(Token)).Status);

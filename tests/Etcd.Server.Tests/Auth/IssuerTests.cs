@@ -12,7 +12,6 @@ using Etcd.TestKit;
 using Etcd.TestKit.Processes;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging.Testing;
-using Microsoft.Extensions.Time.Testing;
 
 namespace Etcd.Server.Tests.Auth;
 

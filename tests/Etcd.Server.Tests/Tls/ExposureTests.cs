@@ -2,7 +2,6 @@ using Etcd.Server.Admission;
 using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Primitives;
 using Etcd.Server.Tls;
-using Microsoft.Extensions.Time.Testing;
 
 namespace Etcd.Server.Tests.Tls;
 

@@ -7,7 +7,6 @@ using Etcd.Server.Tls.Trust;
 using Etcd.TestKit.Certificates;
 using Etcd.TestKit.Processes;
 using Microsoft.Extensions.Logging.Abstractions;
-using Microsoft.Extensions.Time.Testing;
 
 namespace Etcd.Server.Tests.Tls;
 
