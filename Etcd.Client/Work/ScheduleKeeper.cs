@@ -11,6 +11,8 @@ internal sealed class ScheduleKeeper(EtcdConnection connection)
 
     private const string Advice = "If no instance is running, a pause may be lifted and a job may run again; check before you start one.";
 
+    private const string LostTrigger = "A trigger that was waiting in the snapshot may not have run.";
+
     private static readonly EtcdListOptions KeysOnly = new() { KeysOnly = true };
 
     private readonly KvClient _kv = new(connection, default);
@@ -28,8 +30,7 @@ internal sealed class ScheduleKeeper(EtcdConnection connection)
     /// <summary>Call it right before the switch.</summary>
     public async Task SaveAsync(CancellationToken cancellation)
     {
-        foreach (EtcdKey root in _folders.Select(static folder => folder.Root).Append(ScheduleKeys.Root).Distinct().ToArray())
-            await FindAsync(EtcdRange.Prefix(root), cancellation).ConfigureAwait(false);
+        await FindInKnownRootsAsync(cancellation).ConfigureAwait(false);
         foreach (ScheduleFolder folder in _folders)
         {
             await TryAsync($"read {folder.Prefix}", async () =>
@@ -55,7 +56,7 @@ internal sealed class ScheduleKeeper(EtcdConnection connection)
                     return;
                 Kept.Add(folder.Prefix);
                 if (saved.BeginsAfter(found))
-                    Warn($"The records of {folder.Prefix} began after the snapshot. What has run in between is unknown, and not in its history.");
+                    Warn($"The records of {folder.Prefix} began after the snapshot. What has run in between is unknown, and not in its history. {LostTrigger}");
             }).ConfigureAwait(false);
         }
     }
@@ -64,23 +65,38 @@ internal sealed class ScheduleKeeper(EtcdConnection connection)
     public async Task MarkRestoredAsync(CancellationToken cancellation)
     {
         DateTimeOffset now = connection.Time.GetUtcNow();
+        HashSet<EtcdKey> done = [.. Kept];
+        // The known places first: during the search of all keys, an instance could record that time as missed.
+        await FindInKnownRootsAsync(CancellationToken.None).ConfigureAwait(false);
+        await MarkAsync(CancellationToken.None).ConfigureAwait(false);
         try
         {
             await FindAsync(cancellation).ConfigureAwait(false);
-            foreach (ScheduleFolder folder in _folders.ExceptBy(Kept, static folder => folder.Prefix))
-            {
-                await TryAsync($"mark {folder.Prefix} as restored", async () =>
-                {
-                    if (await UpdateAsync(folder, copy => copy.MarkRestored(now), cancellation).ConfigureAwait(false) is { State: not null })
-                        Warn($"{folder.Prefix} has the snapshot's state, and what has run since is unknown. {Advice}");
-                }).ConfigureAwait(false);
-            }
+            await MarkAsync(cancellation).ConfigureAwait(false);
         }
         catch (OperationCanceledException)
         {
             // The cluster has switched, and the caller must learn that.
             Warn($"The search for schedules that only the snapshot had was cancelled. {Advice}");
         }
+
+        async Task MarkAsync(CancellationToken token)
+        {
+            foreach (ScheduleFolder folder in _folders.Where(folder => done.Add(folder.Prefix)))
+            {
+                await TryAsync($"mark {folder.Prefix} as restored", async () =>
+                {
+                    if (await UpdateAsync(folder, copy => copy.MarkRestored(now), token).ConfigureAwait(false) is { State: not null })
+                        Warn($"{folder.Prefix} has the snapshot's state, and what has run since is unknown. {Advice}");
+                }).ConfigureAwait(false);
+            }
+        }
+    }
+
+    private async Task FindInKnownRootsAsync(CancellationToken cancellation)
+    {
+        foreach (EtcdKey root in _folders.Select(static folder => folder.Root).Append(ScheduleKeys.Root).Distinct().ToArray())
+            await FindAsync(EtcdRange.Prefix(root), cancellation).ConfigureAwait(false);
     }
 
     private Task FindAsync(EtcdRange range, CancellationToken cancellation) => TryAsync("look for schedules", async () =>
