@@ -9,10 +9,13 @@ compares the release with the running one.
 {{- if or .Values.tls.client.auto .Values.users (include "etcd.listenUrls" . | contains ",") }}
 {{- $_ := set $annotations "etcd-dotnet/plaintext" (include "etcd.plaintext" .) }}
 {{- end }}
+{{- $passwords := list }}
 {{- range include "etcd.users" . | fromJson }}
 {{- $_ := set $annotations "etcd-dotnet/has-users" "true" }}
+{{- with .generatedSecrets }}{{ $passwords = append $passwords (first .) }}{{ end }}
 {{- if .serviceAccount }}{{ $_ := set $annotations "etcd-dotnet/audience" (include "etcd.audience" $) }}{{ end }}
 {{- end }}
+{{- with $passwords }}{{ $_ := set $annotations "etcd-dotnet/handed-out" (join "," .) }}{{ end }}
 {{- toJson $annotations }}
 {{- end }}
 
@@ -31,10 +34,10 @@ Clients use {{ lt $from $to | ternary "plaintext" "TLS" }}. Change that step by 
 {{- else if and (eq (min $from $to) 1) (eq (max $from $to) 2) (not $isRolledOut) }}
 Some members may not serve both protocols yet. Wait until all are updated and ready.
 {{- end }}
-{{- /* Each variable's value, or the name of its Secret. */}}
-{{- $env := dict }}
-{{- range (first $live.spec.template.spec.containers).env }}{{ $_ := dig "valueFrom" "secretKeyRef" "name" .value . | set $env .name }}{{ end }}
-{{- if and (or .Values.tls.client.auto (and $noted $env.ETCD_ISSUING_CA_FILE)) (gt (min $from $to) 0) }}
+{{- $pod := toJson $live.spec.template }}
+{{- $hadUsers := dig "metadata" "annotations" "etcd-dotnet/has-users" "" $live }}
+{{- $keepsSecret := $pod | contains (include "etcd.tlsSecret" (list . "client") | printf `"secretName":%q`) }}
+{{- if and (or .Values.tls.client.auto (contains "/etc/etcd/issuing-ca" $pod) (and $hadUsers (not $keepsSecret))) (gt (min $from $to) 0) }}
 {{- $old := lookup "v1" "ConfigMap" .Release.Namespace (print (include "etcd.name" .) "-ca") | dig "data" "ca.crt" "" | include "etcd.certificates" | fromJsonArray }}
 {{- $new := include "etcd.caBundle" . | include "etcd.certificates" | fromJsonArray }}
 {{- if not (has (first $new) $old) }}
@@ -43,7 +46,7 @@ Clients do not trust the members' new CA. Hand it out first: at the end of tls.c
 Members may still use a CA that clients would no longer trust. Keep it in tls.client.caVersions or tls.client.caBundle until all are updated and ready.
 {{- end }}
 {{- end }}
-{{- if and (dig "metadata" "annotations" "etcd-dotnet/has-users" "" $live) (not (kindIs "map" .Values.users)) }}
+{{- if and $hadUsers (not (kindIs "map" .Values.users)) }}
 The value users is missing, so the services would lose their Secrets. To delete all users, set it to {}.
 {{- end }}
 {{- with dig "metadata" "annotations" "etcd-dotnet/audience" "" $live }}
@@ -51,19 +54,50 @@ The value users is missing, so the services would lose their Secrets. To delete 
 The services' tokens have the audience {{ . }}. Keep it in auth.kubernetes.audience.
 {{- end }}
 {{- end }}
-{{- range $name, $user := include "etcd.users" . | fromJson }}
-{{- $suffix := upper $name | replace "-" "_" }}
-{{- $current := get $env (print "ETCD_MANAGED_PASSWORD_" $suffix) }}
-{{- $known := list $current (and $isRolledOut (get $env (print "ETCD_MANAGED_PREVIOUS_PASSWORD_" $suffix))) }}
-{{- if and $current (not $user.existingSecret) }}
-{{- with $user.generatedSecrets }}
-{{- if not (and (has $current .) (has (first .) $known)) }}
+{{- include "etcd.userLockouts" (list . $live $isRolledOut) }}
+{{- end }}
+
+{{/* (list ROOT VARIABLES): the values of a container's passwords and issuers by name, as JSON. */}}
+{{- define "etcd.credentialValues" -}}
+{{- $root := first . }}
+{{- $values := dict }}
+{{- range last . }}
+{{- if regexMatch "^ETCD_(MANAGED_.*PASSWORD_|AUTH_ISSUERS)" .name }}
+{{- $value := .value | default "" }}
+{{- with (.valueFrom).secretKeyRef }}{{ $value = lookup "v1" "Secret" $root.Release.Namespace .name | dig "data" .key "" | b64dec }}{{ end }}
+{{- $_ := set $values .name $value }}
+{{- end }}
+{{- end }}
+{{- toJson $values }}
+{{- end }}
+
+{{/* (list ROOT LIVE IS_ROLLED_OUT): a user that stays must keep the credential that it has, and be handed only one that the members know. */}}
+{{- define "etcd.userLockouts" -}}
+{{- $root := first . }}
+{{- $live := index . 1 }}
+{{- $isRolledOut := last . }}
+{{- $env := (first $live.spec.template.spec.containers).env }}
+{{- $old := include "etcd.credentialValues" (list $root $env) | fromJson }}
+{{- $new := include "etcd.credentialValues" (list $root (include "etcd.env" $root | fromYamlArray)) | fromJson }}
+{{- $handedOut := dig "metadata" "annotations" "etcd-dotnet/handed-out" "" $live | splitList "," }}
+{{- range $name, $user := include "etcd.users" $root | fromJson }}
+{{- $current := print "ETCD_MANAGED_PASSWORD_" (upper $name | replace "-" "_") }}
+{{- $previous := replace "MANAGED_PASSWORD_" "MANAGED_PREVIOUS_PASSWORD_" $current }}
+{{- $inUse := get $old $current }}
+{{- range $env }}{{ if and (eq .name $previous) (has ((.valueFrom).secretKeyRef).name $handedOut) }}{{ $inUse = get $old $previous }}{{ end }}{{ end }}
+{{- $next := $inUse }}
+{{- with $user.generatedSecrets }}{{ $next = index (include "etcd.generated" $root | fromJson) (first .) "password" | b64dec }}{{ end }}
+{{- $isKept := pick $new $current $previous | values | compact | has $inUse }}
+{{- $isKnown := or (eq $next $inUse) (and $isRolledOut (pick $old $current $previous | values | has $next)) }}
+{{- $hasTokens := and $isRolledOut (get $old "ETCD_AUTH_ISSUERS" | contains (printf `"user":%q` $name)) }}
+{{- if and (hasKey $old $current) (hasKey $new $current) (not (and $isKept $isKnown)) }}
 The password of users.{{ $name }} would change. Keep it with passwordVersions or existingSecret, or rotate it in steps, such as [1, 2], [2, 1], [2].
+{{- else if and (hasKey $old $current) (not (hasKey $new $current)) (not $hasTokens) }}
+The password of users.{{ $name }} would end before all members accept its tokens. Keep it for now, with password=true or existingSecret.
 {{- end }}
-{{- else }}
-{{- if not (get $env "ETCD_AUTH_ISSUERS" | contains (printf `"user":%q` $name)) }}
-The password of users.{{ $name }} would end before it can use tokens. Keep it for now, with password=true or existingSecret.
-{{- end }}
+{{- with get $old "ETCD_AUTH_ISSUERS" | regexFind (printf `system:serviceaccount:[^"]+"},"user":%q` $name) }}
+{{- if not (get $new "ETCD_AUTH_ISSUERS" | contains .) }}
+users.{{ $name }} would lose {{ splitList `"` . | first }}. Keep its namespace and serviceAccount.
 {{- end }}
 {{- end }}
 {{- end }}

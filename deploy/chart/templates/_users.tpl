@@ -83,6 +83,8 @@
 {{- range $name, $user := include "etcd.users" . | fromJson }}
 {{- $sources := list }}
 {{- range $user.generatedSecrets }}{{ $sources = append $sources (dict "name" . "key" "password") }}{{ end }}
+{{- /* Members keep the tokens of the previous password, so that is always the older one. The order only says which is handed out. */}}
+{{- with $user.passwordVersions }}{{ if lt (int (first .)) (int (last .)) }}{{ $sources = reverse $sources }}{{ end }}{{ end }}
 {{- with include "etcd.text" $user.existingSecret }}
 {{- $sources = list (dict "name" . "key" "password") (dict "name" . "key" "previousPassword" "optional" true) }}
 {{- end }}
