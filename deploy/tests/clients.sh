@@ -4,8 +4,12 @@
 #   password    root's password
 #   ca          the CA file, if the URLs are https
 
+# The ordinary build spends much of etcdctl's default timeouts in the JIT.
+patience=()
+[[ ! -e $ETCD_PROGRAMS/etcdctl.dll ]] || patience=(--dial-timeout 30s --command-timeout 30s)
+
 # ctl_at ENDPOINTS ARGUMENT...: etcdctl as root.
-ctl_at() { etcdctl --endpoints "$1" --user root --password "$password" ${ca:+--cacert "$ca"} "${@:2}"; }
+ctl_at() { etcdctl --endpoints "$1" --user root --password "$password" ${ca:+--cacert "$ca"} "${patience[@]}" "${@:2}"; }
 
 ctl() { ctl_at "$(IFS=,; echo "${endpoints[*]}")" "$@"; }
 
@@ -13,7 +17,7 @@ write_keys() {
   local n=0 response
   until [[ -e $work/stop ]]; do
     n=$((n + 1))
-    if response=$(ctl put "written/$n" "$n" -w json 2>/dev/null) && [[ $response =~ \"revision\":([0-9]+) ]]; then
+    if response=$(ctl put "written/$n" "$n" -w json 2>>"$work/writer.log") && [[ $response =~ \"revision\":([0-9]+) ]]; then
       echo "written/$n $n ${BASH_REMATCH[1]}" >>"$work/acknowledged"
     else
       sleep 0.1
