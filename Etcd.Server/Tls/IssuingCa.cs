@@ -14,7 +14,7 @@ namespace Etcd.Server.Tls;
 internal sealed class IssuingCa
 {
     private const string SharedTrust =
-        "the issuing CA and those above it must not be in --trusted-ca-file or --peer-trusted-ca-file, unless its extended key usage excludes clients";
+        "the issuing CA and those above it must not be in --trusted-ca-file or --peer-trusted-ca-file; to show that, append them up to the root";
 
     private static readonly TimeSpan Lifetime = TimeSpan.FromDays(90);
     private static readonly TimeSpan RenewalAge = TimeSpan.FromDays(30);
@@ -87,10 +87,13 @@ internal sealed class IssuingCa
             : null;
     }
 
-    private bool VouchesForCallers(X509Certificate2Collection chain) => new ChainRules(IsServer: false, default).AllowsUsage(chain[0])
-        && ((string[])[_options.TrustedCaFile, _options.PeerTrustedCaFile]).SelectMany(file => TlsFiles.Of(_options).Anchors(file).Current.Named)
-            .Any(trusted => chain.Any(c => c.GetPublicKeyString() == trusted.GetPublicKeyString()
-                || (ChainRules.NamesIssuer(c, trusted) && !ChainRules.NamesIssuer(c, c))));
+    // The peers' file also verifies the listeners that a member dials, so a CA for servers only is no safer there.
+    private bool VouchesForCallers(X509Certificate2Collection chain) => MayBeTrustedBy(_options.PeerTrustedCaFile, chain)
+        || (new ChainRules(IsServer: false, default).AllowsUsage(chain[0]) && MayBeTrustedBy(_options.TrustedCaFile, chain));
+
+    // A chain without its root could lead to any anchor.
+    private bool MayBeTrustedBy(string file, X509Certificate2Collection chain) => TlsFiles.Of(_options).Anchors(file).Current.Named
+        .Any(trusted => !ChainRules.NamesIssuer(chain[^1], chain[^1]) || chain.Any(c => c.GetPublicKeyString() == trusted.GetPublicKeyString()));
 
     private (SslStreamCertificateContext, DateTimeOffset) Issue(X509Certificate2Collection chain)
     {

@@ -72,11 +72,15 @@ public sealed class IssuingCaTests : IDisposable
     [InlineData("does not match")]
     [InlineData("excludes servers")]
     [InlineData("those above it")]
+    [InlineData("up to the root")]
+    [InlineData("--peer-trusted-ca-file")]
     [InlineData("must not be in --trusted-ca-file")]
     public void An_unusable_CA_fails_a_start_but_only_alerts_on_a_running_member(string cause)
     {
         Issued forClients = CertificateShapes.Ca(null);
-        string[] flags = [Write(_ca), $"--trusted-ca-file={_folder.Write("clients", forClients.Pem)}"];
+        Issued forPeers = CertificateShapes.Ca(null, new X509EnhancedKeyUsageExtension([new Oid("1.3.6.1.5.5.7.3.1")], critical: false));
+        string[] flags =
+            [Write(_ca), $"--trusted-ca-file={_folder.Write("clients", forClients.Pem)}", $"--peer-trusted-ca-file={_folder.Write("peers", forPeers.Pem)}"];
         IssuingCa running = Issuer(flags);
         SslStreamCertificateContext before = running.Current();
         var expiry = new CertificateExpiry(Parse(flags));
@@ -89,6 +93,8 @@ public sealed class IssuingCaTests : IDisposable
             "does not match" => _ca with { Key = forClients.Key },
             "excludes servers" => CertificateShapes.Ca(null, new X509EnhancedKeyUsageExtension([new Oid("1.3.6.1.5.5.7.3.2")], critical: false)),
             "those above it" => CertificateShapes.Ca(forClients),
+            "up to the root" => CertificateShapes.Ca(CertificateShapes.Ca(forClients)),
+            "--peer-trusted-ca-file" => forPeers,
             _ => forClients,
         });
 
