@@ -13,7 +13,7 @@ auth:
   kubernetes: {audience: store, issuer: "https://cluster.example.test"}
   issuerCaConfigMap: login
   issuers:
-    - {issuer: "https://login.example.test", audience: etcd, nameClaim: email, rules: [{claims: {groups: 7}, user: editors}]}
+    - {issuer: "https://login.example.test", audience: "20260131", nameClaim: email, rules: [{claims: {groups: 7}, user: editors}]}
 browser:
   enabled: true
   url: https://etcd.example.test

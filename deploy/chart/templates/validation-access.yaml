@@ -5,6 +5,8 @@
 {{- $plaintext := $tls.plaintext | default "refused" }}
 {{- $hasVersions := ne (join "," ($tls.caVersions | default (list 1))) "1" }}
 {{- $issuers := .Values.auth.issuers }}
+{{- $audiences := list }}
+{{- range $issuers }}{{ $audiences = append $audiences (include "etcd.text" .audience) }}{{ end }}
 {{- range $message, $isBroken := dict
   "tls.client takes either auto, existingSecret or issuerRef" (and $tls.auto (include "etcd.tlsSecret" (list . "client")))
   "tls.client.existingCaSecret or caVersions needs auto" (and (or $tls.existingCaSecret $hasVersions) (not $tls.auto))
@@ -17,6 +19,7 @@
   "the browser has no client certificate, which tls.client.clientCertAuth needs" (and $browser.enabled $tls.clientCertAuth)
   "browser.oidc needs issuer, clientId and browser.url" (and $browser.enabled (values $oidc | compact) (not (and $oidc.issuer $oidc.clientId $browser.url)))
   "browser.oidc.issuer needs an entry in auth.issuers" (and $browser.enabled $oidc.issuer (not $issuers))
+  "browser.oidc.token=id needs an entry in auth.issuers whose audience is the clientId" (and $browser.enabled (eq (toString $oidc.token) "id") (not (has (include "etcd.text" $oidc.clientId) $audiences)))
   "browser.ingress needs networkPolicy.browser, to admit the ingress controller" (and $browser.enabled ($browser.ingress).enabled (.Values.networkPolicy).enabled (not .Values.networkPolicy.browser))
   "browser.ingress needs a browser.url with https" (and $browser.enabled ($browser.ingress).enabled (not (hasPrefix "https" (toString $browser.url)))) }}
 {{- if $isBroken }}{{ fail $message }}{{ end }}
@@ -44,6 +47,8 @@
 {{- range $message, $isBroken := dict
   "needs a permission: service, read, readWrite, locks or editSettings" (not (include "etcd.grants" (list $name $user)))
   "needs service, for [service] in locks" (and (join "," $user.locks | lower | contains "[service]") (not $user.service))
+  "takes no placeholder but [service] in locks" (join "," $user.locks | lower | replace "[service]" "" | regexMatch "\\[[\\w -]+\\]")
+  "takes prefixes, not patterns: remove the * at the end" (include "etcd.grants" (list $name $user) | contains "%2A,")
   "takes either existingSecret or passwordVersions" (and $user.existingSecret (gt (len ($user.passwordVersions | default list)) 1))
   "takes either existingSecret or password=false" (and $user.existingSecret (not (dig "password" true $user)))
   "needs a password of at most 72 bytes, without a line break" (or (gt (len $password) 72) (regexMatch "[\r\n]" $password))
