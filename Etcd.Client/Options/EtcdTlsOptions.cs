@@ -71,6 +71,6 @@ public sealed class EtcdTlsOptions
     private static void CheckFile(string? file, string name, List<string> problems)
     {
         if (file is not null && !File.Exists(file))
-            problems.Add($"Tls.{name} '{file}' does not exist.");
+            problems.Add(PemFiles.IsContent(file) ? $"Tls.{name} is the content of a PEM file, not a path." : $"Tls.{name} '{file}' does not exist.");
     }
 }

@@ -1,3 +1,4 @@
+using System.Buffers.Text;
 using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
@@ -60,8 +61,10 @@ internal sealed class IssuingCa
         }
     }
 
-    private Authority Load(string name, string[] pem)
+    private Authority Load(string name, string[] contents)
     {
+        // A file may hold the value of --issuing-ca.
+        string[] pem = [.. contents.Select(text => Base64.IsValid(text.AsSpan()) ? PemFiles.Decode(name, text) : text)];
         X509Certificate2 signer = PemFiles.WithKey(name, pem[0], pem[^1]);
         X509Certificate2Collection chain = [signer];
         X509Certificate2Collection all = PemFiles.Certificates(name, pem[0]);

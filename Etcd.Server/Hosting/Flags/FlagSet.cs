@@ -1,4 +1,5 @@
 using Etcd.Server.Primitives;
+using Etcd.Server.Tls.Trust;
 
 namespace Etcd.Server.Hosting.Flags;
 
@@ -193,6 +194,9 @@ internal sealed class FlagSet<TOptions>(IReadOnlyList<Flag<TOptions>> flags)
 
         if (!flag.IsVerbatim && Redaction.HasUrlCredentials(value))
             throw new FlagException($"invalid value for {source}: {Redaction.UrlRefusal}", exitCode);
+
+        if (!flag.IsSecret && PemFiles.IsContent(value))
+            throw new FlagException($"invalid value for {source}: it is the content of a PEM file, not a path", exitCode);
 
         if (!flag.IsSecret && SwallowedSecret(value) is { } secret)
             throw new FlagException($"invalid value for {source}: it contains the flag --{secret}", exitCode);

@@ -10,6 +10,9 @@ internal static class PemFiles
 {
     private const string Ed25519 = "1.3.101.112";
 
+    // In base64, the marker has one form for each alignment.
+    private static readonly string[] Beginnings = ["-----BEGIN", "LS0tLS1CRUdJ", "LS0tLUJFR0lO", "LS0tQkVHSU4g"];
+
     /// <summary>The certificates of a CA file and those given inline; the system's roots if there are neither.</summary>
     public static Reloaded<TrustAnchors> Anchors(string? caFile, Action<Exception>? onStale = null, string? caData = null) => string.IsNullOrEmpty(caFile)
         ? new([], _ => caData is null ? TrustAnchors.OfSystem : new TrustAnchors(Inline(caData)))
@@ -22,6 +25,9 @@ internal static class PemFiles
             ? throw new CryptographicException($"{name} has a private key; give clients only the certificate")
             : Certificates(name, pem)),
     ];
+
+    /// <summary>Whether a text is a PEM file, also in base64. Given in place of a path, it must not be quoted: it may have a key.</summary>
+    public static bool IsContent(string? text) => Beginnings.Any(begin => text?.Contains(begin, StringComparison.Ordinal) == true);
 
     /// <summary>Decodes a PEM file from base64. The error quotes nothing of it.</summary>
     public static string Decode(string name, string base64)

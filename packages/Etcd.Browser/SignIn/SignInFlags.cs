@@ -97,7 +97,8 @@ internal sealed class SignInFlags
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or CryptographicException)
         {
-            throw new FormatException($"--oidc-cacert cannot be read: {e.Message}", e);
+            // In place of a path, the value may be a file's content, with a key.
+            throw new FormatException($"--oidc-cacert cannot be read: {(Path.Exists(file) ? e.Message : "no such file.")}");
         }
 
         return authorities.Count > 0 ? authorities : throw new FormatException("--oidc-cacert has no PEM certificate.");

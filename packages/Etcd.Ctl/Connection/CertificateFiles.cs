@@ -1,6 +1,7 @@
 using Etcd.CommandLine;
 using Etcd.CommandLine.Commands;
 using Etcd.CommandLine.Parsing;
+using Etcd.Server.Tls.Trust;
 
 namespace Etcd.Ctl.Connection;
 
@@ -12,10 +13,14 @@ internal static class CertificateFiles
     public static void Check(
         Invocation call, Flag<string> certificateFlag, string? certificate, Flag<string> keyFlag, string? key, Flag<string> authoritiesFlag, string? authorities)
     {
+        (Flag<string> Flag, string? File)[] files = [(certificateFlag, certificate), (keyFlag, key), (authoritiesFlag, authorities)];
+        if (Array.Find(files, static given => PemFiles.IsContent(given.File)).Flag is { } misused)
+            throw Refuse($"{call.NameOf(misused)} is the content of a PEM file, not a path");
+
         if (certificate is null != key is null)
             throw Refuse($"KeyFile and CertFile must both be present[key: {key}, cert: {certificate}] ({call.NameOf(keyFlag)} and {call.NameOf(certificateFlag)})");
 
-        foreach ((Flag<string> flag, string? file) in new[] { (certificateFlag, certificate), (keyFlag, key), (authoritiesFlag, authorities) })
+        foreach ((Flag<string> flag, string? file) in files)
         {
             if (file is not null && FindProblem(file) is { } problem)
                 throw Refuse($"open {file}: {problem} ({call.NameOf(flag)})");

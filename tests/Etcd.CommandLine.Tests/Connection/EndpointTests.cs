@@ -80,6 +80,8 @@ public sealed class EndpointTests
     [InlineData("open missing.pem: no such file or directory (--cacert)", "--cacert", "missing.pem")]
     [InlineData("open missing.pem: no such file or directory (--cert)", "--cert", "missing.pem", "--key", "missing.pem")]
     [InlineData("open OTHER: it is not in PEM format (--cacert)", "--cacert", "OTHER")]
+    [InlineData("--cacert is the content of a PEM file, not a path", "--cacert", "LS0tLS1CRUdJTiBD")]
+    [InlineData("--key is the content of a PEM file, not a path", "--key", "LS0tLS1CRUdJTiBD")]
     [InlineData("KeyFile and CertFile must both be present[key: , cert: missing.pem] (--key and --cert)", "--cert", "missing.pem")]
     [InlineData("open missing.pem: no such file or directory (--dest-cacert)", "make-mirror", "127.0.0.1:PORT", "--dest-cacert", "missing.pem")]
     public async Task A_certificate_that_is_missing_is_named_with_its_flag(string cause, params string[] arguments)

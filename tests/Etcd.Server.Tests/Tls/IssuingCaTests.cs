@@ -1,6 +1,7 @@
 using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using System.Text;
 using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Tls;
 using Etcd.Server.Tls.Trust;
@@ -124,6 +125,21 @@ public sealed class IssuingCaTests : IDisposable
     [InlineData("--issuing-ca=x --issued-cert-hosts=a:2379", "without a scheme or port")]
     public void Conflicting_flags_are_refused(string flags, string error) =>
         Assert.Contains(error, Assert.Throws<FlagException>(() => Parse(flags.Split(' '))).Message, StringComparison.Ordinal);
+
+    [Fact]
+    public void The_inline_value_works_in_a_file_and_is_not_quoted_as_a_path()
+    {
+        string pem = _ca.Pem + _ca.Key.ExportPkcs8PrivateKeyPem();
+        Assert.True(Trusts(_ca.Certificate, Issuer("--issuing-ca-file", _folder.Write("ca", Encode(pem) + "\n")).Current()));
+        foreach (string value in (string[])[pem, Encode(pem), Encode("\n" + pem), Encode("\r\n" + pem)])
+        {
+            Assert.Equal(
+                "invalid value for flag -issuing-ca-file: it is the content of a PEM file, not a path",
+                Assert.Throws<FlagException>(() => Parse(["--issuing-ca-file", value])).Message);
+        }
+
+        static string Encode(string text) => Convert.ToBase64String(Encoding.UTF8.GetBytes(text));
+    }
 
     private static ServerOptions Parse(string[] flags) => ServerFlags.Parse(flags, new Dictionary<string, string>()).Options;
 
