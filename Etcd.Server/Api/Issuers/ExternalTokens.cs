@@ -11,6 +11,9 @@ namespace Etcd.Server.Api.Issuers;
 /// </summary>
 internal sealed class ExternalTokens(string flag, IssuerList initial, long cacheBytes, IssuerParts parts)
 {
+    private const int RefusalsRememberedMax = 256;
+
+    private static readonly TimeSpan RefusalLogInterval = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan ReloadInterval = TimeSpan.FromSeconds(2);
 
     // Less than the usual timeout of a client, so that it can still try another member.
@@ -20,9 +23,10 @@ internal sealed class ExternalTokens(string flag, IssuerList initial, long cache
     private static readonly TimeSpan ExpiryCheckInterval = TimeSpan.FromMinutes(1);
 
     private readonly ConcurrentDictionary<KeySource, SigningKeys> _keys = new();
+    private readonly ConcurrentDictionary<(string Subject, string Cause), LogThrottle> _refusals = new();
     private volatile IssuerList _list = initial;
     private VerifiedTokens _verified = new(cacheBytes);
-    private string? _reloadError;
+    private volatile string? _reloadError;
 
     /// <summary>Runs until the member stops.</summary>
     public async Task RunAsync()
@@ -67,12 +71,36 @@ internal sealed class ExternalTokens(string flag, IssuerList initial, long cache
         return verdict.Identity ?? throw Refuse(verdict.Subject, verdict.Cause, EtcdErrors.InvalidAuthToken);
     }
 
-    /// <summary>Logs and counts a refusal. The caller learns only the error.</summary>
+    /// <summary>Counts a refusal, and logs it unless it repeats a recent one. The caller learns only the error.</summary>
     public EtcdErrorException Refuse(string? subject, string cause, EtcdError error)
     {
         parts.Refusals.Add();
-        IssuerLog.Refused(parts.Logger, TokenRules.Quote(subject), cause);
+        // Callers choose the subject, and parts of the cause.
+        if (_refusals.Count >= RefusalsRememberedMax)
+            _refusals.Clear();
+
+        string quoted = TokenRules.Quote(subject);
+        if (_refusals.GetOrAdd((quoted, cause), _ => new LogThrottle(parts.Clock, RefusalLogInterval)).IsDue())
+            IssuerLog.Refused(parts.Logger, quoted, cause);
+
         return error.ToException();
+    }
+
+    /// <summary>What an operator has to fix, as sentences.</summary>
+    public IEnumerable<string> Problems(AuthSnapshot state)
+    {
+        IssuerEntry[] entries = _list.Issuers;
+        if (_reloadError is { } invalid)
+            yield return $"The token issuers cannot be reloaded, so the previous rules still apply: {invalid.TrimEnd('.')}.";
+
+        foreach (KeySource source in entries.Select(static entry => entry.Source).Distinct())
+        {
+            if (_keys.TryGetValue(source, out SigningKeys? keys) && keys.Error is { } error)
+                yield return $"The signing keys of the issuer {TokenRules.Quote(source.Issuer)} cannot be fetched: {error.TrimEnd('.')}.";
+        }
+
+        foreach (string user in entries.SelectMany(static entry => entry.Rules).Select(static rule => rule.User).Except(state.Users.Keys))
+            yield return $"A rule of --auth-issuers names the user {TokenRules.Quote(user)}, which does not exist.";
     }
 
     /// <summary>Ends a stream once its token has expired, or has lost its rule or its key.</summary>

@@ -23,13 +23,16 @@ internal sealed partial record IssuerList(IssuerEntry[] Issuers)
             string text = flag.StartsWith(Base64, StringComparison.Ordinal) ? Encoding.UTF8.GetString(Convert.FromBase64String(flag[Base64.Length..]))
                 : flag.TrimStart().StartsWith('{') ? flag
                 : File.ReadAllText(flag);
-            IssuerList? list = JsonSerializer.Deserialize(text, Json.Default.IssuerList);
+            IssuerList? list = JsonSerializer.Deserialize(text.TrimStart('\uFEFF'), Json.Default.IssuerList);
             Require(list is not null, "expected an object with issuers");
             return new IssuerList([.. list.Issuers.Select(entry => Complete(entry, previous))]);
         }
         catch (Exception e) when (e is JsonException or FormatException or IOException or UnauthorizedAccessException or ArgumentException)
         {
-            throw new FormatException($"--auth-issuers: {e.Message}", e);
+            string hint = e is JsonException { Path: { } path } && path.Contains(".claims", StringComparison.Ordinal)
+                ? " Each claim takes one string: quote booleans and numbers, as in \"true\""
+                : "";
+            throw new FormatException($"--auth-issuers: {e.Message}{hint}", e);
         }
     }
 

@@ -54,6 +54,9 @@ internal sealed class SigningKeys
     /// <summary>Whether the last fetch has failed.</summary>
     public bool IsFailing => _error is not null;
 
+    /// <summary>Why the last fetch has failed.</summary>
+    public string? Error => _error;
+
     /// <summary>Completes when no fetch is running or queued. Never faults.</summary>
     public Task Fetched { get; private set; } = Task.CompletedTask;
 

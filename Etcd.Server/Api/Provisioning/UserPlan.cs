@@ -71,7 +71,8 @@ internal sealed class UserPlan(ManagedUser user, AuthSnapshot state, DeclaredHas
         ];
         return
         [
-            .. checks.Where(static check => check.Differs).Select(check => new UserDifference { User = user.Name, Kind = check.Kind }),
+            .. checks.Where(static check => check.Differs)
+                .Select(check => new UserDifference { User = user.Name, Kind = check.Kind, NoPassword = user.Password == ManagedUser.NoPassword }),
             .. Missing.Select(p => new UserDifference { User = user.Name, Kind = Kind.PermissionMissing, Permission = AuthRecords.Message(p) }),
             .. Surplus.Select(p => new UserDifference { User = user.Name, Kind = Kind.PermissionUndeclared, Permission = AuthRecords.Message(p) }),
         ];

@@ -47,6 +47,7 @@ internal sealed class UsageService(ApiContext api, SignIns signIns) : Protocol.U
             Superseded = api.ManagedUsers?.IsSuperseded ?? false,
             Differences = { api.ManagedUsers?.Differences() ?? [] },
             Overlaps = { signIns.Overlaps() },
+            IssuerProblems = { api.Auth.Issuers?.Problems(api.Auth.Current) ?? [] },
         };
     }
 

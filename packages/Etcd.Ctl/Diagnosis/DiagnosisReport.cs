@@ -18,7 +18,8 @@ internal sealed class DiagnosisReport
         [
             .. MemberRules.OfQuorum(facts), .. MemberRules.OfEndpoints(facts), .. MemberRules.OfMembers(facts), .. DataRules.OfIntegrity(facts),
             .. ResourceRules.OfSpace(facts), .. ResourceRules.OfMembers(facts), .. DataRules.OfArchive(facts), .. UpkeepRules.OfVersions(facts),
-            .. UpkeepRules.OfCertificates(facts), .. UserRules.OfDeclarations(facts), .. UserRules.OfRotations(facts), .. DataRules.OfSettings(facts),
+            .. UpkeepRules.OfCertificates(facts), .. UserRules.OfDeclarations(facts), .. UserRules.OfRotations(facts), .. UserRules.OfIssuers(facts),
+            .. DataRules.OfSettings(facts),
             .. DataRules.OfOrigin(facts),
         ];
         Findings = [.. all.OrderByDescending(static finding => finding.IsError)];

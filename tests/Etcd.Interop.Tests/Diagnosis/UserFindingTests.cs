@@ -1,4 +1,5 @@
 using Etcd.Interop.Tests.Users;
+using Etcd.TestKit;
 using Etcd.TestKit.Processes;
 
 namespace Etcd.Interop.Tests.Diagnosis;
@@ -30,6 +31,34 @@ public sealed class UserFindingTests
 
         cluster.Credentials = ["--user=orders:old"];
         await cluster.FollowAsync("etcdctl put orders/k v", "etcdctl get -- '-a $b/k'");
+    }
+
+    [Fact]
+    public async Task Issuer_problems_have_their_cause_and_the_advice_gives_a_token_user_no_password()
+    {
+        await using FakeIssuer issuer = await FakeIssuer.StartAsync();
+        issuer.Map("orders");
+        await using var cluster = new DiagnosedCluster(1, $"--auth-issuers={issuer.ListFile}", "--managed-token-users=orders") { Credentials = ["--user=root:toor"] };
+        cluster[0].Variables["ETCD_INITIAL_ROOT_PASSWORD"] = "toor";
+        cluster[0].Variables["ETCD_MANAGED_USERS"] = "orders:read:orders/";
+        await cluster.StartAsync();
+
+        await cluster.FollowAsync("etcdctl user delete orders");
+        Report deleted = await cluster.UntilAsync("managed-user-differs", "token-issuer");
+        Assert.Contains("'orders', which does not exist", deleted.Summary("token-issuer"), StringComparison.Ordinal);
+        Assert.Equal("etcdctl user add orders --no-password", deleted.Commands("managed-user-differs")[0]);
+
+        await cluster.FollowAsync("etcdctl user add orders:pw", "etcdctl user grant-role orders managed:orders");
+        await cluster.FollowAsync((await cluster.UntilAsync("managed-user-differs")).Commands("managed-user-differs"));
+        await cluster.UntilHealthyAsync();
+
+        issuer.List("typo");
+        await UntilCauseAsync("the previous rules still apply");
+        issuer.List(new { issuer = issuer.Url, audience = "etcd", keysUrl = issuer.Url + "/down", rules = FakeIssuer.RulesFor("orders") });
+        await UntilCauseAsync("cannot be fetched");
+
+        Task<Report> UntilCauseAsync(string cause) =>
+            cluster.UntilAsync(cause, report => report.Codes is ["token-issuer"] && report.Summary("token-issuer").Contains(cause, StringComparison.Ordinal));
     }
 
     [Fact]

@@ -68,6 +68,7 @@ public sealed class IssuerTests : IAsyncLifetime
         ];
         foreach ((string token, string cause) in cases)
         {
+            _clock.Advance(TimeSpan.FromSeconds(10));
             _log.Collector.Clear();
             Assert.Matches("InvalidAuthToken|IssuerUnavailable", await UserOfAsync(token));
             Assert.Contains(cause, Assert.Single(Logged("cause")), StringComparison.Ordinal);
@@ -77,6 +78,22 @@ public sealed class IssuerTests : IAsyncLifetime
         Assert.Equal("InvalidAuthToken", await UserOfAsync(good));
         Assert.Equal("'id:alice'", Logged("claimedSubject").Last());
     }
+
+    [Fact]
+    public async Task A_repeated_refusal_is_logged_once_per_interval()
+    {
+        await StartAsync();
+        foreach (string cause in (string[])["a", "a", "b", "a", "b"])
+            _ = _tokens.Refuse("alice", cause, EtcdErrors.InvalidAuthToken);
+
+        _clock.Advance(TimeSpan.FromSeconds(10));
+        _ = _tokens.Refuse("alice", "a", EtcdErrors.InvalidAuthToken);
+        Assert.Equal(["a", "b", "a"], Logged("cause"));
+    }
+
+    [Fact]
+    public void A_list_in_base64_may_have_a_byte_order_mark() =>
+        Assert.Empty(IssuerList.Read("base64:" + Convert.ToBase64String("\uFEFF{\"issuers\":[]}"u8)).Issuers);
 
     [Fact]
     public async Task The_first_rule_whose_claims_all_match_names_the_user()
@@ -189,6 +206,7 @@ public sealed class IssuerTests : IAsyncLifetime
     [InlineData("'issuer':'https://a.test','audience':'e','rules':null", "rules")]
     [InlineData("'issuer':'https://a.test','audience':'e','rules':[{'user':'u','claims':{}}]", "at least one claim")]
     [InlineData("'issuer':'https://a.test','audience':'e','rules':[{'user':'u','claims':{'a':'1','a':'2'}}]", "Duplicate")]
+    [InlineData("'issuer':'https://a.test','audience':'e','rules':[{'user':'u','claims':{'a':true}}]", "quote booleans")]
     [InlineData("'issuer':'https://a.test','audience':'e','rules':[{'user':'u','claims':{'a':'1'},'group':'g'}]", "'group'")]
     [InlineData("'issuer':'https://a.test','audience':'e','rules':[],'tokenFile':'t'", "tokenFile needs keysUrl")]
     [InlineData("'issuer':'http://a.test','audience':'e','rules':[]", "https URL")]

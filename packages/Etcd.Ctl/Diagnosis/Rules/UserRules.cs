@@ -8,7 +8,7 @@ using static Etcd.Protocol.Usagepb.UserDifference.Types;
 
 namespace Etcd.Ctl.Diagnosis.Rules;
 
-/// <summary>Managed users that differ from their declaration, and unfinished rotations.</summary>
+/// <summary>Managed users that differ from their declaration, unfinished rotations, and problems with token issuers.</summary>
 internal static class UserRules
 {
     public static IEnumerable<Finding> OfDeclarations(ClusterFacts facts)
@@ -27,15 +27,18 @@ internal static class UserRules
 
         foreach (IGrouping<string, UserDifference> user in newest?.ManagedUsers!.Differences.GroupBy(static d => d.User) ?? [])
         {
-            (string Text, string? Command)[] differences = [.. user.Select(Describe)];
-            string[] commands = [.. differences.Where(static d => d.Command is not null).Select(static d => "etcdctl " + d.Command)];
+            (string Text, string[] Commands)[] differences = [.. user.Select(d => Describe(d, hasRole: user.All(static other => other.Kind != Kind.RoleNotGranted)))];
+            string[] commands = [.. differences.SelectMany(static d => d.Commands).Select(static command => "etcdctl " + command)];
+            string prompt = user.Any(static d => d is { NoPassword: false, Kind: Kind.UserMissing or Kind.PasswordDiffers })
+                ? ", with the declared password at any prompt"
+                : "";
             yield return Finding.Warning(
                 "managed-user-differs",
                 $"The user {Word(user.Key)} differs from its declaration: {string.Join("; ", differences.Select(static d => d.Text))}.",
                 commands.Length == 0 ? ["Correct or remove the declared previous password: docs/auth.md#rotate-a-password"] :
                 [
                     "If that is intended, as after a leak, change the declaration to match: docs/services.md#managed-users",
-                    new Step("Otherwise, return to the declaration, with the declared password at any prompt:", commands),
+                    new Step($"Otherwise, return to the declaration{prompt}:", commands),
                 ]);
         }
     }
@@ -53,7 +56,17 @@ internal static class UserRules
             + (used == 0 ? "" : $" A token that it got was last used at {Time(used)}."),
             "Once all instances have the new password, remove the previous one from the members: docs/auth.md#rotate-a-password");
 
-    private static (string Text, string? Command) Describe(UserDifference difference)
+    public static IEnumerable<Finding> OfIssuers(ClusterFacts facts) =>
+        from member in facts.Running
+        from problem in member.ManagedUsers?.IssuerProblems.AsEnumerable() ?? []
+        group facts.NameOf(member) by problem into members
+        select Finding.Warning(
+            "token-issuer",
+            // The cause may quote an issuer's response.
+            $"{string.Concat(members.Key.Where(static c => !char.IsControl(c)))} Reported by {string.Join(", ", members)}.",
+            "Correct --auth-issuers, restore the issuer, or add the missing user with --no-password: docs/tokens.md");
+
+    private static (string Text, string[] Commands) Describe(UserDifference difference, bool hasRole)
     {
         (string user, string role) = (Word(difference.User), Word("managed:" + difference.User));
         Permission permission = difference.Permission ?? new();
@@ -65,17 +78,20 @@ internal static class UserRules
             [0] => $"--from-key -- {(permission.Key.Span is [0] ? "''" : key)}",
             _ => $"-- {key} {Word(permission.RangeEnd)}",
         };
+        string[] regrant = hasRole ? [$"user grant-role {user} {role}"] : [];
         return difference.Kind switch
         {
-            Kind.UserMissing => ("it was deleted", $"user add {user}"),
-            Kind.PasswordDiffers => ("it has another password", $"user passwd {user}"),
-            Kind.PreviousPasswordDiffers => ("the previous password that still works is not the declared one", null),
-            Kind.RoleMissing => ("its role was deleted", $"role add {role}"),
-            Kind.RoleNotGranted => ("it lacks its role", $"user grant-role {user} {role}"),
-            Kind.PermissionMissing => ($"its access to {key} is not {access}", $"role grant-permission {role} {access} --prefix -- {key}"),
-            Kind.PermissionUndeclared => ($"it also has {access} access to {key}", $"role revoke-permission {role} {range}"),
-            Kind.UserUndeclared => ("it is not declared", $"user delete {user}"),
-            _ => ("this etcdctl is too old to say how", $"user get {user} --detail"),
+            Kind.UserMissing when difference.NoPassword => ("it was deleted", [$"user add {user} --no-password"]),
+            Kind.PasswordDiffers when difference.NoPassword => ("it has a password", [$"user delete {user}", $"user add {user} --no-password", .. regrant]),
+            Kind.UserMissing => ("it was deleted", [$"user add {user}"]),
+            Kind.PasswordDiffers => ("it has another password", [$"user passwd {user}"]),
+            Kind.PreviousPasswordDiffers => ("the previous password that still works is not the declared one", []),
+            Kind.RoleMissing => ("its role was deleted", [$"role add {role}"]),
+            Kind.RoleNotGranted => ("it lacks its role", [$"user grant-role {user} {role}"]),
+            Kind.PermissionMissing => ($"its access to {key} is not {access}", [$"role grant-permission {role} {access} --prefix -- {key}"]),
+            Kind.PermissionUndeclared => ($"it also has {access} access to {key}", [$"role revoke-permission {role} {range}"]),
+            Kind.UserUndeclared => ("it is not declared", [$"user delete {user}"]),
+            _ => ("this etcdctl is too old to say how", [$"user get {user} --detail"]),
         };
     }
 
