@@ -182,6 +182,8 @@ public sealed class EtcdClientOptions
         Tls?.Check(problems);
         if (Tls?.CaData is not null && Endpoints?.Any(EndpointAddress.LacksScheme) == true)
             problems.Add("Tls.CaData is set, but an endpoint without a scheme would not use TLS. Write https://host:port.");
+        if (Tls?.CaData is not null && Endpoints?.Any(static e => e?.TrimStart().StartsWith("http://", StringComparison.OrdinalIgnoreCase) == true) == true)
+            problems.Add("Tls.CaData is set, but an http:// endpoint would not use TLS. Write https://host:port, or remove the CA.");
         return problems;
     }
 

@@ -8,6 +8,13 @@ public sealed class InlineCaTests
 {
     private static readonly Issued Ca = CertificateShapes.Ca(null);
 
+    [Theory]
+    [InlineData("Endpoints=http://a:1;CaData=x", "an http:// endpoint would not use TLS")]
+    [InlineData("Endpoints=https://a:1,http://b:1;CaData=x", "an http:// endpoint would not use TLS")]
+    [InlineData("Endpoints=https://a:1;CaFile=LS0tLS1CRUdJTiBD", "Tls.CaFile is the content of a PEM file")]
+    public void A_misplaced_CA_is_refused(string connection, string problem) =>
+        Assert.Contains(EtcdClientOptions.Parse(connection).FindProblems(), found => found.Contains(problem, StringComparison.Ordinal));
+
     [Fact]
     public void Padded_CAs_need_no_quotes_beside_a_raw_password()
     {
