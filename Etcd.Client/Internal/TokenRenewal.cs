@@ -14,11 +14,14 @@ internal sealed class TokenRenewal(EtcdConnection connection, CancellationToken 
     private static readonly EtcdCallOptions Probe = new() { Timeout = TimeSpan.FromSeconds(5), RequireLeader = false };
 
     private readonly Lock _gate = new();
-    private Task _hurried = Task.CompletedTask;
+    private volatile Task _hurried = Task.CompletedTask;
 
     private TimeProvider Clock => connection.Time.ForRetries;
 
     private bool IsFile => connection.Options.TokenFile is not null;
+
+    /// <summary>Whether the successor of a refused token is still awaited.</summary>
+    public bool IsHurrying => !_hurried.IsCompleted;
 
     public bool IsValid(CallHeaders headers) => headers.Life?.Expires > Clock.GetUtcNow();
 
@@ -39,7 +42,8 @@ internal sealed class TokenRenewal(EtcdConnection connection, CancellationToken 
             if (!IsFile && partLeft > 0.5)
                 continue;
             // The kubelet renews when a fifth of the life is left, and some providers' caches only in the last five minutes.
-            string? problem = await TryRenewAsync(held, isOverdue: partLeft < (IsFile ? 0.1 : 0.04)).ConfigureAwait(false);
+            bool isOverdue = partLeft < (IsFile ? 0.1 : 0.04);
+            string? problem = await TryRenewAsync(held, isOverdue, isUrgent: partLeft <= 2 * interval / whole).ConfigureAwait(false);
             if (problem is not null && problem != reported && !ending.IsCancellationRequested)
                 ClientLog.TokenNotRenewed(connection.Log, life.Expires, reported = problem);
         }
@@ -50,20 +54,20 @@ internal sealed class TokenRenewal(EtcdConnection connection, CancellationToken 
     {
         Task hurried;
         lock (_gate)
-            hurried = _hurried.IsCompleted ? _hurried = TryRenewAsync(refused, isOverdue: true) : _hurried;
+            hurried = _hurried.IsCompleted ? _hurried = TryRenewAsync(refused, isOverdue: true, isUrgent: true) : _hurried;
         await hurried.WaitAsync(RefusedWaitMax, Clock, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         cancellation.ThrowIfCancellationRequested();
     }
 
     /// <returns>The problem; null if there is none.</returns>
-    private async Task<string?> TryRenewAsync(CallHeaders held, bool isOverdue)
+    private async Task<string?> TryRenewAsync(CallHeaders held, bool isOverdue, bool isUrgent)
     {
         try
         {
             CallHeaders next = await connection.Tokens.AskAsync(ending).ConfigureAwait(false);
             if (next == held)
                 return isOverdue ? $"The token {(IsFile ? "file" : "provider")} still has the same token." : null;
-            if (await ProbeAsync(next, isOneEnough: isOverdue).ConfigureAwait(false) is { } failure)
+            if (await ProbeAsync(next, isOneEnough: isUrgent).ConfigureAwait(false) is { } failure)
                 return $"The new token failed at {failure.Endpoint}: {failure.Message}";
             connection.Tokens.Replace(held, next);
             return null;

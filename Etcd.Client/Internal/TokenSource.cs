@@ -29,8 +29,10 @@ internal sealed class TokenSource(CallHeaders? fixedHeaders, Func<CancellationTo
     /// <summary>Renews the tokens of an issuer early; null if there can be none.</summary>
     public TokenRenewal? Renewal { get; init; }
 
-    /// <summary>Whether a refusal only means that users or roles changed again. Provisioning makes many changes in a row.</summary>
-    public bool Outlasts(EtcdException refusal) => (SignsIn || _last?.Life is not null) && refusal.ErrorId == EtcdErrorId.AuthOldRevision;
+    /// <summary>Whether a refusal only means that users or roles changed again, as in provisioning, or that the next token is on its way.</summary>
+    public bool Outlasts(EtcdException refusal) => refusal.ErrorId == EtcdErrorId.AuthOldRevision
+        ? SignsIn || _last?.Life is not null
+        : Renewal is { IsHurrying: true };
 
     /// <summary>Gets the headers, requesting a token if needed.</summary>
     public async ValueTask<CallHeaders> GetAsync(CancellationToken cancellation)

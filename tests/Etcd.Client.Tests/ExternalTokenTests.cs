@@ -144,6 +144,23 @@ public sealed class ExternalTokenTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_watch_waits_for_a_slow_provider_after_its_token_was_refused()
+    {
+        await _root.Auth.EnableAsync(null, Cancel);
+        var next = new TaskCompletionSource<string>();
+        int asked = 0;
+        var options = new EtcdClientOptions { Endpoints = { _member.Url }, Timeout = Patience };
+        options.TokenProvider = _ => asked++ == 0 ? new(_issuer.Token("without a rule")) : new(next.Task);
+        await using var client = new EtcdClient(options, _log.Factory);
+
+        Task<EtcdWatcher> starting = client.Watch.StartAsync(EtcdRange.Prefix("k"), null, Cancel).AsTask();
+        await UntilAsync(() => starting.IsCompleted || _log.Messages.Count(static m => m.Contains("invalid auth token", StringComparison.Ordinal)) > 4);
+        next.SetResult(_issuer.Token("alice"));
+
+        await (await starting).DisposeAsync();
+    }
+
+    [Fact]
     public async Task After_the_token_has_expired_the_lock_is_lost_before_another_acquires_it()
     {
         await _root.Auth.EnableAsync(null, Cancel);

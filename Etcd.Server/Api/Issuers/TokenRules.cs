@@ -52,7 +52,11 @@ internal static class TokenRules
 
         IssuerEntry[] entries = [.. list.Issuers.Where(entry => entry.Issuer == jwt.Issuer)];
         if (entries is [])
-            return new($"its issuer {Quote(jwt.Issuer)} is not in --auth-issuers");
+        {
+            // An entry whose token file is missing may be this issuer's.
+            IssuerEntry? unnamed = list.Issuers.FirstOrDefault(static entry => entry.Issuer.Length == 0);
+            return new($"its issuer {Quote(jwt.Issuer)} is not in --auth-issuers") { LacksKey = unnamed?.Source };
+        }
 
         if (jwt.ValidTo <= now.UtcDateTime)
             return new(jwt.ValidTo == default ? "it has no expiry" : $"it expired at {jwt.ValidTo:u}");

@@ -53,7 +53,8 @@ internal abstract class ConfigCommand(string usage, string summary, int argument
     protected static Flag<string> NewAuthorFlag() => Flag.Text("author", "author for the history (default: the etcd user, or else the OS user)");
 
     protected static string AuthorOf(string given, ServerConnection server) =>
-        new[] { given, server.Settings.Options.Username, Environment.UserName }.FirstOrDefault(static name => !string.IsNullOrEmpty(name)) ?? "unknown";
+        new[] { given, Credentials.NameOf(server.Settings.Options), Environment.UserName }
+            .FirstOrDefault(static name => !string.IsNullOrEmpty(name)) ?? "unknown";
 
     protected abstract Task RunAsync(Invocation call, ServerConnection server, EtcdSettingsStore store, CancellationToken cancellation);
 }

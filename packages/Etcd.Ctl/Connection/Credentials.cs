@@ -1,3 +1,6 @@
+using System.Buffers.Text;
+using System.Text.Json;
+using System.Text.Json.Nodes;
 using Etcd.Client;
 using Etcd.CommandLine;
 using Etcd.CommandLine.Commands;
@@ -34,6 +37,22 @@ internal static class Credentials
         // Without one of them, etcdctl does not sign in, and the members say what is missing.
         if (user.Length > 0 && password.Length > 0)
             (options.Username, options.Password) = (user, password);
+    }
+
+    /// <summary>The user, or the subject of the token in the file; null if there is neither.</summary>
+    public static string? NameOf(EtcdClientOptions options)
+    {
+        try
+        {
+            return options.TokenFile is { } file && File.ReadAllText(file).Split('.') is [_, var claims, _]
+                ? (string?)JsonNode.Parse(Base64Url.DecodeFromChars(claims))?["sub"]
+                : options.Username;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException or JsonException or InvalidOperationException)
+        {
+            // The first call reports it.
+            return null;
+        }
     }
 
     /// <summary>Reads the flags for a user, <c>name[:password]</c>, and for a password.</summary>

@@ -36,6 +36,8 @@ public sealed class ExternalTokenToolTests
         await RunAsync("put", "k", "after");
         await watch.WaitForLineAsync("after", Cancel);
         Assert.Equal(["PUT", "k", "before", "PUT", "k", "after"], watch.StdoutLines);
+        await RunAsync("config", "import", "config/", folder.Write("settings.json", """{"A":1}"""));
+        Assert.Contains("id:root", (await RunAsync("config", "history", "config/")).Output, StringComparison.Ordinal);
         Assert.Contains("cannot be combined", (await RunAsync("--user=root:pw", "get", "k")).Stderr, StringComparison.Ordinal);
 
         Task<CommandResult> RunAsync(params string[] words) => CtlProgram.Own.RunAsync([.. flags, .. words], "", Cancel);

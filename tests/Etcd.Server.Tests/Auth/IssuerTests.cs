@@ -181,6 +181,7 @@ public sealed class IssuerTests : IAsyncLifetime
         Assert.Equal(running.ToJson(), IssuerList.Read(_issuer.ListFile, running).ToJson());
         await StartAsync();
         Assert.Contains("is unreadable", Assert.Single(Logged("error")), StringComparison.Ordinal);
+        Assert.Equal("IssuerUnavailable", await UserOfAsync(_issuer.Token("alice")));
         Assert.NotEqual("alice", await UserOfAsync(With("iss", "")));
     }
 
