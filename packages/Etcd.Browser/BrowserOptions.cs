@@ -25,4 +25,7 @@ internal sealed record BrowserOptions
 
     /// <summary>Null without single sign-on.</summary>
     public OidcOptions? Oidc { get; init; }
+
+    /// <summary>Whether other machines can reach the page.</summary>
+    public bool IsDeployed => PublicUrl is not null || !Listen.IsLoopback;
 }

@@ -12,6 +12,7 @@ public sealed class BrowserCommandTests
         BrowserOptions options = Read()!;
         Assert.Equal(["http://127.0.0.1:2379"], options.Store.Endpoints);
         Assert.True(options.Listen.IsLoopback);
+        Assert.False(options.IsDeployed);
     }
 
     [Fact]
@@ -21,6 +22,7 @@ public sealed class BrowserCommandTests
         Assert.Equal(["http://127.0.0.1:1001", "http://127.0.0.1:1002"], options.Store.Endpoints);
         Assert.Equal(("ann", "a:b", "0.0.0.0"), (options.Store.Username, options.Store.Password, options.Listen.Host));
         Assert.Equal(["a.example", "b.example"], options.HostNames);
+        Assert.True(options.IsDeployed);
     }
 
     [Fact]

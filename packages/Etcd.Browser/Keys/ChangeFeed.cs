@@ -1,4 +1,5 @@
 using System.Threading.Channels;
+using Etcd.Browser.SignIn;
 using Etcd.Browser.Stores;
 using Etcd.Client;
 
@@ -11,7 +12,7 @@ public readonly record struct Change(long Revision, IReadOnlyList<EtcdWatchEvent
 /// Follows the changes of a store for a page, a few times a second. A store that is written faster than anyone can look at is not followed change by change:
 /// the page is told to read again what it shows, which costs the same however much is written.
 /// </summary>
-internal sealed class ChangeFeed(IEtcdClient client, KeyRanges readable)
+internal sealed class ChangeFeed(IEtcdClient client, KeyRanges readable, SessionToken? token = null)
 {
     private const int EventsMax = 500;
     private const int BytesMax = 4 * 1024 * 1024;
@@ -40,6 +41,12 @@ internal sealed class ChangeFeed(IEtcdClient client, KeyRanges readable)
             catch (EtcdException e) when (e is EtcdCompactedException or EtcdClusterChangedException)
             {
                 // What changed meanwhile is not known any more.
+            }
+            catch (EtcdAuthException) when (token?.Problem is not null)
+            {
+                // The page may hold an unsaved edit. The layout shows the problem, and keeps trying to renew the token.
+                while (token.Problem is not null)
+                    await Task.Delay(BusyPause, cancellationToken);
             }
 
             seen = await reload();

@@ -118,6 +118,27 @@ public sealed class SingleSignOnTests : IAsyncLifetime
         await Expect(Alert).ToContainTextAsync("Your session has expired");
     }
 
+    [Fact]
+    [Trait("Category", "Slow")]
+    public async Task An_unsaved_edit_outlasts_an_outage_of_the_provider()
+    {
+        _provider.TokenLife = TimeSpan.FromSeconds(15);
+        await OpenAsync("access");
+        await SignOnAsync(Faults.None);
+        await _page.Row("config/").ClickAsync();
+        await _page.Row("Open").ClickAsync();
+        await _page.Value.FillAsync("unsaved");
+
+        _provider.Fault = Faults.Down;
+        await Expect(Alert).ToContainTextAsync("could not be renewed");
+        await _root.Kv.PutAsync("config/Meanwhile", "1", null, Cancel);
+        _provider.Fault = Faults.None;
+
+        await Expect(_page.Row("Meanwhile")).ToBeVisibleAsync();
+        await Expect(Alert).ToHaveCountAsync(0);
+        await Expect(_page.Value).ToHaveValueAsync("unsaved");
+    }
+
     private async Task OpenAsync(string token)
     {
         await _shown.ShowAsync(_etcd.ClientUrl, new(_provider.BrowserVariables)
