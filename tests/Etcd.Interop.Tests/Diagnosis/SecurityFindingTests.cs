@@ -1,5 +1,6 @@
 using Etcd.Client;
 using Etcd.TestKit.Processes;
+using Etcd.TestKit.Processes.Clusters;
 
 namespace Etcd.Interop.Tests.Diagnosis;
 
@@ -74,6 +75,18 @@ public sealed class SecurityFindingTests
         await cluster.LaunchAsync();
 
         await ReviewAsync(cluster, "no-audit-log", "no-authentication", "not-checked", "plaintext-allowed");
+    }
+
+    [Fact]
+    [Needs("ip")]
+    public async Task A_peer_port_beyond_loopback_needs_protection()
+    {
+        await MemberNetwork.RequireAsync(Cancel);
+        await using MemberNetwork network = await MemberNetwork.CreateAsync(1, Cancel);
+        await using var cluster = new DiagnosedCluster(network.Places);
+        await cluster.LaunchAsync();
+
+        await ReviewAsync(cluster, "no-audit-log", "no-authentication", "no-backup", "peer-port-open", "plaintext-allowed", "plaintext-clients");
     }
 
     private static async Task<Report> ReviewAsync(DiagnosedCluster cluster, params string[] codes)
