@@ -50,6 +50,8 @@ public sealed partial class HealthAndMetricsComparisonTests
         // It neither steps aside nor drops log lines.
         "etcd_server_unavailable", "etcd_server_leader_handovers_total", "etcd_server_logger_dropped_lines_total",
         "etcd_server_audit_dropped_records_total", "etcd_server_auth_failures_total",
+        // It has no external tokens, and does not count plaintext clients.
+        "etcd_server_auth_issuer_failures_total", "etcd_server_client_plaintext_",
         // It leaves these to other exporters, or to queries.
         "etcd_cluster_failure_tolerance", "etcd_cluster_member_connected", "etcd_cluster_voters", "etcd_server_state", "etcd_disk_free_bytes",
     ];
