@@ -26,7 +26,7 @@ public sealed class EtcdConfigurationSettings
     public IList<string> Prefixes { get; set; } = [];
 
     /// <summary>
-    /// Whether the settings are in layers below each prefix: <c>config/common/</c>, <c>config/Production/</c> and <c>config/Orders/</c>. False by
+    /// Whether the settings are in layers below each prefix, such as <c>config/common/</c>, <c>config/Production/</c> and <c>config/Orders/</c>. False by
     /// default: all keys below a prefix are settings. See <see cref="EtcdConfigurationSource.AddLayers"/>.
     /// </summary>
     public bool UseLayers { get; set; }

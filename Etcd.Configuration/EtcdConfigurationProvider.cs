@@ -1,3 +1,4 @@
+using Etcd.Client;
 using Etcd.Configuration.Diagnostics;
 using Etcd.Configuration.Effects;
 using Etcd.Configuration.Flags;
@@ -47,7 +48,7 @@ public sealed class EtcdConfigurationProvider : ConfigurationProvider, IDisposab
         _context = new ProviderContext(this, source, _logging, _stopping.Token);
         _others = new OtherSources(_context, configuration);
         if (source.ReportAs is not null)
-            _reporter = new StatusReporter(_context.Client, source, _context.Log);
+            _reporter = new StatusReporter(_context.Client, source, _context.Layers, _context.Log);
         _machine = new StateMachine(_context, _reporter);
         _context.CallOuts.OnBlocked = _machine.OnBlocked;
         var factory = new SettingsFactory(_context, _machine, _others);
@@ -180,6 +181,8 @@ public sealed class EtcdConfigurationProvider : ConfigurationProvider, IDisposab
     /// <summary>Whether these are the settings in use.</summary>
     internal bool Uses(IDictionary<string, string?> settings) => settings == _machine.State.Visible.Values;
 
+    internal bool UsesKeysIn(EtcdRange range) => _machine.State.Settings.Keys.Values.Any(key => range.Contains(key));
+
     internal string? KeyOf(string name) => _machine.State.Visible.Keys.GetValueOrDefault(name);
 
     /// <summary>Tells the reads of startup code from later ones. Only the first call counts.</summary>
@@ -212,8 +215,7 @@ public sealed class EtcdConfigurationProvider : ConfigurationProvider, IDisposab
 
     private void JoinRollouts(CandidateTarget target, StatusReporter reporter)
     {
-        string[] layers = [.. _context.Selections.Select(static s => s.Layer)];
-        var participant = new RolloutParticipant(_context.Client, layers, target, reporter, _context.Source, _context.Log);
+        var participant = new RolloutParticipant(_context.Client, _context.Layers, target, reporter, _context.Source, _context.Log);
         _machine.ReconsiderCandidate = participant.Reconsider;
         Checks = participant.Checks;
         _loops.Add(participant.RunAsync);

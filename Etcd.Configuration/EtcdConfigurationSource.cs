@@ -2,6 +2,7 @@ using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using Etcd.Client;
+using Etcd.Configuration.Management;
 using Etcd.Configuration.Mapping;
 using Etcd.Configuration.Reading;
 using Etcd.Protocol.Testing;
@@ -157,8 +158,9 @@ public sealed class EtcdConfigurationSource : IConfigurationSource
     }
 
     /// <summary>
-    /// Adds the folders for all applications, for the environment and for this service, in this order: with the prefix <c>config/</c>, these are
-    /// <c>config/common/</c>, <c>config/Production/</c> and <c>config/Orders/</c>. Later ones override earlier ones; each may be missing.
+    /// Adds the folders for all applications, for the environment, for this service, and for this service in the environment: with the prefix
+    /// <c>config/</c>, these are <c>config/common/</c>, <c>config/Production/</c>, <c>config/Orders/</c> and <c>config/Orders@Production/</c>.
+    /// Later ones override earlier ones; each may be missing. The last is skipped, with a warning, until the user may read it.
     /// </summary>
     /// <param name="prefix">
     /// The prefix that the folders have in common. <see cref="KeyDelimiter"/> separates it from their names, so set that first.
@@ -176,6 +178,9 @@ public sealed class EtcdConfigurationSource : IConfigurationSource
         // An empty name would select the whole prefix.
         foreach (string? layer in layers.Where(name => !string.IsNullOrEmpty(name)))
             AddPrefix(above + layer, format);
+        // Not below the service's folder, nor with a dot: those keys are a section of its settings, or another application's.
+        if (layers is [_, [_, ..] stage, [_, ..] owner])
+            Selections.Add(EtcdKeySelection.Prefix($"{above}{owner}@{stage}", format) with { IsSkippedIfDenied = true });
         return this;
     }
 
@@ -218,10 +223,10 @@ public sealed class EtcdConfigurationSource : IConfigurationSource
         ArgumentNullException.ThrowIfNull(client);
         ArgumentOutOfRangeException.ThrowIfNegative(revision);
         SelectedKeys[] selections = SelectKeys();
-        var reader = new StoreReader(client, Roots.Of(selections), LoadTimeout, TimeProvider);
+        var reader = new StoreReader(client, Roots.Of(selections), LoadTimeout, TimeProvider) { MaySkip = root => Roots.IsOptional(root, selections) };
         StoreView view = await reader.ReadAsync(revision, cancellationToken).ConfigureAwait(false);
         ParsedValues parsed = await new AsyncParsers(selections, this).ParseAsync(view, refreshes: false, keeps: true, cancellationToken).ConfigureAwait(false);
-        return new SettingsBuilder(selections, MapName, NullLogger.Instance).Explain(view, parsed);
+        return SecretLabels.Judge(new SettingsBuilder(selections, MapName, NullLogger.Instance).Explain(view, parsed));
     }
 
     internal SelectedKeys[] SelectKeys() => [.. Selections.Select(selection => new SelectedKeys(selection, KeyDelimiter))];

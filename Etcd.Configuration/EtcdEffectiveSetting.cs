@@ -15,6 +15,11 @@ public sealed record EtcdEffectiveSetting(string Name, string? Value, string Lay
     /// <summary>Why the key cannot be parsed; null if it can. Providers reject such a revision; for a feature flag, only with validation.</summary>
     public string? Problem { get; init; }
 
+    internal bool? IsLabeledSecret { get; init; }
+
+    /// <summary>Returns the value for display, without secrets; see <see cref="EtcdSecrets"/>.</summary>
+    public string? MaskValue() => EtcdSecrets.Mask(Layer + Name, Value, IsLabeledSecret);
+
     /// <summary>Returns the name and the layer. The value is omitted because it may be a secret.</summary>
     public override string ToString() => $"{Name} from '{Layer}'";
 }

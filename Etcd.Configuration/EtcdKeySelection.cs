@@ -44,6 +44,9 @@ public sealed record EtcdKeySelection
     /// </summary>
     public Func<EtcdKeyValue, CancellationToken, ValueTask<IEnumerable<KeyValuePair<string, string?>>>>? AsyncParser { get; init; }
 
+    /// <summary>Whether a user without permission does without it. The grants of release 0.2.0 lack the layer of a service in its environment.</summary>
+    internal bool IsSkippedIfDenied { get; init; }
+
     /// <summary>
     /// Selects all keys below a prefix. The prefix is a folder: <c>config</c> means <c>config/</c> and never matches <c>configuration/x</c>.
     /// </summary>

@@ -85,6 +85,9 @@ internal static partial class ConfigurationLog
     [LoggerMessage(24, LogLevel.Warning, "The last known good settings cannot be parsed: {Reason} With SaveParsedValues, they need no parser.")]
     public static partial void FileNotParsed(ILogger log, string reason);
 
+    [LoggerMessage(38, LogLevel.Warning, "Skipping the layer '{Layer}', because {User} may not read it. A grant is noticed within 30 s if changes are followed.")]
+    public static partial void LayerSkipped(ILogger log, string layer, string user);
+
     [LoggerMessage(39, LogLevel.Warning, "No connection string for etcd is set, so the optional settings in {Keys} are not loaded.")]
     public static partial void NoConnection(ILogger log, string keys);
 

@@ -1,4 +1,7 @@
+using System.Text;
 using System.Text.Json.Serialization;
+using Etcd.Client;
+using Etcd.Configuration.Management;
 
 namespace Etcd.Configuration;
 
@@ -10,10 +13,38 @@ public sealed record EtcdSettingChange(string Key, string? OldValue, string? New
 {
     /// <summary>Whether either value should be masked; see <see cref="EtcdSecrets"/>.</summary>
     [JsonIgnore]
-    public bool IsSecret => IsMasked(OldValue) || IsMasked(NewValue);
+    public bool IsSecret => Mask() != this;
+
+    /// <summary>Whether a sibling names it a secret. The history keeps this, because it does not keep unchanged siblings.</summary>
+    [JsonInclude]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    internal bool? IsLabeledSecret { get; init; }
+
+    /// <summary>The change between two states of any key, for masking. Bytes that are not text become U+FFFD.</summary>
+    /// <param name="before">The earlier state; null if the key is added.</param>
+    /// <param name="after">The later state; null if the key is deleted.</param>
+    public static EtcdSettingChange Between(EtcdKeyValue? before, EtcdKeyValue? after)
+    {
+        return new((before ?? after)?.Key.ToString() ?? "", TextOf(before), TextOf(after));
+
+        static string? TextOf(EtcdKeyValue? item) => item is null ? null : SettingText.Decode(item.Value) ?? Encoding.UTF8.GetString(item.Value.Span);
+    }
+
+    /// <summary>Returns the change for display, without secrets. Changed credentials in a connection string read <c>(new secret)</c>.</summary>
+    public EtcdSettingChange Mask()
+    {
+        string? before = EtcdSecrets.Mask(Key, OldValue, IsLabeledSecret), after = EtcdSecrets.Mask(Key, NewValue, IsLabeledSecret);
+        if (after != EtcdSecrets.Hidden && OldValue is not null && NewValue is not null && ConnectionStrings.DifferInCredentials(OldValue, NewValue))
+            after = ConnectionStrings.Mask(NewValue, "(new secret)");
+        return this with { OldValue = Beside(after, before, OldValue), NewValue = Beside(before, after, NewValue) };
+    }
 
     /// <summary>Returns only the key, so that logging a change reveals no value.</summary>
     public override string ToString() => Key;
 
-    private bool IsMasked(string? value) => value is not null && EtcdSecrets.LooksSecret(Key, value);
+    // What replaces a secret, or is replaced by one, is probably one too.
+    private static string? Beside(string? other, string? masked, string? value) =>
+        other is EtcdSecrets.Hidden or EtcdSecrets.Sealed && value is not null && masked == value && !SettingText.IsPlaceholder(value)
+            ? EtcdSecrets.Hidden
+            : masked;
 }

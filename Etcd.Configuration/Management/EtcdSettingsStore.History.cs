@@ -70,7 +70,7 @@ public sealed partial class EtcdSettingsStore
         }
 
         if (entry.Changes.FirstOrDefault(change => SettingText.IsPlaceholder(change.OldValue)) is { Key: var lost })
-            throw new EtcdConfigurationException($"Cannot revert: the old value of '{lost}' was not recorded.") { Key = lost };
+            throw new EtcdConfigurationException($"Cannot revert: the old value of '{lost}' was not recorded, or was purged.") { Key = lost };
 
         FolderSnapshot now = await FolderSnapshot.ReadAsync(_kv, Prefix, 0, cancellationToken).ConfigureAwait(false);
         EtcdSettingChange[] undone = [.. entry.Changes.Where(change => now.TextOf(change.Key) != change.OldValue)];
@@ -79,7 +79,24 @@ public sealed partial class EtcdSettingsStore
             throw new EtcdSettingsConflictException(conflicts, revision);
 
         EtcdSettingChange[] changes = [.. undone.Select(change => new EtcdSettingChange(change.Key, now.TextOf(change.Key), change.OldValue))];
+        // The old value had the label of its time, which may have changed since.
+        changes = [.. SecretLabels.Judge(now, changes).Zip(undone, static (undo, done) => undo with { IsLabeledSecret = undo.IsLabeledSecret | done.IsLabeledSecret })];
         return new(now, changes, entry.Changes.Select(change => now.NameOf(change.Key)));
+    }
+
+    /// <summary>
+    /// Removes old values from the history for good, including those of aborted rollouts and of changes made through other folders. Current
+    /// values, authors and comments stay. Copies remain in earlier revisions, data directories and backups. If it fails, call it again.
+    /// </summary>
+    /// <param name="settings">The names of settings or sections; null (the default) or empty for all below the prefix.</param>
+    /// <param name="dryRun">Whether to write nothing.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <exception cref="EtcdSettingsConflictException">Someone has changed the settings meanwhile.</exception>
+    /// <exception cref="EtcdConfigurationException">A name is unknown, a rollout of the settings is running, or a permission is missing.</exception>
+    public async Task<EtcdPurgeResult> PurgeAsync(IEnumerable<string>? settings = null, bool dryRun = false, CancellationToken cancellationToken = default)
+    {
+        (FolderSnapshot now, HistorySnapshot history) = await HistorySnapshot.ReadAsync(_kv, Prefix, cancellationToken).ConfigureAwait(false);
+        return await new HistoryPurge(_kv, _writer, now, [.. settings ?? []], dryRun).RunAsync(history, cancellationToken).ConfigureAwait(false);
     }
 
     private IEnumerable<EtcdSettingChange> OwnChanges(IEnumerable<EtcdSettingsHistoryEntry> parts) => parts

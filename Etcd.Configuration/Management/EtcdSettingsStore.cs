@@ -75,12 +75,13 @@ public sealed partial class EtcdSettingsStore
         var whole = new SectionSet(WholeSections.OfFile(Prefix, file, basis.Settings));
         Dictionary<string, string?> wanted = WithDeletions(file, basis.Settings.Keys.Where(name => prune || whole.Contains(name)));
         IEnumerable<string> remaining = basis.Settings.Keys.Where(name => !prune && !whole.Contains(name));
-        return new(basis, basis.Diff(wanted), guardedNames: null)
+        EtcdSettingChange[] changes = basis.Diff(wanted);
+        return new(basis, changes, guardedNames: null)
         {
             Imported = wanted,
             Prunes = prune,
             Replaced = whole,
-            Warnings = [.. SettingWarnings.OfFile(Prefix, file), .. SettingWarnings.OfPatches(file, remaining)],
+            Warnings = [.. SettingWarnings.OfFile(Prefix, file), .. SettingWarnings.OfPatches(file, remaining), .. SettingWarnings.OfSecrets(basis, changes)],
         };
     }
 

@@ -50,7 +50,7 @@ internal sealed class FolderSnapshot(string prefix, long revision, long count, I
         items.Keys.Union(before.Items.Keys).Where(key => ModRevisionOf(key) != before.ModRevisionOf(key)).Order(StringComparer.Ordinal);
 
     /// <summary>The changes that give settings these values; null deletes a setting. Existing keys keep their spelling.</summary>
-    public EtcdSettingChange[] Diff(IReadOnlyDictionary<string, string?> settings) =>
+    public EtcdSettingChange[] Diff(IReadOnlyDictionary<string, string?> settings) => SecretLabels.Judge(this,
     [
         .. from setting in settings
            from key in setting.Value is null ? KeysByName[setting.Key] : [KeysByName[setting.Key].LastOrDefault() ?? KeyOf(setting.Key)]
@@ -58,7 +58,7 @@ internal sealed class FolderSnapshot(string prefix, long revision, long count, I
            where change.OldValue != change.NewValue
            orderby new EtcdKey(key)
            select change,
-    ];
+    ]);
 
     private string KeyOf(string name) => name.Length == 0 ? throw new EtcdConfigurationException("A setting has an empty name.")
         : KeyPath.ToName(KeyPath.Of(name)) == name ? prefix + KeyPath.Of(name)

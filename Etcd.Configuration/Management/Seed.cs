@@ -13,7 +13,7 @@ internal static class Seed
 
     public static SettingsWrite Merge(FileSettings seed, FolderSnapshot now, HistorySnapshot history)
     {
-        var previous = new Dictionary<string, string>(SettingsJson.TryRead(history.Seed, SettingsJson.Stored.DictionaryStringString) ?? [], Names);
+        Dictionary<string, string> previous = Parse(history.Seed);
         Dictionary<string, string> next = HashesOf(seed), stored = HashesOf(now.Settings);
         var wanted = new Dictionary<string, string?>(Names);
         List<string> kept = [];
@@ -33,12 +33,31 @@ internal static class Seed
 
         bool isSame = next.Count == previous.Count && next.All(pair => previous.GetValueOrDefault(pair.Key) == pair.Value);
         byte[] json = JsonSerializer.SerializeToUtf8Bytes(next, SettingsJson.Stored.DictionaryStringString);
-        return new(now.Diff(wanted), isSame ? [] : [EtcdOp.Put(HistoryKeys.Seed(now.Prefix), json)])
+        EtcdSettingChange[] changes = now.Diff(wanted);
+        return new(changes, isSame ? [] : [EtcdOp.Put(HistoryKeys.Seed(now.Prefix), json)])
         {
             IsFromFile = true,
-            Warnings = [.. SettingWarnings.OfFile(now.Prefix, seed), .. kept],
+            Warnings = [.. SettingWarnings.OfFile(now.Prefix, seed), .. SettingWarnings.OfSecrets(now, changes), .. kept],
         };
     }
+
+    /// <summary>The stored seed, with an empty text for the hashes that are not of the current values; null if there are none.</summary>
+    public static byte[]? Purge(EtcdKeyValue stored, IEnumerable<(string Name, string? Value)> current)
+    {
+        Dictionary<string, string> hashes = Parse(stored);
+        string[] old =
+        [
+            .. from setting in current
+               where hashes.GetValueOrDefault(setting.Name) is [_, ..] hash && (setting.Value is null || hash != SettingText.Hash(setting.Value))
+               select setting.Name,
+        ];
+        foreach (string name in old)
+            hashes[name] = "";
+        return old.Length == 0 ? null : JsonSerializer.SerializeToUtf8Bytes(hashes, SettingsJson.Stored.DictionaryStringString);
+    }
+
+    private static Dictionary<string, string> Parse(EtcdKeyValue? stored) =>
+        new(SettingsJson.TryRead(stored, SettingsJson.Stored.DictionaryStringString) ?? [], Names);
 
     /// <summary>The names that the seed concerns, grouped by their list or flag; any other setting is a group of its own.</summary>
     private static IEnumerable<IGrouping<string, string>> UnitsOf(FileSettings seed, IReadOnlyCollection<string> previous, FolderSnapshot now)

@@ -10,6 +10,10 @@ internal static class SettingText
 {
     public const string Unknown = Placeholder + "older than the history)";
 
+    // They differ, because readers drop a change between equal values.
+    public const string PurgedOld = Placeholder + "old, purged)";
+    public const string PurgedNew = Placeholder + "new, purged)";
+
     private const string Placeholder = "(not recorded: ";
 
     // Two values of this size fit into a default request of 1.5 MiB, even if JSON escapes every byte as six.

@@ -12,6 +12,12 @@ internal static class SettingWarnings
         .. OfFlags(prefix, file),
     ];
 
+    public static IEnumerable<string> OfSecrets(FolderSnapshot folder, IEnumerable<EtcdSettingChange> changes) =>
+        from change in changes
+        where EtcdSecrets.IsInClear(change)
+        select $"{folder.NameOf(change.Key)} looks like a secret, and the file stores it in clear, also in the history and in backups. "
+            + "Seal it with 'etcdctl config seal'.";
+
     public static IEnumerable<string> OfPatches(IReadOnlyDictionary<string, string?> file, IEnumerable<string> stored) =>
         from list in ListSections.PatchedBy(file, stored)
         select $"The list {list} keeps its other settings, because the file sets only a part of an item. To replace it, use JSON or YAML.";

@@ -41,7 +41,8 @@ internal sealed class SettingsWriter(IEtcdKv kv, string prefix, TimeProvider clo
 
             if (history.UnrecordedKeys(now).Any())
             {
-                await RecordOutsideChangesAsync(now, history, cancellation).ConfigureAwait(false);
+                List<EtcdSettingsHistoryEntry> outside = await OutsideChanges.FindAsync(kv, now, history, cancellation).ConfigureAwait(false);
+                await TryRecordAsync(outside, now.Revision, history, cancellation).ConfigureAwait(false);
             }
             else
             {
@@ -91,17 +92,17 @@ internal sealed class SettingsWriter(IEtcdKv kv, string prefix, TimeProvider clo
         .Else(EtcdOp.Put(HistoryKeys.NewEntry(prefix), default, new EtcdPutOptions { KeepValue = true })));
 
     // In txns of their own, so that a large folder without a history does not make a small edit too large.
-    private async Task RecordOutsideChangesAsync(FolderSnapshot now, HistorySnapshot history, CancellationToken cancellation)
+    public async Task<bool> TryRecordAsync(List<EtcdSettingsHistoryEntry> outside, long revision, HistorySnapshot history, CancellationToken cancellation)
     {
-        List<EtcdSettingsHistoryEntry> outside = await OutsideChanges.FindAsync(kv, now, history, cancellation).ConfigureAwait(false);
         long oldestKept = outside.TakeLast(HistorySnapshot.ChangesMax).First().Revision;
-        long revision = now.Revision;
         foreach (EtcdSettingsHistoryEntry[] batch in OutsideChanges.Batches(outside))
         {
             if (await TryCommitAsync(revision, [], [.. history.Record(batch, oldestKept)], cancellation).ConfigureAwait(false) is not { } next)
-                return;
+                return false;
             revision = next;
         }
+
+        return true;
     }
 
     /// <summary>Returns the txn's revision; null if a setting or the history was put after <paramref name="since"/>.</summary>

@@ -14,6 +14,7 @@ internal sealed class ChangeFeed(IEtcdClient client, IReadOnlyList<EtcdRange> ro
 
     private readonly long[] _heard = new long[roots.Count];
     private volatile bool _hasHeard;
+    private volatile IReadOnlyList<EtcdRange> _skipped = [];
 
     /// <summary>Whether the application is holding up the delivery, so that silence is not etcd's.</summary>
     public Func<bool> IsHeldUp { private get; init; } = static () => false;
@@ -22,7 +23,8 @@ internal sealed class ChangeFeed(IEtcdClient client, IReadOnlyList<EtcdRange> ro
     public bool IsSingle => roots.Count == 1;
 
     /// <summary>When the range that has been silent for longest was last confirmed, as a timestamp of the clock; null if none ever was.</summary>
-    public long? OldestWord => _hasHeard ? roots.Select((_, i) => Volatile.Read(ref _heard[i])).Min() : null;
+    public long? OldestWord =>
+        _hasHeard ? roots.Select((root, i) => _skipped.Contains(root) ? long.MaxValue : Volatile.Read(ref _heard[i])).Min() : null;
 
     /// <summary>Records that all ranges are up to date now.</summary>
     public void Heard()
@@ -34,11 +36,10 @@ internal sealed class ChangeFeed(IEtcdClient client, IReadOnlyList<EtcdRange> ro
     }
 
     /// <summary>
-    /// Delivers all changes from a revision on. Changes of one range are delivered in order, one at a time; different ranges run in parallel. Ends
-    /// only with an exception.
+    /// Delivers all changes after a view. Changes of one range are delivered in order, one at a time; different ranges run in parallel. Ends
+    /// with an exception, or when a range that the view has skipped becomes readable.
     /// </summary>
-    /// <param name="cluster">The id of the cluster that the revisions belong to.</param>
-    /// <param name="startRevision">The first revision to deliver.</param>
+    /// <param name="view">What is known.</param>
     /// <param name="take">Processes a batch.</param>
     /// <param name="known">Returns the revision up to which everything is known.</param>
     /// <param name="isKnown">Whether everything up to a revision is known.</param>
@@ -46,21 +47,45 @@ internal sealed class ChangeFeed(IEtcdClient client, IReadOnlyList<EtcdRange> ro
     /// <exception cref="StoreReplacedException">The store's revision is lower than before, or another cluster answered.</exception>
     /// <exception cref="EtcdClusterChangedException">The watch reached another cluster.</exception>
     public async Task RunAsync(
-        ulong cluster,
-        long startRevision,
+        StoreView view,
         Func<int, EtcdWatchBatch, CancellationToken, Task> take,
         Func<long> known,
         Func<long, bool> isKnown,
         CancellationToken cancellation)
     {
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        Task[] running = [AskAsync(cluster, startRevision - 1, known, isKnown, ending.Token), .. roots.Select((_, i) => WatchAsync(i, cluster, startRevision, take, ending.Token))];
+        _skipped = view.Skipped;
+        Task[] running =
+        [
+            AskAsync(view.ClusterId, view.Revision, known, isKnown, ending.Token),
+            .. roots.Select((root, i) =>
+                view.Skipped.Contains(root) ? AwaitGrantAsync(root, ending.Token) : WatchAsync(i, view.ClusterId, view.Revision + 1, take, ending.Token)),
+        ];
         Task first = await Task.WhenAny(running).ConfigureAwait(false);
         await ending.CancelAsync().ConfigureAwait(false);
         await Task.WhenAll(running).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         cancellation.ThrowIfCancellationRequested();
         await first.ConfigureAwait(false);
-        throw new EtcdConfigurationException("The watch has ended.");
+    }
+
+    // A deployment may start a service before the members have its new grants.
+    private async Task AwaitGrantAsync(EtcdRange range, CancellationToken cancellation)
+    {
+        // Not recorded, because no user made these requests.
+        using Activity unrecorded = new Activity("etcd.configuration.ask").Start();
+        for (int attempt = 1; ; attempt++)
+        {
+            await Task.Delay(Backoff.After(attempt), clock, cancellation).ConfigureAwait(false);
+            try
+            {
+                await client.Kv.CountAsync(range, null, cancellation).ConfigureAwait(false);
+                return;
+            }
+            catch (EtcdException)
+            {
+                // Still denied, or an outage, which the watches report.
+            }
+        }
     }
 
     private async Task WatchAsync(
@@ -72,6 +97,8 @@ internal sealed class ChangeFeed(IEtcdClient client, IReadOnlyList<EtcdRange> ro
             await take(root, batch, cancellation).ConfigureAwait(false);
             Volatile.Write(ref _heard[root], clock.GetTimestamp());
         }
+
+        throw new EtcdConfigurationException("The watch has ended.");
     }
 
     private async Task AskAsync(ulong cluster, long highest, Func<long> known, Func<long, bool> isKnown, CancellationToken cancellation)

@@ -12,4 +12,8 @@ internal static class Roots
     /// </summary>
     public static EtcdRange[] Of(IReadOnlyList<SelectedKeys> selections) =>
         [.. selections.Where(s => !selections.Any(other => other.Range != s.Range && other.Covers(s))).Select(s => s.Range).Distinct()];
+
+    /// <summary>Whether no selection within a range needs it.</summary>
+    public static bool IsOptional(EtcdRange root, IReadOnlyList<SelectedKeys> selections) =>
+        selections.All(s => s.IsSkippedIfDenied || (s.Range != root && !root.Contains(s.Range.Start)));
 }

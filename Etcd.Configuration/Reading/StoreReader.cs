@@ -10,6 +10,9 @@ internal sealed class StoreReader(IEtcdClient client, IReadOnlyList<EtcdRange> r
     // The client's own timeout explains better why a load failed. This one only ends loads of many pages that are each in time.
     private static readonly TimeSpan Grace = TimeSpan.FromSeconds(1);
 
+    /// <summary>Whether a range counts as empty if the user may not read it.</summary>
+    public Func<EtcdRange, bool> MaySkip { get; init; } = static _ => false;
+
     /// <summary>Reads all ranges at one revision: the latest at the time of the first read.</summary>
     /// <exception cref="TimeoutException">The load took too long.</exception>
     /// <exception cref="EtcdException">A read failed.</exception>
@@ -96,11 +99,16 @@ internal sealed class StoreReader(IEtcdClient client, IReadOnlyList<EtcdRange> r
             async limit =>
             {
                 if (await AreOthersUnchangedAsync(view, root, change.Revision, limit).ConfigureAwait(false))
-                    return new StoreView(view.ClusterId, change.Revision, [.. roots.Select((_, i) => i == root ? changed : view.Root(i))]);
+                    return new StoreView(view.ClusterId, change.Revision, [.. roots.Select((_, i) => i == root ? changed : view.Root(i))]) { Skipped = view.Skipped };
                 ImmutableArray<ImmutableSortedDictionary<EtcdKey, EtcdKeyValue>>.Builder all = ImmutableArray.CreateBuilder<ImmutableSortedDictionary<EtcdKey, EtcdKeyValue>>(roots.Count);
                 for (int i = 0; i < roots.Count; i++)
-                    all.Add(i == root ? changed : (await ListAsync(roots[i], view.ClusterId, change.Revision, limit).ConfigureAwait(false)).Items);
-                return new StoreView(view.ClusterId, change.Revision, all.MoveToImmutable());
+                {
+                    all.Add(i == root ? changed
+                        : view.Skipped.Contains(roots[i]) ? view.Root(i)
+                        : (await ListAsync(roots[i], view.ClusterId, change.Revision, limit).ConfigureAwait(false)).Items);
+                }
+
+                return new StoreView(view.ClusterId, change.Revision, all.MoveToImmutable()) { Skipped = view.Skipped };
             },
             cancellation).ConfigureAwait(false);
     }
@@ -116,7 +124,7 @@ internal sealed class StoreReader(IEtcdClient client, IReadOnlyList<EtcdRange> r
         {
             try
             {
-                for (int i = 0; i < roots.Count; i++)
+                foreach (int i in RootsOf(view))
                 {
                     if (!IsSame(view.Root(i), (await ListAsync(roots[i], view.ClusterId, view.Revision, limit).ConfigureAwait(false)).Items))
                         throw StoreReplacedException.Different(view.Revision);
@@ -150,13 +158,15 @@ internal sealed class StoreReader(IEtcdClient client, IReadOnlyList<EtcdRange> r
         return builder.ToImmutable();
     }
 
+    private IEnumerable<int> RootsOf(StoreView view) => Enumerable.Range(0, roots.Count).Where(i => !view.Skipped.Contains(roots[i]));
+
     // Most changes touch one layer, and all instances ask at once, so this takes one small request. A put shows as a newer key, and a deletion in
     // the count, which ignores the revision filter.
     private async Task<bool> AreOthersUnchangedAsync(StoreView view, int root, long revision, CancellationToken limit)
     {
         var newer = new EtcdRangeOptions { Revision = revision, MinModRevision = view.ContentRevision + 1, KeysOnly = true, Limit = 1 };
         (EtcdOp<EtcdRangeResult> Read, int Count)[] others =
-            [.. Enumerable.Range(0, roots.Count).Where(i => i != root).Select(i => (EtcdOp.Get(roots[i], newer), view.Root(i).Count))];
+            [.. RootsOf(view).Where(i => i != root).Select(i => (EtcdOp.Get(roots[i], newer), view.Root(i).Count))];
         try
         {
             EtcdTxn reads = new EtcdTxn().Then([.. others.Select(other => other.Read)]);
@@ -180,7 +190,7 @@ internal sealed class StoreReader(IEtcdClient client, IReadOnlyList<EtcdRange> r
         while (same - different > 1)
         {
             long probe = same - Math.Min(view.Revision - same + 1, (same - different) / 2);
-            if (await CountAsync(probe, limit).ConfigureAwait(false) == count)
+            if (await CountAsync(view, probe, limit).ConfigureAwait(false) == count)
                 same = probe;
             else
                 different = probe;
@@ -190,13 +200,13 @@ internal sealed class StoreReader(IEtcdClient client, IReadOnlyList<EtcdRange> r
     }
 
     /// <summary>Counts the keys at a revision; returns null if it was compacted.</summary>
-    private async Task<long?> CountAsync(long revision, CancellationToken limit)
+    private async Task<long?> CountAsync(StoreView view, long revision, CancellationToken limit)
     {
         try
         {
             var options = new EtcdRangeOptions { Revision = revision, CountOnly = true, Timeout = timeout };
             long count = 0;
-            foreach (EtcdRange root in roots)
+            foreach (EtcdRange root in roots.Except(view.Skipped))
                 count += (await client.Kv.GetRangeAsync(root, options, limit).ConfigureAwait(false)).Count;
             return count;
         }
@@ -209,13 +219,22 @@ internal sealed class StoreReader(IEtcdClient client, IReadOnlyList<EtcdRange> r
     private async Task<StoreView> ReadAtAsync(ulong cluster, long revision, CancellationToken limit)
     {
         ImmutableArray<ImmutableSortedDictionary<EtcdKey, EtcdKeyValue>>.Builder all = ImmutableArray.CreateBuilder<ImmutableSortedDictionary<EtcdKey, EtcdKeyValue>>(roots.Count);
+        List<EtcdRange> skipped = [];
         foreach (EtcdRange root in roots)
         {
-            (ImmutableSortedDictionary<EtcdKey, EtcdKeyValue> items, cluster, revision) = await ListAsync(root, cluster, revision, limit).ConfigureAwait(false);
-            all.Add(items);
+            try
+            {
+                (ImmutableSortedDictionary<EtcdKey, EtcdKeyValue> items, cluster, revision) = await ListAsync(root, cluster, revision, limit).ConfigureAwait(false);
+                all.Add(items);
+            }
+            catch (EtcdException e) when (e.ErrorId == EtcdErrorId.PermissionDenied && MaySkip(root))
+            {
+                all.Add(ImmutableSortedDictionary<EtcdKey, EtcdKeyValue>.Empty);
+                skipped.Add(root);
+            }
         }
 
-        return new StoreView(cluster, revision, all.MoveToImmutable());
+        return new StoreView(cluster, revision, all.MoveToImmutable()) { Skipped = skipped };
     }
 
     private async Task<(ImmutableSortedDictionary<EtcdKey, EtcdKeyValue> Items, ulong Cluster, long Revision)> ListAsync(

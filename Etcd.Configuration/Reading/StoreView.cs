@@ -31,6 +31,9 @@ internal sealed class StoreView
     /// </summary>
     public long ContentRevision { get; private init; }
 
+    /// <summary>The ranges that count as empty, because the user may not read them.</summary>
+    public IReadOnlyList<EtcdRange> Skipped { get; init; } = [];
+
     /// <summary>Whether there are no keys.</summary>
     public bool IsEmpty => _roots.All(root => root.IsEmpty);
 
@@ -38,7 +41,7 @@ internal sealed class StoreView
     public IEnumerable<EtcdKeyValue> Items => _roots.SelectMany(root => root.Values);
 
     /// <summary>The same content at a later revision that did not change it.</summary>
-    public StoreView At(long revision) => new(ClusterId, revision, _roots) { ContentRevision = ContentRevision };
+    public StoreView At(long revision) => new(ClusterId, revision, _roots) { ContentRevision = ContentRevision, Skipped = Skipped };
 
     public EtcdKeyValue? Find(EtcdKey key) => _roots.Select(root => root.GetValueOrDefault(key)).FirstOrDefault(static item => item is not null);
 

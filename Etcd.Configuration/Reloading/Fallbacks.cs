@@ -105,6 +105,8 @@ internal sealed class Fallbacks(ProviderContext context, StateMachine machine, S
         }
     }
 
+    // A file stays valid whether or not its writer read the optional layer.
     private static string Describe(EtcdConfigurationSource source) => string.Join(
-        "\n", source.Selections.Select(s => $"{(s.IsSingle ? "key" : "prefix")} {s.Name} {s.Format} {s.Section}").Prepend(source.KeyDelimiter));
+        "\n",
+        source.Selections.Where(s => !s.IsSkippedIfDenied).Select(s => $"{(s.IsSingle ? "key" : "prefix")} {s.Name} {s.Format} {s.Section}").Prepend(source.KeyDelimiter));
 }

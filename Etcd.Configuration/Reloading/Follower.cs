@@ -31,7 +31,8 @@ internal sealed class Follower(ProviderContext context, StateMachine machine, Lo
             {
                 _confirmed = null;
                 StoreView view = await ReadForWatchAsync(cancellation).ConfigureAwait(false);
-                await context.Feed.RunAsync(view.ClusterId, view.Revision + 1, TakeAsync, () => State.View?.Revision ?? 0, IsKnown, cancellation).ConfigureAwait(false);
+                await context.Feed.RunAsync(view, TakeAsync, () => State.View?.Revision ?? 0, IsKnown, cancellation).ConfigureAwait(false);
+                await ForgetViewAsync(cancellation).ConfigureAwait(false);
             }
             catch (Exception) when (cancellation.IsCancellationRequested)
             {
@@ -50,6 +51,9 @@ internal sealed class Follower(ProviderContext context, StateMachine machine, Lo
             }
             catch (Exception e)
             {
+                // The next read may do without the layer that was revoked.
+                if (e is EtcdAuthException && context.Selections.Any(selection => context.Reader.MaySkip(selection.Range)))
+                    await ForgetViewAsync(cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 await PauseAsync(e, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         }

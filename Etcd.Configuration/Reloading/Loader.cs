@@ -68,6 +68,8 @@ internal sealed class Loader(
     public async Task AdoptAsync(StoreView view, Activity? activity, CancellationToken cancellation)
     {
         context.Feed.Heard();
+        foreach (string layer in context.Layers.Update(view))
+            ConfigurationLog.LayerSkipped(context.Log, layer, context.Source.User);
         machine.Move(State.See(view));
         if (view.IsEmpty && (!State.IsLoaded || State.Settings.Origin == EtcdConfigurationOrigin.LastKnownGoodFile))
             await AcceptEmptyAsync(cancellation).ConfigureAwait(false);
@@ -129,7 +131,7 @@ internal sealed class Loader(
         if (failure is not EtcdException { ErrorId: EtcdErrorId.PermissionDenied })
             return failure.Message;
         var denied = new List<string>();
-        foreach (SelectedKeys selection in context.Selections)
+        foreach (SelectedKeys selection in context.Selections.Where(s => !context.Reader.MaySkip(s.Range)))
         {
             if (await context.Reader.IsDeniedAsync(selection.Range, cancellation).ConfigureAwait(false))
                 denied.Add(selection.Layer);

@@ -21,7 +21,12 @@ internal sealed class ProviderContext
         Selections = source.SelectKeys();
         EtcdRange[] roots = Roots.Of(Selections);
         Client = source.CreateClient(logging);
-        Reader = new StoreReader(Client, roots, source.LoadTimeout, source.TimeProvider.ForRetries);
+        Reader = new StoreReader(Client, roots, source.LoadTimeout, source.TimeProvider.ForRetries)
+        {
+            // A revocation must not take away settings that are in use.
+            MaySkip = root => Roots.IsOptional(root, Selections) && !provider.UsesKeysIn(root),
+        };
+        Layers = new ReadLayers(Selections);
         // A blocked call must be named before the settings count as stale.
         CallOuts = new CallOuts(StaleAfter / 2 is { } half && half < LongestCallOut ? half : LongestCallOut, source.TimeProvider, Log);
         Turns = new ParserTurns(source.TimeProvider.ForDeadlines);
@@ -39,6 +44,8 @@ internal sealed class ProviderContext
     public OutageLog Outage { get; }
 
     public SelectedKeys[] Selections { get; }
+
+    public ReadLayers Layers { get; }
 
     public IEtcdClient Client { get; }
 

@@ -32,6 +32,7 @@ internal sealed class StatusReporter : IAsyncDisposable
 
     private readonly IEtcdClient _client;
     private readonly EtcdConfigurationSource _source;
+    private readonly ReadLayers _layers;
     private readonly ILogger _log;
     private readonly string _key;
     private readonly CancellationTokenSource _stopping = new();
@@ -39,14 +40,15 @@ internal sealed class StatusReporter : IAsyncDisposable
     private readonly Task _running;
     private volatile EtcdInstanceReport _reported;
 
-    public StatusReporter(IEtcdClient client, EtcdConfigurationSource source, ILogger log)
+    public StatusReporter(IEtcdClient client, EtcdConfigurationSource source, ReadLayers layers, ILogger log)
     {
         _client = client;
         _source = source;
+        _layers = layers;
         _log = log;
         string instance = source.InstanceName ?? $"{Environment.MachineName}-{Environment.ProcessId}";
         _key = $"{BookkeepingKeys.ReportPrefix}{source.ReportAs}/{instance}/{ProviderId}";
-        _reported = new(source.ReportAs!, instance, [.. source.SelectKeys().Select(selection => selection.Layer)], Revision: -1)
+        _reported = new(source.ReportAs!, instance, layers.All, Revision: -1)
         {
             Rollout = RolloutReport.Of(ProviderId) with { Obstacle = source.ReloadOnChange ? null : "reloading is off" },
             Checks = [],
@@ -75,7 +77,14 @@ internal sealed class StatusReporter : IAsyncDisposable
     /// <param name="reason">Why that one is rejected; null if it is not.</param>
     /// <param name="problem">Why the application's options fail with the revision in use; null if they do not.</param>
     public void Report(long revision, long newestRevision, string? reason, string? problem) =>
-        Queue(report => report with { Revision = revision, RejectedRevision = reason is null ? null : newestRevision, Reason = reason, Problem = problem });
+        Queue(report => report with
+        {
+            Layers = _layers.Current,
+            Revision = revision,
+            RejectedRevision = reason is null ? null : newestRevision,
+            Reason = reason,
+            Problem = problem,
+        });
 
     /// <summary>Queues the provider's part in rollouts.</summary>
     public void Report(RolloutReport rollout) => Queue(report => report with { Rollout = rollout });

@@ -34,7 +34,7 @@ public sealed class StatusReportTests(OurEtcd etcd) : ConfigurationSuite, IClass
         await ReportAsync("revision", same);
         EtcdInstanceReport applied = Assert.Single((await new EtcdSettingsStore(Client, Prefix).GetRolloutAsync(Token)).Applied);
         Assert.Equal(("orders", "one", same), (applied.Service, applied.Instance, applied.Revision));
-        Assert.Equal([Prefix + "common/", Prefix + "Production/", Prefix + "orders/"], applied.Layers);
+        Assert.Equal([Prefix + "common/", Prefix + "Production/", Prefix + "orders/", Prefix + "orders@Production/"], applied.Layers);
 
         EtcdKeyValue rejected = await ReportAsync("rejectedRevision", await PutAsync("orders/Shop/Limit", "500"));
         Assert.Equal(same, (long?)Read(rejected, "revision"));

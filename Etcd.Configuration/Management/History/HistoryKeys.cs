@@ -18,7 +18,12 @@ internal static class HistoryKeys
     public const string ValueSuffix = "@value";
     public const string EntrySuffix = "@change";
 
-    public static string Of(string key) => key.Insert(key.IndexOf('/', StringComparison.Ordinal), "@history");
+    private const string Folder = "@history";
+
+    public static string Of(string key) => key.Insert(key.IndexOf('/', StringComparison.Ordinal), Folder);
+
+    /// <summary>The folder of settings that a key of the history belongs to.</summary>
+    public static string FolderOf(string key) => key[..(key.LastIndexOf('/') + 1)].Remove(key.IndexOf('/', StringComparison.Ordinal) - Folder.Length, Folder.Length);
 
     public static string Value(string key) => Of(key) + ValueSuffix;
 

@@ -99,5 +99,5 @@ internal sealed class HistorySnapshot(string prefix, FolderSnapshot stored)
     }
 
     public static EtcdSettingChange Shorten(EtcdSettingChange change) =>
-        new(change.Key, SettingText.ForHistory(change.OldValue), SettingText.ForHistory(change.NewValue));
+        change with { OldValue = SettingText.ForHistory(change.OldValue), NewValue = SettingText.ForHistory(change.NewValue) };
 }

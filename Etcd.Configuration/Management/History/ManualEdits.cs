@@ -74,6 +74,19 @@ internal static class ManualEdits
             new(plan.Basis.ModRevisionOf(change.Key), null, null, null, [new(change.Key, SettingText.Unknown, change.OldValue)]);
     }
 
+    /// <summary>The stored hashes, with zero for those that are not of the current values; null if there are none.</summary>
+    public static byte[]? Purge(EtcdKeyValue stored, IEnumerable<(string Name, string? Value)> current)
+    {
+        SortedDictionary<ulong, ulong> hashes = Parse(stored);
+        foreach ((string name, string? value) in current)
+        {
+            if (hashes.TryGetValue(HashOfName(name), out ulong hash) && (value is null || hash != HashOf(value)))
+                hashes[HashOfName(name)] = 0;
+        }
+
+        return Format(hashes) is var bytes && !stored.Value.Span.SequenceEqual(bytes) ? bytes : null;
+    }
+
     private static bool AdoptsEdit(EtcdSettingsPlan plan, HistorySnapshot history) => history.Entries.Select(static stored => stored.Entry)
         .Where(static entry => entry.AbortReason is null).OrderByDescending(static entry => entry.Revision)
         .SelectMany(static entry => entry.Changes, static (entry, change) => (change.Key, IsManual: !IsFromFile(entry)))

@@ -27,8 +27,8 @@ internal static class OutsideChanges
             long lastSeen = LastSeen(open, state, history);
             if (await BeforeLastChangeAsync(kv, state, lastSeen, cancellation).ConfigureAwait(false) is not { } before)
                 break;
-            foreach (string key in state.KeysChangedSince(before).Where(open.Contains))
-                found.Add((before.Revision + 1, new(key, before.TextOf(key), state.TextOf(key))));
+            EtcdSettingChange[] changes = [.. state.KeysChangedSince(before).Select(key => new EtcdSettingChange(key, before.TextOf(key), state.TextOf(key)))];
+            found.AddRange(SecretLabels.Judge(before, changes).Where(change => open.Contains(change.Key)).Select(change => (before.Revision + 1, change)));
             open.RemoveWhere(key => history.IsRecorded(key, before));
             state = before;
         }

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Threading.Channels;
 using Etcd.Client;
+using Etcd.Configuration.Reading;
 
 namespace Etcd.Configuration.Rollouts.Instance;
 
@@ -8,9 +9,8 @@ namespace Etcd.Configuration.Rollouts.Instance;
 /// Reads the candidate for a provider's layers. Watches only say when to read: a linearizable read sees all scopes of a rollout at one revision,
 /// and proves that the candidate still exists.
 /// </summary>
-internal sealed class CandidateFeed(IEtcdClient client, IReadOnlyList<string> layers, TimeProvider clock)
+internal sealed class CandidateFeed(IEtcdClient client, ReadLayers layers, TimeProvider clock)
 {
-    private readonly EtcdRange[] _ranges = [.. RolloutKeys.Outermost(layers).Select(RolloutKeys.CandidatesOf)];
     private readonly Channel<bool> _bell = Channel.CreateBounded<bool>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
     private (EtcdKey, long)[] _versions = [];
     private Candidate? _known;
@@ -23,7 +23,12 @@ internal sealed class CandidateFeed(IEtcdClient client, IReadOnlyList<string> la
 
     /// <summary>Watches for candidates, and passes checks on. If a watch fails, the next read finds the same cause, and reports it.</summary>
     public Task WatchAsync(CheckResponder checks, CancellationToken cancellation) =>
-        Task.WhenAll(_ranges.Select(range => RetriedWatch.RunAsync(client, range, batch => OnBatch(batch, checks), _ => Ring(), clock, cancellation)));
+        Task.WhenAll(RolloutKeys.Outermost(layers.All).Select(async layer =>
+        {
+            await layers.WhenReadAsync(layer).WaitAsync(cancellation).ConfigureAwait(false);
+            await RetriedWatch.RunAsync(client, RolloutKeys.CandidatesOf(layer), batch => OnBatch(batch, checks), _ => Ring(), clock, cancellation)
+                .ConfigureAwait(false);
+        }));
 
     public async Task WaitAsync(TimeSpan timeout, CancellationToken cancellation)
     {
@@ -39,7 +44,7 @@ internal sealed class CandidateFeed(IEtcdClient client, IReadOnlyList<string> la
     {
         // Not recorded, because no user made this request.
         using Activity unrecorded = new Activity("etcd.configuration.candidate").Start();
-        CandidateChange? witness = _known?.Changes.FirstOrDefault(change => layers.Any(layer => RolloutKeys.Covers(layer, change.Key)));
+        CandidateChange? witness = _known?.Changes.FirstOrDefault(change => layers.Current.Any(layer => RolloutKeys.Covers(layer, change.Key)));
         EtcdKeyValue[] items = await ReadAsync(keysOnly: true, witness, timeout, cancellation).ConfigureAwait(false);
         if (VersionsOf(items).SequenceEqual(_versions))
             return _known;
@@ -54,7 +59,8 @@ internal sealed class CandidateFeed(IEtcdClient client, IReadOnlyList<string> la
 
     private async Task<EtcdKeyValue[]> ReadAsync(bool keysOnly, CandidateChange? witness, TimeSpan timeout, CancellationToken cancellation)
     {
-        EtcdOp<EtcdRangeResult>[] reads = [.. _ranges.Select(range => EtcdOp.Get(range, new EtcdRangeOptions { KeysOnly = keysOnly }))];
+        EtcdOp<EtcdRangeResult>[] reads =
+            [.. RolloutKeys.Outermost(layers.Current).Select(layer => EtcdOp.Get(RolloutKeys.CandidatesOf(layer), new EtcdRangeOptions { KeysOnly = keysOnly }))];
         // A commit changes all of a candidate's keys, so one of them tells it from an abort.
         EtcdOp<EtcdRangeResult>[] stored = witness is null ? [] : [EtcdOp.Get(witness.Key, new EtcdRangeOptions { KeysOnly = true })];
         EtcdTxnResult result = await client.Kv.CommitAsync(new EtcdTxn().Then([.. reads, .. stored]), new EtcdCallOptions { Timeout = timeout }, cancellation)

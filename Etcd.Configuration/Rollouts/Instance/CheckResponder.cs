@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Threading.Channels;
 using Etcd.Client;
+using Etcd.Configuration.Reading;
 using Etcd.Configuration.Reporting;
 
 namespace Etcd.Configuration.Rollouts.Instance;
@@ -10,7 +11,7 @@ namespace Etcd.Configuration.Rollouts.Instance;
 /// It may drop any request, because a driver asks again.
 /// </summary>
 internal sealed class CheckResponder(
-    IEtcdClient client, IReadOnlyList<string> layers, ICandidateTarget target, StatusReporter reporter, TimeProvider clock)
+    IEtcdClient client, ReadLayers layers, ICandidateTarget target, StatusReporter reporter, TimeProvider clock)
 {
     private const int ChecksMax = 32;
     private const int RefusalCharsMax = 4096;
@@ -21,7 +22,7 @@ internal sealed class CheckResponder(
     // Then the verdicts go, so that they do not weigh on the reports of ordinary changes.
     private static readonly TimeSpan IdleTime = TimeSpan.FromSeconds(10);
 
-    private readonly string[] _layers = [.. RolloutKeys.Outermost(layers)];
+    private readonly string[] _layers = [.. RolloutKeys.Outermost(layers.All)];
     private readonly Channel<EtcdKeyValue> _requests =
         Channel.CreateBounded<EtcdKeyValue>(new BoundedChannelOptions(ChecksMax) { FullMode = BoundedChannelFullMode.DropOldest });
 
@@ -126,7 +127,7 @@ internal sealed class CheckResponder(
         // Not recorded, because no user made this request.
         using Activity unrecorded = new Activity("etcd.configuration.candidate").Start();
         var options = new EtcdRangeOptions { Revision = revision, MinModRevision = revision };
-        EtcdOp<EtcdRangeResult>[] reads = [.. _layers.Select(layer => EtcdOp.Get(RequestsOf(layer), options))];
+        EtcdOp<EtcdRangeResult>[] reads = [.. _layers.Intersect(layers.Current).Select(layer => EtcdOp.Get(RequestsOf(layer), options))];
         EtcdTxnResult result = await client.Kv.CommitAsync(new EtcdTxn().Then([.. reads]), null, cancellation).ConfigureAwait(false);
         IEnumerable<EtcdKeyValue> items = reads.SelectMany(read => result.ResultOf(read).Items);
         return Candidate.Merge([part, .. items.Select(static item => Candidate.Parse(item, RolloutKeys.Check)).OfType<Candidate>()])!;

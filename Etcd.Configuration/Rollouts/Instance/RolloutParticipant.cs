@@ -35,12 +35,12 @@ internal interface ICandidateTarget
 /// candidate runs only while reads confirm it, and never a second time.
 /// </summary>
 internal sealed class RolloutParticipant(
-    IEtcdClient client, IReadOnlyList<string> layers, ICandidateTarget target, StatusReporter reporter, EtcdConfigurationSource source, ILogger log)
+    IEtcdClient client, ReadLayers layers, ICandidateTarget target, StatusReporter reporter, EtcdConfigurationSource source, ILogger log)
 {
     private const int EndedMax = 64;
 
     private readonly TimeProvider _clock = source.TimeProvider;
-    private readonly CandidateFeed _feed = new(client, [.. layers.Where(RolloutKeys.HasMirror)], source.TimeProvider);
+    private readonly CandidateFeed _feed = new(client, layers, source.TimeProvider);
 
     // A restore or a rollback of the store can bring an old candidate back.
     private readonly Queue<(string Id, string Reason)> _ended = new();
@@ -64,7 +64,7 @@ internal sealed class RolloutParticipant(
 
     public async Task RunAsync(CancellationToken cancellation)
     {
-        if (!layers.All(RolloutKeys.HasMirror))
+        if (!layers.All.All(RolloutKeys.HasMirror))
         {
             reporter.Report(_report with { Obstacle = "a prefix or key outside any folder" });
             return;
@@ -201,7 +201,7 @@ internal sealed class RolloutParticipant(
     {
         if (failure.ErrorId != EtcdErrorId.PermissionDenied || _report.Obstacle is not null)
             return;
-        _report = _report with { Obstacle = $"no permission to read '{string.Join("', '", layers.Select(static layer => layer.EndsWith('/') ? RolloutKeys.Mirror(layer) : RolloutKeys.Candidate(layer)))}'; a grant is noticed within 30 s" };
+        _report = _report with { Obstacle = $"no permission to read '{string.Join("', '", layers.Current.Select(static layer => layer.EndsWith('/') ? RolloutKeys.Mirror(layer) : RolloutKeys.Candidate(layer)))}'; a grant is noticed within 30 s" };
         ConfigurationLog.NoRollouts(log, _report.Obstacle);
     }
 }

@@ -31,7 +31,8 @@
 {{- $layer := printf "%s/%s/" ($user.settingsPrefix | default "config/" | trimSuffix "/") . }}
 {{- $read = concat $read (list $layer (include "etcd.settingsArea" (list $layer "rollout"))) }}
 {{- end }}
-{{- $read = append $read "services/" }}
+{{- $own := printf "%s/%s@" ($user.settingsPrefix | default "config/" | trimSuffix "/") $service }}
+{{- $read = concat $read (list $own (include "etcd.settingsArea" (list $own "rollout")) "services/") }}
 {{- $write = concat $write (list (print "config-status/" $service "/") (print "services/" (first $) "/")) }}
 {{- end }}
 {{- range dig "locks" (empty $user.service | ternary list (list "")) $user }}

@@ -22,10 +22,17 @@ internal sealed record ServiceCatalog(IReadOnlyList<SettingsScope> Services, IRe
         if (scopes.Count == 0 || readable.Within(EtcdRange.Prefix(store.Prefix)).Contains(EtcdRange.Prefix(store.Prefix)))
             scopes.Insert(0, new(store.Prefix, [store.Prefix]));
 
-        return new(await ReadServicesAsync(store, cancellationToken), scopes);
+        return new(await ReadServicesAsync(store, readable, cancellationToken), scopes);
     }
 
-    private static async Task<SettingsScope[]> ReadServicesAsync(EtcdSettingsStore store, CancellationToken cancellationToken)
+    // An editor of a service need not have access to its production secrets.
+    private static string[] LayersOf(EtcdInstanceReport report, KeyRanges readable) =>
+    [
+        .. report.Layers.Where((layer, i) =>
+            i == 0 || !Layers.Refines(layer, report.Layers[i - 1]) || readable.Within(EtcdRange.Prefix(layer)).Contains(EtcdRange.Prefix(layer))),
+    ];
+
+    private static async Task<SettingsScope[]> ReadServicesAsync(EtcdSettingsStore store, KeyRanges readable, CancellationToken cancellationToken)
     {
         try
         {
@@ -33,8 +40,8 @@ internal sealed record ServiceCatalog(IReadOnlyList<SettingsScope> Services, IRe
             return
             [
                 .. from report in await store.GetInstancesAsync(cancellationToken)
-                   group report by (report.Service, string.Join('\n', report.Layers)) into reports
-                   select new SettingsScope(reports.Key.Service, reports.First().Layers, reports.Any(static r => r.Reason is not null)),
+                   group report by (report.Service, string.Join('\n', LayersOf(report, readable))) into reports
+                   select new SettingsScope(reports.Key.Service, LayersOf(reports.First(), readable), reports.Any(static r => r.Reason is not null)),
             ];
         }
         catch (EtcdConfigurationException)

@@ -11,6 +11,9 @@ internal sealed class ChangeOutput(bool showsSecrets)
 {
     public static Flag<bool> NewShowSecretsFlag() => Flag.Switch("show-secrets", "do not mask values that look like secrets");
 
+    /// <summary>A masked value as people see it. Only a mask for a whole value has no quotes.</summary>
+    public static string TextOf(string? value) => value is null ? "(none)" : value is EtcdSecrets.Hidden or EtcdSecrets.Sealed ? value : GoText.Quote(value);
+
     public static void Warn(Invocation call, IEnumerable<string> warnings)
     {
         foreach (string warning in warnings)
@@ -88,12 +91,11 @@ internal sealed class ChangeOutput(bool showsSecrets)
 
     private string LineOf(EtcdSettingChange change)
     {
-        return $"{KeyText.Of(change.Key)}: {TextOf(change.OldValue)} -> {TextOf(change.NewValue)}";
-
-        string TextOf(string? value) => value is null ? "(none)" : IsMasked(change) ? "(secret)" : GoText.Quote(value);
+        EtcdSettingChange shown = Shown(change);
+        return $"{KeyText.Of(change.Key)}: {TextOf(shown.OldValue)} -> {TextOf(shown.NewValue)}";
     }
 
-    private bool IsMasked(EtcdSettingChange change) => !showsSecrets && change.IsSecret;
+    private EtcdSettingChange Shown(EtcdSettingChange change) => showsSecrets ? change : change.Mask();
 
     private void WriteEntry(GoJson json, EtcdSettingsHistoryEntry entry)
     {
@@ -109,12 +111,18 @@ internal sealed class ChangeOutput(bool showsSecrets)
 
     private void WriteChange(GoJson json, EtcdSettingChange change)
     {
-        bool isMasked = IsMasked(change);
+        EtcdSettingChange shown = Shown(change);
+        bool isMasked = shown != change;
         json.Text("key", change.Key);
         json.Bool("masked", isMasked);
         if (change.OldValue is not null)
             json.Text("old", isMasked ? "" : change.OldValue, always: true);
         if (change.NewValue is not null)
             json.Text("new", isMasked ? "" : change.NewValue, always: true);
+        // In fields of their own, so that no script takes them for values.
+        if (isMasked && shown.OldValue is not (null or EtcdSecrets.Hidden))
+            json.Text("old_masked", shown.OldValue);
+        if (isMasked && shown.NewValue is not (null or EtcdSecrets.Hidden))
+            json.Text("new_masked", shown.NewValue);
     }
 }

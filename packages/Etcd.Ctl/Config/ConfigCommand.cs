@@ -18,6 +18,7 @@ internal abstract class ConfigCommand(string usage, string summary, int argument
         new ConfigDiffCommand(),
         new ConfigHistoryCommand(),
         new ConfigRevertCommand(),
+        new ConfigPurgeCommand(),
         new ConfigStatusCommand(),
         new ConfigWatchCommand(),
         new ConfigAbortCommand(),

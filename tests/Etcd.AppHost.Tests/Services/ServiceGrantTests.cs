@@ -32,7 +32,8 @@ public sealed class ServiceGrantTests : IDisposable
 
         string[] layers = ["common", name, "Development", "Staging", "Production", "Local", "Laptop", "Testing"];
         Assert.Equivalent(
-            layers.SelectMany(static layer => new[] { $"config/{layer}/", $"config@rollout/{layer}/" }).Append("services/"),
+            layers.SelectMany(static layer => new[] { $"config/{layer}/", $"config@rollout/{layer}/" })
+                .Concat([$"config/{name}@", $"config@rollout/{name}@", "services/"]),
             Granted(EtcdPermissionType.Read), strict: true);
         Assert.Equal(
             [$"config-status/{name}/", "elections/", "locks/", "partitions/", "rwlocks/", "schedules/", "semaphores/", "services/api/"],
@@ -52,8 +53,8 @@ public sealed class ServiceGrantTests : IDisposable
         Assert.Equal(
             [
                 "prices/", "services/",
-                "settings/Cart/", "settings/Development/", "settings/Local/", "settings/Production/", "settings/Staging/", "settings/common/",
-                "settings@rollout/Cart/", "settings@rollout/Development/", "settings@rollout/Local/", "settings@rollout/Production/",
+                "settings/Cart/", "settings/Cart@", "settings/Development/", "settings/Local/", "settings/Production/", "settings/Staging/", "settings/common/",
+                "settings@rollout/Cart/", "settings@rollout/Cart@", "settings@rollout/Development/", "settings@rollout/Local/", "settings@rollout/Production/",
                 "settings@rollout/Staging/", "settings@rollout/common/",
             ],
             Granted(EtcdPermissionType.Read));

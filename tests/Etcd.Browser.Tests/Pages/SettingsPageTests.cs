@@ -29,6 +29,13 @@ public sealed class SettingsPageTests(ShownStore store) : IClassFixture<ShownSto
         await page.Button("Cancel").ClickAsync();
         await Setting(page, "Mail:Salt").GetByText("Reveal").ClickAsync();
         await Expect(Setting(page, "Mail:Salt")).ToContainTextAsync("hunter3");
+        await Expect(Setting(page, "Db")).ToContainTextAsync("Host=b;Password=(secret)");
+
+        await Setting(page, "Db").GetByRole(AriaRole.Link).ClickAsync();
+        await Expect(page.GetByRole(AriaRole.Radiogroup, new() { Name = "Value format" })).ToBeVisibleAsync();
+        await Expect(page.Value).ToHaveCountAsync(0);
+        await page.Button("Reveal").ClickAsync();
+        await Expect(page.Value).ToHaveValueAsync("Host=b;Password=hunter2");
     }
 
     [Theory]

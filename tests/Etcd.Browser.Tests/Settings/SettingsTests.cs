@@ -89,7 +89,7 @@ public sealed class SettingsTests : IAsyncLifetime
 
         SettingsView view = await ReadAsync("c/");
 
-        Assert.Equal((isSecret, isSecret), (view.Settings.Any(Secrets.AreIn), Secrets.AreIn(key, text)));
+        Assert.Equal((isSecret, isSecret), (view.Settings.Any(static s => s.MaskValue() != s.Value), EtcdSecrets.LooksSecret(key, text)));
     }
 
     [Fact]

@@ -37,6 +37,58 @@ public sealed class ConfigCommandTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_diff_shows_whether_the_host_or_the_password_changes()
+    {
+        await RunAsync(0, "put app/ConnectionStrings/Db Host=a;Password=hunter");
+
+        Assert.Contains("\"Host=a;Password=(secret)\" -> \"Host=b;Password=(secret)\"", await RunAsync(0, Import, "ConnectionStrings__Db=Host=b;Password=hunter"));
+        Assert.Contains(
+            "\"new\":\"\",\"old_masked\":\"Host=b;Password=(secret)\",\"new_masked\":\"Host=c;Password=(new secret)\"",
+            await RunAsync(0, $"{Import} -w json", "ConnectionStrings__Db=Host=c;Password=next"));
+    }
+
+    [Theory]
+    [InlineData("simple", "hunter")]
+    [InlineData("table", "hunter")]
+    [InlineData("json", "aHVudGVy")]
+    public async Task The_preview_of_a_rollback_masks_secrets_also_in_the_history(string format, string secret)
+    {
+        await RunAsync(0, Import, "Db__Password=hunter\nT__0__RequestHeader=X-Api-Key\nT__0__Set=hunter");
+
+        Assert.DoesNotContain(secret, await RunAsync(0, $"rollback --all --to 2 --dry-run -w {format}"));
+        Assert.Contains(secret, await RunAsync(0, $"rollback --all --to 2 --dry-run -w {format} --show-secrets"));
+    }
+
+    [Fact]
+    public async Task An_import_warns_only_about_the_secrets_that_it_stores_in_clear()
+    {
+        const string Settings = "Db__Password=hunter\nApiKey=\nConnectionStrings__Db=Host=a\nT__0__RequestHeader=X-Region\nT__0__Set=north";
+
+        string output = await RunAsync(0, Import, Settings);
+
+        Assert.StartsWith("Db:Password looks like a secret", Assert.Single(output.Split("Warning: ").Skip(1)));
+        Assert.DoesNotContain("hunter", output);
+        Assert.DoesNotContain("Warning", await RunAsync(0, Import, Settings));
+    }
+
+    [Fact]
+    public async Task Purge_removes_old_values_and_names_the_remaining_copies()
+    {
+        await RunAsync(0, Import, "Db__Password=next\nLimit=2");
+        await RunAsync(ExitCodes.BadArguments, "config purge app --setting=");
+        Assert.Contains("Nothing was purged", await RunAsync(1, "config purge ap"));
+        Assert.Equal("app/Db/Password\napp/Limit\nold values of 2 settings would be purged\n", await RunAsync(0, "config purge app --dry-run"));
+
+        Assert.Matches(
+            "(?s)1 setting purged.*current value of app/Db/Password.*compaction 5\n.*WAL.*archive.*last known good",
+            await RunAsync(0, "config purge app --setting Db:Password"));
+
+        await RunAsync(0, "compaction 5");
+        await RunAsync(0, Import, "Limit=3");
+        Assert.DoesNotContain("x y", await RunAsync(0, "get --prefix app"));
+    }
+
+    [Fact]
     public async Task A_shorter_list_is_a_difference_even_if_extra_settings_are_ignored()
     {
         await RunAsync(0, "config import app - --format yaml", "Origins: [a, old]");

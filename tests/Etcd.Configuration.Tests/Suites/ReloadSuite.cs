@@ -96,6 +96,9 @@ public abstract class ReloadSuite : ConfigurationSuite
 
         await UntilAsync(() => seen.Count == 2);
         Assert.Equal(["red 4 staged", "red 4 last"], seen);
+
+        await PutTogetherAsync(("orders/Name", "mine"), ("orders@Staging/Name", "mine here"), ("orders@Production/Size", "5"), ("orders/Staging/Color", "pink"));
+        await UntilAsync(() => Read() == "red 4 mine here" && root["Staging:Color"] == "pink");
     }
 
     /// <summary>Etcd before 3.4.25 and 3.5.8 may say that all was told when it has still something to send.</summary>

@@ -1,7 +1,10 @@
 using Etcd.Client;
 using Etcd.Configuration;
 using Etcd.Configuration.Tests.Suites;
+using Etcd.TestKit;
 using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.Hosting.Internal;
+using Microsoft.Extensions.Logging.Testing;
 using static Etcd.Configuration.Tests.Suites.RolloutSuite;
 
 namespace Etcd.VirtualTime.Tests.Rollouts;
@@ -254,6 +257,84 @@ public sealed class PipelineTests : ConfigurationSuite
 
         await Store.PromoteRolloutAsync(all: true, null, Token);
         Assert.Equal(EtcdRolloutPhase.Committed, (await rollout).Phase);
+    }
+
+    [Fact]
+    public async Task A_service_does_without_its_environment_layer_until_it_is_granted()
+    {
+        EtcdClient root = await EnableAuthAsync();
+        var store = new EtcdSettingsStore(root, "config/", Time);
+        await store.ApplyAsync(await ImportOfAsync(store, "orders__Color=red"), "ci", null, Token);
+        var log = new FakeLogCollector();
+        IConfigurationRoot instance = Build(
+            source =>
+            {
+                RejectPink(source.AddLayers("config/", new HostingEnvironment { ApplicationName = "orders", EnvironmentName = "Production" }));
+                source.LoggerFactory = log.Factory;
+            },
+            await AddUserAsync(root, "app", [.. Both("common/"), .. Both("Production/"), .. Both("orders/")], ["config-status/"]));
+        await UntilReadsAsync(layers: 3);
+        Assert.Contains("'config/orders@Production/', because the user 'app'", Assert.Single(log.Warnings), StringComparison.Ordinal);
+        Assert.Equal(EtcdSettingsFailure.Rejected, (await CheckAsync(store, "orders__Color=pink")).Failure);
+        await RollOutAsync(store, "orders__Color=blue common__Size=1", "blue");
+
+        await GrantAsync();
+        await RevokeAsync();
+        await UntilReadsAsync(layers: 3);
+        await GrantAsync();
+        await RollOutAsync(new(root, "config/orders@Production/", Time), "Color=green", "green");
+
+        await RevokeAsync();
+        Assert.False(await ProviderOf(instance).ReloadAsync(Token));
+        Assert.Equal("green", instance["Color"]);
+
+        static string[] Both(string layer) => ["config/" + layer, "config@rollout/" + layer];
+
+        async Task UntilReadsAsync(int layers) => await UntilAsync(async () => await store.GetInstancesAsync(Token) is [var report] && report.Layers.Count == layers);
+
+        async Task RevokeAsync() => await root.Auth.RevokePermissionAsync("app", EtcdRange.Prefix("config/orders@"), null, Token);
+
+        async Task GrantAsync()
+        {
+            foreach (string prefix in Both("orders@"))
+                await root.Auth.GrantPermissionAsync("app", EtcdPermissionType.Read, EtcdRange.Prefix(prefix), null, Token);
+            await UntilReadsAsync(layers: 4);
+        }
+
+        async Task RollOutAsync(EtcdSettingsStore folder, string text, string color)
+        {
+            Task<EtcdRolloutProgress> rollout = folder.RollOutAsync(await ImportOfAsync(folder, text), "ann", null, Endless, Token);
+            await UntilAsync(async () => instance["Color"] == color && await folder.PromoteRolloutAsync(all: true, null, Token));
+            long revision = (await rollout).Revision;
+            await UntilAsync(() => ProviderOf(instance).Status is { RolloutId: null } status && status.Revision >= revision && instance["Color"] == color);
+        }
+    }
+
+    [Fact]
+    public async Task A_purge_refuses_a_running_rollout_and_covers_an_aborted_one()
+    {
+        await PutAsync("Password", "current");
+        IConfigurationRoot instance = Follow(RejectPink);
+        await UntilAsync(async () => (await Store.GetInstancesAsync(Token)).Count == 1);
+        Task<EtcdRolloutProgress> rollout = Store.RollOutAsync(await ImportOfAsync(Store, "Password=hunter"), "ann", null, Endless, Token);
+        await UntilAsync(() => instance["Password"] == "hunter");
+        Assert.Equal(EtcdSettingsFailure.Busy, (await Assert.ThrowsAsync<EtcdConfigurationException>(() => Store.PurgeAsync(null, false, Token))).Failure);
+        await Store.ApplyAsync(await ImportOfAsync(Store, "Password=current"), "bob", null, Token);
+
+        await Store.PurgeAsync(null, false, Token);
+
+        Assert.Equal(EtcdRolloutPhase.Aborted, (await rollout).Phase);
+        Assert.DoesNotContain(
+            (await Client.Kv.GetRangeAsync(EtcdRange.All, null, Token)).Items, static item => item.Value.Span.IndexOf("hunter"u8) >= 0);
+    }
+
+    [Fact]
+    public async Task A_purge_names_the_history_that_it_cannot_reach()
+    {
+        EtcdClient editor = NewClient(await AddUserAsync(await EnableAuthAsync(), "ci", [], ["config/orders/", "config@history/orders/"]));
+        await editor.Kv.PutAsync("config/orders/Password", "hunter", null, Token);
+
+        Assert.Equal(["config@history/@"], (await new EtcdSettingsStore(editor, "config/orders/", Time).PurgeAsync(null, false, Token)).DeniedPrefixes);
     }
 
     private static async Task<EtcdRolloutProgress> CheckAsync(EtcdSettingsStore store, string text, int seconds = 30) =>

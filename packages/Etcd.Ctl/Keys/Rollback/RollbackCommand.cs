@@ -4,6 +4,7 @@ using Etcd.CommandLine.Commands;
 using Etcd.CommandLine.Output;
 using Etcd.CommandLine.Parsing;
 using Etcd.Ctl.Cluster.Restores;
+using Etcd.Ctl.Config;
 using Etcd.Ctl.Connection;
 using Etcd.Ctl.Work;
 using Etcd.Protocol.Errors;
@@ -21,6 +22,7 @@ internal sealed class RollbackCommand : ClientCommand
     private readonly Flag<bool> _fromKey = Flag.Switch("from-key", "roll back <key> and all keys after it");
     private readonly Flag<bool> _all = Flag.Switch("all", "roll back all keys");
     private readonly Flag<bool> _dryRun = Flag.Switch("dry-run", "only show what would change");
+    private readonly Flag<bool> _showSecrets = ChangeOutput.NewShowSecretsFlag();
     private readonly Flag<bool> _withoutLease = Flag.Switch("restore-without-lease", "also restore keys whose lease no longer exists, without a lease");
     private readonly Flag<bool> _exact = ExactMode.NewFlag();
     private readonly Flag<IReadOnlyList<string>> _exclude = Flag.Texts("exclude", "skip the keys that begin with this prefix (repeatable)");
@@ -33,6 +35,7 @@ internal sealed class RollbackCommand : ClientCommand
         Add(_fromKey);
         Add(_all);
         Add(_dryRun);
+        Add(_showSecrets);
         Add(_withoutLease);
         Add(_exact);
         Add(_exclude);
@@ -152,7 +155,7 @@ internal sealed class RollbackCommand : ClientCommand
             server.Client.PlanRollbackAsync(range, EtcdPointInTime.AtRevision(revision), await OptionsOfAsync(server.Client, call, range, cancellation), cancellation);
         if (server.Style.Format != "simple")
         {
-            server.Answer(RollbackOutput.Answer(revision, await plan.ToListAsync(cancellation)));
+            server.Answer(RollbackOutput.Answer(revision, await plan.ToListAsync(cancellation), call.Get(_showSecrets)));
             return;
         }
 
@@ -162,7 +165,7 @@ internal sealed class RollbackCommand : ClientCommand
         {
             isSame = false;
             count += change.Action is EtcdRollbackAction.Restore or EtcdRollbackAction.Delete ? 1 : 0;
-            call.Terminal.Output.WriteLine(RollbackOutput.LineOf(change));
+            call.Terminal.Output.WriteLine(RollbackOutput.LineOf(change, call.Get(_showSecrets)));
         }
 
         call.Terminal.Output.WriteLine($"{count} {(count == 1 ? "key" : "keys")} would change, to the state at revision {revision}");

@@ -1,5 +1,7 @@
 using Etcd.Client;
 using Etcd.CommandLine.Output;
+using Etcd.Configuration;
+using Etcd.Ctl.Config;
 
 namespace Etcd.Ctl.Keys.Rollback;
 
@@ -47,24 +49,24 @@ internal static class RollbackOutput
     };
 
     /// <summary>What a rollback would do, in the formats that need all of it at once.</summary>
-    public static Answer Answer(long revision, IReadOnlyCollection<EtcdRollbackChange> changes) => new()
+    public static Answer Answer(long revision, IReadOnlyCollection<EtcdRollbackChange> changes, bool showsSecrets) => new()
     {
         Json = json => json.Object(null, () =>
         {
             json.Number("revision", revision);
-            json.List("changes", changes, WriteChange, always: true);
+            json.List("changes", changes, (item, change) => WriteChange(item, change, showsSecrets), always: true);
         }),
         Table = () => new TextTable(
             ["action", "key", "now", "then"],
-            changes.Select(change => (string[])[NameOf(change.Action), KeyText.Of(change.Key), ValueText(change.Now), ValueText(change.Then)])),
+            changes.Select(change => (string[])[NameOf(change.Action), KeyText.Of(change.Key), .. ValueTexts(change, showsSecrets)])),
     };
 
     /// <summary>One key that would change, as a line.</summary>
-    public static string LineOf(EtcdRollbackChange change) => change.Action switch
+    public static string LineOf(EtcdRollbackChange change, bool showsSecrets) => change.Action switch
     {
         EtcdRollbackAction.LeaveOut => $"{KeyText.Of(change.Key)}: {LeftOut}",
         EtcdRollbackAction.KeepLeased => $"{KeyText.Of(change.Key)}: {Leased}",
-        _ => $"{KeyText.Of(change.Key)}: {ValueText(change.Now)} -> {ValueText(change.Then)}",
+        _ => $"{KeyText.Of(change.Key)}: {string.Join(" -> ", ValueTexts(change, showsSecrets))}",
     };
 
     private static void WriteKeys(ByteOutput output, IEnumerable<EtcdKey> keys, string cause)
@@ -73,18 +75,20 @@ internal static class RollbackOutput
             output.WriteLine($"{KeyText.Of(key)}: {cause}");
     }
 
-    private static void WriteChange(GoJson json, EtcdRollbackChange change)
+    private static void WriteChange(GoJson json, EtcdRollbackChange change, bool showsSecrets)
     {
+        bool isMasked = !showsSecrets && EtcdSettingChange.Between(change.Now, change.Then).IsSecret;
         json.Text("action", NameOf(change.Action));
         json.Bytes("key", change.Key.Span);
-        json.Object("now", change.Now, WriteState);
-        json.Object("then", change.Then, WriteState);
+        json.Bool("masked", isMasked);
+        json.Object("now", change.Now, (state, pair) => WriteState(state, pair, isMasked));
+        json.Object("then", change.Then, (state, pair) => WriteState(state, pair, isMasked));
     }
 
-    private static void WriteState(GoJson json, EtcdKeyValue pair)
+    private static void WriteState(GoJson json, EtcdKeyValue pair, bool isMasked)
     {
         json.Number("mod_revision", pair.ModRevision);
-        json.Bytes("value", pair.Value.Span);
+        json.Bytes("value", isMasked ? [] : pair.Value.Span);
         json.Number("lease", pair.Lease.Value);
     }
 
@@ -96,6 +100,11 @@ internal static class RollbackOutput
         EtcdRollbackAction.KeepLeased => "keep leased",
         _ => "keep",
     };
+
+    private static string[] ValueTexts(EtcdRollbackChange change, bool showsSecrets) =>
+        !showsSecrets && EtcdSettingChange.Between(change.Now, change.Then) is var stored && stored.Mask() is var masked && masked != stored
+            ? [ChangeOutput.TextOf(masked.OldValue), ChangeOutput.TextOf(masked.NewValue)]
+            : [ValueText(change.Now), ValueText(change.Then)];
 
     private static string ValueText(EtcdKeyValue? pair) => pair is null ? "(none)"
         : pair.Value.Length <= ShownBytesMax ? GoText.Quote(pair.Value.Span)

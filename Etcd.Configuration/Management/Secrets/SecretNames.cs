@@ -18,9 +18,12 @@ internal static partial class SecretNames
 
     [GeneratedRegex(
         $@"{Strong}|(keys?|tokens?|salt|pepper|dsn|signature)\b|(api|access|account|private|signing|encryption|license)key"
-            + @"|\b(pass|pin|sig|sas|pat|psk|hmac|mnemonic|conn ?str(ing)?|(otp|totp) seed)\b",
+            + @"|\b(pass|pin|sig|sas|pat|psk|hmac|mnemonic|conn ?str(ing)?|(otp|totp) seed|pw|pswd|creds)\b",
         Words)]
     private static partial Regex Secret { get; }
+
+    [GeneratedRegex(@"\b(auth|auth header|authentication header|cookie|jwt|bearer|pfx|(access|auth|recovery|activation) codes?|seed phrase)$", Words)]
+    private static partial Regex SecretLeaf { get; }
 
     [GeneratedRegex($@"{Strong}|(keys?|tokens?)$", Words)]
     private static partial Regex SecretSection { get; }
@@ -60,11 +63,19 @@ internal static partial class SecretNames
     [GeneratedRegex($"({Strong})$", Words)]
     private static partial Regex StrongEnd { get; }
 
+    [GeneratedRegex("conn(ection)?[_-]?str(ings?)?|dsn", Words | RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
+    private static partial Regex Connection { get; }
+
+    /// <summary>Whether a name says more than that it is a connection string: a password may look like one.</summary>
+    public static bool MatchesBeyondConnection(string name, string value) =>
+        Connection.IsMatch(name) ? StrongWord.IsMatch(WordsOf(Connection.Replace(name, " "))) : Matches(name, value);
+
     /// <param name="name">A name or a key.</param>
     /// <param name="value">Its value; null if it is unknown.</param>
-    public static bool Matches(string name, string? value)
+    /// <param name="isInText">Whether the name was found within a value, where <c>auth:</c> may be a section or a host.</param>
+    public static bool Matches(string name, string? value, bool isInText = false)
     {
-        if (value is not null && IsSwitch(name, value))
+        if (value is not null && (IsSwitch(name, value) || IsLogLevel(name, value)))
             return false;
 
         bool isOpaque = value is not null && Opaque.IsMatch(value);
@@ -80,11 +91,16 @@ internal static partial class SecretNames
             // The URL of an identity provider has a tenant's GUID.
             && !(isOpaque && (!value!.Contains("://", StringComparison.Ordinal) || StrongWord.IsMatch(leaf)));
         bool isQuantity = Quantity.IsMatch(leaf) && !StrongEnd.IsMatch(leaf) && (value is null ? leaf != "tokens" : Amount.IsMatch(value));
-        return !isDescription && !isQuantity && (Secret.IsMatch(leaf) || sections.Any(SecretSection.IsMatch));
+        bool isSecretLeaf = !isInText && SecretLeaf.IsMatch(leaf) && value?.Contains("://", StringComparison.Ordinal) != true;
+        return !isDescription && !isQuantity && (isSecretLeaf || Secret.IsMatch(leaf) || sections.Any(SecretSection.IsMatch));
     }
 
     private static bool IsSwitch(string name, string value) => bool.TryParse(value, out _)
         || (FlagValues.ParseSwitch(value) is not null && FlagPart.Of("", name.Replace('/', ':')) is { Path: [] or ["ENABLED"] });
+
+    // Categories have names such as Microsoft.AspNetCore.Authorization.
+    private static bool IsLogLevel(string name, string value) => name.Contains("Level", StringComparison.OrdinalIgnoreCase)
+        && value.ToUpperInvariant() is "TRACE" or "VERBOSE" or "DEBUG" or "INFORMATION" or "WARNING" or "ERROR" or "CRITICAL" or "FATAL" or "NONE";
 
     private static string WordsOf(string part) =>
         string.Join(' ', WordBreak.Split(part).Where(word => word.Length > 0)).ToLowerInvariant();

@@ -1,0 +1,20 @@
+namespace Etcd.Configuration;
+
+/// <summary>What <see cref="EtcdSettingsStore.PurgeAsync"/> has removed, and what it could not.</summary>
+public sealed class EtcdPurgeResult
+{
+    internal EtcdPurgeResult(long revision, IReadOnlyList<string> keys, IReadOnlyList<string> keysInClear, IReadOnlyList<string> deniedPrefixes) =>
+        (Revision, Keys, KeysInClear, DeniedPrefixes) = (revision, keys, keysInClear, deniedPrefixes);
+
+    /// <summary>The revision to compact to. Earlier ones still have the values.</summary>
+    public long Revision { get; }
+
+    /// <summary>The keys whose old values were removed.</summary>
+    public IReadOnlyList<string> Keys { get; }
+
+    /// <summary>The selected keys whose current value looks like a secret, and is not sealed.</summary>
+    public IReadOnlyList<string> KeysInClear { get; }
+
+    /// <summary>The histories of enclosing folders that the user may not read or write. Unless this is empty, the purge may be incomplete.</summary>
+    public IReadOnlyList<string> DeniedPrefixes { get; }
+}

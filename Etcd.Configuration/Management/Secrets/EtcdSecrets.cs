@@ -1,0 +1,77 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Text;
+using Etcd.Configuration.Management;
+
+namespace Etcd.Configuration;
+
+/// <summary>A heuristic that keeps secrets off screens and out of CI logs. It is not access control.</summary>
+public static class EtcdSecrets
+{
+    /// <summary>What stands for a secret.</summary>
+    public const string Hidden = "(secret)";
+
+    /// <summary>What stands for a sealed value.</summary>
+    public const string Sealed = "(sealed)";
+
+    /// <summary>Whether a setting looks like a password, key or token, or like a connection string or document that contains one.</summary>
+    /// <param name="name">The setting's name or key.</param>
+    /// <param name="value">Its value; null to judge by the name alone.</param>
+    public static bool LooksSecret(string name, string? value)
+    {
+        ArgumentNullException.ThrowIfNull(name);
+        return value is null ? SecretNames.Matches(name, null) : Mask(name, value, isLabeledSecret: null) != value;
+    }
+
+    /// <summary>The value without its secrets. Every preview, diff and page gets its text from here.</summary>
+    /// <param name="name">The setting's name or key.</param>
+    /// <param name="value">Its value.</param>
+    /// <param name="isLabeledSecret">The verdict of <see cref="SecretLabels.Judge"/>; null if its siblings are unknown.</param>
+    [return: NotNullIfNotNull(nameof(value))]
+    internal static string? Mask(string name, string? value, bool? isLabeledSecret)
+    {
+        if (value is null or SettingText.PurgedOld or SettingText.PurgedNew)
+            return value;
+
+        // The history's copy of a setting is as secret as the setting.
+        name = name.EndsWith(HistoryKeys.ValueSuffix, StringComparison.Ordinal) ? name[..^HistoryKeys.ValueSuffix.Length] : name;
+        string masked = MaskText(name, value, isLabeledSecret);
+        return masked == value && IsInDocument(name, value) ? Hidden : masked;
+    }
+
+    /// <summary>Whether to warn about storing a value. Masking also hides what it merely cannot judge.</summary>
+    internal static bool IsInClear(EtcdSettingChange change) => !string.IsNullOrWhiteSpace(change.NewValue)
+        && SecretValues.WithoutSealed(change.NewValue) is var clear && Mask(change.Key, clear, change.IsLabeledSecret ?? false) != clear;
+
+    private static string MaskText(string name, string value, bool? isLabeledSecret)
+    {
+        if (EtcdSealingKey.IsSealed(value))
+            return Sealed;
+        if ((isLabeledSecret ?? SecretLabels.MayBeSecret(name, value)) && !bool.TryParse(value, out _))
+            return Hidden;
+        if (ConnectionStrings.Mask(value, Hidden) is { } parsed && !SecretNames.MatchesBeyondConnection(name, value))
+            return parsed;
+        return SecretNames.Matches(name, value) || SecretValues.AreIn(value) ? Hidden : value;
+    }
+
+    // A document must not show a setting that is masked on its own.
+    private static bool IsInDocument(string key, string text)
+    {
+        // Feature flags, for example, hold JSON without an extension. The log level of System.Text.Json is no document.
+        EtcdSettingsFormat? format = EtcdSettingsFile.FormatOf(key);
+        if (format is null ? !text.AsSpan().TrimStart().StartsWith('{') : text.All(char.IsLetterOrDigit))
+            return false;
+
+        string section = format is null ? key : Path.ChangeExtension(key, null);
+        try
+        {
+            IReadOnlyDictionary<string, string?> settings = EtcdSettingsFile.Parse(Encoding.UTF8.GetBytes(text), format ?? EtcdSettingsFormat.Json);
+            return settings.Any(setting => setting.Value is { } value
+                && MaskText($"{section}:{setting.Key}", value, SecretLabels.Judge(setting.Key, label => [settings.GetValueOrDefault(label)])) != value);
+        }
+        catch (EtcdConfigurationException)
+        {
+            // A malformed document may contain anything. Other text that starts with a brace is usually a template.
+            return format is not null;
+        }
+    }
+}

@@ -1,0 +1,56 @@
+using System.Text.RegularExpressions;
+
+namespace Etcd.Configuration.Management;
+
+/// <summary>Recognizes secrets by their form, whatever the setting's name.</summary>
+internal static partial class SecretValues
+{
+    private const RegexOptions AnyCase = RegexOptions.IgnoreCase | RegexOptions.CultureInvariant | RegexOptions.ExplicitCapture;
+
+    // Credentials in a URL, also with an unescaped slash; in the DSNs of Go's MySQL driver and of Oracle; for curl; in a header.
+    [GeneratedRegex(
+        @"://[^/\s:@]*:[^/\s@]+@|://[^/\s:@]*:(?![0-9]+[/;,""])[^\s@]{1,256}@|://[^/\s@;,""]+@|(?<!https?)://[^\s@;,""]{1,256}@"
+            + @"|@(tcp|unix)\(|jdbc:oracle:\w+:[^@\s]|^\w+/[^\s@/]+@(//|[\w.-]+:[0-9]+[/:])|\s(-u|--user)\s*[^\s:]+:\S"
+            + @"|^Bearer\s|^Basic\s[\w+/]{12,}=*$|^(Token|ApiKey|SSWS|Splunk)\s[\w+/.-]{16,}=*$",
+        AnyCase)]
+    private static partial Regex Credential { get; }
+
+    // A PEM key; PEM or DER in base64; a password hash; a JWT; well-known token prefixes.
+    [GeneratedRegex(
+        @"PRIVATE KEY( BLOCK)?-----|^(LS0tLS1CRUdJT|MII[\w+/]{60})|\$(2[aby]|argon2\w*|apr1)\$"
+            + @"|\b(eyJ[\w-]{10}|A[KS]IA[A-Z0-9]{16}|AIza[\w-]{30}|gh[pousr]_\w{20}|github_pat_|glpat-|xox[abp]-|xapp-|whsec_|[sr]k[_-][\w-]{16}"
+            + @"|(SG\.|hv[sb]\.|npm_|hf_|pypi-|shpat_|dop_v1_|dckr_pat_|glsa_|GOCSPX-|AGE-SECRET-KEY-)[\w-]{20})",
+        RegexOptions.ExplicitCapture)]
+    private static partial Regex Token { get; }
+
+    // In a connection string, query, document, XML element or command line. The lookahead leaves the value to be searched further.
+    [GeneratedRegex(
+        """((?<![\w.-])(?<name>(?>[\w.-]+))\\?["']?\s*[=:]|<(?<name>(?>[\w.:-]+))[^<>]{0,256}>|(?<!\S)--?(?<name>(?>[\w.-]+))\s)"""
+            + """(?=\s*["']?(?<value>[^"';&,}<\r\n]{0,64}))""",
+        AnyCase)]
+    private static partial Regex Assignment { get; }
+
+    [GeneratedRegex("""https?://(?<host>[^/?\s"']*)(?<rest>[^\s"']*)""", AnyCase)]
+    private static partial Regex Url { get; }
+
+    // A parameter that authorizes the call, a webhook's id, or a long run of letters and digits. A GUID's runs are shorter.
+    [GeneratedRegex(
+        @"[?&](code|auth|jwt)=|hooks?\w*/[^/]|/bot[0-9]+:|(?<![a-z0-9])(?=[a-z]*[0-9])(?=[0-9]*[a-z])[a-z0-9]{16}", AnyCase)]
+    private static partial Regex TokenInUrl { get; }
+
+    [GeneratedRegex(@"sealed:jwe:[\w.-]+")]
+    private static partial Regex SealedValue { get; }
+
+    /// <summary>The text with a boolean, which is never a secret, for each sealed value.</summary>
+    public static string WithoutSealed(string text) => SealedValue.Replace(text, "true");
+
+    public static bool AreIn(string value) => Credential.IsMatch(value) || Token.IsMatch(value)
+        || Url.Matches(value).Any(url => IsSecretUrl(url.Groups["host"].Value, url.Groups["rest"].Value))
+        || AreIn([.. Assignment.Matches(value).Select(pair => (pair.Groups["name"].Value, pair.Groups["value"].Value)).Distinct()]);
+
+    private static bool AreIn((string Name, string Value)[] pairs) =>
+        pairs.Any(pair => SecretNames.Matches(pair.Name, pair.Value, isInText: true)) || SecretLabels.AreIn(pairs);
+
+    private static bool IsSecretUrl(string host, string rest) =>
+        TokenInUrl.IsMatch(rest) || (rest.Length > 1 && host.Contains("hook", StringComparison.OrdinalIgnoreCase));
+}
