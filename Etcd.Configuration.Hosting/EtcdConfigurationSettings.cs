@@ -50,6 +50,16 @@ public sealed class EtcdConfigurationSettings
     /// </summary>
     public string? LastKnownGoodFile { get; set; }
 
+    /// <summary>
+    /// A PEM file with the private RSA keys that open sealed values; null (the default) for none. While changes are followed, it is read again every
+    /// two seconds.
+    /// </summary>
+    public string? PrivateKeyFile { get; set; }
+
+    /// <summary>Private keys for sealed values from a variable: PEM, or the base64 of it; null (the default) for none.</summary>
+    [PasswordPropertyText(true)]
+    public string? PrivateKey { get; set; }
+
     /// <summary>Whether to ignore changes while the application runs. False by default.</summary>
     public bool DisableReload { get; set; }
 
@@ -72,6 +82,8 @@ public sealed class EtcdConfigurationSettings
         source.ReloadOnChange = !DisableReload;
         source.LoadTimeout = LoadTimeout ?? source.LoadTimeout;
         source.LastKnownGoodFile = LastKnownGoodFile;
+        source.PrivateKeyFile = PrivateKeyFile;
+        source.PrivateKey = PrivateKey;
         source.ReportAs = ReportStatus ? ServiceName ?? environment.ApplicationName : null;
         foreach (string prefix in Prefixes.Count != 0 ? Prefixes : [DefaultPrefix])
             _ = UseLayers ? source.AddLayers(prefix, environment, Format, ServiceName) : source.AddPrefix(prefix, Format);

@@ -5,6 +5,7 @@ using Etcd.Configuration.Mapping;
 using Etcd.Configuration.Reloading;
 using Etcd.Configuration.Reporting;
 using Etcd.Configuration.Rollouts.Instance;
+using Etcd.Configuration.Sealing;
 using Etcd.Configuration.Validation;
 using Etcd.Protocol.Testing;
 using Microsoft.Extensions.Configuration;
@@ -57,11 +58,14 @@ public sealed class EtcdConfigurationProvider : ConfigurationProvider, IDisposab
         _loops.Add(new Follower(_context, _machine, _loader).RunAsync);
         if (factory.Parsers.Any)
             _loops.Add(refresher.RunAsync);
+        if (_context.Keys.CanChange)
+            _loops.Add(stopping => _context.Keys.FollowAsync(() => _reporter?.Reconsider(), stopping));
         if (_reporter is not null)
         {
             _reads = new ReadTracker(_context.CallOuts, _reporter.Reconsider);
             var effects = new EffectReporter(_machine, _reads, _others, _context.Log);
             _reporter.DescribeEffects = effects.DescribeStored;
+            _reporter.DescribeSealing = () => new(_context.Keys.Ids, [.. _machine.State.Opened.Select(static v => v.KeyId).Distinct()], SealingReport.MappingOf(source));
             if (source.ReloadOnChange)
                 JoinRollouts(new CandidateTarget(_context, _machine, factory, _loader, effects), _reporter);
         }

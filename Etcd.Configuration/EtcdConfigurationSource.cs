@@ -1,6 +1,7 @@
 using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
+using System.Security.Cryptography;
 using Etcd.Client;
 using Etcd.Configuration.Mapping;
 using Etcd.Configuration.Reading;
@@ -131,6 +132,22 @@ public sealed class EtcdConfigurationSource : IConfigurationSource
 
     /// <summary>The name of this instance in its reports; null (the default) for the machine name and process id.</summary>
     public string? InstanceName { get; set; }
+
+    /// <summary>
+    /// A PEM file with the private RSA keys that open sealed values; null (the default) for none. While changes are followed, it is read again every
+    /// two seconds.
+    /// </summary>
+    public string? PrivateKeyFile { get; set; }
+
+    /// <summary>Private keys for sealed values from a variable: PEM, or the base64 of it; null (the default) for none.</summary>
+    [PasswordPropertyText(true)]
+    public string? PrivateKey { get; set; }
+
+    /// <summary>
+    /// Returns further private keys for sealed values, such as a vault's. It is called as often as <see cref="PrivateKeyFile"/> is read, so return the
+    /// same objects until the keys change. They must export their public part and decrypt within <see cref="LoadTimeout"/>, and are never disposed of.
+    /// </summary>
+    public Func<IEnumerable<RSA>>? PrivateKeyProvider { get; set; }
 
     /// <summary>Whether a host is certain to connect its options to the provider.</summary>
     internal bool HasHost { get; set; }

@@ -15,6 +15,9 @@ public sealed record EtcdEffectiveSetting(string Name, string? Value, string Lay
     /// <summary>Why the key cannot be parsed; null if it can. Providers reject such a revision; for a feature flag, only with validation.</summary>
     public string? Problem { get; init; }
 
+    /// <summary>For a sealed value, its name within each layer that contains its key; otherwise null.</summary>
+    internal string[]? SealedNames { get; init; }
+
     /// <summary>Returns the name and the layer. The value is omitted because it may be a secret.</summary>
     public override string ToString() => $"{Name} from '{Layer}'";
 }

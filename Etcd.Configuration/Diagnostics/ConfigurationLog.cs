@@ -121,4 +121,7 @@ internal static partial class ConfigurationLog
 
     [LoggerMessage(70, LogLevel.Warning, "{Options} has an asynchronous validator. With ValidateEtcdConfiguration, only its Validate runs, never ValidateAsync.")]
     public static partial void AsyncValidator(ILogger log, string options);
+
+    [LoggerMessage(80, LogLevel.Warning, "The private keys for sealed values stay as they were, but a restart may fail: {Reason}")]
+    public static partial void KeysNotRead(ILogger log, string reason);
 }

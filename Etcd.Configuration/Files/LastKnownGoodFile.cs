@@ -2,6 +2,7 @@ using System.Text.Json;
 using Etcd.Client;
 using Etcd.Configuration.Diagnostics;
 using Etcd.Configuration.Mapping;
+using Etcd.Configuration.Sealing;
 using Etcd.Server.Io.Os;
 using Microsoft.Extensions.Logging;
 
@@ -30,12 +31,17 @@ internal sealed class LastKnownGoodFile(string path, string selection, bool save
     public SettingsSnapshot? Saved => _saved;
 
     /// <summary>A value that is encrypted anew gives the same settings, but the old one may no longer be readable.</summary>
-    public bool Holds(SettingsSnapshot settings) => _saved is not null && settings.Values == _saved.Values && (!savesKeys || KeysOf(settings).SequenceEqual(KeysOf(_saved)));
+    public bool Holds(SettingsSnapshot settings) => _saved is not null && settings.Values == _saved.Values && (!savesKeys || KeysOf(settings).SequenceEqual(KeysOf(_saved)))
+        && settings.Opened.Select(static value => value.Text).SequenceEqual(_saved.Opened.Select(static value => value.Text));
 
     public void Save(SettingsSnapshot settings)
     {
         (_original, _saved) = (ReadOriginal(), settings);
-        Write(savesKeys ? new SavedSettings(settings.View!.Revision, null, [.. KeysOf(settings)]) : new SavedSettings(settings.Revision, settings.Values, null));
+        var values = new Dictionary<string, string?>(settings.Values, StringComparer.OrdinalIgnoreCase);
+        foreach (OpenedValue value in settings.Opened)
+            values[value.Setting] = value.Text;
+        SavedSettings content = savesKeys ? new(settings.View!.Revision, null, [.. KeysOf(settings)]) : new(settings.Revision, values, null);
+        Write(content with { HasSealed = settings.Opened.Count > 0 });
     }
 
     /// <summary>Reads what the file held before this provider saved anything.</summary>

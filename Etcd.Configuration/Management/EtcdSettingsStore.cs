@@ -110,13 +110,13 @@ public sealed partial class EtcdSettingsStore
     /// <returns>The changes, their revision and the plan's warnings. If nothing had to change, the revision is the current one.</returns>
     /// <exception cref="ArgumentException">The plan is for another prefix, or the author is null or empty.</exception>
     /// <exception cref="EtcdSettingsConflictException">The plan is out of date.</exception>
-    /// <exception cref="EtcdConfigurationException">The change is too large for one transaction, or a permission is missing.</exception>
+    /// <exception cref="EtcdConfigurationException">The change is too large for one transaction, a permission is missing, or a sealed value would not open.</exception>
     public Task<EtcdSettingsResult> ApplyAsync(
         EtcdSettingsPlan plan, string author, string? comment = null, CancellationToken cancellationToken = default)
     {
         RequireOwn(plan);
         ArgumentException.ThrowIfNullOrEmpty(author);
-        return new ImmediateChange(_client, _writer, plan, author, comment).ApplyAsync(cancellationToken);
+        return ApplyIfOpenableAsync(plan, author, comment, cancellationToken);
     }
 
     /// <summary>

@@ -57,6 +57,9 @@ internal sealed class SelectedKeys
         return SettingName.Join(_selection.Section ?? "", KeyPath.ToName(relative, _delimiter));
     }
 
+    /// <summary>As <see cref="NameOf"/>, but without the application's section, which someone who seals a value cannot see.</summary>
+    public string NameInLayer(string key) => new SelectedKeys(_selection with { Section = null }, _delimiter).NameOf(key);
+
     /// <summary>Whether this range contains the other.</summary>
     public bool Covers(SelectedKeys other) =>
         Range == other.Range || (!_selection.IsSingle && other._prefix.StartsWith(_prefix, StringComparison.Ordinal));

@@ -4,6 +4,7 @@ using Etcd.Client;
 using Etcd.Configuration.Diagnostics;
 using Etcd.Configuration.Flags;
 using Etcd.Configuration.Reading;
+using Etcd.Configuration.Sealing;
 using Etcd.Configuration.Values;
 using Microsoft.Extensions.Logging;
 
@@ -114,8 +115,14 @@ internal sealed class SettingsBuilder(IReadOnlyList<SelectedKeys> selections, Fu
                 string? name = SettingName.Join(above, below);
                 if (mapName is not null)
                     name = checkTurns is null ? mapName(name) : checkTurns.RunForCheck(mapName, name);
-                if (!string.IsNullOrEmpty(name))
-                    settings.AddRange(ReadFlag(new(name, value, selection.Layer, item)));
+                if (string.IsNullOrEmpty(name))
+                    continue;
+                foreach (EtcdEffectiveSetting setting in ReadFlag(new(name, value, selection.Layer, item)))
+                {
+                    settings.Add(SealedValue.MustOpen(setting.Name, setting.Value)
+                        ? setting with { SealedNames = NamesInLayers(key, below, setting.Name[name.Length..]) }
+                        : setting);
+                }
             }
 
             return settings;
@@ -125,6 +132,9 @@ internal sealed class SettingsBuilder(IReadOnlyList<SelectedKeys> selections, Fu
             throw EtcdConfigurationException.Unreadable(item, e.Message);
         }
     }
+
+    private string[] NamesInLayers(string key, string inDocument, string inFlag) =>
+        [.. selections.Where(s => s.Range.Contains(key)).Select(s => SettingName.Join(s.NameInLayer(key), inDocument) + inFlag)];
 
     // An application may keep other settings in a flag section, so only validation rejects them.
     private EtcdEffectiveSetting[] ReadFlag(EtcdEffectiveSetting setting)

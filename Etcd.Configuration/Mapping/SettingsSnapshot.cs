@@ -1,3 +1,5 @@
+using Etcd.Configuration.Sealing;
+
 namespace Etcd.Configuration.Mapping;
 
 /// <summary>The settings of one revision.</summary>
@@ -17,6 +19,9 @@ internal sealed record SettingsSnapshot(EtcdConfigurationOrigin Origin, long Rev
 
     /// <summary>The settings that are named like feature flags, but are not valid ones.</summary>
     public IReadOnlyList<(string Name, string Rule)> InvalidFlags { get; init; } = [];
+
+    /// <summary>The settings that are stored sealed.</summary>
+    public IReadOnlyList<OpenedValue> Opened { get; init; } = [];
 
     /// <summary>What etcd holds for them; null for settings that were saved as such.</summary>
     public Reading.StoreView? View { get; init; }

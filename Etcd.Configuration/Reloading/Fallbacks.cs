@@ -3,6 +3,7 @@ using Etcd.Configuration.Diagnostics;
 using Etcd.Configuration.Files;
 using Etcd.Configuration.Mapping;
 using Etcd.Configuration.Reading;
+using Etcd.Configuration.Sealing;
 using Etcd.Configuration.Validation;
 
 namespace Etcd.Configuration.Reloading;
@@ -90,12 +91,13 @@ internal sealed class Fallbacks(ProviderContext context, StateMachine machine, S
 
     public SettingsSnapshot? ReadOriginal() => LoadAsync(File!.ReadOriginal(), context.Stopping).GetAwaiter().GetResult();
 
-    /// <summary>Builds the settings of the last known good file; null if there is none, or a parser fails.</summary>
+    /// <summary>Builds the settings of the last known good file; null if there is none, or a parser or a private key fails.</summary>
     private async Task<SettingsSnapshot?> LoadAsync(SavedSettings? saved, CancellationToken cancellation)
     {
         try
         {
-            return saved is not { Keys: not null } ? saved?.ToSnapshot()
+            return saved is null ? null
+                : saved.Keys is null ? await OpenedValue.OpenAllAsync(saved.ToSnapshot(), saved.FindSealed(), State.Opened, context.Keys, cancellation).ConfigureAwait(false)
                 : await factory.BuildAsync(saved.ToView(), cancellation).ConfigureAwait(false) with { Origin = EtcdConfigurationOrigin.LastKnownGoodFile };
         }
         catch (EtcdConfigurationException e)

@@ -198,6 +198,9 @@ internal sealed class Loader(
     // A reload also refreshes parsed values, because a secret may have been rotated.
     private async Task ReadAsync(Activity? activity, CancellationToken cancellation)
     {
+        // A provider that follows changes does this on a timer.
+        if (context.Keys.CanChange && !context.Source.ReloadOnChange)
+            await context.Keys.RefreshAsync(cancellation).ConfigureAwait(false);
         StoreView view = await context.Reader.ReadAsync(cancellation).ConfigureAwait(false);
         if (State.IsLoaded && factory.Parsers.Any)
             refresher.Note((await factory.Parsers.ParseAsync(view, refreshes: true, keeps: true, cancellation).ConfigureAwait(false)).FirstFailure);

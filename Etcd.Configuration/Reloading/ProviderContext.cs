@@ -2,6 +2,7 @@ using Etcd.Client;
 using Etcd.Configuration.Diagnostics;
 using Etcd.Configuration.Mapping;
 using Etcd.Configuration.Reading;
+using Etcd.Configuration.Sealing;
 using Etcd.Configuration.Validation;
 using Etcd.Protocol.Testing;
 using Microsoft.Extensions.Logging;
@@ -18,6 +19,7 @@ internal sealed class ProviderContext
         (Provider, Source, Stopping) = (provider, source, stopping);
         Log = logging.CreateLogger(EtcdConfigurationTelemetry.LogCategory);
         Outage = new OutageLog(Log);
+        Keys = new KeyRing(source, Log);
         Selections = source.SelectKeys();
         EtcdRange[] roots = Roots.Of(Selections);
         Client = source.CreateClient(logging);
@@ -37,6 +39,8 @@ internal sealed class ProviderContext
     public ILogger Log { get; }
 
     public OutageLog Outage { get; }
+
+    public KeyRing Keys { get; }
 
     public SelectedKeys[] Selections { get; }
 

@@ -1,5 +1,6 @@
 using Etcd.Configuration.Mapping;
 using Etcd.Configuration.Reading;
+using Etcd.Configuration.Sealing;
 
 namespace Etcd.Configuration.Reloading;
 
@@ -53,6 +54,8 @@ internal sealed record ReloadState
     /// <summary>What the application reads.</summary>
     public SettingsSnapshot Visible => Running?.Settings ?? Settings;
 
+    public IEnumerable<OpenedValue> Opened => Settings.Opened.Concat(Attempt?.Settings?.Opened ?? []);
+
     public bool IsFromEtcd => Settings.Origin == EtcdConfigurationOrigin.Etcd;
 
     public EtcdConfigurationState Name => !IsLoaded ? EtcdConfigurationState.Starting
@@ -74,7 +77,7 @@ internal sealed record ReloadState
     /// <summary>The settings in use are those built from this view, though other keys may supply them now.</summary>
     public ReloadState Use(StoreView view, SettingsSnapshot built) => this with
     {
-        Settings = Settings with { View = view, Keys = built.Keys, Stored = built.Stored, Winners = built.Winners },
+        Settings = Settings with { View = view, Keys = built.Keys, Stored = built.Stored, Winners = built.Winners, Opened = built.Opened },
         IsLoaded = true,
         Revision = view.Revision,
         ClusterId = view.ClusterId,

@@ -3,6 +3,7 @@ using Etcd.Configuration.Management;
 using Etcd.Configuration.Mapping;
 using Etcd.Configuration.Reading;
 using Etcd.Configuration.Rollouts;
+using Etcd.Configuration.Sealing;
 using Etcd.Configuration.Validation;
 using Microsoft.Extensions.Logging.Abstractions;
 
@@ -99,7 +100,10 @@ internal sealed class SettingsFactory(ProviderContext context, StateMachine mach
     private async Task<SettingsSnapshot> BuildAsync(StoreView view, bool isCandidate, CancellationToken cancellation)
     {
         ParsedValues parsed = await Parsers.ParseAsync(view, refreshes: false, keeps: !isCandidate, cancellation).ConfigureAwait(false);
-        return CallOut("A parser or MapName", () => Checked is null ? context.Turns.RunReload(Build) : Build());
+        SettingsSnapshot built = CallOut("A parser or MapName", () => Checked is null ? context.Turns.RunReload(Build) : Build());
+        (string, string[]?)[] wanted =
+            [.. built.Winners.Where(static s => s.Value.SealedNames is not null && SealedValue.OccursIn(s.Value.Value)).Select(static s => (s.Key, s.Value.SealedNames))];
+        return await OpenedValue.OpenAllAsync(built, wanted, State.Opened, context.Keys, cancellation).ConfigureAwait(false);
 
         SettingsSnapshot Build() => Builder.Build(view, parsed, others.ReadFlags());
     }

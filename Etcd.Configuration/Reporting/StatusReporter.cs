@@ -7,6 +7,7 @@ using Etcd.Configuration.Management;
 using Etcd.Configuration.Mapping;
 using Etcd.Configuration.Reading;
 using Etcd.Configuration.Rollouts;
+using Etcd.Configuration.Sealing;
 using Etcd.Protocol.Testing;
 using Microsoft.Extensions.Logging;
 
@@ -17,7 +18,7 @@ namespace Etcd.Configuration.Reporting;
 /// <para>Key: <c>config-status/{service}/{instance}/{random}</c>; an instance may have several providers. Value:
 /// <c>{"service":"Orders","instance":"host-7","layers":["config/"],"revision":41,"rejectedRevision":42,"reason":"..."}</c>. The last two
 /// properties are null unless a revision is rejected. <c>problem</c> says why the options fail with the revision in use.
-/// <c>rollout</c> is a <see cref="RolloutReport"/>, and <c>effects</c> an <see cref="EffectsReport"/>.</para>
+/// <c>rollout</c> is a <see cref="RolloutReport"/>, <c>sealing</c> a <see cref="SealingReport"/>, and <c>effects</c> an <see cref="EffectsReport"/>.</para>
 /// </summary>
 internal sealed class StatusReporter : IAsyncDisposable
 {
@@ -58,6 +59,8 @@ internal sealed class StatusReporter : IAsyncDisposable
 
     /// <summary>Called just before each write, so that effects travel with the status.</summary>
     public Func<EffectsReport?>? DescribeEffects { private get; set; }
+
+    public Func<SealingReport>? DescribeSealing { private get; set; }
 
     /// <summary>Writes the report again if it has changed. Nothing is reported before the first status.</summary>
     public void Reconsider()
@@ -114,7 +117,7 @@ internal sealed class StatusReporter : IAsyncDisposable
                     session ??= await _client.Leases.CreateSessionAsync(TimeToLive, cancellation).ConfigureAwait(false);
                     using var leased = CancellationTokenSource.CreateLinkedTokenSource(cancellation, session.LostToken);
                     _bell.Reader.TryRead(out _);
-                    EtcdInstanceReport status = _reported with { Effects = DescribeEffects?.Invoke() };
+                    EtcdInstanceReport status = _reported with { Effects = DescribeEffects?.Invoke(), Sealing = DescribeSealing?.Invoke() };
                     string json = JsonSerializer.Serialize(status, SettingsJson.Stored.EtcdInstanceReport);
                     if (json != written)
                         await _client.Kv.PutAsync(_key, json, new EtcdPutOptions { Lease = session.LeaseId }, leased.Token).ConfigureAwait(false);

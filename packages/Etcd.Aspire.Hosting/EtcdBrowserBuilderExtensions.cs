@@ -39,6 +39,7 @@ public static class EtcdBrowserBuilderExtensions
             .WithArgs("--cluster-name", cluster.Resource.Name)
             // Not as an argument, which others on this machine could read: it has the password. A callback sees later With calls too.
             .WithEnvironment(context => context.EnvironmentVariables["ConnectionStrings__etcd"] = cluster.Resource.OwnConnectionString)
+            .WithEnvironment(context => cluster.Resource.Sealed.ForEach(s => context.EnvironmentVariables[$"ETCD_BROWSER_PUBLIC_KEY_{s.Service}"] = s.PublicKey))
             .WithEnvironment("DOTNET_ROOT", PackagedProgram.DotnetRoot)
             .WithEnvironment(LocalRuntime.Configure)
             .WithHttpHealthCheck("/ready")

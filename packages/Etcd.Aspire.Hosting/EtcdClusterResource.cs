@@ -72,6 +72,8 @@ public class EtcdClusterResource(string name) : Resource(name), IResourceWithCon
     /// <summary>The settings files to import; null for none.</summary>
     internal SettingsSeed? Seed { get; set; }
 
+    internal List<SealedSettings> Sealed { get; } = [];
+
     /// <summary>The program that members run; null for the server that comes with this package.</summary>
     internal string? Executable { get; set; }
 

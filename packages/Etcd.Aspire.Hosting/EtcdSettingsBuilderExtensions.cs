@@ -1,3 +1,4 @@
+using Aspire.Hosting.Publish;
 using Aspire.Hosting.Run;
 
 namespace Aspire.Hosting;
@@ -5,6 +6,9 @@ namespace Aspire.Hosting;
 /// <summary>Seeds an etcd cluster with application settings.</summary>
 public static class EtcdSettingsBuilderExtensions
 {
+    private const string KeyAdvice = "Every deployment needs the key that the values were sealed for. For a new one, run "
+        + "'openssl genrsa 3072 | openssl base64 -A', and store the output with your pipeline's secrets.";
+
     /// <summary>
     /// Imports a settings file at each start, before the resources that wait for the cluster start. Settings follow the file, except
     /// those that someone has edited or deleted in the cluster since. A published cluster is not seeded.
@@ -28,5 +32,53 @@ public static class EtcdSettingsBuilderExtensions
 
         (cluster.Resource.Seed ??= new SettingsSeed()).Add(Path.GetFullPath(path, cluster.ApplicationBuilder.AppHostDirectory), prefix);
         return cluster;
+    }
+
+    /// <summary>
+    /// Gives a service, and no other resource, the private key for its sealed settings. A local run creates the key, seeds the secrets sealed,
+    /// and lets the key browser seal more. A deployment must be given the key as the parameter <c>CLUSTER-SERVICE-sealing-key</c>, and is not seeded.
+    /// </summary>
+    /// <typeparam name="T">The service's resource type.</typeparam>
+    /// <param name="service">The service, which calls <c>AddEtcdConfiguration</c>.</param>
+    /// <param name="cluster">The cluster.</param>
+    /// <param name="prefix">A layer that only this service reads, such as <c>config/Orders/</c>.</param>
+    /// <param name="secrets">The names of settings, and their values. They override the files of <c>WithSettings</c>.</param>
+    /// <returns>The service, for further calls.</returns>
+    /// <exception cref="ArgumentException">The service or the prefix already has sealed settings, or a name occurs twice.</exception>
+    /// <example>
+    /// <code>
+    /// orders.WithSealedSettings(etcd, "config/Orders/", ("ConnectionStrings:Db", builder.AddParameter("db", secret: true)));
+    /// </code>
+    /// </example>
+    public static IResourceBuilder<T> WithSealedSettings<T>(
+        this IResourceBuilder<T> service,
+        IResourceBuilder<EtcdClusterResource> cluster,
+        string prefix,
+        params (string Name, IResourceBuilder<ParameterResource> Value)[] secrets)
+        where T : IResourceWithEnvironment
+    {
+        ArgumentNullException.ThrowIfNull(service);
+        ArgumentNullException.ThrowIfNull(cluster);
+        ArgumentException.ThrowIfNullOrEmpty(prefix);
+        ArgumentNullException.ThrowIfNull(secrets);
+
+        IDistributedApplicationBuilder builder = service.ApplicationBuilder;
+        var parameters = secrets.ToDictionary(static secret => secret.Name, static secret => secret.Value.Resource, StringComparer.OrdinalIgnoreCase);
+        var settings = new SealedSettings(service.Resource.Name, prefix.EndsWith('/') ? prefix : prefix + "/", parameters);
+        if (cluster.Resource.Sealed.Exists(other => other.Prefix == settings.Prefix)
+            || builder.Resources.OfType<EtcdClusterResource>().Any(any => any.Sealed.Exists(other => other.Service == settings.Service)))
+        {
+            throw new ArgumentException("Call WithSealedSettings once per service, with a prefix of its own: no service can open another's values.", nameof(prefix));
+        }
+
+        cluster.Resource.Sealed.Add(settings);
+        if (!cluster.Resource.IsPublished)
+            (cluster.Resource.Seed ??= new SettingsSeed()).Add(settings);
+
+        string name = $"{cluster.Resource.Name}-{settings.Service}-sealing-key";
+        ParameterResource key = cluster.Resource.IsPublished
+            ? builder.AddResource(RequiredSecret.Create(builder, name, KeyAdvice)).Resource
+            : new ParameterResource(name, _ => settings.PrivateKey, secret: true);
+        return service.WithEnvironment(context => context.EnvironmentVariables["Aspire__Etcd__Configuration__PrivateKey"] = key);
     }
 }

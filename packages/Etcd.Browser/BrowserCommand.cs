@@ -1,7 +1,9 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
 using Etcd.Browser.Hosting;
+using Etcd.Browser.Settings;
 using Etcd.Client;
+using Etcd.Configuration;
 using Etcd.Server.Primitives;
 
 namespace Etcd.Browser;
@@ -42,6 +44,11 @@ internal sealed class BrowserCommand : RootCommand
         AllowMultipleArgumentsPerToken = true,
     };
 
+    private readonly Option<string[]> _publicKeys = new("--public-key")
+    {
+        Description = $"PEM file of a service's public key, for sealing settings; repeatable (or the key itself in {PublicKeys.VariablePrefix}NAME)",
+    };
+
     private readonly Option<string?> _clusterName = new("--cluster-name")
     {
         Description = "name to show in the header, such as production (default: the first endpoint's host and port)",
@@ -55,6 +62,7 @@ internal sealed class BrowserCommand : RootCommand
         Add(_caFile);
         Add(_certFile);
         Add(_keyFile);
+        Add(_publicKeys);
         Add(_listen);
         Add(_names);
         Add(_clusterName);
@@ -68,7 +76,7 @@ internal sealed class BrowserCommand : RootCommand
     {
         // An option takes the words after it, including options that do not exist.
         string? unknown = Split(values.GetValue(_endpoints)).Concat(Split(values.GetValue(_names))).Concat(values.UnmatchedTokens)
-            .Append(values.GetValue(_clusterName) ?? "").FirstOrDefault(static word => word.StartsWith('-'));
+            .Concat(values.GetValue(_publicKeys) ?? []).Append(values.GetValue(_clusterName) ?? "").FirstOrDefault(static word => word.StartsWith('-'));
         problem = unknown is not null ? $"Unrecognized option '{Redaction.OfUnknown(unknown)}'. See --help."
             : values.UnmatchedTokens.Count > 0 ? "An argument belongs to no option. See --help."
             : null;
@@ -78,9 +86,10 @@ internal sealed class BrowserCommand : RootCommand
         EtcdClientOptions store;
         try
         {
+            _ = PublicKeys.Read(values.GetValue(_publicKeys) ?? []);
             store = ReadStore(values);
         }
-        catch (FormatException e)
+        catch (Exception e) when (e is FormatException or EtcdConfigurationException)
         {
             problem = e.Message;
             return null;
@@ -97,6 +106,7 @@ internal sealed class BrowserCommand : RootCommand
             Store = store,
             Listen = values.GetValue(_listen)!,
             HostNames = [.. Split(values.GetValue(_names))],
+            PublicKeyFiles = values.GetValue(_publicKeys) ?? [],
             ClusterName = values.GetValue(_clusterName) is { Length: > 0 } name ? name : store.Endpoints[0].Split("://")[^1].TrimEnd('/'),
         };
     }

@@ -13,6 +13,9 @@ internal sealed record BrowserOptions
     /// <summary>The name in the header. etcd itself knows a cluster only by a number.</summary>
     public string ClusterName { get; init; } = "";
 
+    /// <summary>The files of the public keys for which people can seal values.</summary>
+    public IReadOnlyList<string> PublicKeyFiles { get; init; } = [];
+
     /// <summary>Where the page is.</summary>
     public Uri Listen { get; init; } = new(DefaultListen);
 

@@ -2,6 +2,7 @@ using System.Text.Json.Serialization;
 using Etcd.Client;
 using Etcd.Configuration.Effects;
 using Etcd.Configuration.Rollouts;
+using Etcd.Configuration.Sealing;
 
 namespace Etcd.Configuration;
 
@@ -28,6 +29,10 @@ public sealed record EtcdInstanceReport(
     /// <summary>Null if the provider does not say, as in release 0.2.0.</summary>
     [JsonInclude]
     internal EffectsReport? Effects { get; init; }
+
+    /// <summary>Null if the provider knows no sealed values, as in release 0.2.0.</summary>
+    [JsonInclude]
+    internal SealingReport? Sealing { get; init; }
 
     /// <summary>Where the report is stored.</summary>
     internal (EtcdKey Key, EtcdLeaseId Lease) Origin { get; init; }

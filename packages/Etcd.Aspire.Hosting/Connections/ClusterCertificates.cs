@@ -91,7 +91,7 @@ internal sealed class ClusterCertificates
         WritePrivate(KeyFile, key.ExportPkcs8PrivateKeyPem());
     }
 
-    private static void WritePrivate(string file, string text)
+    public static void WritePrivate(string file, string text)
     {
         File.Delete(file);
         var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };

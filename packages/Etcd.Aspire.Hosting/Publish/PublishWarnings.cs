@@ -1,3 +1,5 @@
+using Aspire.Hosting.Run;
+
 #pragma warning disable ASPIREPIPELINES001 // Pipelines are still experimental in Aspire.
 
 using Aspire.Hosting.Pipelines;
@@ -80,6 +82,12 @@ internal static partial class PublishWarnings
 
         if (cluster.Seed is not null)
             yield return "WithSettings has no effect on a published cluster: run 'etcdctl config import' in your deployment pipeline.";
+
+        foreach (SealedSettings settings in cluster.Sealed.Where(static settings => settings.Names.Count > 0))
+        {
+            yield return $"WithSealedSettings gives '{settings.Service}' its key, but stores nothing in a published cluster: "
+                + $"seal {string.Join(", ", settings.Names)} with 'etcdctl config seal', and import that into '{settings.Prefix}'.";
+        }
     }
 
     [LoggerMessage(LogLevel.Warning, "{Cluster}: {Warning}")]

@@ -4,23 +4,27 @@ using Microsoft.Extensions.Logging;
 
 namespace Aspire.Hosting.Run;
 
-/// <summary>The settings files with which a cluster is seeded, once per run.</summary>
+/// <summary>The settings files and sealed parameters with which a cluster is seeded, once per run.</summary>
 internal sealed partial class SettingsSeed
 {
     private const string Author = "AppHost";
 
     private readonly List<(string Path, string Prefix)> _files = [];
+    private readonly Dictionary<string, SealedSettings> _sealed = [];
     private (string Prefix, IReadOnlyDictionary<string, string?> Settings, string Names)[] _pending = [];
 
     public void Add(string path, string prefix) => _files.Add((path, prefix.EndsWith('/') ? prefix : prefix + "/"));
+
+    public void Add(SealedSettings settings) => _sealed.Add(settings.Prefix, settings);
 
     /// <summary>Reads the files before anything starts, so that a mistake fails the start instead of leaving services waiting.</summary>
     /// <exception cref="DistributedApplicationException">A file is missing or malformed.</exception>
     public void Read() => _pending =
     [
-        .. from file in _files
-           group file.Path by file.Prefix into paths
-           select (paths.Key, EtcdSettingsFile.Merge(paths.Select(ReadFile)), string.Join(", ", paths.Select(Path.GetFileName))),
+        .. from prefix in _files.Select(static file => file.Prefix).Union(_sealed.Keys)
+           let paths = _files.Where(file => file.Prefix == prefix).Select(static file => file.Path)
+           let names = paths.Select(Path.GetFileName).Concat(_sealed.ContainsKey(prefix) ? ["sealed parameters"] : [])
+           select (prefix, EtcdSettingsFile.Merge(paths.Select(ReadFile)), string.Join(", ", names)),
     ];
 
     /// <summary>Writes the settings, unless that is done. Safe to repeat after a failure, and to call concurrently.</summary>
@@ -33,10 +37,14 @@ internal sealed partial class SettingsSeed
             try
             {
                 var store = new EtcdSettingsStore(client, prefix);
-                foreach (string warning in (await store.SeedAsync(settings, Author, $"Seed from {names}", cancellationToken)).Warnings)
+                IReadOnlyDictionary<string, string?> all = _sealed.TryGetValue(prefix, out SealedSettings? secrets)
+                    ? EtcdSettingsFile.Merge([settings, await secrets.SealAsync(store, cancellationToken)])
+                    : settings;
+                foreach (string warning in (await store.SeedAsync(all, Author, $"Seed from {names}", cancellationToken)).Warnings)
                     LogWarning(logger, prefix, names, warning);
             }
-            catch (Exception e) when (e is EtcdException { IsTransient: false } or EtcdConfigurationException or EtcdSettingsConflictException)
+            catch (Exception e) when (e is EtcdException { IsTransient: false } or EtcdConfigurationException or EtcdSettingsConflictException
+                or DistributedApplicationException)
             {
                 return $"Cannot seed '{prefix}' from {names}: {e.Message}";
             }

@@ -56,6 +56,7 @@ internal static partial class ClusterStart
                 LogNoArchive(log);
 
             cluster.Certificates = cluster.HasTls ? ClusterCertificates.Ensure(folder.Certificates, DateTimeOffset.UtcNow) : null;
+            cluster.Sealed.ForEach(settings => settings.EnsureKey(folder.Path));
             LogStart(log, string.Join(',', members), folder.Path);
             folders.Add(cluster, folder);
         }

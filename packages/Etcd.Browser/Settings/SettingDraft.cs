@@ -11,6 +11,9 @@ public sealed class SettingDraft : Draft
     private readonly string _originalFolder;
     private string? _originalText;
 
+    // Sealing is randomized, and a batch plans its edits again.
+    private ((string KeyId, string Name, string Text) Input, string Output) _sealed;
+
     public SettingDraft(string folder)
         : base(folder) => _originalFolder = folder;
 
@@ -19,6 +22,11 @@ public sealed class SettingDraft : Draft
 
     /// <summary>The new value; null deletes the key.</summary>
     public string? Text { get; set; } = "";
+
+    /// <summary>Seals the text; null to store it as it is.</summary>
+    public EtcdSealingKey? SealingKey { get; set; }
+
+    public bool IsDocument => Path.GetExtension(Name).ToUpperInvariant() is ".JSON" or ".YAML" or ".YML";
 
     public bool IsNew { get; private init; } = true;
 
@@ -38,7 +46,7 @@ public sealed class SettingDraft : Draft
         Draft? waiting = batch?.Edits.Select(static edit => edit.Draft)
             .FirstOrDefault(other => KeyPath.ToName(other.Subject) == KeyPath.ToName(key));
         if ((waiting as SettingDraft ?? (waiting as FlagDraft)?.Document) is { Text: not null } earlier)
-            return Of(Layers.FolderOf(setting.Layer), new(key, earlier._originalText, earlier.Text));
+            return Of(Layers.FolderOf(setting.Layer), new(key, earlier._originalText, earlier.Seal() ?? earlier.Text));
 
         var draft = new SettingDraft(Layers.FolderOf(setting.Layer)) { Name = KeyNameOf(setting), Text = null, IsNew = false };
         // A planned deletion yields the text as providers decode it, whatever its encoding.
@@ -60,11 +68,25 @@ public sealed class SettingDraft : Draft
         bool lostCrlf = _originalText?.Contains("\r\n", StringComparison.Ordinal) == true && Text?.Contains('\r', StringComparison.Ordinal) == false;
         string? text = lostCrlf ? Text!.Replace("\n", "\r\n", StringComparison.Ordinal) : Text;
         return new EtcdSettingsStore(client, Folder)
-            .PlanEditAsync(new Dictionary<string, string?> { [SettingName] = text }, cancellationToken);
+            .PlanEditAsync(new Dictionary<string, string?> { [SettingName] = Seal() ?? text }, cancellationToken);
     }
 
     public override bool Overwrites(EtcdSettingsPlan plan) =>
         plan.Changes.Any(change => IsOwnKey(change.Key) && change.OldValue != (Folder == _originalFolder ? _originalText : null));
+
+    private string? Seal()
+    {
+        if (SealingKey is null || Text is null || SealingKey.IsKeyOf(Text))
+            return null;
+        if (IsDocument)
+            throw new EtcdConfigurationException("A document cannot be sealed whole. Seal its values with 'etcdctl config seal'.");
+        // Nobody could see a pasted space or line end afterwards.
+        if (Text != Text.Trim())
+            throw new EtcdConfigurationException("The value starts or ends with a space or a line break. Remove it before sealing.");
+        if (_sealed.Input != (SealingKey.Id, SettingName, Text))
+            _sealed = ((SealingKey.Id, SettingName, Text), SealingKey.Seal(SettingName, Text));
+        return _sealed.Output;
+    }
 
     // A plan also deletes the rest of a list or flag that the edit replaces.
     private bool IsOwnKey(string key) => KeyPath.ToName(key[Folder.Length..]).Equals(SettingName, StringComparison.OrdinalIgnoreCase);

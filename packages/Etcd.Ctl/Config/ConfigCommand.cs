@@ -19,6 +19,7 @@ internal abstract class ConfigCommand(string usage, string summary, int argument
         new ConfigHistoryCommand(),
         new ConfigRevertCommand(),
         new ConfigStatusCommand(),
+        new ConfigSealCommand(),
         new ConfigWatchCommand(),
         new ConfigAbortCommand(),
         new ConfigPromoteCommand())

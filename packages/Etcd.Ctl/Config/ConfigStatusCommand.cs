@@ -12,7 +12,7 @@ internal sealed class ConfigStatusCommand()
     protected override async Task RunAsync(Invocation call, ServerConnection server, EtcdSettingsStore store, CancellationToken cancellation)
     {
         EtcdRollout rollout = await store.GetRolloutAsync(cancellation);
-        server.Answer(RolloutOutput.OfStatus(rollout, await store.GetRunningRolloutsAsync(cancellation)));
+        server.Answer(RolloutOutput.OfStatus(rollout, await store.GetRunningRolloutsAsync(cancellation), await store.GetSealingKeysAsync(cancellation)));
         if (rollout.Rejected.Count + rollout.Failing.Count > 0)
             throw new CommandFailedException(ExitCodes.Error);
         if (rollout.Total == 0)

@@ -63,6 +63,8 @@ internal abstract class ConfigWriteCommand : ConfigCommand
             };
         }
 
+        IReadOnlyList<string> sealing = await store.ReviewSealedValuesAsync(plan, cancellation);
+        ChangeOutput.Warn(call, sealing);
         // A missing permission on the reports should fail the command before it writes.
         if (call.Get(_wait))
             await store.GetInstancesAsync(cancellation);
@@ -78,7 +80,7 @@ internal abstract class ConfigWriteCommand : ConfigCommand
         if (gradual is null)
         {
             result = await store.ApplyAsync(plan, author, comment, cancellation);
-            ChangeOutput.Warn(call, result.Warnings.Except(plan.Warnings));
+            ChangeOutput.Warn(call, result.Warnings.Except(plan.Warnings).Except(sealing));
             server.Answer(output.Of(review, result));
             // Only for people: some pipelines fail on any output to stderr.
             if (result.Changes.Count > 0 && !call.Get(_wait) && call.Terminal.IsOfProcess && !Console.IsErrorRedirected)

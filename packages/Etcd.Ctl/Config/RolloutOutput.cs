@@ -9,15 +9,17 @@ internal static class RolloutOutput
 {
     private static readonly ChangeOutput Masked = new(showsSecrets: false);
 
-    public static Answer OfWait(EtcdRollout rollout) => Of(rollout, [], listsApplied: false, FaultOf(rollout)
+    public static Answer OfWait(EtcdRollout rollout) => Of(rollout, [], [], listsApplied: false, FaultOf(rollout)
         ?? (rollout.IsComplete ? null : rollout.Total == 0 ? EtcdSettingsFailure.NoInstances : EtcdSettingsFailure.Timeout));
 
-    public static Answer OfStatus(EtcdRollout rollout, IReadOnlyList<EtcdRunningRollout> running) => Of(rollout, running, listsApplied: true, FaultOf(rollout));
+    public static Answer OfStatus(EtcdRollout rollout, IReadOnlyList<EtcdRunningRollout> running, IReadOnlyList<EtcdSealingKeyUse> keys) =>
+        Of(rollout, running, keys, listsApplied: true, FaultOf(rollout));
 
     private static EtcdSettingsFailure? FaultOf(EtcdRollout rollout) =>
         rollout.Failing.Count > 0 ? EtcdSettingsFailure.Unhealthy : rollout.Rejected.Count > 0 ? EtcdSettingsFailure.Rejected : null;
 
-    private static Answer Of(EtcdRollout rollout, IReadOnlyList<EtcdRunningRollout> running, bool listsApplied, EtcdSettingsFailure? failure) => new()
+    private static Answer Of(
+        EtcdRollout rollout, IReadOnlyList<EtcdRunningRollout> running, IReadOnlyList<EtcdSealingKeyUse> keys, bool listsApplied, EtcdSettingsFailure? failure) => new()
     {
         Simple = output =>
         {
@@ -41,6 +43,8 @@ internal static class RolloutOutput
                 output.WriteLine($"{NameOf(report)}: vanished, and may still run revision {report.Revision}");
             foreach (EtcdKeyEffect effect in rollout.Total == 0 ? [] : rollout.Effects)
                 output.WriteLine(EffectOutput.LineOf(effect));
+            foreach (EtcdSealingKeyUse key in keys)
+                output.WriteLine(SealingKeyOutput.LineOf(key, rollout.Total));
             string waiting = rollout.NeedsRestart.Count == 0 ? "" : $", {rollout.NeedsRestart.Count} waiting for a restart";
             string trying = rollout.Canaries.Count == 0 ? "" : $", {rollout.Canaries.Count} running a candidate";
             output.WriteLine($"{rollout.Applied.Count} of {rollout.Total} instances applied{waiting}{trying}");
@@ -55,6 +59,7 @@ internal static class RolloutOutput
             json.List("canaries", rollout.Canaries, WriteReport);
             json.List("stopped", rollout.Stopped, WriteReport);
             json.List("vanished", rollout.Vanished, WriteReport);
+            json.List("sealing_keys", keys, SealingKeyOutput.Write);
             json.List("effects", rollout.Effects, EffectOutput.Write);
             json.List("running_rollouts", running, Masked.WriteRollout);
             FailureOutput.Write(json, failure);

@@ -1,0 +1,88 @@
+using Etcd.Client;
+using Etcd.Configuration.Management;
+using Etcd.Configuration.Sealing;
+
+namespace Etcd.Configuration;
+
+public sealed partial class EtcdSettingsStore
+{
+    // It outlasts an election. A silent instance must not hold up the replacement of a leaked password for longer.
+    private static readonly EtcdRolloutOptions TrialOptions = new() { CheckTimeout = TimeSpan.FromSeconds(10) };
+
+    /// <summary>
+    /// Checks by their reports that the instances could open the sealed values that a plan puts in effect. It only reads. Applying, checking
+    /// or rolling out a plan does this too.
+    /// </summary>
+    /// <returns>Warnings for the reviewer. They contain no values.</returns>
+    /// <exception cref="EtcdConfigurationException">
+    /// An instance could not: <see cref="EtcdSettingsFailure.Rejected"/>. Or the plan stores a sealed value, and the user may not read the reports.
+    /// </exception>
+    public async Task<IReadOnlyList<string>> ReviewSealedValuesAsync(EtcdSettingsPlan plan, CancellationToken cancellationToken = default)
+    {
+        RequireOwn(plan);
+        var review = new SealedReview(_kv, plan);
+        IReadOnlyList<EtcdInstanceReport> reports;
+        try
+        {
+            reports = review.NeedsReports ? await GetInstancesAsync(cancellationToken).ConfigureAwait(false) : [];
+        }
+        catch (EtcdConfigurationException e) when (e.Failure == EtcdSettingsFailure.Denied && review.Sealing.Length == 0)
+        {
+            reports = [];
+        }
+
+        await review.RequireOpenableAsync(reports, cancellationToken).ConfigureAwait(false);
+        return [.. review.Warnings(reports)];
+    }
+
+    /// <summary>Lists the keys that the instances have or use, and those that values below the prefix are sealed for.</summary>
+    /// <exception cref="EtcdConfigurationException">The user may not read <c>config-status/</c>.</exception>
+    public async Task<IReadOnlyList<EtcdSealingKeyUse>> GetSealingKeysAsync(CancellationToken cancellationToken = default)
+    {
+        EtcdInstanceReport[] reports = [.. (await GetInstancesAsync(cancellationToken).ConfigureAwait(false)).Where(static r => r.Sealing is not null)];
+        FolderSnapshot now = await FolderSnapshot.ReadAsync(_kv, Prefix, 0, cancellationToken).ConfigureAwait(false);
+        string?[] stored = [.. now.Items.Keys.Select(now.TextOf).SelectMany(SealedValue.AllIn).Select(static text => SealedValue.TryParse(text)?.KeyId)];
+        return
+        [
+            .. stored.Union(reports.SelectMany(static r => r.Sealing!.Keys.Concat(r.Sealing.Used))).OfType<string>().Order(StringComparer.Ordinal)
+                .Select(id => new EtcdSealingKeyUse(id)
+                {
+                    HeldBy = Count(keys => keys.Keys.Contains(id)),
+                    UsedBy = Count(keys => keys.Used.Contains(id)),
+                    MissingOn = Count(keys => keys.Used.Except(keys.Keys).Contains(id)),
+                    StoredValues = stored.Count(other => other == id),
+                }),
+        ];
+
+        int Count(Func<SealingReport, bool> holds) => reports.Where(r => holds(r.Sealing!)).DistinctBy(static r => (r.Service, r.Instance)).Count();
+    }
+
+    private async Task<EtcdSettingsResult> ApplyIfOpenableAsync(EtcdSettingsPlan plan, string author, string? comment, CancellationToken cancellation)
+    {
+        IReadOnlyList<string> warnings = await ReviewSealedValuesAsync(plan, cancellation).ConfigureAwait(false);
+        if (await TryOnInstancesAsync(plan, author, cancellation).ConfigureAwait(false) is { } gap)
+            warnings = [.. warnings, $"Not all instances have confirmed that the sealed values open. {gap}"];
+        EtcdSettingsResult result = await new ImmediateChange(_client, _writer, plan, author, comment).ApplyAsync(cancellation).ConfigureAwait(false);
+        return result with { Warnings = [.. result.Warnings, .. warnings] };
+    }
+
+    /// <summary>Only the private key reveals a changed byte, so this asks the instances.</summary>
+    /// <returns>Why they could not tell; null if they could, or if there is nothing to ask.</returns>
+    private async Task<string?> TryOnInstancesAsync(EtcdSettingsPlan plan, string author, CancellationToken cancellation)
+    {
+        EtcdSettingChange[] sealing = new SealedReview(_kv, plan).Sealing;
+        if (sealing.Length == 0 || (await GetAffectedInstancesAsync(plan, cancellation).ConfigureAwait(false)).Count == 0)
+            return null;
+        try
+        {
+            string? reason = (await CheckAsync(plan, author, TrialOptions, cancellation).ConfigureAwait(false)).AbortReason;
+            return reason is not null && sealing.Any(change => reason.Contains($"'{change.Key}' {SealedValue.CannotOpen}", StringComparison.Ordinal))
+                ? throw SealedReview.Refusal(reason)
+                : reason;
+        }
+        catch (Exception e) when (e is EtcdAuthException or EtcdConfigurationException { Failure: not EtcdSettingsFailure.Rejected })
+        {
+            return e is EtcdConfigurationException { Failure: EtcdSettingsFailure.NoInstances } ? "None of them takes part in checks." : e.Message;
+        }
+    }
+}

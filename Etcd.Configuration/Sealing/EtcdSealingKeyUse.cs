@@ -1,0 +1,25 @@
+namespace Etcd.Configuration;
+
+/// <summary>Who has a private key, and what still needs it.</summary>
+public sealed class EtcdSealingKeyUse
+{
+    internal EtcdSealingKeyUse(string keyId) => KeyId = keyId;
+
+    /// <summary>The <see cref="EtcdSealingKey.Id"/>.</summary>
+    public string KeyId { get; }
+
+    /// <summary>The number of reporting instances that have the key.</summary>
+    public int HeldBy { get; internal init; }
+
+    /// <summary>The number of reporting instances whose settings or candidate need it, in any of their layers.</summary>
+    public int UsedBy { get; internal init; }
+
+    /// <summary>How many of those no longer have it. They keep their values, but could not start again.</summary>
+    public int MissingOn { get; internal init; }
+
+    /// <summary>The number of values below the prefix that are sealed for it, including overridden ones.</summary>
+    public int StoredValues { get; internal init; }
+
+    /// <summary>Whether it can be retired. A revert or a restore may need it again.</summary>
+    public bool IsUnused => UsedBy + StoredValues == 0;
+}

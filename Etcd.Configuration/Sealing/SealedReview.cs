@@ -1,0 +1,138 @@
+using Etcd.Client;
+using Etcd.Configuration.Management;
+using Etcd.Configuration.Mapping;
+using Etcd.Configuration.Reading;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace Etcd.Configuration.Sealing;
+
+/// <summary>
+/// Predicts from their reports whether instances could open the sealed values that a plan puts in effect. Values that are already in effect
+/// do not count, so one fault never blocks the fix of another.
+/// </summary>
+internal sealed class SealedReview(IEtcdKv kv, EtcdSettingsPlan plan)
+{
+    private static readonly string[] SharedLayers = ["common", "Development", "Staging", "Production"];
+
+    private readonly Dictionary<EtcdRange, List<EtcdKeyValue>> _layers = [];
+
+    /// <summary>The changes that store a new sealed value.</summary>
+    public EtcdSettingChange[] Sealing { get; } = [.. plan.Changes.Where(static change => NewValuesOf(change).Any())];
+
+    /// <summary>A setting that is deleted, also from a document, may uncover a sealed value in a lower layer.</summary>
+    public bool NeedsReports => Sealing.Length > 0 || plan.Changes.Any(static change => change.NewValue is null || IsDocument(change));
+
+    public static EtcdConfigurationException Refusal(string reason) => new($"Nothing was written. {reason}") { Failure = EtcdSettingsFailure.Rejected };
+
+    /// <exception cref="EtcdConfigurationException">An instance could not open a value.</exception>
+    public async Task RequireOpenableAsync(IReadOnlyList<EtcdInstanceReport> reports, CancellationToken cancellation)
+    {
+        // Thousands of instances share a few configurations.
+        foreach (EtcdInstanceReport report in reports.DistinctBy(ConfigurationOf).Where(report => plan.Changes.Any(change => report.Reads(change.Key))))
+        {
+            bool isExact = report.Sealing?.Mapping is not null;
+            foreach (EtcdEffectiveSetting setting in await NewSettingsOfAsync(report, cancellation).ConfigureAwait(false))
+            {
+                string key = setting.Item.Key.ToString();
+                if (isExact && setting is { Value: null, Problem: { } problem } && Sealing.Any(change => change.Key == key))
+                    throw Refusal($"{report.Service} {report.Instance} would reject the change. {problem}");
+                if (setting.SealedNames is { } names)
+                    Require(report, key, isExact ? [setting.Value!] : SealedValue.AllIn(setting.Value), isExact ? names : null);
+            }
+
+            // It is unknown which of its layers override each other.
+            foreach (EtcdSettingChange change in Sealing.Where(change => !isExact && report.Reads(change.Key)))
+                Require(report, change.Key, NewValuesOf(change), null);
+        }
+
+        // Whatever a reader's layer is, the name is the end of the key.
+        foreach (EtcdSettingChange change in Sealing)
+        {
+            string[] path = KeyPath.ToName(change.Key).Split(':');
+            string[] names = [.. path.Select((_, skipped) => string.Join(':', path[skipped..])), plan.Basis.NameOf(change.Key)];
+            Require(null, change.Key, NewValuesOf(change), IsDocument(change) ? null : names);
+        }
+    }
+
+    public IEnumerable<string> Warnings(IReadOnlyList<EtcdInstanceReport> reports)
+    {
+        foreach (EtcdSettingChange change in plan.Changes.Where(static c => EtcdSealingKey.IsSealed(c.OldValue) && c.NewValue is [_, ..] && !SealedValue.OccursIn(c.NewValue)))
+            yield return $"{change.Key} was sealed, but its new value is not.";
+        foreach (EtcdSettingChange change in Sealing)
+        {
+            if (change.OldValue is [_, ..] && SealedValue.AllIn(change.OldValue).Count() < SealedValue.AllIn(change.NewValue).Count())
+                yield return $"{change.Key} had an unsealed value, which stays in old revisions, the history and backups. If that was the secret, change it.";
+            if (IsShared(change.Key, [.. reports.Where(report => report.Reads(change.Key))]))
+                yield return $"{change.Key} is sealed in a shared layer. Every service that reads it needs the private key; prefer the service's own layer.";
+        }
+
+        if (Sealing.Length > 0)
+        {
+            yield return (Sealing.FirstOrDefault(change => !reports.Any(report => report.Reads(change.Key))) is { } unread ? $"No instance reports {unread.Key}. " : "")
+                + "Instances that do not report are not checked: without the private key they reject a sealed value, and release 0.2.0 uses its ciphertext.";
+        }
+    }
+
+    private static string ConfigurationOf(EtcdInstanceReport report) =>
+        string.Join('\n', report.Layers.Concat(report.Sealing?.Keys ?? [""]).Concat(report.Sealing?.Mapping ?? []));
+
+    // The layer after "common" is that of the environment, whatever its name.
+    private static bool IsShared(string key, EtcdInstanceReport[] readers) => SharedLayers.Contains(key.Split('/')[1])
+        || readers.DistinctBy(static report => report.Service).Count() > 1
+        || readers.Any(report => report.Layers is [var common, _, _, ..] && common.EndsWith("common/", StringComparison.Ordinal)
+            && report.Layers.Take(2).Any(layer => key.StartsWith(layer, StringComparison.Ordinal)));
+
+    private static bool IsDocument(EtcdSettingChange change) =>
+        KeyExtension.FormatOf(change.Key) != EtcdValueFormat.Raw || change.NewValue?.Trim() is ['{' or '[' or '"', ..] || change.NewValue?.Contains(": ", StringComparison.Ordinal) == true;
+
+    private static IEnumerable<string> NewValuesOf(EtcdSettingChange change) => !SealedValue.OccursIn(change.NewValue) ? []
+        : IsDocument(change) ? SealedValue.AllIn(change.NewValue).Except(SealedValue.AllIn(change.OldValue))
+        : [change.NewValue];
+
+    private static void Require(EtcdInstanceReport? reader, string key, IEnumerable<string> values, string[]? names)
+    {
+        try
+        {
+            foreach (SealedValue value in values.Select(text => SealedValue.Parse(text, names)))
+            {
+                if (reader is { Sealing: null })
+                    throw new FormatException("its release knows no sealed values and would use the ciphertext; upgrade it first");
+                if (reader?.Sealing.Keys is { } held && !held.Contains(value.KeyId))
+                    throw new FormatException(value.DescribeMissingKey(held));
+            }
+        }
+        catch (FormatException e)
+        {
+            throw Refusal($"The sealed value in '{key}' {SealedValue.CannotOpen}{(reader is null ? "" : $" by {reader.Service} {reader.Instance}")}: {e.Message}.");
+        }
+    }
+
+    private async Task<IEnumerable<EtcdEffectiveSetting>> NewSettingsOfAsync(EtcdInstanceReport report, CancellationToken cancellation)
+    {
+        SelectedKeys[] selections = SealingReport.SourceOf(report).SelectKeys();
+        List<EtcdKeyValue> items = [];
+        foreach (EtcdRange range in Roots.Of(selections))
+            items.AddRange(_layers.GetValueOrDefault(range) ?? (_layers[range] = await ReadAsync(range, cancellation).ConfigureAwait(false)));
+        long next = items.Select(static item => item.ModRevision).Append(plan.Revision).Max() + 1;
+        StoreView before = new StoreView(0, 0, []).With(items.Select(static item => (item.Key, (EtcdKeyValue?)item)));
+        StoreView after = before.With(plan.Changes.Select(c =>
+            (new EtcdKey(c.Key), c.NewValue is null ? null : new EtcdKeyValue(c.Key, SettingText.Encode(c.NewValue), next, next, 1))));
+        var builder = new SettingsBuilder(selections, null, NullLogger.Instance);
+        return builder.Explain(after, new()).ExceptBy(builder.Explain(before, new()).Select(Identity), Identity);
+
+        static (string, string?, string?) Identity(EtcdEffectiveSetting setting) => (setting.Name, setting.Value, setting.Problem);
+    }
+
+    private async Task<List<EtcdKeyValue>> ReadAsync(EtcdRange range, CancellationToken cancellation)
+    {
+        try
+        {
+            return await kv.ListAsync(range, null, cancellation).ToListAsync(cancellation).ConfigureAwait(false);
+        }
+        catch (EtcdAuthException)
+        {
+            // An editor needs no access to other layers. They then override nothing.
+            return [.. plan.Basis.Items.Values.Where(item => range.Contains(item.Key))];
+        }
+    }
+}

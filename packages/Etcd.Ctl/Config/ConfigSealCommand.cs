@@ -1,0 +1,69 @@
+using System.Text;
+using Etcd.CommandLine;
+using Etcd.CommandLine.Commands;
+using Etcd.CommandLine.Parsing;
+using Etcd.Configuration;
+
+namespace Etcd.Ctl.Config;
+
+/// <summary><c>config seal NAME</c>.</summary>
+internal sealed class ConfigSealCommand : ConsoleCommand
+{
+    private readonly Flag<string> _publicKey = Flag.Text("public-key", "PEM file with the service's public RSA key");
+    private readonly Flag<string> _resealWith = Flag.Text("reseal-with", "PEM file with the old private key; the input is then a sealed value");
+    private readonly Flag<bool> _keepWhitespace = Flag.Switch("keep-whitespace", "seal the input exactly, including a final line end");
+
+    public ConfigSealCommand()
+        : base("seal [options] <name>", "Encrypts a value from standard input, so that only its service can read it")
+    {
+        Add(_publicKey);
+        Add(_resealWith);
+        Add(_keepWhitespace);
+    }
+
+    public override string Details => """
+        Encrypts a value from standard input, so that only its service can read it. The command needs no cluster.
+        Put the output into a settings file as the whole value of <name>, which is the setting's name within its layer.
+
+        One final line end is removed. Seal whole connection strings: a writer could redirect a host that is stored apart.
+
+          etcdctl config seal ConnectionStrings:Db --public-key orders.pem < value.txt
+        """;
+
+    public override async Task RunAsync(Invocation call, CancellationToken cancellation)
+    {
+        if (call.Arguments is not [string name] || !call.Has(_publicKey))
+            throw new CommandFailedException(ExitCodes.BadArguments, "expected: config seal <name> --public-key <file>, with the value on standard input");
+        try
+        {
+            var key = EtcdSealingKey.Read(call.Get(_publicKey));
+            string input = await ReadAsync(call.Terminal, cancellation);
+            string value = call.Has(_resealWith) ? EtcdSealingKey.Open(name, input, call.Get(_resealWith))
+                : call.Get(_keepWhitespace) ? input
+                : WithoutLineEnd(input);
+            call.Terminal.Output.WriteLine(key.Seal(name, value));
+        }
+        catch (EtcdConfigurationException e)
+        {
+            throw new CommandFailedException(ExitCodes.Error, e.Message, e);
+        }
+    }
+
+    // cmd's echo also passes the space before a pipe.
+    private static string WithoutLineEnd(string input)
+    {
+        string value = input is [.., '\r', '\n'] ? input[..^2] : input is [.., '\n'] ? input[..^1] : input;
+        return value == value.Trim() ? value
+            : throw new EtcdConfigurationException("The value starts or ends with whitespace. Remove it, or pass --keep-whitespace.");
+    }
+
+    private static async Task<string> ReadAsync(Terminal terminal, CancellationToken cancellation)
+    {
+        if (terminal.IsOfProcess && !Console.IsInputRedirected)
+            return Prompt.AskSecret(terminal with { Output = terminal.Error }, "Value: ");
+
+        using var reader = new StreamReader(terminal.Input, Encoding.UTF8, leaveOpen: true);
+        string text = await reader.ReadToEndAsync(cancellation);
+        return text.AsSpan().ContainsAny('\0', '\uFFFD') ? throw new EtcdConfigurationException("The value is not UTF-8 text.") : text;
+    }
+}
