@@ -17,16 +17,25 @@ internal static class CallerLookup
     public static Caller CallerOf(this ApiContext api, HttpContext http, IHeaderDictionary metadata)
     {
         ConnectionScope? connection = http.Feature<ConnectionScope>();
+        Caller caller = Find(api, http, metadata, connection);
+        if (connection is not null && connection.Exposure.Known != caller)
+            CallExposure.Note(api, http, connection.Exposure, caller);
+
+        return caller;
+    }
+
+    private static Caller Find(ApiContext api, HttpContext http, IHeaderDictionary metadata, ConnectionScope? connection)
+    {
         string? token = api.Auth.IsEnabled ? CallerAuth.TokenOf(metadata) : null;
         if (connection?.LastCaller is { Caller.IsForgotten: false } last && last.Token == token)
             return last.Caller;
 
-        string user = api.Auth.UserOf(token, http);
+        string user = api.Auth.UserOf(token, http).Username;
         Caller caller = user.Length > 0
             ? api.Admission.CallerOf(user, isUser: true)
             : api.Admission.CallerOf(ConnectionScope.NameOf(http.Connection.RemoteIpAddress), isUser: false);
 
-        // A token that is unknown now may be one that this member is about to apply.
+        // A token that is unknown now may be one that this member is about to apply or to verify.
         if (token is null || caller.IsUser)
             connection?.Remember(token, caller);
 
