@@ -74,7 +74,7 @@ internal sealed class SealedReview(IEtcdKv kv, EtcdSettingsPlan plan)
     }
 
     private static string ConfigurationOf(EtcdInstanceReport report) =>
-        string.Join('\n', report.Layers.Concat(report.Sealing?.Keys ?? [""]).Concat(report.Sealing?.Mapping ?? []));
+        string.Join('\n', report.Layers.Concat(report.Sealing?.Keys ?? [""]).Concat(report.Sealing?.Mapping?.Select(static m => $"{m}") ?? [""]));
 
     // The layer after "common" is that of the environment, whatever its name.
     private static bool IsShared(string key, EtcdInstanceReport[] readers) => SharedLayers.Contains(key.Split('/')[1])
@@ -109,7 +109,7 @@ internal sealed class SealedReview(IEtcdKv kv, EtcdSettingsPlan plan)
 
     private async Task<IEnumerable<EtcdEffectiveSetting>> NewSettingsOfAsync(EtcdInstanceReport report, CancellationToken cancellation)
     {
-        SelectedKeys[] selections = SealingReport.SourceOf(report).SelectKeys();
+        SelectedKeys[] selections = SealingReport.SelectionsOf(report);
         List<EtcdKeyValue> items = [];
         foreach (EtcdRange range in Roots.Of(selections))
             items.AddRange(_layers.GetValueOrDefault(range) ?? (_layers[range] = await ReadAsync(range, cancellation).ConfigureAwait(false)));

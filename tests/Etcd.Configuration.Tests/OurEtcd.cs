@@ -34,3 +34,8 @@ public sealed class SettingsStoreTests(OurEtcd etcd) : SettingsStoreSuite, IClas
 {
     protected override string Url => etcd.Url;
 }
+
+public sealed class SealedTests(OurEtcd etcd) : SealedSuite, IClassFixture<OurEtcd>
+{
+    protected override string Url => etcd.Url;
+}

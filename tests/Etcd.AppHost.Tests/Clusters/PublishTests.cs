@@ -195,6 +195,22 @@ public sealed partial class PublishTests : IDisposable
     }
 
     [Fact]
+    public async Task A_sealing_key_must_be_given_and_reaches_only_its_service()
+    {
+        string manifest = await PublishAsync(static builder =>
+        {
+            IResourceBuilder<EtcdClusterResource> etcd = builder.AddEtcd("etcd");
+            builder.AddContainer("shop", "shop").WithSealedSettings(etcd, "config/Shop/", ("Db", builder.AddParameter("db", secret: true)));
+            return etcd;
+        });
+
+        JsonObject resources = JsonNode.Parse(manifest)!["resources"]!.AsObject();
+        Assert.Equal("""{"type":"string","secret":true}""", resources["etcd-shop-sealing-key"]!["inputs"]!["value"]!.ToJsonString());
+        Assert.Equal("shop", Assert.Single(resources, static r => $"{r.Value}".Contains("{etcd-shop-sealing-key.value}", StringComparison.Ordinal)).Key);
+        Assert.Contains(_log.GetSnapshot(), static record => record.Message.Contains("seal Db with", StringComparison.Ordinal));
+    }
+
+    [Fact]
     public async Task The_built_image_is_labeled_with_the_version_and_commit_of_its_server()
     {
         string manifest = await PublishAsync(static builder => builder.AddEtcd("etcd").PublishAsEtcdServer());

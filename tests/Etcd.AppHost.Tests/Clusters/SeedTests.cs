@@ -2,6 +2,7 @@ using Aspire.Hosting.Testing;
 using Etcd.Client;
 using Etcd.Configuration;
 using Etcd.TestKit.Processes;
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Etcd.AppHost.Tests.Clusters;
@@ -82,6 +83,40 @@ public sealed class SeedTests : IDisposable
 
         Assert.Equal("Unhealthy", $"{refused.Snapshot.HealthStatus}");
         await application.StopAsync(_limit.Token);
+    }
+
+    [Fact]
+    [Trait("Category", "Slow")]
+    public async Task A_parameter_is_sealed_once_and_only_its_service_gets_the_private_key()
+    {
+        Assert.Equal((1, 1, 2), (await RunAsync("hunter2"), await RunAsync("hunter2"), await RunAsync("hunter3")));
+
+        async Task<long> RunAsync(string secret)
+        {
+            IDistributedApplicationTestingBuilder builder = RunningClusters.CreateBuilder();
+            IResourceBuilder<EtcdClusterResource> etcd = builder.AddEtcd("etcd", _port).WithDataDirectory(_directory).WithBrowser();
+            builder.AddExecutable("orders", "dotnet", _directory, "--list-runtimes")
+                .WithSealedSettings(etcd, "config/Orders", ("Db", builder.AddParameter("db", secret, secret: true)));
+            await using DistributedApplication application = await builder.BuildAsync(_limit.Token);
+            await application.StartAsync(_limit.Token);
+            await application.ResourceNotifications.WaitForResourceHealthyAsync("etcd", _limit.Token);
+            await using var client = new EtcdClient($"http://localhost:{_port}");
+            EtcdKeyValue stored = (await client.Kv.GetAsync("config/Orders/Db", null, _limit.Token))!;
+
+            using var settings = new ConfigurationManager();
+            string? key = (await VariablesOfAsync("orders"))["Aspire__Etcd__Configuration__PrivateKey"];
+            settings.AddEtcd(source => (source.AddPrefix("config/Orders").ConnectionString, source.PrivateKey) = ($"http://localhost:{_port}", key));
+            Assert.Equal(secret, settings["Db"]);
+            Dictionary<string, string?> browser = await VariablesOfAsync("etcd-browser");
+            Assert.True(EtcdSealingKey.Parse(browser["ETCD_BROWSER_PUBLIC_KEY_orders"]!).IsKeyOf($"{stored.Value}"));
+            Assert.DoesNotContain(key, browser.Values.Concat((await VariablesOfAsync("etcd-0")).Values));
+            await application.StopAsync(_limit.Token);
+            return stored.Version;
+
+            async Task<Dictionary<string, string?>> VariablesOfAsync(string resource) =>
+                (await application.ResourceNotifications.WaitForResourceAsync(resource, static e => !e.Snapshot.EnvironmentVariables.IsEmpty, _limit.Token))
+                .Snapshot.EnvironmentVariables.ToDictionary(static variable => variable.Name, static variable => variable.Value);
+        }
     }
 
     private async Task<DistributedApplication> BuildAsync(string? json)

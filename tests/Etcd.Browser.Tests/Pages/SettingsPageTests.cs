@@ -1,4 +1,5 @@
 using Etcd.Client;
+using Etcd.Configuration;
 using Etcd.TestKit.Processes;
 using Microsoft.Playwright;
 using static Etcd.Browser.Tests.Pages.ShownStore;
@@ -29,6 +30,31 @@ public sealed class SettingsPageTests(ShownStore store) : IClassFixture<ShownSto
         await page.Button("Cancel").ClickAsync();
         await Setting(page, "Mail:Salt").GetByText("Reveal").ClickAsync();
         await Expect(Setting(page, "Mail:Salt")).ToContainTextAsync("hunter3");
+    }
+
+    [Fact]
+    public async Task A_typed_value_is_sealed_and_refused_while_an_instance_could_not_open_it()
+    {
+        await PutAsync("seal/Db", "none");
+        await PutAsync("config-status/seal/a/1", """{"service":"seal","instance":"a","layers":["seal/"],"revision":1}""");
+        IPage page = await store.OpenAsync("settings?layer=seal/");
+
+        await page.GetByLabel("Edit Db").ClickAsync();
+        await page.GetByLabel("Seal for").SelectOptionAsync(new SelectOptionValue { Index = 1 });
+        await ReviewAsync(page, "hunter2\n");
+        await Expect(page.GetByText("Remove it before sealing")).ToBeVisibleAsync();
+        await ReviewAsync(page, "hunter2");
+        await page.Button("Save").ClickAsync();
+        await Expect(page.Locator(".outcome")).ToContainTextAsync("cannot be opened by seal a");
+        await store.Client.Kv.DeleteAsync("config-status/seal/a/1", null, Cancel);
+        await page.Button("Save").ClickAsync();
+        await Expect(page.GetByRole(AriaRole.Article)).ToHaveCountAsync(2);
+
+        using var folder = new TempFolder();
+        string stored = (await GetAsync("seal/Db"))!;
+        Assert.Equal("hunter2", EtcdSealingKey.Open("Db", stored, folder.Write("key", ServiceKey.ExportPkcs8PrivateKeyPem())));
+        await page.GetByLabel("Edit Db").ClickAsync();
+        await Expect(page.GetByLabel("Seal for")).Not.ToHaveValueAsync("");
     }
 
     [Theory]

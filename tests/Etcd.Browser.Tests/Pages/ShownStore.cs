@@ -1,4 +1,5 @@
 using System.Reflection;
+using System.Security.Cryptography;
 using Etcd.Client;
 using Etcd.Testing;
 using Etcd.TestKit.Processes;
@@ -27,6 +28,8 @@ public sealed class ShownStore : IAsyncLifetime
     }
 
     private ShownStore(string? rootPassword) => _rootPassword = rootPassword;
+
+    public static RSA ServiceKey { get; } = RSA.Create(2048);
 
     public EtcdTestServer Etcd => _etcd!;
 
@@ -57,6 +60,7 @@ public sealed class ShownStore : IAsyncLifetime
     /// <summary>Starts only the program and the browser, for a test that has its own member.</summary>
     internal async Task ShowAsync(string endpoint, Dictionary<string, string>? variables = null)
     {
+        variables = new(variables ?? []) { ["ETCD_BROWSER_PUBLIC_KEY_orders"] = ServiceKey.ExportSubjectPublicKeyInfoPem() };
         _program = CapturedProcess.Start(Program, ["--endpoints", endpoint, "--listen", Address], variables, folder: Path.GetTempPath());
         await _program.WaitForLineAsync(Address, Cancel);
         _playwright = await Playwright.CreateAsync();

@@ -30,3 +30,9 @@ public sealed class RealRolloutTests(RealMember etcd) : RolloutSuite, IClassFixt
 {
     protected override string Url => etcd.Address;
 }
+
+[Needs("etcd")]
+public sealed class RealSealedTests(RealMember etcd) : SealedSuite, IClassFixture<RealMember>
+{
+    protected override string Url => etcd.Address;
+}

@@ -1,0 +1,189 @@
+using System.Security.Cryptography;
+using System.Text;
+using Etcd.TestKit.Processes;
+using Microsoft.Extensions.Configuration;
+
+namespace Etcd.Configuration.Tests.Suites;
+
+/// <summary>Goal: an application gets a sealed value's secret or an error, never its ciphertext; and no tool stores one that would not open.</summary>
+public abstract class SealedSuite : ConfigurationSuite
+{
+    private const string Secret = "hunter2 é";
+
+    private static readonly RSA Old = RSA.Create(2048), New = RSA.Create(2048);
+
+    private EtcdSettingsStore Store => new(Client, Prefix, Time);
+
+    [Fact]
+    public async Task Only_effective_values_are_opened_by_their_names_within_the_layer()
+    {
+        await PutTogetherAsync(
+            ("low/Db", Seal("Db", New)), ("high/db", Seal("DB") + "\r\n"), ("high/Mail.yaml", $"Key: |\n  {Seal("Mail:Key")}\n"), ("own/Pin", Seal("Pin")));
+
+        IConfigurationRoot root = Build(source => source.AddPrefix(Prefix + "low").AddPrefix(Prefix + "high", EtcdValueFormat.ByExtension)
+            .AddPrefix(Prefix + "own", section: "Card").PrivateKey = Convert.ToBase64String(Encoding.ASCII.GetBytes(Old.ExportRSAPrivateKeyPem())));
+
+        Assert.Equal((Secret, Secret, Secret), (root["Db"], root["Mail:Key"], root["Card:Pin"]));
+    }
+
+    [Fact]
+    public async Task A_value_that_does_not_open_is_refused_by_an_edit_and_rejected_after_a_put()
+    {
+        string good = Seal("Db");
+        await PutAsync("Db", good);
+        IConfigurationRoot root = await StartAsync();
+        (string Name, string Value, string Cause)[] faults =
+        [
+            ("Db", Change(good, good.Length - 30), "corrupt"), ("Db", Change(good, 2), "corrupt"), ("Db", good[..^4], "corrupt"),
+            ("Db", Seal("Db", New), $"sealed for the key {KeyOf(New).Id}"), ("Db", "Host=a;Password=" + good, "other text around it"),
+            ("Title", good, "sealed for the name 'Db'"), ("Shown/Db", good, "sealed for the name 'Db'"),
+        ];
+        foreach ((string name, string value, string cause) in faults)
+        {
+            Assert.Contains(cause, await RefusalAsync(name.Replace('/', ':'), value));
+            await PutAsync(name, value);
+
+            Assert.False(await ProviderOf(root).ReloadAsync(Token));
+            Assert.Contains(cause, ProviderOf(root).Status.Problem!.Message);
+            Assert.Equal([Secret], root.AsEnumerable().Select(static setting => setting.Value));
+            await (name == "Db" ? (Task)PutAsync(name, good) : Client.Kv.DeleteAsync(Prefix + name, null, Token));
+            Assert.True(await ProviderOf(root).ReloadAsync(Token));
+        }
+    }
+
+    [Fact]
+    public async Task A_start_without_the_key_fails_instead_of_going_back_to_the_clear_value()
+    {
+        await PutAsync("Db", "old");
+        Assert.Contains((await EditAsync("Db", Seal("Db"))).Warnings, static warning => warning.EndsWith("change it.", StringComparison.Ordinal));
+
+        Assert.Contains("no private key is set", Assert.Throws<EtcdConfigurationException>(() => Follow()).Message);
+        Assert.Contains("was sealed, but", Assert.Single((await EditAsync("Db", "clear")).Warnings, static w => w.EndsWith("not.", StringComparison.Ordinal)));
+    }
+
+    [Fact]
+    public async Task An_instance_of_an_earlier_release_stops_edits_and_rollouts()
+    {
+        await StartAsync();
+        await Client.Kv.PutAsync($"config-status/old/{Prefix}", $$"""{"service":"old","instance":"a","layers":["{{Prefix}}"],"revision":1}""", null, Token);
+        EtcdSettingsPlan plan = await PlanAsync("Db", Seal("Db"));
+
+        Assert.Contains("by old a: its release", await RefusalAsync("Db.json", $$"""{"Key":"{{Seal("Db:Key")}}"}"""));
+        Assert.Contains("by old a", (await Assert.ThrowsAsync<EtcdConfigurationException>(() => Store.RollOutAsync(plan, "ann", null, null, Token))).Message);
+        Assert.Contains("by old a", (await Assert.ThrowsAsync<EtcdConfigurationException>(() => Store.CheckAsync(plan, "ann", null, Token))).Message);
+    }
+
+    [Fact]
+    public async Task An_overridden_value_may_be_stored_but_not_uncovered()
+    {
+        await PutAsync("orders/Db", "own");
+        await StartAsync(source => source.AddPrefix(Prefix + "common").AddPrefix(Prefix + "QA").AddPrefix(Prefix + "orders").Selections.RemoveAt(0));
+
+        Assert.Matches("shared layer.*do not report", string.Join(' ', (await EditAsync("QA:Db", Seal("Db", New))).Warnings));
+        Assert.Contains($"'{Prefix}QA/Db' cannot be opened", await RefusalAsync("orders:Db", null));
+    }
+
+    [Fact]
+    public async Task A_vault_is_asked_once_per_value_and_again_after_its_outage()
+    {
+        using var vault = new Vault();
+        await PutAsync("Db", Seal("Db"));
+        IConfigurationRoot root = Follow(source => source.PrivateKeyProvider = () => [vault]);
+
+        vault.IsDown = true;
+        await PutAsync("Color", "red");
+        await UntilAsync(() => root["Color"] == "red");
+        await PutAsync("Pin", Seal("Pin"));
+        await UntilAsync(() => ProviderOf(root).Status.Problem?.Message.Contains("failed with System.IO.IOException", StringComparison.Ordinal) == true);
+        vault.IsDown = false;
+
+        await UntilAsync(() => root["Pin"] == Secret);
+    }
+
+    [Fact]
+    public async Task Keys_rotate_through_their_file_and_a_revert_needs_the_retired_one()
+    {
+        using var folder = new TempFolder();
+        string file = folder.Write("keys", Old.ExportRSAPrivateKeyPem());
+        await PutAsync("Db", Seal("Db"));
+        IConfigurationRoot root = await StartAsync(source => (source.PrivateKey, source.PrivateKeyFile) = (null, file));
+
+        // Too early for the old key.
+        folder.Write("keys", New.ExportPkcs8PrivateKeyPem());
+        await UntilAsync(async () => (await Store.GetSealingKeysAsync(Token)).Count == 2);
+        Assert.Equal([(KeyOf(Old).Id, 1)], (await Store.GetSealingKeysAsync(Token)).Where(static key => !key.IsUnused).Select(static key => (key.KeyId, key.MissingOn)));
+        EtcdSettingsResult resealed = await EditAsync("Db", Seal("Db", New));
+        await UntilAsync(async () => await Store.GetSealingKeysAsync(Token) is [{ HeldBy: 1, UsedBy: 1, StoredValues: 1 }]);
+
+        EtcdSettingsPlan revert = await Store.PlanRevertAsync(resealed.Revision, force: false, Token);
+        Assert.Contains(KeyOf(Old).Id, (await Assert.ThrowsAsync<EtcdConfigurationException>(() => Store.ApplyAsync(revert, "ann", null, Token))).Message);
+        Assert.Equal(Secret, root["Db"]);
+    }
+
+    [Theory]
+    [InlineData(false, false, 3)]
+    [InlineData(true, false, 4)]
+    [InlineData(true, true, 3)]
+    public async Task The_last_known_good_file_stays_sealed_and_follows_a_reseal(bool hasParser, bool savesParsed, int format)
+    {
+        using var folder = new TempFolder();
+        await PutAsync("Db", Seal("Db"));
+        IConfigurationRoot first = Start(Url, Old.ExportRSAPrivateKeyPem() + New.ExportRSAPrivateKeyPem());
+        await PutAsync("Db", Seal("Db", New));
+        Assert.True(await ProviderOf(first).ReloadAsync(Token));
+
+        string saved = await File.ReadAllTextAsync(folder.File("good"), Token), nowhere = $"http://127.0.0.1:{FreePorts.Take()}";
+        Assert.StartsWith($"{{\"format\":{format},", saved);
+        Assert.DoesNotContain("hunter2", saved);
+        Assert.Equal(Secret, Start(nowhere, New.ExportRSAPrivateKeyPem())["App:Db"]);
+        Assert.Throws<EtcdConfigurationException>(() => Start(nowhere, null));
+
+        IConfigurationRoot Start(string url, string? key) => Build(
+            source =>
+            {
+                source.Selections.Add(EtcdKeySelection.Prefix(Prefix, section: "App") with { Parser = hasParser ? static item => [new("", $"{item.Value}")] : null });
+                (source.LastKnownGoodFile, source.SaveParsedValues, source.PrivateKey) = (folder.File("good"), savesParsed, key);
+                GiveUpSoon(source);
+            },
+            url);
+    }
+
+    private static EtcdSealingKey KeyOf(RSA key) => EtcdSealingKey.Parse(key.ExportSubjectPublicKeyInfoPem());
+
+    private static string Seal(string name, RSA? key = null) => KeyOf(key ?? Old).Seal(name, Secret);
+
+    private static string Change(string text, int at) => text.Remove(at, 1).Insert(at, text[at] == 'A' ? "B" : "A");
+
+    private Task<EtcdSettingsPlan> PlanAsync(string name, string? value) => Store.PlanEditAsync(new Dictionary<string, string?> { [name] = value }, Token);
+
+    private async Task<EtcdSettingsResult> EditAsync(string name, string? value) => await Store.ApplyAsync(await PlanAsync(name, value), "ann", null, Token);
+
+    private async Task<string> RefusalAsync(string name, string? value)
+    {
+        EtcdConfigurationException refusal = await Assert.ThrowsAsync<EtcdConfigurationException>(() => EditAsync(name, value));
+        Assert.Equal((EtcdSettingsFailure.Rejected, 1), (refusal.Failure, (await PlanAsync(name, value)).Changes.Count));
+        return refusal.Message;
+    }
+
+    private async Task<IConfigurationRoot> StartAsync(Action<EtcdConfigurationSource>? configure = null)
+    {
+        IConfigurationRoot root = Follow(source =>
+        {
+            (source.ReportAs, source.PrivateKey) = ("orders", Old.ExportPkcs8PrivateKeyPem());
+            configure?.Invoke(source);
+        });
+        await UntilAsync(async () => (await Store.GetInstancesAsync(Token)).Count == 1);
+        return root;
+    }
+
+    private sealed class Vault : RSA
+    {
+        public bool IsDown { get; set; }
+
+        public override byte[] Decrypt(byte[] data, RSAEncryptionPadding padding) => IsDown ? throw new IOException() : Old.Decrypt(data, padding);
+
+        public override RSAParameters ExportParameters(bool includePrivateParameters) => Old.ExportParameters(includePrivateParameters: false);
+
+        public override void ImportParameters(RSAParameters parameters) => throw new NotSupportedException();
+    }
+}
