@@ -7,7 +7,8 @@ public static class EtcdBrowserBuilderExtensions
 {
     /// <summary>
     /// Adds a web page that shows the cluster's keys, as they are and as they were, and its leases, users and members. It is a process on this machine, for
-    /// the time that the AppHost runs; a published application has none. It has the cluster's password, if there is one, so whoever can open it is "root".
+    /// the time that the AppHost runs; a published application needs <c>PublishWithBrowser</c>. It has the cluster's password, if there is one, so
+    /// whoever can open it is "root".
     /// </summary>
     /// <param name="cluster">The cluster.</param>
     /// <param name="configure">Sets further options of the page's resource; null for none.</param>
@@ -39,6 +40,7 @@ public static class EtcdBrowserBuilderExtensions
             .WithArgs("--cluster-name", cluster.Resource.Name)
             // Not as an argument, which others on this machine could read: it has the password. A callback sees later With calls too.
             .WithEnvironment(context => context.EnvironmentVariables["ConnectionStrings__etcd"] = cluster.Resource.OwnConnectionString)
+            .WithEnvironment(context => cluster.Resource.Sealed.ForEach(s => context.EnvironmentVariables[$"ETCD_BROWSER_PUBLIC_KEY_{s.Service}"] = s.PublicKey))
             .WithEnvironment("DOTNET_ROOT", PackagedProgram.DotnetRoot)
             .WithEnvironment(LocalRuntime.Configure)
             .WithHttpHealthCheck("/ready")

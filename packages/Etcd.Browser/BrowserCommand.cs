@@ -1,7 +1,10 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
 using Etcd.Browser.Hosting;
+using Etcd.Browser.Settings;
+using Etcd.Browser.SignIn;
 using Etcd.Client;
+using Etcd.Configuration;
 using Etcd.Server.Primitives;
 
 namespace Etcd.Browser;
@@ -42,10 +45,17 @@ internal sealed class BrowserCommand : RootCommand
         AllowMultipleArgumentsPerToken = true,
     };
 
+    private readonly Option<string[]> _publicKeys = new("--public-key")
+    {
+        Description = $"PEM file of a service's public key, for sealing settings; repeatable (or the key itself in {PublicKeys.VariablePrefix}NAME)",
+    };
+
     private readonly Option<string?> _clusterName = new("--cluster-name")
     {
         Description = "name to show in the header, such as production (default: the first endpoint's host and port)",
     };
+
+    private readonly SignInFlags _signIn = new();
 
     public BrowserCommand()
         : base("A web UI for browsing and editing an etcd store.")
@@ -55,9 +65,11 @@ internal sealed class BrowserCommand : RootCommand
         Add(_caFile);
         Add(_certFile);
         Add(_keyFile);
+        Add(_publicKeys);
         Add(_listen);
         Add(_names);
         Add(_clusterName);
+        Array.ForEach(_signIn.All, Add);
         // The parser would quote them all, including the value of a misspelled --user.
         TreatUnmatchedTokensAsErrors = false;
         SetAction(RunAsync);
@@ -68,7 +80,7 @@ internal sealed class BrowserCommand : RootCommand
     {
         // An option takes the words after it, including options that do not exist.
         string? unknown = Split(values.GetValue(_endpoints)).Concat(Split(values.GetValue(_names))).Concat(values.UnmatchedTokens)
-            .Append(values.GetValue(_clusterName) ?? "").FirstOrDefault(static word => word.StartsWith('-'));
+            .Concat(values.GetValue(_publicKeys) ?? []).Append(values.GetValue(_clusterName) ?? "").FirstOrDefault(static word => word.StartsWith('-'));
         problem = unknown is not null ? $"Unrecognized option '{Redaction.OfUnknown(unknown)}'. See --help."
             : values.UnmatchedTokens.Count > 0 ? "An argument belongs to no option. See --help."
             : null;
@@ -76,11 +88,17 @@ internal sealed class BrowserCommand : RootCommand
             return null;
 
         EtcdClientOptions store;
+        Uri? publicUrl;
+        OidcOptions? oidc;
         try
         {
+            _ = PublicKeys.Read(values.GetValue(_publicKeys) ?? []);
             store = ReadStore(values);
+            (publicUrl, oidc) = _signIn.Read(values);
+            if (oidc is not null && (store.Username ?? store.Token ?? store.TokenFile) is not null)
+                throw new FormatException($"Single sign-on allows no shared user. Remove --user, and any credentials in {ConnectionVariable}.");
         }
-        catch (FormatException e)
+        catch (Exception e) when (e is FormatException or EtcdConfigurationException)
         {
             problem = e.Message;
             return null;
@@ -95,8 +113,11 @@ internal sealed class BrowserCommand : RootCommand
         return new BrowserOptions
         {
             Store = store,
+            PublicUrl = publicUrl,
+            Oidc = oidc,
             Listen = values.GetValue(_listen)!,
             HostNames = [.. Split(values.GetValue(_names))],
+            PublicKeyFiles = values.GetValue(_publicKeys) ?? [],
             ClusterName = values.GetValue(_clusterName) is { Length: > 0 } name ? name : store.Endpoints[0].Split("://")[^1].TrimEnd('/'),
         };
     }

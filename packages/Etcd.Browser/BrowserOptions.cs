@@ -1,3 +1,4 @@
+using Etcd.Browser.SignIn;
 using Etcd.Client;
 
 namespace Etcd.Browser;
@@ -13,9 +14,18 @@ internal sealed record BrowserOptions
     /// <summary>The name in the header. etcd itself knows a cluster only by a number.</summary>
     public string ClusterName { get; init; } = "";
 
+    /// <summary>The files of the public keys for which people can seal values.</summary>
+    public IReadOnlyList<string> PublicKeyFiles { get; init; } = [];
+
     /// <summary>Where the page is.</summary>
     public Uri Listen { get; init; } = new(DefaultListen);
 
     /// <summary>Further names by which browsers may ask for the page.</summary>
     public IReadOnlyList<string> HostNames { get; init; } = [];
+
+    /// <summary>The URL that people open, which may be a proxy's.</summary>
+    public Uri? PublicUrl { get; init; }
+
+    /// <summary>Null without single sign-on.</summary>
+    public OidcOptions? Oidc { get; init; }
 }

@@ -245,6 +245,15 @@ internal sealed record ServerOptions
     /// <summary>The text of --managed-users.</summary>
     public string? ManagedUserGrants { get; init; }
 
+    /// <summary>The text of --managed-token-users.</summary>
+    public string ManagedTokenUsers { get; init; } = "";
+
+    /// <summary>A file with the issuers of external tokens, or its contents (--auth-issuers); empty for none.</summary>
+    public string AuthIssuers { get; init; } = "";
+
+    /// <summary>What <see cref="AuthIssuers"/> held at startup.</summary>
+    public Api.Issuers.IssuerList? InitialIssuers { get; init; }
+
     /// <summary>The users of <see cref="ManagedUserGrants"/>, with their passwords; null to leave all users as they are.</summary>
     public IReadOnlyList<Auth.ManagedUser>? ManagedUsers { get; init; }
 
@@ -311,6 +320,20 @@ internal sealed record ServerOptions
 
     /// <summary>Whether to generate a certificate for client URLs (--auto-tls).</summary>
     public bool AutoTls { get; init; }
+
+    /// <summary>The CA that issues the certificate for client URLs, and its key: PEM in base64 (--issuing-ca); null for none.</summary>
+    public Secret? IssuingCa { get; init; }
+
+    /// <summary>The same CA as a file (--issuing-ca-file).</summary>
+    public string IssuingCaFile { get; init; } = "";
+
+    /// <summary>Its key (--issuing-ca-key-file); empty if that is in <see cref="IssuingCaFile"/>.</summary>
+    public string IssuingCaKeyFile { get; init; } = "";
+
+    /// <summary>Further names and addresses in the issued certificate (--issued-cert-hosts).</summary>
+    public IReadOnlyList<string> IssuedCertHosts { get; init; } = [];
+
+    internal bool HasIssuingCa => IssuingCa is not null || IssuingCaFile.Length > 0;
 
     /// <summary>
     /// Whether members generate their own peer certificates (--peer-auto-tls). These cannot be verified: traffic is encrypted, but peers are not

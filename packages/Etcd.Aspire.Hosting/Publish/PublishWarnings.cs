@@ -1,3 +1,5 @@
+using Aspire.Hosting.Run;
+
 #pragma warning disable ASPIREPIPELINES001 // Pipelines are still experimental in Aspire.
 
 using Aspire.Hosting.Pipelines;
@@ -58,13 +60,16 @@ internal static partial class PublishWarnings
             yield return "WithClientPort has no effect on published members: each listens on port 2379.";
 
         if (cluster.HasBrowser)
-            yield return "WithBrowser has no effect on a published application: the key browser runs only locally.";
+            yield return "WithBrowser has no effect on a published application: the key browser runs only locally. See PublishWithBrowser.";
     }
 
     private static IEnumerable<string> OwnServer(EtcdClusterResource cluster)
     {
         if (cluster.PasswordParameter is null)
             yield return "Authentication is off: anyone who reaches a member can read and write all keys. Call WithPassword.";
+
+        if (cluster.PublishedTls is { Plaintext: not EtcdPlaintext.Refused })
+            yield return "Members still serve plaintext. Refuse it once 'etcdctl diagnose --security' lists no such clients.";
     }
 
     private static IEnumerable<string> AnyImage(EtcdClusterResource cluster)
@@ -80,6 +85,12 @@ internal static partial class PublishWarnings
 
         if (cluster.Seed is not null)
             yield return "WithSettings has no effect on a published cluster: run 'etcdctl config import' in your deployment pipeline.";
+
+        foreach (SealedSettings settings in cluster.Sealed.Where(static settings => settings.Names.Count > 0))
+        {
+            yield return $"WithSealedSettings gives '{settings.Service}' its key, but stores nothing in a published cluster: "
+                + $"seal {string.Join(", ", settings.Names)} with 'etcdctl config seal', and import that into '{settings.Prefix}'.";
+        }
     }
 
     [LoggerMessage(LogLevel.Warning, "{Cluster}: {Warning}")]

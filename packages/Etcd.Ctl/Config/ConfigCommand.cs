@@ -20,6 +20,7 @@ internal abstract class ConfigCommand(string usage, string summary, int argument
         new ConfigRevertCommand(),
         new ConfigPurgeCommand(),
         new ConfigStatusCommand(),
+        new ConfigSealCommand(),
         new ConfigWatchCommand(),
         new ConfigAbortCommand(),
         new ConfigPromoteCommand())

@@ -1,4 +1,5 @@
 using System.Reflection;
+using System.Security.Cryptography;
 using Etcd.Client;
 using Etcd.Testing;
 using Etcd.TestKit.Processes;
@@ -28,11 +29,13 @@ public sealed class ShownStore : IAsyncLifetime
 
     private ShownStore(string? rootPassword) => _rootPassword = rootPassword;
 
+    public static RSA ServiceKey { get; } = RSA.Create(2048);
+
     public EtcdTestServer Etcd => _etcd!;
 
     public EtcdClient Client { get; private set; } = null!;
 
-    public string Address { get; private set; } = "";
+    public string Address { get; } = $"http://127.0.0.1:{FreePorts.Take()}";
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
@@ -51,8 +54,14 @@ public sealed class ShownStore : IAsyncLifetime
 
         _etcd = await EtcdTestServer.StartAsync(new() { RootPassword = _rootPassword }, Cancel);
         Client = _etcd.CreateClient();
-        Address = $"http://127.0.0.1:{FreePorts.Take()}";
-        _program = CapturedProcess.Start(Program, ["--endpoints", _etcd.Url, "--listen", Address], folder: Path.GetTempPath());
+        await ShowAsync(_etcd.Url);
+    }
+
+    /// <summary>Starts only the program and the browser, for a test that has its own member.</summary>
+    internal async Task ShowAsync(string endpoint, Dictionary<string, string>? variables = null)
+    {
+        variables = new(variables ?? []) { ["ETCD_BROWSER_PUBLIC_KEY_orders"] = ServiceKey.ExportSubjectPublicKeyInfoPem() };
+        _program = CapturedProcess.Start(Program, ["--endpoints", endpoint, "--listen", Address], variables, folder: Path.GetTempPath());
         await _program.WaitForLineAsync(Address, Cancel);
         _playwright = await Playwright.CreateAsync();
         _browser = await _playwright.Chromium.LaunchAsync(new()
