@@ -82,7 +82,7 @@ internal static partial class ConfigurationLog
     [LoggerMessage(23, LogLevel.Warning, "Revision {Revision} is not saved as last known good: {Reason}")]
     public static partial void NotSaved(ILogger log, long revision, string reason);
 
-    [LoggerMessage(24, LogLevel.Warning, "The last known good settings cannot be parsed: {Reason} With SaveParsedValues, they need no parser.")]
+    [LoggerMessage(24, LogLevel.Warning, "The last known good settings cannot be parsed: {Reason} With SaveParsedValues, they need no parser; sealed values always need their key.")]
     public static partial void FileNotParsed(ILogger log, string reason);
 
     [LoggerMessage(38, LogLevel.Warning, "Skipping the layer '{Layer}', because {User} may not read it. A grant is noticed within 30 s if changes are followed.")]

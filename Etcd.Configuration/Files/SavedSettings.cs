@@ -51,7 +51,7 @@ internal sealed record SavedSettings(long Revision, IDictionary<string, string?>
 
     /// <summary>The sealed settings, and the names that they must be sealed for. Only release 0.2.0 saved them without checking that.</summary>
     public (string Setting, string[]? Names)[] FindSealed() =>
-        [.. Settings!.Where(static s => SealedValue.MustOpen(s.Key, s.Value)).Select(s => (s.Key, HasSealed ? null : new[] { s.Key }))];
+        [.. Settings!.Where(s => HasSealed ? EtcdSealingKey.IsSealed(s.Value) : SealedValue.OccursIn(s.Value)).Select(s => (s.Key, HasSealed ? null : new[] { s.Key }))];
 
     public void WriteContent(Utf8JsonWriter writer)
     {

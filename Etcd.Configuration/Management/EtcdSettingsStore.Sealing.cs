@@ -20,19 +20,7 @@ public sealed partial class EtcdSettingsStore
     public async Task<IReadOnlyList<string>> ReviewSealedValuesAsync(EtcdSettingsPlan plan, CancellationToken cancellationToken = default)
     {
         RequireOwn(plan);
-        var review = new SealedReview(_kv, plan);
-        IReadOnlyList<EtcdInstanceReport> reports;
-        try
-        {
-            reports = review.NeedsReports ? await GetInstancesAsync(cancellationToken).ConfigureAwait(false) : [];
-        }
-        catch (EtcdConfigurationException e) when (e.Failure == EtcdSettingsFailure.Denied && review.Sealing.Length == 0)
-        {
-            reports = [];
-        }
-
-        await review.RequireOpenableAsync(reports, cancellationToken).ConfigureAwait(false);
-        return [.. review.Warnings(reports)];
+        return [.. (await ReviewAsync(plan, cancellationToken).ConfigureAwait(false)).Warnings.Distinct()];
     }
 
     /// <summary>Lists the keys that the instances have or use, and those that values below the prefix are sealed for.</summary>
@@ -57,32 +45,48 @@ public sealed partial class EtcdSettingsStore
         int Count(Func<SealingReport, bool> holds) => reports.Where(r => holds(r.Sealing!)).DistinctBy(static r => (r.Service, r.Instance)).Count();
     }
 
+    private async Task<SealedReview> ReviewAsync(EtcdSettingsPlan plan, CancellationToken cancellation)
+    {
+        var review = new SealedReview(_kv, plan);
+        IReadOnlyList<EtcdInstanceReport> reports;
+        try
+        {
+            reports = review.NeedsReports ? await GetInstancesAsync(cancellation).ConfigureAwait(false) : [];
+        }
+        catch (EtcdConfigurationException e) when (e.Failure == EtcdSettingsFailure.Denied && review.Sealing.Length == 0)
+        {
+            reports = [];
+        }
+
+        await review.RequireOpenableAsync(reports, cancellation).ConfigureAwait(false);
+        return review;
+    }
+
     private async Task<EtcdSettingsResult> ApplyIfOpenableAsync(EtcdSettingsPlan plan, string author, string? comment, CancellationToken cancellation)
     {
-        IReadOnlyList<string> warnings = await ReviewSealedValuesAsync(plan, cancellation).ConfigureAwait(false);
-        if (await TryOnInstancesAsync(plan, author, cancellation).ConfigureAwait(false) is { } gap)
-            warnings = [.. warnings, $"Not all instances have confirmed that the sealed values open. {gap}"];
+        SealedReview review = await ReviewAsync(plan, cancellation).ConfigureAwait(false);
+        if (review.KeysToOpen.Count > 0 && await TryOnInstancesAsync(plan, review.KeysToOpen, author, cancellation).ConfigureAwait(false) is { } gap)
+            review.Warnings.Add($"Not all instances have confirmed that the sealed values open. {gap}");
         EtcdSettingsResult result = await new ImmediateChange(_client, _writer, plan, author, comment).ApplyAsync(cancellation).ConfigureAwait(false);
-        return result with { Warnings = [.. result.Warnings, .. warnings] };
+        return result with { Warnings = [.. result.Warnings, .. review.Warnings.Distinct()] };
     }
 
     /// <summary>Only the private key reveals a changed byte, so this asks the instances.</summary>
-    /// <returns>Why they could not tell; null if they could, or if there is nothing to ask.</returns>
-    private async Task<string?> TryOnInstancesAsync(EtcdSettingsPlan plan, string author, CancellationToken cancellation)
+    /// <returns>Why they could not tell; null if they could.</returns>
+    private async Task<string?> TryOnInstancesAsync(EtcdSettingsPlan plan, HashSet<string> keys, string author, CancellationToken cancellation)
     {
-        EtcdSettingChange[] sealing = new SealedReview(_kv, plan).Sealing;
-        if (sealing.Length == 0 || (await GetAffectedInstancesAsync(plan, cancellation).ConfigureAwait(false)).Count == 0)
-            return null;
+        const string Outside = "Some take no part in checks.";
         try
         {
-            string? reason = (await CheckAsync(plan, author, TrialOptions, cancellation).ConfigureAwait(false)).AbortReason;
-            return reason is not null && sealing.Any(change => reason.Contains($"'{change.Key}' {SealedValue.CannotOpen}", StringComparison.Ordinal))
-                ? throw SealedReview.Refusal(reason)
-                : reason;
+            EtcdRolloutProgress end = await CheckAsync(plan, author, TrialOptions, cancellation).ConfigureAwait(false);
+            IEnumerable<string> reasons = end.Instances.Select(static instance => instance.Problem).Prepend(end.AbortReason).OfType<string>();
+            return reasons.FirstOrDefault(reason => keys.Any(key => reason.Contains($"'{key}' {SealedValue.CannotOpen}", StringComparison.Ordinal))) is { } refusal
+                ? throw SealedReview.Refusal(refusal)
+                : end.AbortReason ?? (end.Instances.Any(static instance => instance.Role == EtcdRolloutRole.Outside) ? Outside : null);
         }
         catch (Exception e) when (e is EtcdAuthException or EtcdConfigurationException { Failure: not EtcdSettingsFailure.Rejected })
         {
-            return e is EtcdConfigurationException { Failure: EtcdSettingsFailure.NoInstances } ? "None of them takes part in checks." : e.Message;
+            return e is EtcdConfigurationException { Failure: EtcdSettingsFailure.NoInstances } ? Outside : e.Message;
         }
     }
 }

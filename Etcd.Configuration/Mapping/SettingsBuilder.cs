@@ -119,7 +119,7 @@ internal sealed class SettingsBuilder(IReadOnlyList<SelectedKeys> selections, Fu
                     continue;
                 foreach (EtcdEffectiveSetting setting in ReadFlag(new(name, value, selection.Layer, item)))
                 {
-                    settings.Add(SealedValue.MustOpen(setting.Name, setting.Value)
+                    settings.Add(MustOpen(selection, key, setting.Value)
                         ? setting with { SealedNames = NamesInLayers(key, below, setting.Name[name.Length..]) }
                         : setting);
                 }
@@ -132,6 +132,11 @@ internal sealed class SettingsBuilder(IReadOnlyList<SelectedKeys> selections, Fu
             throw EtcdConfigurationException.Unreadable(item, e.Message);
         }
     }
+
+    // One selection may read a file as text, while another reads its settings.
+    private bool MustOpen(SelectedKeys selection, string key, string? value) => SealedValue.OccursIn(value)
+        && !(selection.Misreads(key) && selection.FormatOf(key) == EtcdValueFormat.Raw && !EtcdSealingKey.IsSealed(value)
+            && selections.Any(other => other.Range.Contains(key) && other.FormatOf(key) != EtcdValueFormat.Raw));
 
     private string[] NamesInLayers(string key, string inDocument, string inFlag) =>
         [.. selections.Where(s => s.Range.Contains(key)).Select(s => SettingName.Join(s.NameInLayer(key), inDocument) + inFlag)];

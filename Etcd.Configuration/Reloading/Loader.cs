@@ -97,7 +97,7 @@ internal sealed class Loader(
         SettingsSnapshot? good = State.IsLoaded
             ? null
             : await fallbacks.ListAsync(malformed, mayBeEmpty: false, cancellation).FirstOrDefaultAsync(cancellation).ConfigureAwait(false);
-        if (good is null && !State.IsLoaded && fallbacks.File?.ReadOriginal() is { Keys: not null })
+        if (good is null && !State.IsLoaded && fallbacks.File?.ReadOriginal() is { Keys: not null, HasSealed: false })
             reason += " The last known good file cannot be used, because a parser fails on it; with SaveParsedValues it would need none.";
         var asked = new EtcdLoadExceptionContext(context.Provider, failure, State.IsLoaded)
         {

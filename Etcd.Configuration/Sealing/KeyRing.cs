@@ -12,24 +12,24 @@ internal sealed class KeyRing
 
     private readonly EtcdConfigurationSource _source;
     private readonly ILogger _log;
-    private readonly List<RSA> _given;
-    private (string? Text, List<RSA> Keys) _file = (null, []);
-    private RSA[] _provided = [];
-    private volatile Dictionary<string, RSA> _keys = [];
-    private volatile string? _problem;
+    private readonly Lock _local = new();
+    private readonly Key[] _given;
+    private volatile Key[] _inFile = [], _provided = [];
+    private string? _fileText, _fileProblem, _providerProblem;
 
     /// <exception cref="EtcdConfigurationException">The source's key or key file is unusable.</exception>
     public KeyRing(EtcdConfigurationSource source, ILogger log)
     {
         (_source, _log) = (source, log);
-        _given = string.IsNullOrEmpty(source.PrivateKey) ? [] : PemKeys.Parse(source.PrivateKey, "PRIVATE", nameof(source.PrivateKey));
+        _given = string.IsNullOrEmpty(source.PrivateKey) ? [] : Parse(source.PrivateKey, nameof(source.PrivateKey));
         ReadFile();
-        Index();
     }
 
-    public string[] Ids => [.. _keys.Keys];
+    public string[] Ids => [.. All.Select(static key => key.Id).Distinct()];
 
     public bool CanChange => !string.IsNullOrEmpty(_source.PrivateKeyFile) || _source.PrivateKeyProvider is not null;
+
+    private IEnumerable<Key> All => _given.Concat(_inFile).Concat(_provided);
 
     private SemaphoreSlim Turn { get; } = new(1, 1);
 
@@ -44,19 +44,21 @@ internal sealed class KeyRing
         }
     }
 
-    /// <summary>Reads the keys again. A failure keeps the last good ones.</summary>
+    /// <summary>Reads the keys again. A source that fails keeps its last good ones, and does not affect the other.</summary>
     public async Task RefreshAsync(CancellationToken cancellation)
     {
+        RefreshFile();
+        if (_source.PrivateKeyProvider is not { } provide)
+            return;
         try
         {
-            await InTurnAsync(Refresh, cancellation).ConfigureAwait(false);
-            _problem = null;
+            // An object is asked for its ID once, because that may call a vault.
+            await InTurnAsync(() => _provided = [.. provide().Select(key => _provided.FirstOrDefault(known => known.Rsa == key) ?? new(key))], cancellation).ConfigureAwait(false);
+            _providerProblem = null;
         }
         catch (Exception e) when (!cancellation.IsCancellationRequested)
         {
-            string problem = e is EtcdConfigurationException ? e.Message : $"Reading the private keys failed with {e.GetType()}.";
-            if (problem != _problem)
-                ConfigurationLog.KeysNotRead(_log, _problem = problem);
+            Note(ref _providerProblem, $"PrivateKeyProvider failed with {e.GetType()}.");
         }
     }
 
@@ -64,24 +66,35 @@ internal sealed class KeyRing
     /// <exception cref="EtcdConfigurationException">Its key is missing or has failed, which may pass.</exception>
     public async Task<string> OpenAsync(SealedValue value, CancellationToken cancellation)
     {
-        if (!_keys.ContainsKey(value.KeyId))
+        if (Find() is null)
+            RefreshFile();
+        if (Find() is null)
             await RefreshAsync(cancellation).ConfigureAwait(false);
-        RSA key = _keys.GetValueOrDefault(value.KeyId)
-            ?? throw new EtcdConfigurationException($"{value.DescribeMissingKey(Ids)}. {_problem}".TrimEnd(' ', '.'));
+        Key key = Find() ?? throw new EtcdConfigurationException($"{value.DescribeMissingKey(Ids)}. {_fileProblem ?? _providerProblem}".TrimEnd(' ', '.'));
+        if (key.IsLocal)
+        {
+            lock (_local)
+                return value.Open(key.Rsa);
+        }
+
         try
         {
-            return await InTurnAsync(() => value.Open(key), cancellation).ConfigureAwait(false);
+            return await InTurnAsync(() => value.Open(key.Rsa), cancellation).ConfigureAwait(false);
         }
-        catch (FormatException e) when (_provided.Contains(key))
+        catch (FormatException e)
         {
             // A hardware module reports its outage with the same exception as a bad padding.
             throw new EtcdConfigurationException($"{e.Message}, or the key {value.KeyId} cannot decrypt");
         }
-        catch (Exception e) when (e is not FormatException && !cancellation.IsCancellationRequested)
+        catch (Exception e) when (!cancellation.IsCancellationRequested)
         {
             throw new EtcdConfigurationException($"the key {value.KeyId} failed with {e.GetType()}");
         }
+
+        Key? Find() => All.FirstOrDefault(known => known.Id == value.KeyId);
     }
+
+    private static Key[] Parse(string text, string origin) => [.. PemKeys.Parse(text, "PRIVATE", origin).Select(static key => new Key(key, IsLocal: true))];
 
     // A silent vault holds one thread, however often a load is retried.
     private async Task<T> InTurnAsync<T>(Func<T> call, CancellationToken cancellation)
@@ -103,22 +116,34 @@ internal sealed class KeyRing
         }
     }
 
-    private int Refresh()
+    private void RefreshFile()
     {
-        ReadFile();
-        _provided = [.. _source.PrivateKeyProvider?.Invoke() ?? []];
-        Index();
-        return _keys.Count;
+        try
+        {
+            lock (_local)
+                ReadFile();
+            _fileProblem = null;
+        }
+        catch (EtcdConfigurationException e)
+        {
+            Note(ref _fileProblem, e.Message);
+        }
     }
 
     private void ReadFile()
     {
-        if (_source.PrivateKeyFile is { Length: > 0 } path && PemKeys.ReadFile(path) is var text && text != _file.Text)
-            _file = (text, PemKeys.Parse(text, "PRIVATE", $"'{path}'"));
+        if (_source.PrivateKeyFile is { Length: > 0 } path && PemKeys.ReadFile(path) is var text && text != _fileText)
+            (_inFile, _fileText) = (Parse(text, $"'{path}'"), text);
     }
 
-    // An object is asked for its ID once, because that may call a vault.
-    private void Index() => _keys = _given.Concat(_file.Keys).Concat(_provided)
-        .Select(key => (Id: _keys.FirstOrDefault(known => known.Value == key).Key ?? PemKeys.IdOf(key), Key: key))
-        .DistinctBy(static pair => pair.Id).ToDictionary();
+    private void Note(ref string? last, string problem)
+    {
+        if (Interlocked.Exchange(ref last, problem) != problem)
+            ConfigurationLog.KeysNotRead(_log, problem);
+    }
+
+    private sealed record Key(RSA Rsa, bool IsLocal = false)
+    {
+        public string Id { get; } = PemKeys.IdOf(Rsa);
+    }
 }

@@ -19,8 +19,14 @@ internal sealed class SealedReview(IEtcdKv kv, EtcdSettingsPlan plan)
     /// <summary>The changes that store a new sealed value.</summary>
     public EtcdSettingChange[] Sealing { get; } = [.. plan.Changes.Where(static change => NewValuesOf(change).Any())];
 
-    /// <summary>A setting that is deleted, also from a document, may uncover a sealed value in a lower layer.</summary>
-    public bool NeedsReports => Sealing.Length > 0 || plan.Changes.Any(static change => change.NewValue is null || IsDocument(change));
+    /// <summary>The keys whose sealed values take effect in a reporting instance.</summary>
+    public HashSet<string> KeysToOpen { get; } = [];
+
+    public List<string> Warnings { get; } = [];
+
+    /// <summary>A setting that is deleted, also from a document, may uncover a sealed value in a lower layer. A kill switch must not wait for this.</summary>
+    public bool NeedsReports => Sealing.Length > 0 || plan.Changes.Any(change =>
+        change.OldValue is not null && (change.NewValue is null || IsDocument(change)) && FlagPart.Of(plan.Prefix, plan.Basis.NameOf(change.Key)) is null);
 
     public static EtcdConfigurationException Refusal(string reason) => new($"Nothing was written. {reason}") { Failure = EtcdSettingsFailure.Rejected };
 
@@ -30,31 +36,39 @@ internal sealed class SealedReview(IEtcdKv kv, EtcdSettingsPlan plan)
         // Thousands of instances share a few configurations.
         foreach (EtcdInstanceReport report in reports.DistinctBy(ConfigurationOf).Where(report => plan.Changes.Any(change => report.Reads(change.Key))))
         {
+            // That would read the whole store for each deletion.
+            if (Sealing.Length == 0 && report.Layers.Contains(""))
+                continue;
             bool isExact = report.Sealing?.Mapping is not null;
             foreach (EtcdEffectiveSetting setting in await NewSettingsOfAsync(report, cancellation).ConfigureAwait(false))
             {
                 string key = setting.Item.Key.ToString();
                 if (isExact && setting is { Value: null, Problem: { } problem } && Sealing.Any(change => change.Key == key))
                     throw Refusal($"{report.Service} {report.Instance} would reject the change. {problem}");
-                if (setting.SealedNames is { } names)
-                    Require(report, key, isExact ? [setting.Value!] : SealedValue.AllIn(setting.Value), isExact ? names : null);
+                if (setting.SealedNames is not { } names)
+                    continue;
+                Require(report, key, isExact ? [setting.Value!] : SealedValue.AllIn(setting.Value), isExact ? names : null);
+                if (setting.Overrides is { Value: [_, ..], SealedNames: null } clear)
+                    Warnings.Add($"{key} overrides an unsealed value in {clear.Item.Key}. If that is the secret, delete and change it.");
             }
 
             // It is unknown which of its layers override each other.
             foreach (EtcdSettingChange change in Sealing.Where(change => !isExact && report.Reads(change.Key)))
-                Require(report, change.Key, NewValuesOf(change), null);
+                Require(report, change.Key, NewValuesOf(change, mayBeDocument: true), null);
         }
 
-        // Whatever a reader's layer is, the name is the end of the key.
-        foreach (EtcdSettingChange change in Sealing)
+        // Whatever a reader's layer is, the name is the end of the key. Only a custom parser can change that.
+        foreach (EtcdSettingChange change in Sealing.Where(change => !reports.Any(report => report.Sealing is { Mapping: null } && report.Reads(change.Key))))
         {
             string[] path = KeyPath.ToName(change.Key).Split(':');
             string[] names = [.. path.Select((_, skipped) => string.Join(':', path[skipped..])), plan.Basis.NameOf(change.Key)];
             Require(null, change.Key, NewValuesOf(change), IsDocument(change) ? null : names);
         }
+
+        Warnings.AddRange(WarningsOfChanges(reports));
     }
 
-    public IEnumerable<string> Warnings(IReadOnlyList<EtcdInstanceReport> reports)
+    private IEnumerable<string> WarningsOfChanges(IReadOnlyList<EtcdInstanceReport> reports)
     {
         foreach (EtcdSettingChange change in plan.Changes.Where(static c => EtcdSealingKey.IsSealed(c.OldValue) && c.NewValue is [_, ..] && !SealedValue.OccursIn(c.NewValue)))
             yield return $"{change.Key} was sealed, but its new value is not.";
@@ -85,11 +99,11 @@ internal sealed class SealedReview(IEtcdKv kv, EtcdSettingsPlan plan)
     private static bool IsDocument(EtcdSettingChange change) =>
         KeyExtension.FormatOf(change.Key) != EtcdValueFormat.Raw || change.NewValue?.Trim() is ['{' or '[' or '"', ..] || change.NewValue?.Contains(": ", StringComparison.Ordinal) == true;
 
-    private static IEnumerable<string> NewValuesOf(EtcdSettingChange change) => !SealedValue.OccursIn(change.NewValue) ? []
-        : IsDocument(change) ? SealedValue.AllIn(change.NewValue).Except(SealedValue.AllIn(change.OldValue))
+    private static IEnumerable<string> NewValuesOf(EtcdSettingChange change, bool mayBeDocument = false) => !SealedValue.OccursIn(change.NewValue) ? []
+        : (mayBeDocument || IsDocument(change)) && SealedValue.AllIn(change.NewValue).Any() ? SealedValue.AllIn(change.NewValue).Except(SealedValue.AllIn(change.OldValue))
         : [change.NewValue];
 
-    private static void Require(EtcdInstanceReport? reader, string key, IEnumerable<string> values, string[]? names)
+    private void Require(EtcdInstanceReport? reader, string key, IEnumerable<string> values, string[]? names)
     {
         try
         {
@@ -99,6 +113,8 @@ internal sealed class SealedReview(IEtcdKv kv, EtcdSettingsPlan plan)
                     throw new FormatException("its release knows no sealed values and would use the ciphertext; upgrade it first");
                 if (reader?.Sealing.Keys is { } held && !held.Contains(value.KeyId))
                     throw new FormatException(value.DescribeMissingKey(held));
+                if (reader is not null)
+                    KeysToOpen.Add(key);
             }
         }
         catch (FormatException e)
@@ -113,6 +129,8 @@ internal sealed class SealedReview(IEtcdKv kv, EtcdSettingsPlan plan)
         List<EtcdKeyValue> items = [];
         foreach (EtcdRange range in Roots.Of(selections))
             items.AddRange(_layers.GetValueOrDefault(range) ?? (_layers[range] = await ReadAsync(range, cancellation).ConfigureAwait(false)));
+        if (Sealing.Length == 0 && !items.Exists(static item => SealedValue.OccursIn(SettingText.Decode(item.Value))))
+            return [];
         long next = items.Select(static item => item.ModRevision).Append(plan.Revision).Max() + 1;
         StoreView before = new StoreView(0, 0, []).With(items.Select(static item => (item.Key, (EtcdKeyValue?)item)));
         StoreView after = before.With(plan.Changes.Select(c =>

@@ -6,7 +6,6 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using System.Text.Unicode;
-using Etcd.Configuration.Mapping;
 
 namespace Etcd.Configuration.Sealing;
 
@@ -53,10 +52,6 @@ internal sealed partial class SealedValue
     /// <summary>Whether a text has a sealed value anywhere, even a corrupt one.</summary>
     public static bool OccursIn([NotNullWhen(true)] string? text) =>
         text is not null && (text.Contains(Marker, StringComparison.Ordinal) || text.Contains(HeaderStart, StringComparison.Ordinal));
-
-    /// <summary>False for a whole file: one selection may read it as text, while another reads its settings.</summary>
-    public static bool MustOpen(string setting, string? value) =>
-        OccursIn(value) && (KeyExtension.FormatOf(setting) == EtcdValueFormat.Raw || !value.AsSpan().Trim().ContainsAny(' ', '{'));
 
     /// <summary>Finds the sealed values in a document of any format.</summary>
     public static IEnumerable<string> AllIn(string? text) => Pattern.Matches(text ?? "").Select(static match => match.Value);

@@ -6,8 +6,8 @@ namespace Aspire.Hosting;
 /// <summary>Seeds an etcd cluster with application settings.</summary>
 public static class EtcdSettingsBuilderExtensions
 {
-    private const string KeyAdvice = "Every deployment needs the key that the values were sealed for. For a new one, run "
-        + "'openssl genrsa 3072 | openssl base64 -A', and store the output with your pipeline's secrets.";
+    private const string KeyAdvice = "Every deployment needs the key that the values were sealed for. Pass the output of "
+        + "'openssl base64 -A -in service.key'. For a new one, run 'openssl genrsa -out service.key 3072', and seal for 'openssl pkey -in service.key -pubout'.";
 
     /// <summary>
     /// Imports a settings file at each start, before the resources that wait for the cluster start. Settings follow the file, except

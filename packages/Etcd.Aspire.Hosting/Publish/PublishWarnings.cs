@@ -89,7 +89,8 @@ internal static partial class PublishWarnings
         foreach (SealedSettings settings in cluster.Sealed.Where(static settings => settings.Names.Count > 0))
         {
             yield return $"WithSealedSettings gives '{settings.Service}' its key, but stores nothing in a published cluster: "
-                + $"seal {string.Join(", ", settings.Names)} with 'etcdctl config seal', and import that into '{settings.Prefix}'.";
+                + $"seal {string.Join(", ", settings.Names)} with 'etcdctl config seal', and import that into '{settings.Prefix}'. "
+                + "A published browser can seal only if you set ETCD_BROWSER_PUBLIC_KEY_NAME.";
         }
     }
 

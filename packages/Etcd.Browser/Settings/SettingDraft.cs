@@ -23,8 +23,20 @@ public sealed class SettingDraft : Draft
     /// <summary>The new value; null deletes the key.</summary>
     public string? Text { get; set; } = "";
 
+    public bool IsStillSealed => Text == _originalText && EtcdSealingKey.IsSealed(Text);
+
+    /// <summary>The text in the editor, where ciphertext would only be in the way.</summary>
+    public string? ShownText
+    {
+        get => IsStillSealed ? "" : Text;
+        set => Text = value;
+    }
+
     /// <summary>Seals the text; null to store it as it is.</summary>
     public EtcdSealingKey? SealingKey { get; set; }
+
+    /// <summary>Whether the editor opened on a sealed value, and the person has not said how to store the new one. Null before it has opened.</summary>
+    public bool? NeedsChoice { get; set; }
 
     public bool IsDocument => Path.GetExtension(Name).ToUpperInvariant() is ".JSON" or ".YAML" or ".YML";
 
@@ -76,6 +88,8 @@ public sealed class SettingDraft : Draft
 
     private string? Seal()
     {
+        if (NeedsChoice == true && SealingKey is null && !EtcdSealingKey.IsSealed(Text))
+            throw new EtcdConfigurationException("This value was sealed for a key that the browser lacks. Make a choice under 'Seal for', or paste a sealed value.");
         if (SealingKey is null || Text is null || SealingKey.IsKeyOf(Text))
             return null;
         if (IsDocument)

@@ -26,6 +26,7 @@ internal sealed class ConfigSealCommand : ConsoleCommand
         Put the output into a settings file as the whole value of <name>, which is the setting's name within its layer.
 
         One final line end is removed. Seal whole connection strings: a writer could redirect a host that is stored apart.
+        If the secret was ever stored in clear, change it.
 
           etcdctl config seal ConnectionStrings:Db --public-key orders.pem < value.txt
         """;

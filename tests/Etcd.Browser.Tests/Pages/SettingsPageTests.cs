@@ -1,3 +1,4 @@
+using System.Security.Cryptography;
 using Etcd.Client;
 using Etcd.Configuration;
 using Etcd.TestKit.Processes;
@@ -42,12 +43,15 @@ public sealed class SettingsPageTests(ShownStore store) : IClassFixture<ShownSto
     [Fact]
     public async Task A_typed_value_is_sealed_and_refused_while_an_instance_could_not_open_it()
     {
-        await PutAsync("seal/Db", "none");
+        using var retired = RSA.Create(2048);
+        await PutAsync("seal/Db", EtcdSealingKey.Parse(retired.ExportSubjectPublicKeyInfoPem()).Seal("Db", "old"));
         await PutAsync("config-status/seal/a/1", """{"service":"seal","instance":"a","layers":["seal/"],"revision":1}""");
         IPage page = await store.OpenAsync("settings?layer=seal/");
 
         await page.GetByLabel("Edit Db").ClickAsync();
-        await page.GetByLabel("Seal for").SelectOptionAsync(new SelectOptionValue { Index = 1 });
+        await ReviewAsync(page, "hunter2");
+        await Expect(page.GetByText("Make a choice")).ToBeVisibleAsync();
+        await page.GetByLabel("Seal for").SelectOptionAsync(new SelectOptionValue { Index = 2 });
         await ReviewAsync(page, "hunter2\n");
         await Expect(page.GetByText("Remove it before sealing")).ToBeVisibleAsync();
         await ReviewAsync(page, "hunter2");
@@ -61,7 +65,7 @@ public sealed class SettingsPageTests(ShownStore store) : IClassFixture<ShownSto
         string stored = (await GetAsync("seal/Db"))!;
         Assert.Equal("hunter2", EtcdSealingKey.Open("Db", stored, folder.Write("key", ServiceKey.ExportPkcs8PrivateKeyPem())));
         await page.GetByLabel("Edit Db").ClickAsync();
-        await Expect(page.GetByLabel("Seal for")).Not.ToHaveValueAsync("");
+        await Expect(page.GetByLabel("Seal for")).ToHaveValueAsync(EtcdSealingKey.Parse(ServiceKey.ExportSubjectPublicKeyInfoPem()).Id);
     }
 
     [Theory]

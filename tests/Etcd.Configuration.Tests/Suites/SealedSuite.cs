@@ -36,6 +36,7 @@ public abstract class SealedSuite : ConfigurationSuite
         [
             ("Db", Change(good, good.Length - 30), "corrupt"), ("Db", Change(good, 2), "corrupt"), ("Db", good[..^4], "corrupt"),
             ("Db", Seal("Db", New), $"sealed for the key {KeyOf(New).Id}"), ("Db", "Host=a;Password=" + good, "other text around it"),
+            ("credentials.json", $$"""{"key":"{{good}}"}""", "other text around it"),
             ("Title", good, "sealed for the name 'Db'"), ("Shown/Db", good, "sealed for the name 'Db'"),
         ];
         foreach ((string name, string value, string cause) in faults)
@@ -81,6 +82,12 @@ public abstract class SealedSuite : ConfigurationSuite
 
         Assert.Matches("shared layer.*do not report", string.Join(' ', (await EditAsync("QA:Db", Seal("Db", New))).Warnings));
         Assert.Contains($"'{Prefix}QA/Db' cannot be opened", await RefusalAsync("orders:Db", null));
+        string good = Seal("Db");
+        await EditAsync("QA:Db", Change(good, good.Length - 30));
+        Assert.Contains("corrupt", await RefusalAsync("orders:Db", null));
+
+        await PutAsync("QA/Pin", "1234");
+        Assert.Contains($"overrides an unsealed value in {Prefix}QA/Pin", string.Join(' ', (await EditAsync("orders:Pin", Seal("Pin"))).Warnings));
     }
 
     [Fact]
@@ -101,12 +108,24 @@ public abstract class SealedSuite : ConfigurationSuite
     }
 
     [Fact]
-    public async Task Keys_rotate_through_their_file_and_a_revert_needs_the_retired_one()
+    public async Task A_custom_format_may_contain_sealed_values()
+    {
+        IConfigurationRoot root = await StartAsync(static source =>
+            source.Selections[0] = source.Selections[0] with { Parser = static item => [new("Db", $"{item.Value}".Split('=')[1])] });
+
+        await EditAsync("App", "Db=" + Seal("App:Db"));
+
+        await UntilAsync(() => root["App:Db"] == Secret);
+    }
+
+    [Fact]
+    public async Task Keys_rotate_through_their_file_even_beside_a_failed_vault_and_a_revert_needs_the_retired_one()
     {
         using var folder = new TempFolder();
         string file = folder.Write("keys", Old.ExportRSAPrivateKeyPem());
         await PutAsync("Db", Seal("Db"));
-        IConfigurationRoot root = await StartAsync(source => (source.PrivateKey, source.PrivateKeyFile) = (null, file));
+        IConfigurationRoot root = await StartAsync(source =>
+            (source.PrivateKey, source.PrivateKeyFile, source.PrivateKeyProvider) = (null, file, static () => throw new IOException()));
 
         // Too early for the old key.
         folder.Write("keys", New.ExportPkcs8PrivateKeyPem());

@@ -16,6 +16,8 @@ namespace Etcd.Interop.Tests.Configuration;
 /// <content>Two instances query a real PostgreSQL while their password and their key change.</content>
 public sealed partial class SealingTests
 {
+    private const string Layer = "config/Orders@Production/";
+
     // PostgreSQL refuses to run as root, and Debian keeps its programs off the PATH.
     private const string PostgresScript = """
         PATH=$(pg_config --bindir):$PATH as=
@@ -71,7 +73,7 @@ public sealed partial class SealingTests
         string oldId = EtcdSealingKey.Read(_public).Id, newId = EtcdSealingKey.Read(_folder.Write("orders.pem", next.ExportSubjectPublicKeyInfoPem())).Id;
         string resealed = await SealAsync(second, 0, "--reseal-with", _private);
         Assert.Contains($"sealed for the key {newId}", await EtcdctlAsync(
-            ["--endpoints", etcd.ClientUrl, "config", "import", "config/", "-", "--format=env", "--dry-run"], $"ConnectionStrings__Db={resealed}", 1));
+            ["--endpoints", etcd.ClientUrl, "config", "import", Layer, "-", "--format=env", "--dry-run"], $"ConnectionStrings__Db={resealed}", 1));
         await File.AppendAllTextAsync(_private, next.ExportPkcs8PrivateKeyPem(), Cancel);
         await UntilStatusAsync($"{newId}: held by 2 of 2 instances, unused");
         await ImportAsync(resealed, "--wait");
@@ -101,7 +103,7 @@ public sealed partial class SealingTests
         string ConnectionOf(string user) => $"Host=127.0.0.1;Port={port};Database=postgres;Pooling=false;Timeout=120;Username={user};Password={_markers[user]}";
 
         Task<string> ConfigAsync(string command, params string[] rest) =>
-            EtcdctlAsync(["--endpoints", etcd.ClientUrl, "--command-timeout=1m", "config", command, "config/", .. rest]);
+            EtcdctlAsync(["--endpoints", etcd.ClientUrl, "--command-timeout=1m", "config", command, Layer, .. rest]);
 
         Task ImportAsync(string value, params string[] flags) =>
             ConfigAsync("import", [_folder.Write("settings.json", $$"""{ "ConnectionStrings": { "Db": "{{value}}" } }"""), .. flags]);
@@ -150,7 +152,7 @@ public sealed partial class SealingTests
             builder.Logging.SetMinimumLevel(LogLevel.Trace).AddProvider(new FakeLoggerProvider(log));
             builder.AddEtcdConfiguration(
                 "etcd",
-                settings => (settings.ReportStatus, settings.LastKnownGoodFile, settings.LoadTimeout) = (true, lastKnownGood, loadTimeout ?? Patience),
+                settings => (settings.UseLayers, settings.ReportStatus, settings.LastKnownGoodFile, settings.LoadTimeout) = (true, true, lastKnownGood, loadTimeout ?? Patience),
                 source => source.InstanceName = Path.GetFileName(lastKnownGood));
             _host = builder.Build();
             _querying = RunAsync(builder.Configuration);
