@@ -1,4 +1,3 @@
-using Etcd.Client;
 using Etcd.Configuration.Diagnostics;
 using Etcd.Configuration.Effects;
 using Etcd.Configuration.Flags;
@@ -54,6 +53,7 @@ public sealed class EtcdConfigurationProvider : ConfigurationProvider, IDisposab
         _context.CallOuts.OnBlocked = _machine.OnBlocked;
         var factory = new SettingsFactory(_context, _machine, _others);
         var fallbacks = new Fallbacks(_context, _machine, factory);
+        _context.Needs = fallbacks.Needs;
         var refresher = new Refresher(_context, _machine, factory, fallbacks);
         _loader = new Loader(_context, _machine, factory, fallbacks, refresher, _others);
         _loops.Add(new Follower(_context, _machine, _loader).RunAsync);
@@ -184,8 +184,6 @@ public sealed class EtcdConfigurationProvider : ConfigurationProvider, IDisposab
 
     /// <summary>Whether these are the settings in use.</summary>
     internal bool Uses(IDictionary<string, string?> settings) => settings == _machine.State.Visible.Values;
-
-    internal bool UsesKeysIn(EtcdRange range) => _machine.State.Settings.Keys.Values.Any(key => range.Contains(key));
 
     internal string? KeyOf(string name) => _machine.State.Visible.Keys.GetValueOrDefault(name);
 

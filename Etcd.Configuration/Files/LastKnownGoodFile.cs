@@ -25,6 +25,9 @@ internal sealed class LastKnownGoodFile(string path, string selection, bool save
     private SettingsSnapshot? _saved;
     private SavedSettings? _original;
 
+    /// <summary>Decides <see cref="SavedSettings.NeedsAllLayers"/>.</summary>
+    public Func<SettingsSnapshot, bool> NeedsAllLayers { private get; init; } = static _ => false;
+
     public bool HasSaved => _saved is not null;
 
     /// <summary>What this provider has saved last; null for nothing.</summary>
@@ -32,6 +35,7 @@ internal sealed class LastKnownGoodFile(string path, string selection, bool save
 
     /// <summary>A value that is encrypted anew gives the same settings, but the old one may no longer be readable.</summary>
     public bool Holds(SettingsSnapshot settings) => _saved is not null && settings.Values == _saved.Values && (!savesKeys || KeysOf(settings).SequenceEqual(KeysOf(_saved)))
+        && NeedsAllLayers(settings) == NeedsAllLayers(_saved)
         && settings.Opened.Select(static value => value.Text).SequenceEqual(_saved.Opened.Select(static value => value.Text));
 
     public void Save(SettingsSnapshot settings)
@@ -41,7 +45,7 @@ internal sealed class LastKnownGoodFile(string path, string selection, bool save
         foreach (OpenedValue value in settings.Opened)
             values[value.Setting] = value.Text;
         SavedSettings content = savesKeys ? new(settings.View!.Revision, null, [.. KeysOf(settings)]) : new(settings.Revision, values, null);
-        Write(content with { HasSealed = settings.Opened.Count > 0 });
+        Write(content with { HasSealed = settings.Opened.Count > 0, NeedsAllLayers = NeedsAllLayers(settings) });
     }
 
     /// <summary>Reads what the file held before this provider saved anything.</summary>
@@ -128,6 +132,8 @@ internal sealed class LastKnownGoodFile(string path, string selection, bool save
             writer.WriteString("selection", selection);
             writer.WriteNumber("revision", content.Revision);
             writer.WriteString("savedAt", clock.GetUtcNow());
+            if (content.NeedsAllLayers)
+                writer.WriteBoolean("needsAllLayers", true);
             content.WriteContent(writer);
             writer.WriteEndObject();
         }
@@ -141,7 +147,7 @@ internal sealed class LastKnownGoodFile(string path, string selection, bool save
         using var document = JsonDocument.Parse(content);
         JsonElement root = document.RootElement;
         if (root.GetProperty("selection").GetString() == selection && SavedSettings.Read(root) is { } saved)
-            return saved;
+            return saved with { NeedsAllLayers = root.TryGetProperty("needsAllLayers", out _) };
         ConfigurationLog.FileOfOtherKeys(log, _path);
         return null;
     }

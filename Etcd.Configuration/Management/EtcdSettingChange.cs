@@ -36,15 +36,21 @@ public sealed record EtcdSettingChange(string Key, string? OldValue, string? New
         string? before = EtcdSecrets.Mask(Key, OldValue, IsLabeledSecret), after = EtcdSecrets.Mask(Key, NewValue, IsLabeledSecret);
         if (after != EtcdSecrets.Hidden && OldValue is not null && NewValue is not null && ConnectionStrings.DifferInCredentials(OldValue, NewValue))
             after = ConnectionStrings.Mask(NewValue, "(new secret)");
-        return this with { OldValue = Beside(after, before, OldValue), NewValue = Beside(before, after, NewValue) };
+        return before == OldValue && after == NewValue ? this : this with { OldValue = BesideSecret(before, OldValue), NewValue = BesideSecret(after, NewValue) };
     }
+
+    /// <summary>Compares the key and the values.</summary>
+    public bool Equals(EtcdSettingChange? other) => other is not null && (Key, OldValue, NewValue) == (other.Key, other.OldValue, other.NewValue);
+
+    /// <inheritdoc/>
+    public override int GetHashCode() => HashCode.Combine(Key, OldValue, NewValue);
 
     /// <summary>Returns only the key, so that logging a change reveals no value.</summary>
     public override string ToString() => Key;
 
     // What replaces a secret, or is replaced by one, is probably one too.
-    private static string? Beside(string? other, string? masked, string? value) =>
-        other is EtcdSecrets.Hidden or EtcdSecrets.Sealed && value is not null && masked == value && !SettingText.IsPlaceholder(value)
+    private static string? BesideSecret(string? masked, string? value) =>
+        value is not null && masked == value && !SettingText.IsPlaceholder(value) && ConnectionStrings.Mask(value, "") is null
             ? EtcdSecrets.Hidden
             : masked;
 }

@@ -22,6 +22,25 @@ public sealed partial class EtcdSettingsStore
         return ReadReportsAsync(client.Kv, cancellationToken);
     }
 
+    /// <summary>
+    /// Returns the instances that miss keys in their layer, such as <c>config/Orders@Production/</c>, because they run release 0.2.0 or may not
+    /// read it. The other methods do not count them as its readers.
+    /// </summary>
+    /// <param name="keys">Full keys; null (the default) for all that are stored below the prefix.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <exception cref="EtcdConfigurationException">The user may not read <c>config-status/</c>.</exception>
+    public async Task<IReadOnlyList<EtcdInstanceReport>> GetInstancesWithoutLayerAsync(
+        IEnumerable<string>? keys = null, CancellationToken cancellationToken = default)
+    {
+        keys ??= (await FolderSnapshot.ReadAsync(_kv, Prefix, 0, cancellationToken).ConfigureAwait(false)).Items.Keys;
+        string[] layered = [.. keys.Where(static key => key.Contains('@', StringComparison.Ordinal))];
+        return layered.Length == 0 ? [] :
+        [
+            .. (await ReadReportsAsync(_kv, cancellationToken).ConfigureAwait(false)).Where(report =>
+                report.EnvironmentLayers().Any(layer => !report.Reads(layer) && layered.Any(key => key.StartsWith(layer, StringComparison.Ordinal)))),
+        ];
+    }
+
     /// <summary>Returns which instances use the current settings.</summary>
     /// <exception cref="EtcdConfigurationException">The user may not read <c>config-status/</c>.</exception>
     public async Task<EtcdRollout> GetRolloutAsync(CancellationToken cancellationToken = default)

@@ -29,6 +29,8 @@ internal sealed record SettingsSnapshot(EtcdConfigurationOrigin Origin, long Rev
     public static SettingsSnapshot Empty() =>
         new(EtcdConfigurationOrigin.None, 0, new Dictionary<string, string?>(StringComparer.OrdinalIgnoreCase));
 
+    public bool HasKeysIn(Client.EtcdRange range) => Keys.Values.Any(key => range.Contains(key));
+
     /// <summary>Returns the names of the settings that were added, changed or removed.</summary>
     public IEnumerable<string> ChangedSince(SettingsSnapshot other) => Values
         .Where(setting => !other.Values.TryGetValue(setting.Key, out string? value) || value != setting.Value)

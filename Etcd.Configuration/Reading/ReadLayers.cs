@@ -14,6 +14,12 @@ internal sealed class ReadLayers(IReadOnlyList<SelectedKeys> selections)
 
     public IReadOnlyList<string> Current => _skipped is [_, ..] skipped ? [.. All.Except(skipped)] : All;
 
+    /// <summary>The current layers that would be skipped if they were denied.</summary>
+    public string[] Optional => [.. Current.Where(_firstReads.ContainsKey)];
+
+    /// <summary>The optional layers whose candidates it may not read. It still takes part in the rollouts of the others.</summary>
+    public string[]? WithoutRollouts { get; set; }
+
     /// <summary>Completes once the layer is known to be readable, or at once if it is required.</summary>
     public Task WhenReadAsync(string layer) => _firstReads.GetValueOrDefault(layer)?.Task ?? Task.CompletedTask;
 

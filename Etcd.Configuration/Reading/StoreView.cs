@@ -43,6 +43,9 @@ internal sealed class StoreView
     /// <summary>The same content at a later revision that did not change it.</summary>
     public StoreView At(long revision) => new(ClusterId, revision, _roots) { ContentRevision = ContentRevision, Skipped = Skipped };
 
+    /// <summary>The same content, with further ranges that must not be read.</summary>
+    public StoreView Without(IEnumerable<EtcdRange> ranges) => new(ClusterId, Revision, _roots) { Skipped = [.. Skipped.Union(ranges)] };
+
     public EtcdKeyValue? Find(EtcdKey key) => _roots.Select(root => root.GetValueOrDefault(key)).FirstOrDefault(static item => item is not null);
 
     /// <summary>The content with some keys replaced, or deleted for null. It belongs to no revision, and is good only for <see cref="In"/>.</summary>

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using Etcd.Client;
 using Etcd.Configuration.Diagnostics;
 using Etcd.Configuration.Files;
 using Etcd.Configuration.Mapping;
@@ -16,9 +17,15 @@ internal sealed class Fallbacks(ProviderContext context, StateMachine machine, S
 
     public LastKnownGoodFile? File { get; } = context.Source is { LastKnownGoodFile: { } path } source
         ? new(path, Describe(source), !source.SaveParsedValues && context.Selections.Any(static s => s.HasParser), source.TimeProvider, context.Log)
+        {
+            NeedsAllLayers = settings => context.Selections.Any(s => s.IsSkippedIfDenied && settings.HasKeysIn(s.Range)),
+        }
         : null;
 
     private ReloadState State => machine.State;
+
+    /// <summary>Whether the settings in use, or else those in the file, have keys from an optional layer. Needs no gate.</summary>
+    public bool Needs(EtcdRange layer) => State.IsFromEtcd ? State.Settings.HasKeysIn(layer) : File?.Read() is { NeedsAllLayers: true };
 
     public void Save()
     {

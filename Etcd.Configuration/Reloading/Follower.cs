@@ -3,6 +3,7 @@ using Etcd.Client;
 using Etcd.Configuration.Diagnostics;
 using Etcd.Configuration.Mapping;
 using Etcd.Configuration.Reading;
+using Etcd.Protocol.Errors;
 using Etcd.Protocol.Testing;
 using static Etcd.Configuration.Reloading.LoadFailures;
 
@@ -20,6 +21,7 @@ internal sealed class Follower(ProviderContext context, StateMachine machine, Lo
     // The revision at which a new watch last confirmed the store, and the watches that have relied on that.
     private (long Revision, HashSet<int> Roots)? _confirmed;
     private volatile int _failures;
+    private bool _hasOtherGrants;
 
     private ReloadState State => machine.State;
 
@@ -32,7 +34,7 @@ internal sealed class Follower(ProviderContext context, StateMachine machine, Lo
                 _confirmed = null;
                 StoreView view = await ReadForWatchAsync(cancellation).ConfigureAwait(false);
                 await context.Feed.RunAsync(view, TakeAsync, () => State.View?.Revision ?? 0, IsKnown, cancellation).ConfigureAwait(false);
-                await ForgetViewAsync(cancellation).ConfigureAwait(false);
+                _hasOtherGrants = true;
             }
             catch (Exception) when (cancellation.IsCancellationRequested)
             {
@@ -52,8 +54,7 @@ internal sealed class Follower(ProviderContext context, StateMachine machine, Lo
             catch (Exception e)
             {
                 // The next read may do without the layer that was revoked.
-                if (e is EtcdAuthException && context.Selections.Any(selection => context.Reader.MaySkip(selection.Range)))
-                    await ForgetViewAsync(cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                _hasOtherGrants |= e is EtcdException { ErrorId: EtcdErrorId.PermissionDenied } && context.Selections.Any(static s => s.IsSkippedIfDenied);
                 await PauseAsync(e, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         }
@@ -62,6 +63,15 @@ internal sealed class Follower(ProviderContext context, StateMachine machine, Lo
     /// <summary>Returns the view after which the watch starts. If there is none, reads everything first.</summary>
     private async Task<StoreView> ReadForWatchAsync(CancellationToken cancellation)
     {
+        if (_hasOtherGrants && State.View is { } old)
+        {
+            // A wiped or restored store has other grants too, and only the old view can tell.
+            StoreView now = await context.Reader.ReadAsync(cancellation).ConfigureAwait(false);
+            await context.Reader.ConfirmAsync(old.Without(now.Skipped), now.Revision, cancellation).ConfigureAwait(false);
+            await ForgetViewAsync(cancellation).ConfigureAwait(false);
+        }
+
+        _hasOtherGrants = false;
         if (State.View is { } known)
             return known;
         using Activity? activity = Telemetry.Start("etcd.configuration.reload");

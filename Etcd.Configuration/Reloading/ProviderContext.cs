@@ -26,7 +26,7 @@ internal sealed class ProviderContext
         Reader = new StoreReader(Client, roots, source.LoadTimeout, source.TimeProvider.ForRetries)
         {
             // A revocation must not take away settings that are in use.
-            MaySkip = root => Roots.IsOptional(root, Selections) && !provider.UsesKeysIn(root),
+            MaySkip = root => Roots.IsOptional(root, Selections) && !Needs(root),
         };
         Layers = new ReadLayers(Selections);
         // A blocked call must be named before the settings count as stale.
@@ -48,6 +48,9 @@ internal sealed class ProviderContext
     public KeyRing Keys { get; }
 
     public SelectedKeys[] Selections { get; }
+
+    /// <summary>See <see cref="Fallbacks.Needs"/>.</summary>
+    public Func<EtcdRange, bool> Needs { private get; set; } = static _ => false;
 
     public ReadLayers Layers { get; }
 

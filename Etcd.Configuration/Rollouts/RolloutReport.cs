@@ -28,6 +28,9 @@ internal sealed record RolloutReport(string Provider)
     /// <summary>Why it cannot take part; null if it can.</summary>
     public string? Obstacle { get; init; }
 
+    /// <summary>The layers whose candidates it may not read. That is an obstacle only to their rollouts.</summary>
+    public IReadOnlyList<string>? DeniedLayers { get; init; }
+
     /// <summary>The rollout that it has validated, if any.</summary>
     public string? Id { get; init; }
 

@@ -5,6 +5,7 @@ using Etcd.Testing;
 using Etcd.TestKit;
 using Etcd.TestKit.Processes;
 using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.Hosting.Internal;
 using Microsoft.Extensions.Logging.Testing;
 
 namespace Etcd.Configuration.Tests;
@@ -74,6 +75,24 @@ public sealed class RevocationTests : ConfigurationSuite, IAsyncLifetime
         await File.WriteAllTextAsync(file, "second\n", Token);
 
         await UntilAsync(() => root["Limit"] == "2");
+    }
+
+    [Fact]
+    public async Task A_restart_does_not_skip_a_layer_that_its_file_has_settings_from()
+    {
+        using var folder = new TempFolder();
+        await PutTogetherAsync(("orders/Db", "test"), ("orders@Production/Db", "production"));
+        Assert.Equal("production", Start(folder.File("good.json"))["Db"]);
+
+        await Client.Auth.RevokePermissionAsync("orders", EtcdRange.Prefix(Prefix), null, Token);
+        foreach (string layer in (string[])["common/", "Production/", "orders/"])
+            await Client.Auth.GrantPermissionAsync("orders", EtcdPermissionType.Read, EtcdRange.Prefix(Prefix + layer), null, Token);
+
+        Assert.Equal(("production", "test"), (Start(folder.File("good.json"))["Db"], Start(null)["Db"]));
+
+        IConfigurationRoot Start(string? file) => Build(
+            source => source.AddLayers(Prefix, new HostingEnvironment { ApplicationName = "orders", EnvironmentName = "Production" }).LastKnownGoodFile = file,
+            _orders);
     }
 
     private static Task<EtcdWatchBatch> NextAsync(EtcdWatcher watcher) => watcher.FirstAsync(Token).AsTask().WaitAsync(Patience, Token);

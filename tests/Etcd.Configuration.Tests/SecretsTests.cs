@@ -131,6 +131,12 @@ public sealed class SecretsTests
         Assert.Equal("(secret)", new EtcdSettingChange(name, null, value).Mask().NewValue);
 
     [Theory]
+    [InlineData("Host=a;Pasword=x", "(secret)")]
+    [InlineData("Host=a;Integrated Security=true", "Host=a;Integrated Security=true")]
+    public void What_replaces_a_secret_is_shown_only_if_it_parses(string value, string shown) =>
+        Assert.Equal(shown, new EtcdSettingChange("Db", "Host=a;Password=x", value).Mask().NewValue);
+
+    [Theory]
     [InlineData("Pepper", true)]
     [InlineData("Tokens", true)]
     [InlineData("MaxTokens", false)]

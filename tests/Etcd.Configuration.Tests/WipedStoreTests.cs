@@ -8,6 +8,7 @@ using Etcd.TestKit.Network;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Hosting.Internal;
 using Microsoft.Extensions.Logging.Testing;
 
 namespace Etcd.Configuration.Tests;
@@ -154,6 +155,36 @@ public sealed class WipedStoreTests : ConfigurationSuite
         await PutAsync("Color", "red");
         Assert.True(await ProviderOf(root).ReloadAsync(Token));
         Assert.Equal(("red", "x"), (root["Color"], root["Other"]));
+    }
+
+    [Fact]
+    public async Task A_store_that_is_wiped_while_access_is_denied_takes_no_layer_away()
+    {
+        await StartAsync();
+        await PutAsync("common/Size", "1");
+        await Client.Auth.AddRoleAsync("app", null, Token);
+        await Client.Auth.GrantPermissionAsync("app", EtcdPermissionType.Read, EtcdRange.Prefix(Prefix), null, Token);
+        foreach (string user in (string[])["root", "app"])
+        {
+            await Client.Auth.AddUserAsync(user, "pw", null, Token);
+            await Client.Auth.GrantRoleAsync(user, user, null, Token);
+        }
+
+        await Client.Auth.EnableAsync(null, Token);
+        IConfigurationRoot root = Build(
+            source =>
+            {
+                source.AddLayers(Prefix, new HostingEnvironment { ApplicationName = "app", EnvironmentName = "Production" });
+                (source.ReloadOnChange, source.LoggerFactory, source.OnWatchException) = (true, _log.Factory, static _ => TimeSpan.FromMilliseconds(20));
+            },
+            $"Endpoints={Url};Username=app;Password=pw");
+        await NewClient($"Endpoints={Url};Username=root;Password=pw").Auth.RevokeRoleAsync("app", "app", null, Token);
+        await UntilAsync(() => _log.Warnings.Any());
+
+        await ReplaceAsync(anotherCluster: false);
+
+        await UntilAsync(() => root["Size"] is null || ProviderOf(root).Status.Problem is EtcdConfigurationException);
+        Assert.Equal("1", root["Size"]);
     }
 
     private async Task StartAsync()

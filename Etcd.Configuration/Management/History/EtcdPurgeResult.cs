@@ -15,6 +15,9 @@ public sealed class EtcdPurgeResult
     /// <summary>The selected keys whose current value looks like a secret, and is not sealed.</summary>
     public IReadOnlyList<string> KeysInClear { get; }
 
+    /// <summary>Other keys that have, or had, a value that contains a purged secret. Only the histories that the purge reads are searched.</summary>
+    public IReadOnlyList<string> KeysWithCopies { get; internal init; } = [];
+
     /// <summary>The histories of enclosing folders that the user may not read or write. Unless this is empty, the purge may be incomplete.</summary>
     public IReadOnlyList<string> DeniedPrefixes { get; }
 }

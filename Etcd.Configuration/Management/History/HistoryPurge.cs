@@ -12,6 +12,9 @@ namespace Etcd.Configuration.Management;
 /// </summary>
 internal sealed class HistoryPurge(IEtcdKv kv, SettingsWriter writer, FolderSnapshot now, IReadOnlyList<string> sections, bool isDryRun)
 {
+    // Shorter values occur in others by chance.
+    private const int SearchedCharsMin = 6;
+
     private readonly SortedSet<string> _purged = new(StringComparer.Ordinal);
     private readonly List<string> _denied = [];
 
@@ -34,7 +37,12 @@ internal sealed class HistoryPurge(IEtcdKv kv, SettingsWriter writer, FolderSnap
                 .ConfigureAwait(false);
         }
 
-        string[] keys = SelectKeys(outside.Concat(parents.Append(history.Stored).SelectMany(static f => f.Items.Values).Select(EntryOf)));
+        EtcdSettingChange[] known =
+        [
+            .. outside.Concat(parents.Append(history.Stored).SelectMany(static f => f.Items.Values).Select(EntryOf)).SelectMany(static e => e?.Changes ?? []),
+            .. now.Items.Keys.Select(key => new EtcdSettingChange(key, null, now.TextOf(key))),
+        ];
+        string[] keys = SelectKeys(known);
         outside = outside.ConvertAll(Purge);
         if (!isDryRun && outside.Count > 0 && !await writer.TryRecordAsync(outside, now.Revision, history, cancellation).ConfigureAwait(false))
             throw new EtcdSettingsConflictException([now.Prefix], now.Revision);
@@ -45,7 +53,10 @@ internal sealed class HistoryPurge(IEtcdKv kv, SettingsWriter writer, FolderSnap
 
         EtcdRangeResult end = await kv.GetRangeAsync(EtcdRange.Single(now.Prefix), null, cancellation).ConfigureAwait(false);
         EtcdSettingChange[] current = SecretLabels.Judge(now, [.. keys.Select(key => new EtcdSettingChange(key, null, now.TextOf(key)))]);
-        return new(end.Header.Revision, [.. _purged], [.. current.Where(EtcdSecrets.IsInClear).Select(static change => change.Key)], _denied);
+        return new(end.Header.Revision, [.. _purged], [.. current.Where(EtcdSecrets.IsInClear).Select(static change => change.Key)], _denied)
+        {
+            KeysWithCopies = FindCopies(known),
+        };
     }
 
     private static EtcdSettingsHistoryEntry? EntryOf(EtcdKeyValue item) =>
@@ -60,13 +71,25 @@ internal sealed class HistoryPurge(IEtcdKv kv, SettingsWriter writer, FolderSnap
     private bool IsSelected(string key) => RolloutKeys.Covers(now.Prefix, key) && (sections.Count == 0 || sections.Any(section => IsIn(section, key)));
 
     // A typo must not look like a purge that found nothing left to do.
-    private string[] SelectKeys(IEnumerable<EtcdSettingsHistoryEntry?> entries)
+    private string[] SelectKeys(EtcdSettingChange[] known)
     {
-        string[] keys =
-            [.. entries.SelectMany(static e => e?.Changes ?? []).Select(static c => c.Key).Union(now.Items.Keys).Where(IsSelected).Order(StringComparer.Ordinal)];
+        string[] keys = [.. known.Select(static change => change.Key).Distinct().Where(IsSelected).Order(StringComparer.Ordinal)];
         string? unknown = sections.FirstOrDefault(section => !keys.Any(key => IsIn(section, key)));
         return unknown is null && keys.Length > 0 ? keys : throw new EtcdConfigurationException(
             $"Nothing was purged: neither '{now.Prefix}' nor its history has {(unknown is null ? "any setting" : $"the setting '{unknown}'")}.");
+    }
+
+    private string[] FindCopies(EtcdSettingChange[] known)
+    {
+        (string Key, string Value)[] values =
+            [.. (from c in known from value in new[] { c.OldValue, c.NewValue }.OfType<string>() where !SettingText.IsPlaceholder(value) select (c.Key, value)).Distinct()];
+        ILookup<bool, (string Key, string Value)> isPurged = values.ToLookup(found => IsSelected(found.Key) && found.Value != now.TextOf(found.Key));
+        (string Key, string Value)[] secrets = [.. isPurged[true].Where(static old => old.Value.Length >= SearchedCharsMin && EtcdSecrets.LooksSecret(old.Key, old.Value))];
+        return
+        [
+            .. isPurged[false].Where(kept => secrets.Any(old => old.Key != kept.Key && kept.Value.Contains(old.Value, StringComparison.Ordinal)))
+                .Select(static kept => kept.Key).Distinct().Order(StringComparer.Ordinal),
+        ];
     }
 
     private async Task UnlessDeniedAsync(string prefix, Func<Task> access)

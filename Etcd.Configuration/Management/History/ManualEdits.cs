@@ -13,6 +13,9 @@ internal static class ManualEdits
 {
     private const int PairBytes = 2 * sizeof(ulong);
 
+    // In place of a name's hash: the revision of the import, once a purge has rewritten the key.
+    private const ulong RevisionSlot = 0;
+
     // The hashes share a request with the import. With more settings, only the history counts.
     private const int SettingsMax = 8192;
 
@@ -25,6 +28,7 @@ internal static class ManualEdits
             return [];
 
         SortedDictionary<ulong, ulong> hashes = Parse(plan.Prunes ? null : stored);
+        hashes.Remove(RevisionSlot);
         foreach ((string name, string? value) in plan.Imported)
         {
             if (value is null)
@@ -46,7 +50,7 @@ internal static class ManualEdits
     public static EtcdSettingsHistoryEntry[] OverwrittenBy(EtcdSettingsPlan plan, IEnumerable<EtcdSettingsHistoryEntry> history, EtcdKeyValue? imported)
     {
         SortedDictionary<ulong, ulong> hashes = Parse(imported);
-        long importedAt = imported?.ModRevision ?? 0;
+        long importedAt = hashes.TryGetValue(RevisionSlot, out ulong revision) ? (long)revision : imported?.ModRevision ?? 0;
         ILookup<string, EtcdSettingsHistoryEntry> edits = history.Where(static entry => entry.AbortReason is null)
             .SelectMany(static entry => entry.Changes, static (entry, change) => entry with { Changes = [change] })
             .ToLookup(static entry => entry.Changes[0].Key, StringComparer.OrdinalIgnoreCase);
@@ -84,7 +88,10 @@ internal static class ManualEdits
                 hashes[HashOfName(name)] = 0;
         }
 
-        return Format(hashes) is var bytes && !stored.Value.Span.SequenceEqual(bytes) ? bytes : null;
+        if (stored.Value.Span.SequenceEqual(Format(hashes)))
+            return null;
+        hashes.TryAdd(RevisionSlot, (ulong)stored.ModRevision);
+        return Format(hashes);
     }
 
     private static bool AdoptsEdit(EtcdSettingsPlan plan, HistorySnapshot history) => history.Entries.Select(static stored => stored.Entry)

@@ -40,5 +40,13 @@ public sealed record EtcdInstanceReport(
     internal bool Reads(string key) =>
         Layers.Any(layer => layer is "" or [.., '/'] ? key.StartsWith(layer, StringComparison.Ordinal) : key == layer);
 
+    /// <summary>The layer for its service in its environment that follows its other layers, whether or not it reads that.</summary>
+    internal IEnumerable<string> EnvironmentLayers() =>
+        from layers in Layers.Zip(Layers.Skip(1), Layers.Skip(2))
+        where layers.First.EndsWith("common/", StringComparison.Ordinal)
+        let above = layers.First[..^"common/".Length]
+        where layers.Second.Length > above.Length && layers.Second.StartsWith(above, StringComparison.Ordinal)
+        select $"{layers.Third.TrimEnd('/')}@{layers.Second[above.Length..]}";
+
     internal bool Overlaps(string prefix) => Reads(prefix) || Layers.Any(layer => layer.StartsWith(prefix, StringComparison.Ordinal));
 }

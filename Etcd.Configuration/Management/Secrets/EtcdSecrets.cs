@@ -40,7 +40,8 @@ public static class EtcdSecrets
 
     /// <summary>Whether to warn about storing a value. Masking also hides what it merely cannot judge.</summary>
     internal static bool IsInClear(EtcdSettingChange change) => !string.IsNullOrWhiteSpace(change.NewValue)
-        && SecretValues.WithoutSealed(change.NewValue) is var clear && Mask(change.Key, clear, change.IsLabeledSecret ?? false) != clear;
+        && SecretValues.WithoutSealed(change.NewValue) is var clear
+        && Mask(change.Key, clear, change.IsLabeledSecret ?? SecretLabels.IsProbablySecret(change.Key, clear)) != clear;
 
     private static string MaskText(string name, string value, bool? isLabeledSecret)
     {

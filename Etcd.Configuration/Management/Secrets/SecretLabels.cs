@@ -20,8 +20,8 @@ internal static partial class SecretLabels
     [GeneratedRegex(@"(?<=:)((?<field>set|append|(header_?|parameter)?values?)(:[0-9]+)?|(?<=(args|arguments|command):)(?<index>[1-9][0-9]{0,3}))\z", AnyCase)]
     private static partial Regex Labeled { get; }
 
-    [GeneratedRegex(":[0-9]+:|header", AnyCase)]
-    private static partial Regex NeedsLabel { get; }
+    [GeneratedRegex("transform|header", AnyCase)]
+    private static partial Regex Header { get; }
 
     [GeneratedRegex(@"\A(true|false|[0-9]{0,3}(\.[0-9]{1,3})?|--[a-z-]+)\z", AnyCase)]
     private static partial Regex Trivial { get; }
@@ -34,10 +34,9 @@ internal static partial class SecretLabels
         if (Labeled.Match(name) is not { Success: true } match)
             return null;
 
-        bool isField = match.Groups["field"].Success;
-        string[] siblings = isField ? Labels : [$"{int.Parse(match.Groups["index"].Value, CultureInfo.InvariantCulture) - 1}"];
+        string[] siblings = match.Groups["field"].Success ? Labels : [$"{int.Parse(match.Groups["index"].Value, CultureInfo.InvariantCulture) - 1}"];
         string[] labels = [.. siblings.SelectMany(sibling => valuesOf(name[..match.Index] + sibling)).OfType<string>()];
-        return labels.Length == 0 && (!isField || NeedsLabel.IsMatch(name)) ? null : labels.Any(static label => SecretNames.Matches(label, null));
+        return labels.Length == 0 ? null : labels.Any(static label => SecretNames.Matches(label, null));
     }
 
     /// <summary>Gives each effective setting, and those that it overrides, the verdict of its labels in all layers.</summary>
@@ -64,6 +63,9 @@ internal static partial class SecretLabels
     /// <summary>Whether a value could be a secret, depending on a label that is unknown.</summary>
     public static bool MayBeSecret(string name, string value) =>
         Labeled.IsMatch(name.Replace('/', ':').Replace("__", ":", StringComparison.Ordinal)) && !Trivial.IsMatch(value);
+
+    /// <summary>A header's value that is kept apart from its name is probably kept apart because it is a secret.</summary>
+    public static bool IsProbablySecret(string name, string value) => Header.IsMatch(name) && MayBeSecret(name, value);
 
     /// <summary>Whether the assignments in a text of any syntax have both the label of a secret and a value for it.</summary>
     public static bool AreIn((string Name, string Value)[] pairs) =>

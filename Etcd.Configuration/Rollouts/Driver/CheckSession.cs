@@ -56,7 +56,7 @@ internal sealed class CheckSession(
         else if (report.Checks is null && part.Id == candidate.Id)
             _verdicts[part.Provider] = new(candidate.Id, part.State == CandidateState.Refused ? part.Reason ?? "" : null);
 
-        var blank = new RolloutReport(part.Provider) { Process = part.Process };
+        var blank = new RolloutReport(part.Provider) { Process = part.Process, DeniedLayers = part.DeniedLayers };
         return _verdicts.TryGetValue(part.Provider, out CheckVerdict? verdict)
             ? blank with { Id = verdict.Id, State = verdict.Refusal is null ? CandidateState.Valid : CandidateState.Refused, Reason = verdict.Refusal }
             : blank with { Obstacle = part.Obstacle ?? (report.Checks is null ? ObstacleOf(report, part, waited) : null) };

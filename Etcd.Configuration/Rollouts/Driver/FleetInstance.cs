@@ -59,6 +59,7 @@ internal sealed class FleetInstance(string rollout, IReadOnlyList<EtcdInstanceRe
         [
             .. reports.Where(report => string.Join('\n', report.Layers) is var layers
                     && (isAffected.TryGetValue(layers, out bool reads) ? reads : isAffected[layers] = keys.Any(report.Reads)))
+                .Select(report => WithObstacle(report, keys))
                 .GroupBy(static report => (report.Service, report.Instance, report.Rollout?.Process))
                 .Select(group => new FleetInstance(rollout, [.. group])),
         ];
@@ -72,4 +73,10 @@ internal sealed class FleetInstance(string rollout, IReadOnlyList<EtcdInstanceRe
     };
 
     public override string ToString() => $"{Service} {Name}";
+
+    // Whatever it says about the rollout, it has seen only a part of the candidate.
+    private static EtcdInstanceReport WithObstacle(EtcdInstanceReport report, IReadOnlyList<string> keys) => report.Rollout is { } part
+        && part.DeniedLayers?.FirstOrDefault(layer => layer is [.., '/'] && keys.Any(key => RolloutKeys.Covers(layer, key))) is { } denied
+            ? report with { Rollout = new(part.Provider) { Process = part.Process, Obstacle = $"no permission to read '{RolloutKeys.Mirror(denied)}'" } }
+            : report;
 }

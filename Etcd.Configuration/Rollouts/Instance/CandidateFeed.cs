@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Threading.Channels;
 using Etcd.Client;
 using Etcd.Configuration.Reading;
+using Etcd.Protocol.Errors;
 
 namespace Etcd.Configuration.Rollouts.Instance;
 
@@ -59,12 +60,25 @@ internal sealed class CandidateFeed(IEtcdClient client, ReadLayers layers, TimeP
 
     private async Task<EtcdKeyValue[]> ReadAsync(bool keysOnly, CandidateChange? witness, TimeSpan timeout, CancellationToken cancellation)
     {
-        EtcdOp<EtcdRangeResult>[] reads =
-            [.. RolloutKeys.Outermost(layers.Current).Select(layer => EtcdOp.Get(RolloutKeys.CandidatesOf(layer), new EtcdRangeOptions { KeysOnly = keysOnly }))];
+        try
+        {
+            return await ReadExceptAsync(null, keysOnly, witness, timeout, cancellation).ConfigureAwait(false);
+        }
+        catch (EtcdException e) when (e.ErrorId == EtcdErrorId.PermissionDenied && layers.Optional is [_, ..] optional)
+        {
+            return await ReadExceptAsync(optional, keysOnly, witness, timeout, cancellation).ConfigureAwait(false);
+        }
+    }
+
+    private async Task<EtcdKeyValue[]> ReadExceptAsync(string[]? denied, bool keysOnly, CandidateChange? witness, TimeSpan timeout, CancellationToken cancellation)
+    {
+        IEnumerable<EtcdRange> ranges = RolloutKeys.Outermost(layers.Current).Except(denied ?? []).Select(RolloutKeys.CandidatesOf);
+        EtcdOp<EtcdRangeResult>[] reads = [.. ranges.Select(range => EtcdOp.Get(range, new EtcdRangeOptions { KeysOnly = keysOnly }))];
         // A commit changes all of a candidate's keys, so one of them tells it from an abort.
         EtcdOp<EtcdRangeResult>[] stored = witness is null ? [] : [EtcdOp.Get(witness.Key, new EtcdRangeOptions { KeysOnly = true })];
         EtcdTxnResult result = await client.Kv.CommitAsync(new EtcdTxn().Then([.. reads, .. stored]), new EtcdCallOptions { Timeout = timeout }, cancellation)
             .ConfigureAwait(false);
+        layers.WithoutRollouts = denied;
         MayBeCommitted = witness is null || (result.ResultOf(stored[0]).Items is [var item] ? item.ModRevision : 0) != witness.BaseRevision;
         return [.. reads.SelectMany(read => result.ResultOf(read).Items).Where(static found => !RolloutKeys.IsCheck(found.Key))];
     }

@@ -127,7 +127,8 @@ internal sealed class CheckResponder(
         // Not recorded, because no user made this request.
         using Activity unrecorded = new Activity("etcd.configuration.candidate").Start();
         var options = new EtcdRangeOptions { Revision = revision, MinModRevision = revision };
-        EtcdOp<EtcdRangeResult>[] reads = [.. _layers.Intersect(layers.Current).Select(layer => EtcdOp.Get(RequestsOf(layer), options))];
+        EtcdOp<EtcdRangeResult>[] reads =
+            [.. _layers.Intersect(layers.Current).Except(layers.WithoutRollouts ?? []).Select(layer => EtcdOp.Get(RequestsOf(layer), options))];
         EtcdTxnResult result = await client.Kv.CommitAsync(new EtcdTxn().Then([.. reads]), null, cancellation).ConfigureAwait(false);
         IEnumerable<EtcdKeyValue> items = reads.SelectMany(read => result.ResultOf(read).Items);
         return Candidate.Merge([part, .. items.Select(static item => Candidate.Parse(item, RolloutKeys.Check)).OfType<Candidate>()])!;

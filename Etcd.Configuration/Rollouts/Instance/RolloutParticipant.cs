@@ -119,7 +119,7 @@ internal sealed class RolloutParticipant(
             (_report, _sampler, _isSampled) = (RolloutReport.Of(_report.Provider), null, false);
         }
 
-        _report = _report with { Obstacle = null };
+        _report = _report with { Obstacle = null, DeniedLayers = layers.WithoutRollouts };
         Volatile.Write(ref _candidate, candidate);
         if (candidate is null)
             return;

@@ -32,6 +32,7 @@
 {{- $read = concat $read (list $layer (include "etcd.settingsArea" (list $layer "rollout"))) }}
 {{- end }}
 {{- $own := printf "%s/%s@" ($user.settingsPrefix | default "config/" | trimSuffix "/") $service }}
+{{- with $user.ownEnvironment }}{{ $own = print $own . "/" }}{{ end }}
 {{- $read = concat $read (list $own (include "etcd.settingsArea" (list $own "rollout")) "services/") }}
 {{- $write = concat $write (list (print "config-status/" $service "/") (print "services/" (first $) "/")) }}
 {{- end }}

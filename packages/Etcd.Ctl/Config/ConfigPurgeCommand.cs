@@ -52,6 +52,8 @@ internal sealed class ConfigPurgeCommand : ConfigCommand
     private static string[] CopiesOf(EtcdPurgeResult result, string program) =>
     [
         .. result.KeysInClear.Select(static key => $"the current value of {KeyText.Of(key)}, which is not sealed: replace it, and purge again"),
+        .. result.KeysWithCopies.Select(static key => $"{KeyText.Of(key)}, which contains or contained a purged secret: purge it too"),
+        "any other layer, setting or document that has had the same secret",
         $"earlier revisions, until they are compacted. To do that now, for ALL keys: {program} compaction {result.Revision}",
         "the members' data directories, until their WAL and data files have been replaced",
         "snapshots, the archive and mirrors. A restore or a rollback brings the values back",
@@ -75,6 +77,7 @@ internal sealed class ConfigPurgeCommand : ConfigCommand
             json.Number("revision", result.Revision);
             json.Texts("keys", result.Keys);
             json.Texts("keys_in_clear", result.KeysInClear);
+            json.Texts("keys_with_copies", result.KeysWithCopies);
             json.Texts("copies", copies);
         }),
     };

@@ -139,6 +139,18 @@ public sealed class ConfigCommandTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Wait_fails_for_an_instance_that_lacks_its_environment_layer()
+    {
+        const string Rest = """ "service":"Shop","revision":99,"layers":["c/common/","c/Test/","c/Shop/" """;
+        await RunAsync(0, $$"""put config-status/Shop/new/1 {"instance":"new",{{Rest.Trim()}},"c/Shop@Test/"]}""");
+        await RunAsync(0, $$"""put config-status/Shop/old/1 {"instance":"old",{{Rest.Trim()}}]}""");
+        Assert.DoesNotContain("Warning", await RunAsync(0, "config import c/Shop@Production - --format env", "Limit=1"));
+
+        Assert.EndsWith("grant it: Shop old\n", await RunAsync(1, "config import c/Shop@Test - --format env --wait", "Limit=1"));
+        Assert.EndsWith("grant it: Shop old\n", await RunAsync(0, "config status c"));
+    }
+
+    [Fact]
     public async Task A_value_that_waits_for_a_restart_is_not_called_applied()
     {
         await RunAsync(0, """put config-status/Shop/a/1 {"service":"Shop","instance":"a","layers":["app/"],"revision":4,"effects":{"keys":"""

@@ -55,14 +55,34 @@ public abstract partial class SettingsStoreSuite
         byte[] hash = SHA256.HashData("hunter"u8)[..8], hex = ((EtcdValue)Convert.ToHexStringLower(hash)).Span.ToArray();
         await Store.SeedAsync(Settings("Password=hunter A=1"), "ann", null, Token);
         await ImportAsync("Password=hunter B=1");
+        await ImportAsync("C=1", store: new(Client, Prefix + "Sub/"));
+        await DeleteAsync("Sub/C");
         await PutAsync("Password", "next");
         Assert.True(await HistoryHoldsAsync(hash) && await HistoryHoldsAsync(hex));
 
         await Store.PurgeAsync(cancellationToken: Token);
 
         Assert.False(await HistoryHoldsAsync(hash) || await HistoryHoldsAsync(hex));
-        Assert.Single(await Store.GetOverwrittenEditsAsync(await Store.PlanImportAsync(Settings("Password=x B=2"), false, 0, Token), Token));
+        Assert.Equal(2, (await Store.GetOverwrittenEditsAsync(await Store.PlanImportAsync(Settings("Password=x B=2 Sub:C=1"), false, 0, Token), Token)).Count);
         Assert.Equal("A:1>2", Text((await Store.SeedAsync(Settings("Password=x A=2"), "ann", null, Token)).Changes));
+    }
+
+    [Fact]
+    public async Task A_purge_names_other_keys_that_had_the_secret()
+    {
+        await ImportAsync("Password=hunter Url=redis://:hunter@cache Other=1");
+        await ImportAsync("Password=next Url");
+
+        Assert.Equal([Prefix + "Url"], (await Store.PurgeAsync(["Password"], false, Token)).KeysWithCopies);
+    }
+
+    [Fact]
+    public async Task A_value_whose_label_is_in_another_layer_is_masked()
+    {
+        EtcdSettingsResult result = await Store.SeedAsync(Settings("Upstream:Value=hunter Transforms:0:Set=hunter"), "ann", null, Token);
+
+        Assert.Equal([true, true], result.Changes.Select(static change => change.IsSecret));
+        Assert.StartsWith("Transforms:0:Set looks like a secret", Assert.Single(result.Warnings), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -89,6 +109,7 @@ public abstract partial class SettingsStoreSuite
 
         IReadOnlyList<EtcdSettingsHistoryEntry> history = await Store.GetHistoryAsync(Token);
         EtcdSettingsPlan revert = await Store.PlanRevertAsync(history[1].Revision, force: true, Token);
+        Assert.Equal(new(edit.Changes[0].Key, "hunter1", "hunter2"), edit.Changes[0]);
         Assert.Equal([true, false], edit.Changes.Select(static change => change.IsSecret));
         Assert.Equal([true, false], history[1].Changes.Select(static change => change.IsSecret));
         Assert.Equal([secretName, "(secret)", "Region", "south"], table.Select(static setting => setting.MaskValue()));

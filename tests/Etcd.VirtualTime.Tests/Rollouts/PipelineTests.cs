@@ -282,6 +282,12 @@ public sealed class PipelineTests : ConfigurationSuite
         await RevokeAsync();
         await UntilReadsAsync(layers: 3);
         await GrantAsync();
+        await RollOutAsync(store, "orders__Color=gray", "gray");
+        Assert.Equal(EtcdSettingsFailure.Rejected, (await CheckAsync(store, "orders__Color=pink")).Failure);
+        EtcdSettingsPlan both = await store.PlanEditAsync(new Dictionary<string, string?> { ["orders:A"] = "1", ["orders@Production:A"] = "2" }, Token);
+        Assert.Equal("no permission to read 'config@rollout/orders@Production/'", Assert.Single(await store.GetAffectedInstancesAsync(both, Token)).Problem);
+        await GrantAsync("config@rollout/orders@");
+        await UntilAsync(async () => await store.GetAffectedInstancesAsync(both, Token) is [{ Problem: null }]);
         await RollOutAsync(new(root, "config/orders@Production/", Time), "Color=green", "green");
 
         await RevokeAsync();
@@ -294,10 +300,9 @@ public sealed class PipelineTests : ConfigurationSuite
 
         async Task RevokeAsync() => await root.Auth.RevokePermissionAsync("app", EtcdRange.Prefix("config/orders@"), null, Token);
 
-        async Task GrantAsync()
+        async Task GrantAsync(string prefix = "config/orders@")
         {
-            foreach (string prefix in Both("orders@"))
-                await root.Auth.GrantPermissionAsync("app", EtcdPermissionType.Read, EtcdRange.Prefix(prefix), null, Token);
+            await root.Auth.GrantPermissionAsync("app", EtcdPermissionType.Read, EtcdRange.Prefix(prefix), null, Token);
             await UntilReadsAsync(layers: 4);
         }
 

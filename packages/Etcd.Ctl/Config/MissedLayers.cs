@@ -1,0 +1,29 @@
+using Etcd.Configuration;
+
+namespace Etcd.Ctl.Config;
+
+/// <summary>Names the instances that do not read the layer for their service and environment.</summary>
+internal static class MissedLayers
+{
+    private const int NamesMax = 10;
+
+    /// <summary>One message, or none. Without changes, it covers the stored settings.</summary>
+    public static async Task<string[]> DescribeAsync(EtcdSettingsStore store, IReadOnlyList<EtcdSettingChange> changes, CancellationToken cancellation)
+    {
+        try
+        {
+            IEnumerable<string>? keys = changes.Count == 0 ? null : changes.Where(static c => c.NewValue is not null).Select(static c => c.Key);
+            string[] names = [.. (await store.GetInstancesWithoutLayerAsync(keys, cancellation)).Select(static r => $"{r.Service} {r.Instance}").Distinct()];
+            return names.Length == 0 ? [] :
+            [
+                "these instances do not read their SERVICE@ENVIRONMENT layer; upgrade them from 0.2.0, or grant it: "
+                    + ProgressOutput.Plain(string.Join(", ", names.Take(NamesMax))) + (names.Length > NamesMax ? $" and {names.Length - NamesMax} more" : ""),
+            ];
+        }
+        catch (EtcdConfigurationException e) when (e.Failure == EtcdSettingsFailure.Denied)
+        {
+            // Only status and --wait need the reports, and they have failed before.
+            return [];
+        }
+    }
+}
