@@ -5,6 +5,7 @@ using Etcd.Configuration.Mapping;
 using Etcd.Configuration.Reloading;
 using Etcd.Configuration.Reporting;
 using Etcd.Configuration.Rollouts.Instance;
+using Etcd.Configuration.Sealing;
 using Etcd.Configuration.Validation;
 using Etcd.Protocol.Testing;
 using Microsoft.Extensions.Configuration;
@@ -47,21 +48,25 @@ public sealed class EtcdConfigurationProvider : ConfigurationProvider, IDisposab
         _context = new ProviderContext(this, source, _logging, _stopping.Token);
         _others = new OtherSources(_context, configuration);
         if (source.ReportAs is not null)
-            _reporter = new StatusReporter(_context.Client, source, _context.Log);
+            _reporter = new StatusReporter(_context.Client, source, _context.Layers, _context.Log);
         _machine = new StateMachine(_context, _reporter);
         _context.CallOuts.OnBlocked = _machine.OnBlocked;
         var factory = new SettingsFactory(_context, _machine, _others);
         var fallbacks = new Fallbacks(_context, _machine, factory);
+        _context.Needs = fallbacks.Needs;
         var refresher = new Refresher(_context, _machine, factory, fallbacks);
         _loader = new Loader(_context, _machine, factory, fallbacks, refresher, _others);
         _loops.Add(new Follower(_context, _machine, _loader).RunAsync);
         if (factory.Parsers.Any)
             _loops.Add(refresher.RunAsync);
+        if (_context.Keys.CanChange)
+            _loops.Add(stopping => _context.Keys.FollowAsync(() => _reporter?.Reconsider(), stopping));
         if (_reporter is not null)
         {
             _reads = new ReadTracker(_context.CallOuts, _reporter.Reconsider);
             var effects = new EffectReporter(_machine, _reads, _others, _context.Log);
             _reporter.DescribeEffects = effects.DescribeStored;
+            _reporter.DescribeSealing = () => new(_context.Keys.Ids, [.. _machine.State.Opened.Select(static v => v.KeyId).Distinct()], SealingReport.MappingOf(source));
             if (source.ReloadOnChange)
                 JoinRollouts(new CandidateTarget(_context, _machine, factory, _loader, effects), _reporter);
         }
@@ -212,8 +217,7 @@ public sealed class EtcdConfigurationProvider : ConfigurationProvider, IDisposab
 
     private void JoinRollouts(CandidateTarget target, StatusReporter reporter)
     {
-        string[] layers = [.. _context.Selections.Select(static s => s.Layer)];
-        var participant = new RolloutParticipant(_context.Client, layers, target, reporter, _context.Source, _context.Log);
+        var participant = new RolloutParticipant(_context.Client, _context.Layers, target, reporter, _context.Source, _context.Log);
         _machine.ReconsiderCandidate = participant.Reconsider;
         Checks = participant.Checks;
         _loops.Add(participant.RunAsync);

@@ -1,7 +1,9 @@
 using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
+using System.Security.Cryptography;
 using Etcd.Client;
+using Etcd.Configuration.Management;
 using Etcd.Configuration.Mapping;
 using Etcd.Configuration.Reading;
 using Etcd.Protocol.Testing;
@@ -132,6 +134,22 @@ public sealed class EtcdConfigurationSource : IConfigurationSource
     /// <summary>The name of this instance in its reports; null (the default) for the machine name and process id.</summary>
     public string? InstanceName { get; set; }
 
+    /// <summary>
+    /// A PEM file with the private RSA keys that open sealed values; null (the default) for none. While changes are followed, it is read again every
+    /// two seconds.
+    /// </summary>
+    public string? PrivateKeyFile { get; set; }
+
+    /// <summary>Private keys for sealed values from a variable: PEM, or the base64 of it; null (the default) for none.</summary>
+    [PasswordPropertyText(true)]
+    public string? PrivateKey { get; set; }
+
+    /// <summary>
+    /// Returns further private keys for sealed values, such as a vault's. It is called as often as <see cref="PrivateKeyFile"/> is read, so return the
+    /// same objects until the keys change. They must export their public part and decrypt within <see cref="LoadTimeout"/>, and are never disposed of.
+    /// </summary>
+    public Func<IEnumerable<RSA>>? PrivateKeyProvider { get; set; }
+
     /// <summary>Whether a host is certain to connect its options to the provider.</summary>
     internal bool HasHost { get; set; }
 
@@ -157,8 +175,9 @@ public sealed class EtcdConfigurationSource : IConfigurationSource
     }
 
     /// <summary>
-    /// Adds the folders for all applications, for the environment and for this service, in this order: with the prefix <c>config/</c>, these are
-    /// <c>config/common/</c>, <c>config/Production/</c> and <c>config/Orders/</c>. Later ones override earlier ones; each may be missing.
+    /// Adds the folders for all applications, for the environment, for this service, and for this service in the environment: with the prefix
+    /// <c>config/</c>, these are <c>config/common/</c>, <c>config/Production/</c>, <c>config/Orders/</c> and <c>config/Orders@Production/</c>.
+    /// Later ones override earlier ones; each may be missing. The last is skipped, with a warning, until the user may read it.
     /// </summary>
     /// <param name="prefix">
     /// The prefix that the folders have in common. <see cref="KeyDelimiter"/> separates it from their names, so set that first.
@@ -176,6 +195,9 @@ public sealed class EtcdConfigurationSource : IConfigurationSource
         // An empty name would select the whole prefix.
         foreach (string? layer in layers.Where(name => !string.IsNullOrEmpty(name)))
             AddPrefix(above + layer, format);
+        // Not below the service's folder, nor with a dot: those keys are a section of its settings, or another application's.
+        if (layers is [_, [_, ..] stage, [_, ..] owner])
+            Selections.Add(EtcdKeySelection.Prefix($"{above}{owner}@{stage}", format) with { IsSkippedIfDenied = true });
         return this;
     }
 
@@ -218,10 +240,10 @@ public sealed class EtcdConfigurationSource : IConfigurationSource
         ArgumentNullException.ThrowIfNull(client);
         ArgumentOutOfRangeException.ThrowIfNegative(revision);
         SelectedKeys[] selections = SelectKeys();
-        var reader = new StoreReader(client, Roots.Of(selections), LoadTimeout, TimeProvider);
+        var reader = new StoreReader(client, Roots.Of(selections), LoadTimeout, TimeProvider) { MaySkip = root => Roots.IsOptional(root, selections) };
         StoreView view = await reader.ReadAsync(revision, cancellationToken).ConfigureAwait(false);
         ParsedValues parsed = await new AsyncParsers(selections, this).ParseAsync(view, refreshes: false, keeps: true, cancellationToken).ConfigureAwait(false);
-        return new SettingsBuilder(selections, MapName, NullLogger.Instance).Explain(view, parsed);
+        return SecretLabels.Judge(new SettingsBuilder(selections, MapName, NullLogger.Instance).Explain(view, parsed));
     }
 
     internal SelectedKeys[] SelectKeys() => [.. Selections.Select(selection => new SelectedKeys(selection, KeyDelimiter))];

@@ -82,8 +82,11 @@ internal static partial class ConfigurationLog
     [LoggerMessage(23, LogLevel.Warning, "Revision {Revision} is not saved as last known good: {Reason}")]
     public static partial void NotSaved(ILogger log, long revision, string reason);
 
-    [LoggerMessage(24, LogLevel.Warning, "The last known good settings cannot be parsed: {Reason} With SaveParsedValues, they need no parser.")]
+    [LoggerMessage(24, LogLevel.Warning, "The last known good settings cannot be parsed: {Reason} With SaveParsedValues, they need no parser; sealed values always need their key.")]
     public static partial void FileNotParsed(ILogger log, string reason);
+
+    [LoggerMessage(38, LogLevel.Warning, "Skipping the layer '{Layer}', because {User} may not read it. A grant is noticed within 30 s if changes are followed.")]
+    public static partial void LayerSkipped(ILogger log, string layer, string user);
 
     [LoggerMessage(39, LogLevel.Warning, "No connection string for etcd is set, so the optional settings in {Keys} are not loaded.")]
     public static partial void NoConnection(ILogger log, string keys);
@@ -121,4 +124,7 @@ internal static partial class ConfigurationLog
 
     [LoggerMessage(70, LogLevel.Warning, "{Options} has an asynchronous validator. With ValidateEtcdConfiguration, only its Validate runs, never ValidateAsync.")]
     public static partial void AsyncValidator(ILogger log, string options);
+
+    [LoggerMessage(80, LogLevel.Warning, "The private keys for sealed values stay as they were, but a restart may fail: {Reason}")]
+    public static partial void KeysNotRead(ILogger log, string reason);
 }

@@ -24,6 +24,8 @@ internal sealed class SelectedKeys
 
     public Func<EtcdKeyValue, CancellationToken, ValueTask<IEnumerable<KeyValuePair<string, string?>>>>? AsyncParser => _selection.AsyncParser;
 
+    public bool IsSkippedIfDenied => _selection.IsSkippedIfDenied;
+
     public bool HasParser => Parser is not null || AsyncParser is not null;
 
     /// <summary>The single key, or the prefix including its final delimiter.</summary>
@@ -56,6 +58,9 @@ internal sealed class SelectedKeys
             relative = KeyExtension.Remove(relative);
         return SettingName.Join(_selection.Section ?? "", KeyPath.ToName(relative, _delimiter));
     }
+
+    /// <summary>As <see cref="NameOf"/>, but without the application's section, which someone who seals a value cannot see.</summary>
+    public string NameInLayer(string key) => new SelectedKeys(_selection with { Section = null }, _delimiter).NameOf(key);
 
     /// <summary>Whether this range contains the other.</summary>
     public bool Covers(SelectedKeys other) =>

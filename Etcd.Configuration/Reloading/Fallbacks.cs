@@ -1,8 +1,10 @@
 using System.Runtime.CompilerServices;
+using Etcd.Client;
 using Etcd.Configuration.Diagnostics;
 using Etcd.Configuration.Files;
 using Etcd.Configuration.Mapping;
 using Etcd.Configuration.Reading;
+using Etcd.Configuration.Sealing;
 using Etcd.Configuration.Validation;
 
 namespace Etcd.Configuration.Reloading;
@@ -15,9 +17,15 @@ internal sealed class Fallbacks(ProviderContext context, StateMachine machine, S
 
     public LastKnownGoodFile? File { get; } = context.Source is { LastKnownGoodFile: { } path } source
         ? new(path, Describe(source), !source.SaveParsedValues && context.Selections.Any(static s => s.HasParser), source.TimeProvider, context.Log)
+        {
+            NeedsAllLayers = settings => context.Selections.Any(s => s.IsSkippedIfDenied && settings.HasKeysIn(s.Range)),
+        }
         : null;
 
     private ReloadState State => machine.State;
+
+    /// <summary>Whether the settings in use, or else those in the file, have keys from an optional layer. Needs no gate.</summary>
+    public bool Needs(EtcdRange layer) => State.IsFromEtcd ? State.Settings.HasKeysIn(layer) : File?.Read() is { NeedsAllLayers: true };
 
     public void Save()
     {
@@ -90,12 +98,13 @@ internal sealed class Fallbacks(ProviderContext context, StateMachine machine, S
 
     public SettingsSnapshot? ReadOriginal() => LoadAsync(File!.ReadOriginal(), context.Stopping).GetAwaiter().GetResult();
 
-    /// <summary>Builds the settings of the last known good file; null if there is none, or a parser fails.</summary>
+    /// <summary>Builds the settings of the last known good file; null if there is none, or a parser or a private key fails.</summary>
     private async Task<SettingsSnapshot?> LoadAsync(SavedSettings? saved, CancellationToken cancellation)
     {
         try
         {
-            return saved is not { Keys: not null } ? saved?.ToSnapshot()
+            return saved is null ? null
+                : saved.Keys is null ? await OpenedValue.OpenAllAsync(saved.ToSnapshot(), saved.FindSealed(), State.Opened, context.Keys, cancellation).ConfigureAwait(false)
                 : await factory.BuildAsync(saved.ToView(), cancellation).ConfigureAwait(false) with { Origin = EtcdConfigurationOrigin.LastKnownGoodFile };
         }
         catch (EtcdConfigurationException e)
@@ -105,6 +114,8 @@ internal sealed class Fallbacks(ProviderContext context, StateMachine machine, S
         }
     }
 
+    // A file stays valid whether or not its writer read the optional layer.
     private static string Describe(EtcdConfigurationSource source) => string.Join(
-        "\n", source.Selections.Select(s => $"{(s.IsSingle ? "key" : "prefix")} {s.Name} {s.Format} {s.Section}").Prepend(source.KeyDelimiter));
+        "\n",
+        source.Selections.Where(s => !s.IsSkippedIfDenied).Select(s => $"{(s.IsSingle ? "key" : "prefix")} {s.Name} {s.Format} {s.Section}").Prepend(source.KeyDelimiter));
 }

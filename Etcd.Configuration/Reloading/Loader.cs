@@ -68,6 +68,8 @@ internal sealed class Loader(
     public async Task AdoptAsync(StoreView view, Activity? activity, CancellationToken cancellation)
     {
         context.Feed.Heard();
+        foreach (string layer in context.Layers.Update(view))
+            ConfigurationLog.LayerSkipped(context.Log, layer, context.Source.User);
         machine.Move(State.See(view));
         if (view.IsEmpty && (!State.IsLoaded || State.Settings.Origin == EtcdConfigurationOrigin.LastKnownGoodFile))
             await AcceptEmptyAsync(cancellation).ConfigureAwait(false);
@@ -95,7 +97,7 @@ internal sealed class Loader(
         SettingsSnapshot? good = State.IsLoaded
             ? null
             : await fallbacks.ListAsync(malformed, mayBeEmpty: false, cancellation).FirstOrDefaultAsync(cancellation).ConfigureAwait(false);
-        if (good is null && !State.IsLoaded && fallbacks.File?.ReadOriginal() is { Keys: not null })
+        if (good is null && !State.IsLoaded && fallbacks.File?.ReadOriginal() is { Keys: not null, HasSealed: false })
             reason += " The last known good file cannot be used, because a parser fails on it; with SaveParsedValues it would need none.";
         var asked = new EtcdLoadExceptionContext(context.Provider, failure, State.IsLoaded)
         {
@@ -129,7 +131,7 @@ internal sealed class Loader(
         if (failure is not EtcdException { ErrorId: EtcdErrorId.PermissionDenied })
             return failure.Message;
         var denied = new List<string>();
-        foreach (SelectedKeys selection in context.Selections)
+        foreach (SelectedKeys selection in context.Selections.Where(s => !context.Reader.MaySkip(s.Range)))
         {
             if (await context.Reader.IsDeniedAsync(selection.Range, cancellation).ConfigureAwait(false))
                 denied.Add(selection.Layer);
@@ -198,6 +200,9 @@ internal sealed class Loader(
     // A reload also refreshes parsed values, because a secret may have been rotated.
     private async Task ReadAsync(Activity? activity, CancellationToken cancellation)
     {
+        // A provider that follows changes does this on a timer.
+        if (context.Keys.CanChange && !context.Source.ReloadOnChange)
+            await context.Keys.RefreshAsync(cancellation).ConfigureAwait(false);
         StoreView view = await context.Reader.ReadAsync(cancellation).ConfigureAwait(false);
         if (State.IsLoaded && factory.Parsers.Any)
             refresher.Note((await factory.Parsers.ParseAsync(view, refreshes: true, keeps: true, cancellation).ConfigureAwait(false)).FirstFailure);

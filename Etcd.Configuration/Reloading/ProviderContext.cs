@@ -2,6 +2,7 @@ using Etcd.Client;
 using Etcd.Configuration.Diagnostics;
 using Etcd.Configuration.Mapping;
 using Etcd.Configuration.Reading;
+using Etcd.Configuration.Sealing;
 using Etcd.Configuration.Validation;
 using Etcd.Protocol.Testing;
 using Microsoft.Extensions.Logging;
@@ -18,10 +19,16 @@ internal sealed class ProviderContext
         (Provider, Source, Stopping) = (provider, source, stopping);
         Log = logging.CreateLogger(EtcdConfigurationTelemetry.LogCategory);
         Outage = new OutageLog(Log);
+        Keys = new KeyRing(source, Log);
         Selections = source.SelectKeys();
         EtcdRange[] roots = Roots.Of(Selections);
         Client = source.CreateClient(logging);
-        Reader = new StoreReader(Client, roots, source.LoadTimeout, source.TimeProvider.ForRetries);
+        Reader = new StoreReader(Client, roots, source.LoadTimeout, source.TimeProvider.ForRetries)
+        {
+            // A revocation must not take away settings that are in use.
+            MaySkip = root => Roots.IsOptional(root, Selections) && !Needs(root),
+        };
+        Layers = new ReadLayers(Selections);
         // A blocked call must be named before the settings count as stale.
         CallOuts = new CallOuts(StaleAfter / 2 is { } half && half < LongestCallOut ? half : LongestCallOut, source.TimeProvider, Log);
         Turns = new ParserTurns(source.TimeProvider.ForDeadlines);
@@ -38,7 +45,14 @@ internal sealed class ProviderContext
 
     public OutageLog Outage { get; }
 
+    public KeyRing Keys { get; }
+
     public SelectedKeys[] Selections { get; }
+
+    /// <summary>See <see cref="Fallbacks.Needs"/>.</summary>
+    public Func<EtcdRange, bool> Needs { private get; set; } = static _ => false;
+
+    public ReadLayers Layers { get; }
 
     public IEtcdClient Client { get; }
 

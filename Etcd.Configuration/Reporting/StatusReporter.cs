@@ -7,6 +7,7 @@ using Etcd.Configuration.Management;
 using Etcd.Configuration.Mapping;
 using Etcd.Configuration.Reading;
 using Etcd.Configuration.Rollouts;
+using Etcd.Configuration.Sealing;
 using Etcd.Protocol.Testing;
 using Microsoft.Extensions.Logging;
 
@@ -17,7 +18,7 @@ namespace Etcd.Configuration.Reporting;
 /// <para>Key: <c>config-status/{service}/{instance}/{random}</c>; an instance may have several providers. Value:
 /// <c>{"service":"Orders","instance":"host-7","layers":["config/"],"revision":41,"rejectedRevision":42,"reason":"..."}</c>. The last two
 /// properties are null unless a revision is rejected. <c>problem</c> says why the options fail with the revision in use.
-/// <c>rollout</c> is a <see cref="RolloutReport"/>, and <c>effects</c> an <see cref="EffectsReport"/>.</para>
+/// <c>rollout</c> is a <see cref="RolloutReport"/>, <c>sealing</c> a <see cref="SealingReport"/>, and <c>effects</c> an <see cref="EffectsReport"/>.</para>
 /// </summary>
 internal sealed class StatusReporter : IAsyncDisposable
 {
@@ -32,6 +33,7 @@ internal sealed class StatusReporter : IAsyncDisposable
 
     private readonly IEtcdClient _client;
     private readonly EtcdConfigurationSource _source;
+    private readonly ReadLayers _layers;
     private readonly ILogger _log;
     private readonly string _key;
     private readonly CancellationTokenSource _stopping = new();
@@ -39,14 +41,15 @@ internal sealed class StatusReporter : IAsyncDisposable
     private readonly Task _running;
     private volatile EtcdInstanceReport _reported;
 
-    public StatusReporter(IEtcdClient client, EtcdConfigurationSource source, ILogger log)
+    public StatusReporter(IEtcdClient client, EtcdConfigurationSource source, ReadLayers layers, ILogger log)
     {
         _client = client;
         _source = source;
+        _layers = layers;
         _log = log;
         string instance = source.InstanceName ?? $"{Environment.MachineName}-{Environment.ProcessId}";
         _key = $"{BookkeepingKeys.ReportPrefix}{source.ReportAs}/{instance}/{ProviderId}";
-        _reported = new(source.ReportAs!, instance, [.. source.SelectKeys().Select(selection => selection.Layer)], Revision: -1)
+        _reported = new(source.ReportAs!, instance, layers.All, Revision: -1)
         {
             Rollout = RolloutReport.Of(ProviderId) with { Obstacle = source.ReloadOnChange ? null : "reloading is off" },
             Checks = [],
@@ -58,6 +61,8 @@ internal sealed class StatusReporter : IAsyncDisposable
 
     /// <summary>Called just before each write, so that effects travel with the status.</summary>
     public Func<EffectsReport?>? DescribeEffects { private get; set; }
+
+    public Func<SealingReport>? DescribeSealing { private get; set; }
 
     /// <summary>Writes the report again if it has changed. Nothing is reported before the first status.</summary>
     public void Reconsider()
@@ -75,7 +80,14 @@ internal sealed class StatusReporter : IAsyncDisposable
     /// <param name="reason">Why that one is rejected; null if it is not.</param>
     /// <param name="problem">Why the application's options fail with the revision in use; null if they do not.</param>
     public void Report(long revision, long newestRevision, string? reason, string? problem) =>
-        Queue(report => report with { Revision = revision, RejectedRevision = reason is null ? null : newestRevision, Reason = reason, Problem = problem });
+        Queue(report => report with
+        {
+            Layers = _layers.Current,
+            Revision = revision,
+            RejectedRevision = reason is null ? null : newestRevision,
+            Reason = reason,
+            Problem = problem,
+        });
 
     /// <summary>Queues the provider's part in rollouts.</summary>
     public void Report(RolloutReport rollout) => Queue(report => report with { Rollout = rollout });
@@ -114,7 +126,7 @@ internal sealed class StatusReporter : IAsyncDisposable
                     session ??= await _client.Leases.CreateSessionAsync(TimeToLive, cancellation).ConfigureAwait(false);
                     using var leased = CancellationTokenSource.CreateLinkedTokenSource(cancellation, session.LostToken);
                     _bell.Reader.TryRead(out _);
-                    EtcdInstanceReport status = _reported with { Effects = DescribeEffects?.Invoke() };
+                    EtcdInstanceReport status = _reported with { Effects = DescribeEffects?.Invoke(), Sealing = DescribeSealing?.Invoke() };
                     string json = JsonSerializer.Serialize(status, SettingsJson.Stored.EtcdInstanceReport);
                     if (json != written)
                         await _client.Kv.PutAsync(_key, json, new EtcdPutOptions { Lease = session.LeaseId }, leased.Token).ConfigureAwait(false);

@@ -46,6 +46,23 @@ public sealed class SecretsTests
     [InlineData("Header", "Basic dXNlcjpodW50ZXIy")]
     [InlineData("app.json", """{"ClientSecret": "x"}""")]
     [InlineData("app.yaml", "a:\n  pepper:\n    x")]
+    [InlineData("Transforms/0/Set", "hunter")]
+    [InlineData("c@history/Transforms/0/Set@value", "hunter")]
+    [InlineData("Routes", "[{\"RequestHeader\": \"X-Api-Key\", \"Set\": \"x\"}]")]
+    [InlineData("Pod", "env:\n- name: DB_PASSWORD\n  value: x")]
+    [InlineData("Tokens.json", "{\"1\": \"x\"}")]
+    [InlineData("Xml", "<db><password>x</password></db>")]
+    [InlineData("Xml", "<add name=\"ApiKey\" value=\"x\"/>")]
+    [InlineData("Run", "tool --password x")]
+    [InlineData("Run", "curl -u ann:x host")]
+    [InlineData("Db", "app:x@tcp(db:3306)/shop")]
+    [InlineData("Db", "jdbc:oracle:thin:app/x@db:1521/shop")]
+    [InlineData("Db", "postgres://app:12/x@db/shop")]
+    [InlineData("Proxy", "http://app:a/b@proxy")]
+    [InlineData("Registry:Auth", "x")]
+    [InlineData("Headers:Cookie", "x")]
+    [InlineData("DB_PW", "x")]
+    [InlineData("Mail", "SG.aaaaaaaaaaaaaaaaaaaaaa")]
     public void A_secret_is_masked(string name, string value) => Assert.True(new EtcdSettingChange(name, null, value).IsSecret);
 
     [Theory]
@@ -67,7 +84,57 @@ public sealed class SecretsTests
     [InlineData("Keycloak:Realm", "shop")]
     [InlineData("Proxy:Bypass", "https://host:443/a@b")]
     [InlineData("Shop:Price", "12")]
+    [InlineData("Logging:LogLevel:Microsoft.AspNetCore.Authorization", "Warning")]
+    [InlineData("Logging/LogLevel/System.Text.Json", "Warning")]
+    [InlineData("FeatureManagement:Beta:EnabledFor:0:Parameters:Value", "50")]
+    [InlineData("Services:Auth", "http://auth:8080/api")]
+    [InlineData("app.json", "{\"Auth\": {\"Realm\": \"shop\"}}")]
+    [InlineData("ConnectionStrings:Db", "Server=db;Integrated Security=true")]
+    [InlineData("ConnectionStrings:Cache", "cache:6379")]
     public void A_harmless_value_is_shown(string name, string value) => Assert.False(new EtcdSettingChange(name, null, value).IsSecret);
+
+    [Theory]
+    [InlineData("Host=db;Port=5432;Username=app;Password=#;SSL Mode=Require", "hunter=")]
+    [InlineData("Server=tcp:db.example,1433; Initial Catalog=shop; User ID=a@b; Pwd=#;", "hunter=")]
+    [InlineData("host=db user=app password=# dbname=shop", "hunter=")]
+    [InlineData("cache:6379,other:6380,password=#,ssl=true", "hunter=")]
+    [InlineData("postgres://app:#@db:5432/shop?sslmode=require", "hunter=")]
+    [InlineData("mongodb://app:#@a:27017,b:27017/shop?replicaSet=rs", "hunter=")]
+    [InlineData("jdbc:mysql://db/shop?user=app&password=#", "hunter=")]
+    [InlineData("nats://#@bus:4222", "hunter=")]
+    [InlineData("Endpoint=sb://bus.example/;SharedAccessKeyName=Send;SharedAccessKey=#", "hunter=")]
+    [InlineData("DefaultEndpointsProtocol=https;AccountName=shop;AccountKey=#", "hunter=")]
+    [InlineData("Endpoints=http://a:2379,http://b:2379;Username=app;Password=#", "hunter=")]
+    [InlineData("Host=db;Password=#;Port=1", "\"a;Port=2;\"\"b\"")]
+    [InlineData("Host=db;Password=#;Port=1", "'a;Port=2'")]
+    [InlineData("Host=db;Password=#;Port=1", "{a}};Port=2}")]
+    public void A_connection_string_loses_only_its_credentials(string form, string secret) => Assert.Equal(
+        form.Replace("#", "(secret)", StringComparison.Ordinal),
+        new EtcdSettingChange("config/ConnectionStrings/Db", null, form.Replace("#", secret, StringComparison.Ordinal)).Mask().NewValue);
+
+    [Theory]
+    [InlineData("ConnectionStrings:Db", "Host=db;Password=hun;ter")]
+    [InlineData("ConnectionStrings:Db", "Host=db;Password=hun;ter=2")]
+    [InlineData("ConnectionStrings:Db", "Host=db;Password=\"hun;Port=1")]
+    [InlineData("ConnectionStrings:Db", "Host=db;Magic=hunter")]
+    [InlineData("ConnectionStrings:Db", "Host=db Password=hunter;Port=1")]
+    [InlineData("ConnectionStrings:Db", "Data Source=app/hunter@db")]
+    [InlineData("ConnectionStrings:Db", "Endpoint=https://a.example/?sig=hunter")]
+    [InlineData("ConnectionStrings:Db", "cache:6379,password=hun,ter")]
+    [InlineData("ConnectionStrings:Db", "postgres://app:hun@ter@db/shop")]
+    [InlineData("ConnectionStrings:Db", "postgres://app:12/hunter@db")]
+    [InlineData("ConnectionStrings:Db", "https://a.example/hunter")]
+    [InlineData("ConnectionStrings:Db", "hunter")]
+    [InlineData("Password", "Host=hunter")]
+    [InlineData("ConnectionStrings:Db:Password", "hunter:2024")]
+    public void An_uncertain_connection_string_is_hidden_whole(string name, string value) =>
+        Assert.Equal("(secret)", new EtcdSettingChange(name, null, value).Mask().NewValue);
+
+    [Theory]
+    [InlineData("Host=a;Pasword=x", "(secret)")]
+    [InlineData("Host=a;Integrated Security=true", "Host=a;Integrated Security=true")]
+    public void What_replaces_a_secret_is_shown_only_if_it_parses(string value, string shown) =>
+        Assert.Equal(shown, new EtcdSettingChange("Db", "Host=a;Password=x", value).Mask().NewValue);
 
     [Theory]
     [InlineData("Pepper", true)]

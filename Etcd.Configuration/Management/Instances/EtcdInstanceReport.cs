@@ -2,6 +2,7 @@ using System.Text.Json.Serialization;
 using Etcd.Client;
 using Etcd.Configuration.Effects;
 using Etcd.Configuration.Rollouts;
+using Etcd.Configuration.Sealing;
 
 namespace Etcd.Configuration;
 
@@ -29,11 +30,23 @@ public sealed record EtcdInstanceReport(
     [JsonInclude]
     internal EffectsReport? Effects { get; init; }
 
+    /// <summary>Null if the provider knows no sealed values, as in release 0.2.0.</summary>
+    [JsonInclude]
+    internal SealingReport? Sealing { get; init; }
+
     /// <summary>Where the report is stored.</summary>
     internal (EtcdKey Key, EtcdLeaseId Lease) Origin { get; init; }
 
     internal bool Reads(string key) =>
         Layers.Any(layer => layer is "" or [.., '/'] ? key.StartsWith(layer, StringComparison.Ordinal) : key == layer);
+
+    /// <summary>The layer for its service in its environment that follows its other layers, whether or not it reads that.</summary>
+    internal IEnumerable<string> EnvironmentLayers() =>
+        from layers in Layers.Zip(Layers.Skip(1), Layers.Skip(2))
+        where layers.First.EndsWith("common/", StringComparison.Ordinal)
+        let above = layers.First[..^"common/".Length]
+        where layers.Second.Length > above.Length && layers.Second.StartsWith(above, StringComparison.Ordinal)
+        select $"{layers.Third.TrimEnd('/')}@{layers.Second[above.Length..]}";
 
     internal bool Overlaps(string prefix) => Reads(prefix) || Layers.Any(layer => layer.StartsWith(prefix, StringComparison.Ordinal));
 }

@@ -11,6 +11,9 @@ public sealed class SettingDraft : Draft
     private readonly string _originalFolder;
     private string? _originalText;
 
+    // Sealing is randomized, and a batch plans its edits again.
+    private ((string KeyId, string Name, string Text) Input, string Output) _sealed;
+
     public SettingDraft(string folder)
         : base(folder) => _originalFolder = folder;
 
@@ -19,6 +22,23 @@ public sealed class SettingDraft : Draft
 
     /// <summary>The new value; null deletes the key.</summary>
     public string? Text { get; set; } = "";
+
+    public bool IsStillSealed => Text == _originalText && EtcdSealingKey.IsSealed(Text);
+
+    /// <summary>The text in the editor, where ciphertext would only be in the way.</summary>
+    public string? ShownText
+    {
+        get => IsStillSealed ? "" : Text;
+        set => Text = value;
+    }
+
+    /// <summary>Seals the text; null to store it as it is.</summary>
+    public EtcdSealingKey? SealingKey { get; set; }
+
+    /// <summary>Whether the editor opened on a sealed value, and the person has not said how to store the new one. Null before it has opened.</summary>
+    public bool? NeedsChoice { get; set; }
+
+    public bool IsDocument => Path.GetExtension(Name).ToUpperInvariant() is ".JSON" or ".YAML" or ".YML";
 
     public bool IsNew { get; private init; } = true;
 
@@ -38,7 +58,7 @@ public sealed class SettingDraft : Draft
         Draft? waiting = batch?.Edits.Select(static edit => edit.Draft)
             .FirstOrDefault(other => KeyPath.ToName(other.Subject) == KeyPath.ToName(key));
         if ((waiting as SettingDraft ?? (waiting as FlagDraft)?.Document) is { Text: not null } earlier)
-            return Of(Layers.FolderOf(setting.Layer), new(key, earlier._originalText, earlier.Text));
+            return Of(Layers.FolderOf(setting.Layer), new(key, earlier._originalText, earlier.Seal() ?? earlier.Text));
 
         var draft = new SettingDraft(Layers.FolderOf(setting.Layer)) { Name = KeyNameOf(setting), Text = null, IsNew = false };
         // A planned deletion yields the text as providers decode it, whatever its encoding.
@@ -60,11 +80,27 @@ public sealed class SettingDraft : Draft
         bool lostCrlf = _originalText?.Contains("\r\n", StringComparison.Ordinal) == true && Text?.Contains('\r', StringComparison.Ordinal) == false;
         string? text = lostCrlf ? Text!.Replace("\n", "\r\n", StringComparison.Ordinal) : Text;
         return new EtcdSettingsStore(client, Folder)
-            .PlanEditAsync(new Dictionary<string, string?> { [SettingName] = text }, cancellationToken);
+            .PlanEditAsync(new Dictionary<string, string?> { [SettingName] = Seal() ?? text }, cancellationToken);
     }
 
     public override bool Overwrites(EtcdSettingsPlan plan) =>
         plan.Changes.Any(change => IsOwnKey(change.Key) && change.OldValue != (Folder == _originalFolder ? _originalText : null));
+
+    private string? Seal()
+    {
+        if (NeedsChoice == true && SealingKey is null && !EtcdSealingKey.IsSealed(Text))
+            throw new EtcdConfigurationException("This value was sealed for a key that the browser lacks. Make a choice under 'Seal for', or paste a sealed value.");
+        if (SealingKey is null || Text is null || SealingKey.IsKeyOf(Text))
+            return null;
+        if (IsDocument)
+            throw new EtcdConfigurationException("A document cannot be sealed whole. Seal its values with 'etcdctl config seal'.");
+        // Nobody could see a pasted space or line end afterwards.
+        if (Text != Text.Trim())
+            throw new EtcdConfigurationException("The value starts or ends with a space or a line break. Remove it before sealing.");
+        if (_sealed.Input != (SealingKey.Id, SettingName, Text))
+            _sealed = ((SealingKey.Id, SettingName, Text), SealingKey.Seal(SettingName, Text));
+        return _sealed.Output;
+    }
 
     // A plan also deletes the rest of a list or flag that the edit replaces.
     private bool IsOwnKey(string key) => KeyPath.ToName(key[Folder.Length..]).Equals(SettingName, StringComparison.OrdinalIgnoreCase);

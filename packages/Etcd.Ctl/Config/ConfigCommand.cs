@@ -18,7 +18,9 @@ internal abstract class ConfigCommand(string usage, string summary, int argument
         new ConfigDiffCommand(),
         new ConfigHistoryCommand(),
         new ConfigRevertCommand(),
+        new ConfigPurgeCommand(),
         new ConfigStatusCommand(),
+        new ConfigSealCommand(),
         new ConfigWatchCommand(),
         new ConfigAbortCommand(),
         new ConfigPromoteCommand())
