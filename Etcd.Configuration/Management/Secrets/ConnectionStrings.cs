@@ -77,7 +77,7 @@ internal static partial class ConnectionStrings
 
     private static List<Capture>? CredentialsIn(Match match)
     {
-        List<Capture> credentials = [.. match.Groups["secret"].Captures];
+        List<Capture> credentials = [.. match.Groups["secret"].Captures.AsEnumerable()];
         bool hasAddress = match.Groups["host"].Success;
         foreach ((Capture name, Capture value) in match.Groups["name"].Captures.Zip(match.Groups["value"].Captures))
         {

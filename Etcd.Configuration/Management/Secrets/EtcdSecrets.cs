@@ -25,7 +25,7 @@ public static class EtcdSecrets
     /// <summary>The value without its secrets. Every preview, diff and page gets its text from here.</summary>
     /// <param name="name">The setting's name or key.</param>
     /// <param name="value">Its value.</param>
-    /// <param name="isLabeledSecret">The verdict of <see cref="SecretLabels.Judge"/>; null if its siblings are unknown.</param>
+    /// <param name="isLabeledSecret">The verdict of <see cref="SecretLabels"/>; null if its siblings are unknown.</param>
     [return: NotNullIfNotNull(nameof(value))]
     internal static string? Mask(string name, string? value, bool? isLabeledSecret)
     {

@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
+using Etcd.Client;
 using Etcd.TestKit.Processes;
 using Microsoft.Extensions.Configuration;
 
@@ -47,7 +48,7 @@ public abstract class SealedSuite : ConfigurationSuite
             Assert.False(await ProviderOf(root).ReloadAsync(Token));
             Assert.Contains(cause, ProviderOf(root).Status.Problem!.Message);
             Assert.Equal([Secret], root.AsEnumerable().Select(static setting => setting.Value));
-            await (name == "Db" ? (Task)PutAsync(name, good) : Client.Kv.DeleteAsync(Prefix + name, null, Token));
+            await (name == "Db" ? (Task)PutAsync(name, good) : Client.Kv.DeleteAsync(EtcdRange.Single(Prefix + name), null, Token).AsTask());
             Assert.True(await ProviderOf(root).ReloadAsync(Token));
         }
     }
