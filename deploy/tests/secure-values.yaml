@@ -6,7 +6,7 @@ networkPolicy: {enabled: true, browser: [{podSelector: {matchLabels: {app: proxy
 podAnnotations: {role: archive-role}
 users:
   # ServiceGrantTests declares these two in an AppHost. Both must give service-grants.txt.
-  cart: {service: Cart, environments: [Local], settingsPrefix: a/b, locks: ["[Service]/", "5% off"], read: ["x,y"], serviceAccount: cart}
+  cart: {service: Cart, environments: [Local], ownEnvironment: Local, settingsPrefix: a/b, locks: ["[Service]/", "5% off"], read: ["x,y"], serviceAccount: cart}
   shop: {service: Shop, environments: [Local], readWrite: ["ü:$(A)"], passwordVersions: [2, 1], namespace: default}
   editors: {editSettings: [config/], password: false}
 auth:

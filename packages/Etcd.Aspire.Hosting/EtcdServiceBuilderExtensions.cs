@@ -67,8 +67,8 @@ public static class EtcdServiceBuilderExtensions
         // Later calls may still set the service's environment.
         IDistributedApplicationBuilder builder = service.ApplicationBuilder;
         ServiceUser user = cluster.Resource.Users.Single(u => u.UserName == userName);
-        builder.Eventing.Subscribe<BeforeStartEvent>(async (_, _) =>
-            user.Allow(read: (await ServiceHost.EnvironmentsOfAsync(service.Resource, builder)).SelectMany(keys.Layer), readWrite: []));
+        builder.Eventing.Subscribe<BeforeStartEvent>(async (_, _) => user.Allow(
+            read: (await ServiceHost.EnvironmentLayersOfAsync(service.Resource, keys.SettingsName, builder)).SelectMany(keys.Layer), readWrite: []));
         return service;
     }
 }

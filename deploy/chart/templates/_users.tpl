@@ -13,6 +13,13 @@
 {{- $_ := set $own "namespace" (include "etcd.text" $user.namespace | default $.Release.Namespace) | set $users $name }}
 {{- end }}
 {{- end }}
+{{- range $name, $user := $users }}
+{{- range $otherName, $other := omit $users $name }}
+{{- if and $user.service (not $user.ownEnvironment) (eq (toString $user.service) (toString $other.service)) }}
+{{- fail (printf "users.%s needs ownEnvironment, because %s has the same service, and the default reads the secrets of Production" $name $otherName) }}
+{{- end }}
+{{- end }}
+{{- end }}
 {{- toJson $users }}
 {{- end }}
 
@@ -27,13 +34,12 @@
 {{- $read := $user.read | default list }}
 {{- $write := $user.readWrite | default list }}
 {{- with $service := $user.service }}
-{{- range concat (list "common" $service "Development" "Staging" "Production") ($user.environments | default list) }}
+{{- $own := printf "%s@%s" $service ($user.ownEnvironment | default "Production") }}
+{{- range concat (list "common" $service $own "Development" "Staging" "Production") ($user.environments | default list) }}
 {{- $layer := printf "%s/%s/" ($user.settingsPrefix | default "config/" | trimSuffix "/") . }}
 {{- $read = concat $read (list $layer (include "etcd.settingsArea" (list $layer "rollout"))) }}
 {{- end }}
-{{- $own := printf "%s/%s@" ($user.settingsPrefix | default "config/" | trimSuffix "/") $service }}
-{{- with $user.ownEnvironment }}{{ $own = print $own . "/" }}{{ end }}
-{{- $read = concat $read (list $own (include "etcd.settingsArea" (list $own "rollout")) "services/") }}
+{{- $read = append $read "services/" }}
 {{- $write = concat $write (list (print "config-status/" $service "/") (print "services/" (first $) "/")) }}
 {{- end }}
 {{- range dig "locks" (empty $user.service | ternary list (list "")) $user }}

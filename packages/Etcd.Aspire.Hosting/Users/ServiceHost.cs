@@ -26,19 +26,23 @@ internal static class ServiceHost
     }
 
     /// <summary>
-    /// The environments in which a service may run. The standard three are always among them, because a deployment can choose one after
-    /// publishing.
+    /// The names of the layers that depend on a service's environment. The shared ones always include the standard three, because a
+    /// deployment can choose one after publishing. Its own hold secrets, so they are limited to the environment that it is given.
     /// </summary>
-    public static async Task<IEnumerable<string>> EnvironmentsOfAsync(IResource service, IDistributedApplicationBuilder builder)
+    public static async Task<IEnumerable<string>> EnvironmentLayersOfAsync(IResource service, string owner, IDistributedApplicationBuilder builder)
     {
         Dictionary<string, object> declared = await DeclaredVariables.OfAsync(service, builder.ExecutionContext);
+        object[] given = [.. s_environmentVariables.Where(declared.ContainsKey).Select(name => declared[name])];
         string?[] names =
         [
             Environments.Development, Environments.Staging, Environments.Production, builder.Environment.EnvironmentName,
-            .. s_environmentVariables.Select(name => declared.GetValueOrDefault(name) as string),
+            .. given.OfType<string>(),
             .. builder.ExecutionContext.IsRunMode ? InLaunchProfiles(service) : [],
         ];
-        return names.OfType<string>().Where(static name => name.Length != 0);
+        string[] shared = [.. names.OfType<string>().Where(static name => name.Length != 0)];
+        string[] byDefault = builder.ExecutionContext.IsRunMode ? shared : [Environments.Production];
+        IEnumerable<string> own = given.Length > 0 ? given.OfType<string>() : byDefault;
+        return shared.Concat(own.Select(name => $"{owner}@{name}"));
     }
 
     private static string? ProjectFileOf(IResource service) => service.Annotations.OfType<IProjectMetadata>().LastOrDefault()?.ProjectPath;

@@ -6,19 +6,17 @@ namespace Aspire.Hosting.Users;
 /// <param name="SettingsPrefix">The prefix above the layers, with or without the final slash.</param>
 internal sealed record ServiceKeys(string SettingsName, string HostName, string SettingsPrefix)
 {
-    /// <summary>All but the shared layer of its environment. <c>Orders@</c> covers its own layer in each environment.</summary>
-    public IEnumerable<string> Read => [.. Layer("common"), .. Layer(SettingsName), .. Settings(SettingsName + "@"), "services/"];
+    /// <summary>All but the layers of its environment.</summary>
+    public IEnumerable<string> Read => [.. Layer("common"), .. Layer(SettingsName), "services/"];
 
     /// <param name="locks">Prefixes of the names of its locks; null for all.</param>
     public IEnumerable<string> ReadWrite(string[]? locks) =>
         [$"config-status/{SettingsName}/", $"services/{HostName}/", .. (locks ?? [""]).SelectMany(Locks)];
 
     /// <summary>A layer's settings, and the candidates of its rollouts.</summary>
-    public string[] Layer(string name) => Settings(name + "/");
-
-    private string[] Settings(string start)
+    public string[] Layer(string name)
     {
-        string layer = SettingsPrefix.EndsWith('/') ? SettingsPrefix + start : $"{SettingsPrefix}/{start}";
+        string layer = SettingsPrefix.EndsWith('/') ? $"{SettingsPrefix}{name}/" : $"{SettingsPrefix}/{name}/";
         return [layer, layer.Insert(layer.IndexOf('/', StringComparison.Ordinal), "@rollout")];
     }
 

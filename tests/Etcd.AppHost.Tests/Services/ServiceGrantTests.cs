@@ -30,10 +30,9 @@ public sealed class ServiceGrantTests : IDisposable
 
         await using DistributedApplication application = await _builder.PrepareAsync();
 
-        string[] layers = ["common", name, "Development", "Staging", "Production", "Local", "Laptop", "Testing"];
+        string[] layers = ["common", name, "Development", "Staging", "Production", "Local", "Laptop", "Testing", $"{name}@Testing"];
         Assert.Equivalent(
-            layers.SelectMany(static layer => new[] { $"config/{layer}/", $"config@rollout/{layer}/" })
-                .Concat([$"config/{name}@", $"config@rollout/{name}@", "services/"]),
+            layers.SelectMany(static layer => new[] { $"config/{layer}/", $"config@rollout/{layer}/" }).Append("services/"),
             Granted(EtcdPermissionType.Read), strict: true);
         Assert.Equal(
             [$"config-status/{name}/", "elections/", "locks/", "partitions/", "rwlocks/", "schedules/", "semaphores/", "services/api/"],
@@ -44,8 +43,10 @@ public sealed class ServiceGrantTests : IDisposable
     public async Task Arguments_rename_and_narrow_the_grants()
     {
         IResourceBuilder<ExecutableResource> service = _builder.AddExecutable("cart-0", "cart", _directory)
-            .WithEtcdService(_etcd, "Cart", read: ["prices/"], readWrite: ["carts/"], locks: ["a/"], settingsPrefix: "settings");
-        _builder.AddExecutable("cart-1", "cart", _directory).WithEtcdService(_etcd, "Cart", locks: [], settingsPrefix: "settings/");
+            .WithEtcdService(_etcd, "Cart", read: ["prices/"], readWrite: ["carts/"], locks: ["a/"], settingsPrefix: "settings")
+            .WithEnvironment("DOTNET_ENVIRONMENT", "Staging");
+        _builder.AddExecutable("cart-1", "cart", _directory).WithEtcdService(_etcd, "Cart", locks: [], settingsPrefix: "settings/")
+            .WithEnvironment("ASPNETCORE_ENVIRONMENT", "Staging");
 
         await using DistributedApplication application = await _builder.PrepareAsync();
 
@@ -53,8 +54,8 @@ public sealed class ServiceGrantTests : IDisposable
         Assert.Equal(
             [
                 "prices/", "services/",
-                "settings/Cart/", "settings/Cart@", "settings/Development/", "settings/Local/", "settings/Production/", "settings/Staging/", "settings/common/",
-                "settings@rollout/Cart/", "settings@rollout/Cart@", "settings@rollout/Development/", "settings@rollout/Local/", "settings@rollout/Production/",
+                "settings/Cart/", "settings/Cart@Staging/", "settings/Development/", "settings/Local/", "settings/Production/", "settings/Staging/", "settings/common/",
+                "settings@rollout/Cart/", "settings@rollout/Cart@Staging/", "settings@rollout/Development/", "settings@rollout/Local/", "settings@rollout/Production/",
                 "settings@rollout/Staging/", "settings@rollout/common/",
             ],
             Granted(EtcdPermissionType.Read));
@@ -76,8 +77,10 @@ public sealed class ServiceGrantTests : IDisposable
     public async Task The_chart_grants_the_same()
     {
         _builder.AddExecutable("cart", "cart", _directory)
-            .WithEtcdService(_etcd, "Cart", read: ["x,y"], locks: ["[Service]/", "5% off"], settingsPrefix: "a/b");
-        _builder.AddExecutable("shop", "shop", _directory).WithEtcdService(_etcd, "Shop", readWrite: ["ü:$(A)"]);
+            .WithEtcdService(_etcd, "Cart", read: ["x,y"], locks: ["[Service]/", "5% off"], settingsPrefix: "a/b")
+            .WithEnvironment("DOTNET_ENVIRONMENT", "Local");
+        _builder.AddExecutable("shop", "shop", _directory).WithEtcdService(_etcd, "Shop", readWrite: ["ü:$(A)"])
+            .WithEnvironment("DOTNET_ENVIRONMENT", "Production");
 
         await using DistributedApplication application = await _builder.PrepareAsync();
 
