@@ -24,7 +24,7 @@ public sealed partial class EtcdSettingsStore
 
     /// <summary>
     /// Returns the instances that miss keys in their layer, such as <c>config/Orders@Production/</c>, because they run release 0.2.0 or may not
-    /// read it. The other methods do not count them as its readers.
+    /// read it. They take no part in its checks and gradual rollouts.
     /// </summary>
     /// <param name="keys">Full keys; null (the default) for all that are stored below the prefix.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
@@ -46,7 +46,8 @@ public sealed partial class EtcdSettingsStore
     public async Task<EtcdRollout> GetRolloutAsync(CancellationToken cancellationToken = default)
     {
         FleetSnapshot fleet = await ReadFleetAsync(cancellationToken).ConfigureAwait(false);
-        return WithEffects(WithCanaries(RolloutOf(fleet, []), fleet.Reports), fleet.EffectsOf(fleet.NotableKeys()));
+        EtcdRollout rollout = await WithMissedLayersAsync(RolloutOf(fleet, []), fleet.Keys, cancellationToken).ConfigureAwait(false);
+        return WithEffects(WithCanaries(rollout, fleet.Reports), fleet.EffectsOf(fleet.NotableKeys()));
     }
 
     /// <summary>Returns what the stored values of some keys do in the instances that select them.</summary>
@@ -82,6 +83,8 @@ public sealed partial class EtcdSettingsStore
             departures.Note(reports, rollout);
             if (rollout.Pending.Count == 0 || (timeout != Timeout.InfiniteTimeSpan && _clock.GetElapsedTime(start) >= timeout))
             {
+                IEnumerable<string> stored = fleet?.Keys ?? result.Changes.Where(static c => c.NewValue is not null).Select(static c => c.Key);
+                rollout = await WithMissedLayersAsync(rollout, stored, cancellationToken).ConfigureAwait(false);
                 IEnumerable<string> keys = fleet?.NotableKeys() ?? result.Changes.Select(static change => change.Key);
                 fleet ??= await CompareAsync([.. reports.Where(report => keys.Any(report.Reads))], cancellationToken).ConfigureAwait(false);
                 return WithEffects(rollout, fleet.EffectsOf(keys)) with { Vanished = departures.Vanished, Stopped = departures.Stopped };
@@ -101,6 +104,19 @@ public sealed partial class EtcdSettingsStore
         foreach (long revision in reports.Select(static report => report.Revision).Distinct())
             changedSince[revision] = [.. await KeysChangedAsync(revision, now, cancellation).ConfigureAwait(false)];
         return new(now, reports, changedSince);
+    }
+
+    private async Task<EtcdRollout> WithMissedLayersAsync(EtcdRollout rollout, IEnumerable<string> keys, CancellationToken cancellation)
+    {
+        IReadOnlyList<EtcdInstanceReport> missing = await GetInstancesWithoutLayerAsync(keys, cancellation).ConfigureAwait(false);
+        return rollout with
+        {
+            Applied = Except(rollout.Applied, missing),
+            WithoutLayer = Except(missing, rollout.Failing.Concat(rollout.Rejected).Concat(rollout.Pending)),
+        };
+
+        static EtcdInstanceReport[] Except(IEnumerable<EtcdInstanceReport> reports, IEnumerable<EtcdInstanceReport> others) =>
+            [.. reports.ExceptBy(others.Select(static r => (r.Service, r.Instance)), static r => (r.Service, r.Instance))];
     }
 
     private static EtcdRollout WithEffects(EtcdRollout rollout, EtcdKeyEffect[] effects)

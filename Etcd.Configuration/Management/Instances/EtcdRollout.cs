@@ -19,6 +19,9 @@ public sealed record EtcdRollout(
     /// <summary>The instances whose reports expired during a wait. They may be frozen or cut off, and still use the earlier settings.</summary>
     public IReadOnlyList<EtcdInstanceReport> Vanished { get; init; } = [];
 
+    /// <summary>The instances that miss the settings in their layer, such as <c>config/Orders@Production/</c>: they run 0.2.0, or may not read it.</summary>
+    public IReadOnlyList<EtcdInstanceReport> WithoutLayer { get; init; } = [];
+
     /// <summary>The instances that shut down during a wait, before they applied the settings. They do not count.</summary>
     public IReadOnlyList<EtcdInstanceReport> Stopped { get; init; } = [];
 
@@ -26,7 +29,8 @@ public sealed record EtcdRollout(
     public IReadOnlyList<EtcdKeyEffect> Effects { get; init; } = [];
 
     /// <summary>The number of instances.</summary>
-    public int Total => Applied.Count + Rejected.Count + Pending.Count + Failing.Count + NeedsRestart.Count + Canaries.Count + Vanished.Count;
+    public int Total =>
+        Applied.Count + Rejected.Count + Pending.Count + Failing.Count + NeedsRestart.Count + Canaries.Count + Vanished.Count + WithoutLayer.Count;
 
     /// <summary>Whether there are instances, and all of them have accepted the settings. Some may still need a restart, or be canaries.</summary>
     public bool IsComplete => Total > 0 && Applied.Count + NeedsRestart.Count + Canaries.Count == Total;

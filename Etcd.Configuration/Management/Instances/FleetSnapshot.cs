@@ -10,6 +10,8 @@ internal sealed class FleetSnapshot(FolderSnapshot now, IReadOnlyList<EtcdInstan
 {
     public IReadOnlyList<EtcdInstanceReport> Reports => reports;
 
+    public IEnumerable<string> Keys => now.Items.Keys;
+
     public bool IsBehind(EtcdInstanceReport report) => changedSince[report.Revision].Any(report.Reads);
 
     /// <summary>The keys that were written last, and all that an instance reports as not in effect.</summary>

@@ -8,6 +8,7 @@ public enum InstanceState
 {
     Failing,
     Rejected,
+    WithoutLayer,
     Pending,
     Canary,
     NeedsRestart,

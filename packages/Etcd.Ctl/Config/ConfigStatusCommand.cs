@@ -13,7 +13,6 @@ internal sealed class ConfigStatusCommand()
     {
         EtcdRollout rollout = await store.GetRolloutAsync(cancellation);
         server.Answer(RolloutOutput.OfStatus(rollout, await store.GetRunningRolloutsAsync(cancellation), await store.GetSealingKeysAsync(cancellation)));
-        ChangeOutput.Warn(call, await MissedLayers.DescribeAsync(store, [], cancellation));
         if (rollout.Rejected.Count + rollout.Failing.Count > 0)
             throw new CommandFailedException(ExitCodes.Error);
         if (rollout.Total == 0)

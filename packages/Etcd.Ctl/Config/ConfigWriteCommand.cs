@@ -104,8 +104,6 @@ internal abstract class ConfigWriteCommand : ConfigCommand
         server.Answer(RolloutOutput.OfWait(rollout));
         if (!rollout.IsComplete)
             throw new CommandFailedException(ExitCodes.Error, RolloutOutput.FailureOf(rollout) + await UndoHintAsync(call, store, result, rollout, cancellation));
-        if (await MissedLayers.DescribeAsync(store, result.Changes, cancellation) is [var missed])
-            throw new EtcdConfigurationException($"the change is stored, but {missed}");
     }
 
     /// <returns>The revision of the commit.</returns>

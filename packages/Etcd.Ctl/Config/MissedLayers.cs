@@ -5,6 +5,8 @@ namespace Etcd.Ctl.Config;
 /// <summary>Names the instances that do not read the layer for their service and environment.</summary>
 internal static class MissedLayers
 {
+    public const string Problem = "do not read their SERVICE@ENVIRONMENT layer; upgrade them from 0.2.0, or grant it";
+
     private const int NamesMax = 10;
 
     /// <summary>One message, or none. Without changes, it covers the stored settings.</summary>
@@ -16,13 +18,13 @@ internal static class MissedLayers
             string[] names = [.. (await store.GetInstancesWithoutLayerAsync(keys, cancellation)).Select(static r => $"{r.Service} {r.Instance}").Distinct()];
             return names.Length == 0 ? [] :
             [
-                "these instances do not read their SERVICE@ENVIRONMENT layer; upgrade them from 0.2.0, or grant it: "
+                $"these instances {Problem}: "
                     + ProgressOutput.Plain(string.Join(", ", names.Take(NamesMax))) + (names.Length > NamesMax ? $" and {names.Length - NamesMax} more" : ""),
             ];
         }
         catch (EtcdConfigurationException e) when (e.Failure == EtcdSettingsFailure.Denied)
         {
-            // Only status and --wait need the reports, and they have failed before.
+            // Only --wait needs the reports, and it fails by itself.
             return [];
         }
     }

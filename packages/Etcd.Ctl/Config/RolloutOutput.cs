@@ -10,7 +10,8 @@ internal static class RolloutOutput
     private static readonly ChangeOutput Masked = new(showsSecrets: false);
 
     public static Answer OfWait(EtcdRollout rollout) => Of(rollout, [], [], listsApplied: false, FaultOf(rollout)
-        ?? (rollout.IsComplete ? null : rollout.Total == 0 ? EtcdSettingsFailure.NoInstances : EtcdSettingsFailure.Timeout));
+        ?? (rollout.IsComplete ? null : rollout.Total == 0 ? EtcdSettingsFailure.NoInstances
+            : rollout.WithoutLayer.Count > 0 ? EtcdSettingsFailure.Other : EtcdSettingsFailure.Timeout));
 
     public static Answer OfStatus(EtcdRollout rollout, IReadOnlyList<EtcdRunningRollout> running, IReadOnlyList<EtcdSealingKeyUse> keys) =>
         Of(rollout, running, keys, listsApplied: true, FaultOf(rollout));
@@ -37,6 +38,8 @@ internal static class RolloutOutput
                 output.WriteLine($"{LineOf(report)}, rejected {report.RejectedRevision}: {ReasonOf(report)}");
             foreach (EtcdInstanceReport report in rollout.Failing)
                 output.WriteLine($"{LineOf(report)}, and fails with it: {KeyText.Of(report.Problem!)}");
+            foreach (EtcdInstanceReport report in rollout.WithoutLayer)
+                output.WriteLine($"{LineOf(report)} without its SERVICE@ENVIRONMENT layer; upgrade it from 0.2.0, or grant the layer");
             foreach (EtcdInstanceReport report in rollout.Stopped)
                 output.WriteLine($"{NameOf(report)}: stopped");
             foreach (EtcdInstanceReport report in rollout.Vanished)
@@ -57,6 +60,7 @@ internal static class RolloutOutput
             json.List("failing", rollout.Failing, WriteReport);
             json.List("needs_restart", rollout.NeedsRestart, WriteReport);
             json.List("canaries", rollout.Canaries, WriteReport);
+            json.List("without_layer", rollout.WithoutLayer, WriteReport);
             json.List("stopped", rollout.Stopped, WriteReport);
             json.List("vanished", rollout.Vanished, WriteReport);
             json.List("sealing_keys", keys, SealingKeyOutput.Write);
@@ -71,6 +75,7 @@ internal static class RolloutOutput
         { Failing: [var first, ..] } => $"{rollout.Failing.Count} of {rollout.Total} instances use the settings, and fail with them: {KeyText.Of(first.Problem!)}",
         { Rejected: [var first, ..] } => $"{rollout.Rejected.Count} of {rollout.Total} instances rejected the settings: {ReasonOf(first)}",
         { Vanished.Count: > 0 } => $"{rollout.Vanished.Count} of {rollout.Total} instances vanished, and may still use the earlier settings. A retry will not see them",
+        { WithoutLayer.Count: > 0 } => $"{rollout.WithoutLayer.Count} of {rollout.Total} instances {MissedLayers.Problem}",
         { Total: 0 } => "no instance reports these settings; check the prefix, and set ReportStatus in the application",
         _ => $"timed out waiting for {rollout.Pending.Count} of {rollout.Total} instances",
     };

@@ -146,8 +146,10 @@ public sealed class ConfigCommandTests : IAsyncLifetime
         await RunAsync(0, $$"""put config-status/Shop/old/1 {"instance":"old",{{Rest.Trim()}}]}""");
         Assert.DoesNotContain("Warning", await RunAsync(0, "config import c/Shop@Production - --format env", "Limit=1"));
 
-        Assert.EndsWith("grant it: Shop old\n", await RunAsync(1, "config import c/Shop@Test - --format env --wait", "Limit=1"));
-        Assert.EndsWith("grant it: Shop old\n", await RunAsync(0, "config status c"));
+        Assert.Contains("1 of 2 instances do not read", await RunAsync(1, "config import c/Shop@Test - --format env --wait", "Limit=1"));
+        Assert.Matches("without_layer.*\"old\".*\"failure\":\"other\"", await RunAsync(1, "config import c/Shop@Test - --format env --wait -w json", "Limit=1"));
+        Assert.Contains("grant it: Shop old\n", await RunAsync(0, "config import c/Shop@Test - --format env --dry-run", "Limit=2"));
+        Assert.Matches("(?s)Shop old: runs revision 99 without.*1 of 2 instances applied", await RunAsync(0, "config status c"));
     }
 
     [Fact]
