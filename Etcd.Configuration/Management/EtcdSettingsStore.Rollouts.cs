@@ -172,7 +172,9 @@ public sealed partial class EtcdSettingsStore
         if (options.Bake < TimeSpan.Zero || options.Bake > TimeSpan.FromDays(7) || options.CheckTimeout <= TimeSpan.Zero)
             throw new ArgumentException("The bake time must be between zero and seven days, and the check timeout positive.", nameof(options));
         var driver = new RolloutDriver(_client, this, options, _clock);
-        return options.Stages.Count == 0 ? driver.RunCheckAsync(plan, author, cancellation) : driver.RunAsync(plan, author, comment, cancellation);
+        return options.Stages.Count == 0
+            ? RememberAsync(driver.RunCheckAsync(plan, author, cancellation), plan, options.CheckTimeout)
+            : driver.RunAsync(plan, author, comment, cancellation);
     }
 
     private async Task<EtcdRolloutInstance[]> DescribeAsync(string rollout, IReadOnlyList<string> keys, CancellationToken cancellation) =>

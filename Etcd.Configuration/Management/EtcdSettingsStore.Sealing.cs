@@ -9,6 +9,8 @@ public sealed partial class EtcdSettingsStore
     // It outlasts an election. A silent instance must not hold up the replacement of a leaked password for longer.
     private static readonly EtcdRolloutOptions TrialOptions = new() { CheckTimeout = TimeSpan.FromSeconds(10) };
 
+    private volatile FinishedCheck? _lastCheck;
+
     /// <summary>
     /// Checks by their reports that the instances could open the sealed values that a plan puts in effect. It only reads. Applying, checking
     /// or rolling out a plan does this too.
@@ -20,7 +22,7 @@ public sealed partial class EtcdSettingsStore
     public async Task<IReadOnlyList<string>> ReviewSealedValuesAsync(EtcdSettingsPlan plan, CancellationToken cancellationToken = default)
     {
         RequireOwn(plan);
-        return [.. (await ReviewAsync(plan, cancellationToken).ConfigureAwait(false)).Warnings.Distinct()];
+        return [.. (await ReviewAsync(plan, isPreview: true, cancellationToken).ConfigureAwait(false)).Warnings.Distinct()];
     }
 
     /// <summary>Lists the keys that the instances have or use, and those that values below the prefix are sealed for.</summary>
@@ -45,13 +47,13 @@ public sealed partial class EtcdSettingsStore
         int Count(Func<SealingReport, bool> holds) => reports.Where(r => holds(r.Sealing!)).DistinctBy(static r => (r.Service, r.Instance)).Count();
     }
 
-    private async Task<SealedReview> ReviewAsync(EtcdSettingsPlan plan, CancellationToken cancellation)
+    internal async Task<SealedReview> ReviewAsync(EtcdSettingsPlan plan, bool isPreview, CancellationToken cancellation)
     {
         var review = new SealedReview(_kv, plan);
         IReadOnlyList<EtcdInstanceReport> reports;
         try
         {
-            reports = review.NeedsReports ? await GetInstancesAsync(cancellation).ConfigureAwait(false) : [];
+            reports = review.NeedsReports || (isPreview && review.MayOverride) ? await GetInstancesAsync(cancellation).ConfigureAwait(false) : [];
         }
         catch (EtcdConfigurationException e) when (e.Failure == EtcdSettingsFailure.Denied && review.Sealing.Length == 0)
         {
@@ -64,7 +66,7 @@ public sealed partial class EtcdSettingsStore
 
     private async Task<EtcdSettingsResult> ApplyIfOpenableAsync(EtcdSettingsPlan plan, string author, string? comment, CancellationToken cancellation)
     {
-        SealedReview review = await ReviewAsync(plan, cancellation).ConfigureAwait(false);
+        SealedReview review = await ReviewAsync(plan, isPreview: false, cancellation).ConfigureAwait(false);
         if (review.KeysToOpen.Count > 0 && await TryOnInstancesAsync(plan, review.KeysToOpen, author, cancellation).ConfigureAwait(false) is { } gap)
             review.Warnings.Add($"Not all instances have confirmed that the sealed values open. {gap}");
         EtcdSettingsResult result = await new ImmediateChange(_client, _writer, plan, author, comment).ApplyAsync(cancellation).ConfigureAwait(false);
@@ -78,7 +80,9 @@ public sealed partial class EtcdSettingsStore
         const string Outside = "Some take no part in checks.";
         try
         {
-            EtcdRolloutProgress end = await CheckAsync(plan, author, TrialOptions, cancellation).ConfigureAwait(false);
+            EtcdRolloutProgress end = _lastCheck is { } last && last.Plan == plan && _clock.GetElapsedTime(last.Timestamp) < TrialOptions.CheckTimeout
+                ? last.End
+                : await CheckAsync(plan, author, TrialOptions, cancellation).ConfigureAwait(false);
             IEnumerable<string> reasons = end.Instances.Select(static instance => instance.Problem).Prepend(end.AbortReason).OfType<string>();
             return reasons.FirstOrDefault(reason => keys.Any(key => reason.Contains($"'{key}' {SealedValue.CannotOpen}", StringComparison.Ordinal))) is { } refusal
                 ? throw SealedReview.Refusal(refusal)
@@ -89,4 +93,15 @@ public sealed partial class EtcdSettingsStore
             return e is EtcdConfigurationException { Failure: EtcdSettingsFailure.NoInstances } ? Outside : e.Message;
         }
     }
+
+    /// <summary>Remembers a check that a second one would not improve on, so that applying its plan right away does not ask again.</summary>
+    private async Task<EtcdRolloutProgress> RememberAsync(Task<EtcdRolloutProgress> check, EtcdSettingsPlan plan, TimeSpan timeout)
+    {
+        EtcdRolloutProgress end = await check.ConfigureAwait(false);
+        bool isFinal = end.Phase == EtcdRolloutPhase.Checked || (end.Failure == EtcdSettingsFailure.Timeout && timeout >= TrialOptions.CheckTimeout);
+        _lastCheck = isFinal ? new FinishedCheck(plan, end, _clock.GetTimestamp()) : null;
+        return end;
+    }
+
+    private sealed record FinishedCheck(EtcdSettingsPlan Plan, EtcdRolloutProgress End, long Timestamp);
 }

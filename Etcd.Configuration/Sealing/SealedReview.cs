@@ -26,15 +26,19 @@ internal sealed class SealedReview(IEtcdKv kv, EtcdSettingsPlan plan)
 
     /// <summary>A setting that is deleted, also from a document, may uncover a sealed value in a lower layer. A kill switch must not wait for this.</summary>
     public bool NeedsReports => Sealing.Length > 0 || plan.Changes.Any(change =>
-        change.OldValue is not null && (change.NewValue is null || IsDocument(change)) && FlagPart.Of(plan.Prefix, plan.Basis.NameOf(change.Key)) is null);
+        change.OldValue is not null && (change.NewValue is null || IsDocument(change)) && !IsFlag(change));
+
+    /// <summary>A new key may override a sealed value. That is only a warning, so a write does not read the reports for it.</summary>
+    public bool MayOverride => plan.Changes.Any(change => change.OldValue is null && !IsFlag(change));
 
     public static EtcdConfigurationException Refusal(string reason) => new($"Nothing was written. {reason}") { Failure = EtcdSettingsFailure.Rejected };
 
     /// <exception cref="EtcdConfigurationException">An instance could not open a value.</exception>
     public async Task RequireOpenableAsync(IReadOnlyList<EtcdInstanceReport> reports, CancellationToken cancellation)
     {
+        IEnumerable<EtcdInstanceReport> concerned = NeedsReports ? reports : reports.Where(static report => report.Sealing is { Used: [_, ..] });
         // Thousands of instances share a few configurations.
-        foreach (EtcdInstanceReport report in reports.DistinctBy(ConfigurationOf).Where(report => plan.Changes.Any(change => report.Reads(change.Key))))
+        foreach (EtcdInstanceReport report in concerned.DistinctBy(ConfigurationOf).Where(report => plan.Changes.Any(change => report.Reads(change.Key))))
         {
             // That would read the whole store for each deletion.
             if (Sealing.Length == 0 && report.Layers.Contains(""))
@@ -70,8 +74,14 @@ internal sealed class SealedReview(IEtcdKv kv, EtcdSettingsPlan plan)
 
     private IEnumerable<string> WarningsOfChanges(IReadOnlyList<EtcdInstanceReport> reports)
     {
-        foreach (EtcdSettingChange change in plan.Changes.Where(static c => EtcdSealingKey.IsSealed(c.OldValue) && c.NewValue is [_, ..] && !SealedValue.OccursIn(c.NewValue)))
-            yield return $"{change.Key} was sealed, but its new value is not.";
+        foreach (EtcdSettingChange change in plan.Changes.Where(static c => c.NewValue is [_, ..]))
+        {
+            if (EtcdSealingKey.IsSealed(change.OldValue) && !SealedValue.OccursIn(change.NewValue))
+                yield return $"{change.Key} was sealed, but its new value is not.";
+            else if (NamesIn(change.OldValue).Except(NamesIn(change.NewValue), StringComparer.OrdinalIgnoreCase).ToArray() is [_, ..] lost)
+                yield return $"{change.Key} no longer has a sealed value for {string.Join(", ", lost)}. Check that no secret is in clear.";
+        }
+
         foreach (EtcdSettingChange change in Sealing)
         {
             if (change.OldValue is [_, ..] && SealedValue.AllIn(change.OldValue).Count() < SealedValue.AllIn(change.NewValue).Count())
@@ -83,9 +93,15 @@ internal sealed class SealedReview(IEtcdKv kv, EtcdSettingsPlan plan)
         if (Sealing.Length > 0)
         {
             yield return (Sealing.FirstOrDefault(change => !reports.Any(report => report.Reads(change.Key))) is { } unread ? $"No instance reports {unread.Key}. " : "")
-                + "Instances that do not report are not checked: without the private key they reject a sealed value, and release 0.2.0 uses its ciphertext.";
+                + "Instances that do not report are not checked. Any that reads a sealed value without its private key, such as another service "
+                + "without UseLayers, rejects all further changes and may fail to start. Release 0.2.0 uses the ciphertext.";
         }
     }
+
+    private bool IsFlag(EtcdSettingChange change) => FlagPart.Of(plan.Prefix, plan.Basis.NameOf(change.Key)) is not null;
+
+    private static IEnumerable<string> NamesIn(string? text) =>
+        SealedValue.AllIn(text).Select(static value => SealedValue.TryParse(value)?.Name).OfType<string>();
 
     private static string ConfigurationOf(EtcdInstanceReport report) =>
         string.Join('\n', report.Layers.Concat(report.Sealing?.Keys ?? [""]).Concat(report.Sealing?.Mapping?.Select(static m => $"{m}") ?? [""]));
@@ -119,7 +135,10 @@ internal sealed class SealedReview(IEtcdKv kv, EtcdSettingsPlan plan)
         }
         catch (FormatException e)
         {
-            throw Refusal($"The sealed value in '{key}' {SealedValue.CannotOpen}{(reader is null ? "" : $" by {reader.Service} {reader.Instance}")}: {e.Message}.");
+            string advice = reader?.Layers.FirstOrDefault(layer => layer != plan.Prefix && plan.Prefix.StartsWith(layer, StringComparison.Ordinal)) is { } whole
+                ? $" It reads all of '{whole}'. Services that share a prefix need UseLayers."
+                : "";
+            throw Refusal($"The sealed value in '{key}' {SealedValue.CannotOpen}{(reader is null ? "" : $" by {reader.Service} {reader.Instance}")}: {e.Message}.{advice}");
         }
     }
 
@@ -136,7 +155,16 @@ internal sealed class SealedReview(IEtcdKv kv, EtcdSettingsPlan plan)
         StoreView after = before.With(plan.Changes.Select(c =>
             (new EtcdKey(c.Key), c.NewValue is null ? null : new EtcdKeyValue(c.Key, SettingText.Encode(c.NewValue), next, next, 1))));
         var builder = new SettingsBuilder(selections, null, NullLogger.Instance);
-        return builder.Explain(after, new()).ExceptBy(builder.Explain(before, new()).Select(Identity), Identity);
+        IReadOnlyList<EtcdEffectiveSetting> current = builder.Explain(before, new());
+        EtcdEffectiveSetting[] changed = [.. builder.Explain(after, new()).ExceptBy(current.Select(Identity), Identity)];
+        Warnings.AddRange(
+            from old in current
+            where old.SealedNames is not null
+            from setting in changed
+            where setting.Name.Equals(old.Name, StringComparison.OrdinalIgnoreCase) && setting.Item.Key != old.Item.Key
+            where setting.SealedNames is null && !string.IsNullOrEmpty(setting.Value)
+            select $"{setting.Item.Key} is not sealed, and takes the place of the sealed value in {old.Item.Key}.");
+        return changed;
 
         static (string, string?, string?) Identity(EtcdEffectiveSetting setting) => (setting.Name, setting.Value, setting.Problem);
     }

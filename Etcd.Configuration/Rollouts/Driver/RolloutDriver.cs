@@ -25,7 +25,7 @@ internal sealed partial class RolloutDriver(IEtcdClient client, EtcdSettingsStor
 
     public async Task<EtcdRolloutProgress> RunAsync(EtcdSettingsPlan plan, string author, string? comment, CancellationToken cancellation)
     {
-        await store.ReviewSealedValuesAsync(plan, cancellation).ConfigureAwait(false);
+        await store.ReviewAsync(plan, isPreview: false, cancellation).ConfigureAwait(false);
         if (plan.Changes.Count > 0 && options.Stages.Count > 0)
             await EndSupersededAsync(plan, author, cancellation).ConfigureAwait(false);
         (FolderSnapshot now, HistorySnapshot history) = await HistorySnapshot.ReadAsync(client.Kv, _prefix, cancellation).ConfigureAwait(false);
@@ -204,7 +204,7 @@ internal sealed partial class RolloutDriver(IEtcdClient client, EtcdSettingsStor
             try
             {
                 // An instance that cannot take part may have started meanwhile.
-                await store.ReviewSealedValuesAsync(_plan, cancellation).ConfigureAwait(false);
+                await store.ReviewAsync(_plan, isPreview: false, cancellation).ConfigureAwait(false);
                 EtcdSettingsResult result = await new SettingsWriter(client.Kv, _prefix, clock).WriteAsync(
                     (now, history) => new(_session.Commit(_progress.Id, _plan.WriteFor(now, history), history)),
                     _progress.Author, _progress.Comment, cancellation).ConfigureAwait(false);

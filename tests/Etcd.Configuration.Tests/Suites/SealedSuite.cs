@@ -91,6 +91,51 @@ public abstract class SealedSuite : ConfigurationSuite
     }
 
     [Fact]
+    public async Task A_clear_value_in_place_of_a_sealed_one_gets_a_warning()
+    {
+        await PutTogetherAsync(("low/Db", Seal("Db")), ("low/Pin", "1"), ("high/Pin", Seal("Pin")), ("App.yaml", $"Key: {Seal("App:Key")}"));
+        await StartAsync(source => source.AddPrefix(Prefix + "low").AddPrefix(Prefix + "high").Selections.RemoveAt(0));
+        await UntilAsync(async () => await Store.GetSealingKeysAsync(Token) is [{ UsedBy: 1 }]);
+
+        Assert.EndsWith($"the sealed value in {Prefix}low/Db.", Assert.Single(await ReviewAsync("high:db", "clear")));
+        Assert.StartsWith($"{Prefix}low/Pin is not sealed", Assert.Single(await ReviewAsync("high:Pin", null)));
+        Assert.Contains("no longer has a sealed value for App:Key", Assert.Single(await ReviewAsync("App.yaml", "Key: clear")));
+        Assert.Empty(await ReviewAsync("high:Color", "red"));
+
+        async Task<IReadOnlyList<string>> ReviewAsync(string name, string? value) => await Store.ReviewSealedValuesAsync(await PlanAsync(name, value), Token);
+    }
+
+    [Fact]
+    public async Task A_reader_of_the_whole_prefix_stops_the_sealed_value_of_another_service()
+    {
+        var layer = new EtcdSettingsStore(Client, Prefix + "cart@Production/", Time);
+        EtcdSettingsPlan plan = await layer.PlanEditAsync(new Dictionary<string, string?> { ["Db"] = Seal("Db", New) }, Token);
+        Assert.Contains("another service without UseLayers", string.Join(' ', await layer.ReviewSealedValuesAsync(plan, Token)));
+        await PutAsync("Color", "red");
+        await StartAsync();
+
+        EtcdConfigurationException refusal = await Assert.ThrowsAsync<EtcdConfigurationException>(() => layer.ApplyAsync(plan, "ann", null, Token));
+
+        Assert.Contains($"It reads all of '{Prefix}'", refusal.Message);
+    }
+
+    [Fact]
+    public async Task A_plan_that_was_just_checked_is_not_tried_again()
+    {
+        using var vault = new Vault();
+        await PutAsync("Db", Seal("Db"));
+        await StartAsync(source => (source.PrivateKey, source.PrivateKeyProvider) = (null, () => [vault]));
+        EtcdSettingsStore store = Store;
+        EtcdSettingsPlan plan = await PlanAsync("Pin", Seal("Pin"));
+        Assert.Equal(EtcdRolloutPhase.Checked, (await store.CheckAsync(plan, "ann", null, Token)).Phase);
+
+        // A second trial would fail.
+        vault.IsDown = true;
+
+        Assert.DoesNotContain("Not all instances", string.Join(' ', (await store.ApplyAsync(plan, "ann", null, Token)).Warnings));
+    }
+
+    [Fact]
     public async Task A_vault_is_asked_once_per_value_and_again_after_its_outage()
     {
         using var vault = new Vault();
