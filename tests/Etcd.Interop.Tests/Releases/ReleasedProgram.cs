@@ -15,7 +15,8 @@ public sealed class Worker020() : ReleasedProgram("4a210bdd", Project, "ETCD_0_2
 
     protected override void Prepare(string folder)
     {
-        File.Copy(Path.Combine(Repository.Root, Project, "DeployedWorker.cs"), Path.Combine(folder, "DeployedWorker.cs"));
+        foreach (string file in (string[])["DeployedWorker.cs", "Etcd.LockWorker.csproj"])
+            File.Copy(Path.Combine(Repository.Root, Project, file), Path.Combine(folder, file), overwrite: true);
         File.WriteAllText(Path.Combine(folder, "Program.cs"), "await Etcd.LockWorker.DeployedWorker.RunAsync(args[1], args[2]);");
     }
 }

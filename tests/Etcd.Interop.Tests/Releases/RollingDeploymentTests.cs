@@ -1,6 +1,8 @@
+using System.Security.Cryptography;
 using System.Text.Json.Nodes;
 using Etcd.Client;
 using Etcd.Client.Tests.Suites;
+using Etcd.Configuration;
 using Etcd.Interop.Tests.Client.Proofs;
 using Etcd.TestKit.Processes;
 
@@ -77,6 +79,27 @@ public sealed class RollingDeploymentTests(Worker020 release, ITestOutputHelper 
 
         Assert.Equal(["old-1"], (await client.PauseScheduleAsync("billing", Token))!.IgnoredBy);
         Assert.Empty(_live[1].Errors);
+    }
+
+    [Fact]
+    public async Task An_old_instance_stops_a_sealed_value_and_does_not_count_as_applying_its_environment_layer()
+    {
+        string old = await release.GetExecutableAsync();
+        _url = Keep(await ServerProcess.StartAsync(ServerProgram.Ours, [], Token)).ClientUrl;
+        var store = new EtcdSettingsStore(NewClient(), "config/");
+        using var key = RSA.Create(2048);
+        string value = EtcdSealingKey.Parse(key.ExportSubjectPublicKeyInfoPem()).Seal("Db", "hunter2");
+        await AddAsync(old);
+        await UntilAsync(async () => (await store.GetInstancesAsync(Token)).Count == 1);
+
+        EtcdConfigurationException refusal = await Assert.ThrowsAsync<EtcdConfigurationException>(() => SetAsync("Orders:Db"));
+        EtcdRollout rollout = await store.WaitForRolloutAsync(await SetAsync("Orders@Production:Db"), TimeSpan.Zero, Token);
+
+        Assert.Contains("by Orders old-0: its release", refusal.Message);
+        Assert.Equal("old-0", Assert.Single(rollout.WithoutLayer).Instance);
+
+        async Task<EtcdSettingsResult> SetAsync(string name) =>
+            await store.ApplyAsync(await store.PlanEditAsync(new Dictionary<string, string?> { [name] = value }, Token), "ann", null, Token);
     }
 
     private Task AddAsync(string program)
