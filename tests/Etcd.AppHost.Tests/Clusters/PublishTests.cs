@@ -334,6 +334,22 @@ public sealed partial class PublishTests : IDisposable
     }
 
     [Fact]
+    public async Task A_service_reads_its_own_layer_in_one_environment()
+    {
+        JsonNode grants = JsonNode.Parse(await PublishAsync(static builder =>
+        {
+            IResourceBuilder<EtcdClusterResource> etcd = builder.AddEtcd("etcd", password: builder.AddParameter("root", secret: true)).PublishAsEtcdServer("image");
+            builder.AddContainer("cart", "cart").WithEtcdService(etcd).WithEnvironment("DOTNET_ENVIRONMENT", "Staging");
+            builder.AddContainer("shop", "shop").WithEtcdService(etcd);
+            return etcd;
+        }))!["resources"]!["etcd-0"]!["env"]!["ETCD_MANAGED_USERS"]!;
+
+        Assert.Equal(
+            ["cart:read:config/cart%40Staging/", "shop:read:config/shop%40Production/"],
+            $"{grants}".Split(',').Where(static grant => grant.Contains(":config/", StringComparison.Ordinal) && grant.Contains('%', StringComparison.Ordinal)));
+    }
+
+    [Fact]
     public async Task Limits_and_the_reserve_are_variables_that_an_older_image_ignores_and_the_AppHost_can_override()
     {
         var limits = new EtcdUserLimits { WriteBytes = 1000, RequestsPerSecond = 5, Watches = 6, Leases = 7, ReportOnly = true };
