@@ -70,6 +70,10 @@ internal static class ClientTls
     public static Reloaded<TrustAnchors>? Asked(ServerOptions options, bool asks, string trustedCaFile) =>
         asks || trustedCaFile.Length > 0 ? TlsFiles.Of(options).Anchors(trustedCaFile).Checked() : null;
 
+    /// <summary>Whether there is TLS, and no TCP port without it.</summary>
+    public static bool IsOnAllPorts(IReadOnlyList<EtcdUrl> urls) =>
+        urls.Any(static url => url.IsTls) && urls.All(url => url.IsUnix || urls.Any(tls => tls.IsTls && tls.Host == url.Host && tls.Port == url.Port));
+
     private static Func<SslStreamCertificateContext> OwnCertificate(ServerOptions options)
     {
         var files = TlsFiles.Of(options);

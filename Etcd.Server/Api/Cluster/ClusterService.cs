@@ -15,8 +15,8 @@ internal sealed class ClusterService(ApiContext api) : Protocol.Etcdserverpb.Clu
         await api.Auth.RequireCurrentAdminAsync(context);
         (Membership.Member added, IReadOnlyList<Membership.Member> members) = await api.Changes.AddAsync(
             request.PeerURLs, request.IsLearner, context.CancellationToken);
-        var response = new MemberAddResponse { Header = Header(), Member = Message(added) };
-        response.Members.AddRange(members.Select(Message));
+        var response = new MemberAddResponse { Header = Header(), Member = Message(added, context) };
+        response.Members.AddRange(members.Select(member => Message(member, context)));
         return response;
     }
 
@@ -27,7 +27,7 @@ internal sealed class ClusterService(ApiContext api) : Protocol.Etcdserverpb.Clu
         IReadOnlyList<Membership.Member> members = await api.Changes.RemoveAsync(
             new MemberId(request.ID), context.CancellationToken);
         var response = new MemberRemoveResponse { Header = Header() };
-        response.Members.AddRange(members.Select(Message));
+        response.Members.AddRange(members.Select(member => Message(member, context)));
         return response;
     }
 
@@ -38,7 +38,7 @@ internal sealed class ClusterService(ApiContext api) : Protocol.Etcdserverpb.Clu
         IReadOnlyList<Membership.Member> members = await api.Changes.UpdateAsync(
             new MemberId(request.ID), request.PeerURLs, context.CancellationToken);
         var response = new MemberUpdateResponse { Header = Header() };
-        response.Members.AddRange(members.Select(Message));
+        response.Members.AddRange(members.Select(member => Message(member, context)));
         return response;
     }
 
@@ -50,7 +50,7 @@ internal sealed class ClusterService(ApiContext api) : Protocol.Etcdserverpb.Clu
         IReadOnlyList<Membership.Member> members = await api.Changes.PromoteAsync(
             new MemberId(request.ID), token, context.CancellationToken);
         var response = new MemberPromoteResponse { Header = Header() };
-        response.Members.AddRange(members.Select(Message));
+        response.Members.AddRange(members.Select(member => Message(member, context)));
         return response;
     }
 
@@ -62,15 +62,18 @@ internal sealed class ClusterService(ApiContext api) : Protocol.Etcdserverpb.Clu
 
         await api.Auth.RequireUserAsync(context);
         var response = new MemberListResponse { Header = Header() };
-        response.Members.AddRange(api.Status.Members.Select(Message));
+        response.Members.AddRange(api.Status.Members.Select(member => Message(member, context)));
         return response;
     }
 
-    private static Protocol.Etcdserverpb.Member Message(Membership.Member member)
+    private Protocol.Etcdserverpb.Member Message(Membership.Member member, ServerCallContext context)
     {
         var message = new Protocol.Etcdserverpb.Member { ID = member.Id.Value, Name = member.Name, IsLearner = member.IsLearner };
         message.PeerURLs.AddRange(member.PeerUrls);
-        message.ClientURLs.AddRange(member.ClientUrls);
+        // Members that serve both protocols advertise the plaintext one, where a caller who chose TLS must not send its token.
+        message.ClientURLs.AddRange(api.Options.HasTlsOnAllPorts && context.GetHttpContext().Request.IsHttps
+            ? member.ClientUrls.Select(static url => url.Replace("http://", "https://", StringComparison.OrdinalIgnoreCase)).Distinct()
+            : member.ClientUrls);
         return message;
     }
 

@@ -23,7 +23,7 @@ public sealed class SecurityFindingTests
             await member.LaunchAsync($"--listen-client-urls={url},{member.Url}", $"--advertise-client-urls={url}");
         }
 
-        // The other member is found by its plaintext URL.
+        // The other member is found in the member list.
         cluster.Ask(0);
         await ReviewAsync(cluster, "no-audit-log", "no-authentication", "no-backup", "plaintext-allowed");
         await cluster.RunAsync("user", "add", "app:app");
@@ -63,6 +63,31 @@ public sealed class SecurityFindingTests
             using var body = new StringContent(json);
             using HttpResponseMessage response = await http.PostAsync(new Uri($"{plain[0]}/v3/{path}"), body, Cancel);
             return await response.EnsureSuccessStatusCode().Content.ReadAsStringAsync(Cancel);
+        }
+    }
+
+    [Fact]
+    public async Task Members_list_https_URLs_only_to_callers_that_use_TLS()
+    {
+        MadeCa ca = await MadeCa.CreateAsync();
+        await using var cluster = new DiagnosedCluster(2, $"--issuing-ca={ca.WithKey}") { Credentials = [$"--cacert-data={ca.Public}"] };
+        string plain = cluster[0].Url;
+        cluster[0].Scheme = cluster[1].Scheme = "https";
+        await cluster[0].LaunchAsync($"--listen-client-urls={plain},{cluster[0].Url}", $"--advertise-client-urls={plain}");
+        // This one already requires TLS.
+        await cluster[1].LaunchAsync();
+        await ReviewAsync(cluster, "no-audit-log", "no-authentication", "no-backup", "plaintext-allowed");
+        string caFile = cluster.Folder.File("trusted.crt");
+        await File.WriteAllBytesAsync(caFile, Convert.FromBase64String(ca.Public), Cancel);
+
+        Assert.Contains(plain, await ListAsync($"Endpoints={plain}"));
+        foreach (DiagnosedMember member in cluster.Members)
+            Assert.Equivalent(cluster.Members.Select(static m => m.Url).ToArray(), await ListAsync($"Endpoints={member.Url};CaFile={caFile}"), strict: true);
+
+        static async Task<string[]> ListAsync(string connectionString)
+        {
+            await using var client = new EtcdClient($"{connectionString};Timeout=100");
+            return [.. (await client.Cluster.ListMembersAsync(cancellationToken: Cancel)).SelectMany(static m => m.ClientUrls)];
         }
     }
 
