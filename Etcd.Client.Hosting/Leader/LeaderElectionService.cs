@@ -22,7 +22,7 @@ internal sealed class LeaderElectionService : SessionService, IEtcdLeaderElectio
     /// <param name="options">The validated options.</param>
     /// <param name="services">The application's services.</param>
     public LeaderElectionService(string key, EtcdLeaderElectionOptions options, IServiceProvider services)
-        : base($"the election '{ServiceNames.Expand(key, services)}'", options, services)
+        : base($"the election '{WorkNames.Expand(key, ServiceNames.Of(services))}'", options, services)
     {
         (Name, Options, _factories) = (ServiceNames.Expand(key, services), options, [.. services.GetKeyedServices<LeaderServiceFactory>(key).Distinct()]);
         KeyValuePair<string, object?> tag = new("etcd.election.name", Name);

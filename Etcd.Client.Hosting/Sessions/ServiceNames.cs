@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
 
 namespace Etcd.Client.Hosting;
 
@@ -14,5 +15,12 @@ internal static class ServiceNames
         : services.GetService<IHostEnvironment>()?.ApplicationName is { Length: > 0 } application ? application
         : AppDomain.CurrentDomain.FriendlyName;
 
-    public static string Expand(string name, IServiceProvider services) => name.Replace("[service]", Of(services), StringComparison.OrdinalIgnoreCase);
+    public static string Expand(string name, IServiceProvider services)
+    {
+        string expanded = WorkNames.Expand(name, Of(services));
+        ILogger log = services.GetRequiredService<ILoggerFactory>().CreateLogger("Etcd.Client.Hosting");
+        if (WorkNames.HasPlaceholder(name))
+            WorkLog.NameExpanded(log, name, expanded);
+        return expanded;
+    }
 }

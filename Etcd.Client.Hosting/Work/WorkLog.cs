@@ -2,7 +2,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Etcd.Client.Hosting;
 
-/// <summary>Log messages of partitions and schedules. Event ids: 130-139 both (from 137 also elections), 140-149 partitions, 150-159 schedules.</summary>
+/// <summary>Log messages of partitions and schedules. Event ids: 130-139 both (from 137 also elections), 140-149 partitions, 150-159 schedules, 160 names.</summary>
 internal static partial class WorkLog
 {
     [LoggerMessage(EventId = 130, Message = "This instance cannot take part in {Group}; retrying: {Reason}")]
@@ -61,4 +61,7 @@ internal static partial class WorkLog
 
     [LoggerMessage(154, LogLevel.Warning, "Schedule '{Schedule}': {Concern}")]
     public static partial void Concern(ILogger log, string schedule, string concern);
+
+    [LoggerMessage(160, LogLevel.Information, "'{Written}' stands for '{Name}'. To share its work with instances of 0.2.0, which take it literally, write [[service]].")]
+    public static partial void NameExpanded(ILogger log, string written, string name);
 }

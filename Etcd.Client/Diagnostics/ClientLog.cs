@@ -83,6 +83,12 @@ internal static partial class ClientLog
     [LoggerMessage(64, LogLevel.Warning, "A lock cannot be requested because of the server's limit {Limit}; retrying: {Reason}")]
     public static partial void LockRefused(ILogger log, string limit, string reason);
 
+    [LoggerMessage(65, LogLevel.Warning, "[service] in lock names is taken literally, so other services may share these locks. Set EtcdLocksOptions.ServiceName, or write [[service]] to keep the names.")]
+    public static partial void NoServiceName(ILogger log);
+
+    [LoggerMessage(66, LogLevel.Information, "[service] in lock names stands for '{Service}'. To share locks with instances of 0.2.0, which take it literally, write [[service]].")]
+    public static partial void LockNamesExpanded(ILogger log, string service);
+
     [LoggerMessage(EventId = 80, Message = "Failed to watch the endpoints of '{Service}'; keeping the known ones and retrying: {Reason}")]
     public static partial void ResolverFailed(ILogger log, LogLevel level, EtcdKey service, string reason);
 }

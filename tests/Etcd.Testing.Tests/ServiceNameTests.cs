@@ -2,23 +2,29 @@ using Etcd.Client;
 using Etcd.Client.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Testing;
 
 namespace Etcd.Testing.Tests;
 
 /// <summary>Goal: the packages for settings and for hosted work agree on the service's name.</summary>
 public sealed class ServiceNameTests
 {
-    [Fact]
-    public async Task A_name_that_is_set_in_code_scopes_the_work()
+    [Theory]
+    [InlineData("elections/[service]/a", "elections/Orders/a", 1)]
+    [InlineData("elections/[[service]]/a", "elections/[service]/a", 0)]
+    public async Task A_name_that_is_set_in_code_scopes_the_work(string written, string name, int logged)
     {
         await using EtcdTestServer etcd = await EtcdTestServer.StartAsync(new(), TestContext.Current.CancellationToken);
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
         builder.AddEtcdConfiguration("etcd", settings =>
             (settings.ConnectionString, settings.ServiceName, settings.Optional) = (etcd.ConnectionString, "Orders", true));
-        builder.Services.AddEtcdClient(etcd.ConnectionString).AddEtcdLeaderElection("elections/[service]/a");
+        builder.Services.AddEtcdClient(etcd.ConnectionString).AddEtcdLeaderElection(written);
+        builder.Services.AddFakeLogging();
         using IHost host = builder.Build();
 
-        Assert.Equal("elections/Orders/a", host.Services.GetRequiredService<IEtcdLeaderElection>().Name);
+        Assert.Equal(name, host.Services.GetRequiredService<IEtcdLeaderElection>().Name);
+        Assert.Equal(logged, host.Services.GetFakeLogCollector().GetSnapshot().Count(static record => record.Id.Name == "NameExpanded"));
     }
 
     [Theory]
@@ -41,7 +47,26 @@ public sealed class ServiceNameTests
 
         foreach (string prefix in (string[])["locks/Orders/a/", "rwlocks/Orders%2Fa/", "semaphores/Orders%2Fa/"])
             Assert.NotEqual(0, await client.Kv.CountAsync(EtcdRange.Prefix(prefix), null, cancellation));
-        await using var nameless = new EtcdLocks(client);
-        await Assert.ThrowsAsync<ArgumentException>("name", async () => await nameless.AcquireAsync("[service]/a", cancellation));
+    }
+
+    [Theory]
+    [InlineData(null, "[service]", "[service]", LogLevel.Warning)]
+    [InlineData("Orders", "[service]", "Orders", LogLevel.Information)]
+    [InlineData("Orders", "[[Service]]", "[Service]", null)]
+    [InlineData(null, "[[service]]", "[service]", null)]
+    public async Task A_placeholder_in_lock_names_is_logged_once_unless_escaped(string? service, string written, string name, LogLevel? level)
+    {
+        CancellationToken cancellation = TestContext.Current.CancellationToken;
+        await using EtcdTestServer etcd = await EtcdTestServer.StartAsync(new(), cancellation);
+        await using ServiceProvider services = new ServiceCollection().AddFakeLogging().AddEtcdClient(etcd.ConnectionString).BuildServiceProvider();
+        IEtcdClient client = services.GetRequiredService<IEtcdClient>();
+        await using var locks = new EtcdLocks(client, new EtcdLocksOptions { ServiceName = service });
+
+        await using EtcdLock first = await locks.AcquireAsync($"{written}/a", cancellation);
+        await using EtcdLock second = await locks.AcquireAsync($"{written}/b", cancellation);
+
+        Assert.Equal(2, await client.Kv.CountAsync(EtcdRange.Prefix($"locks/{name}/"), null, cancellation));
+        IReadOnlyList<FakeLogRecord> records = services.GetFakeLogCollector().GetSnapshot();
+        Assert.Equal(level, records.SingleOrDefault(static record => record.Message.Contains("[service]", StringComparison.Ordinal))?.Level);
     }
 }

@@ -24,6 +24,7 @@ public sealed class EtcdLocks : IEtcdLocks, IAsyncDisposable
     private readonly ILogger _log;
     private readonly bool _throwsIfUnavailable;
     private readonly string? _serviceName;
+    private bool _hasLoggedPlaceholder;
 
     /// <summary>Creates the locks of a client. Sends no request.</summary>
     /// <param name="client">The client, whose namespace the locks are in. It is not disposed of with the locks.</param>
@@ -104,13 +105,19 @@ public sealed class EtcdLocks : IEtcdLocks, IAsyncDisposable
     /// <summary>Releases all locks and ends the session. Never throws: if the cluster cannot be reached, the locks expire.</summary>
     public ValueTask DisposeAsync() => _sessions.DisposeAsync();
 
-    // Taken literally, the placeholder would give all services one lock.
     private string Expand(string name)
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
-        return string.IsNullOrEmpty(_serviceName) && name.Contains("[service]", StringComparison.OrdinalIgnoreCase)
-            ? throw new ArgumentException("[service] needs EtcdLocksOptions.ServiceName. Set it, or call AddEtcdClient on the host builder.", nameof(name))
-            : name.Replace("[service]", _serviceName, StringComparison.OrdinalIgnoreCase);
+        // Once, not per name: names may contain ids.
+        if (!_hasLoggedPlaceholder && WorkNames.HasPlaceholder(name) && !Interlocked.Exchange(ref _hasLoggedPlaceholder, true))
+        {
+            if (string.IsNullOrEmpty(_serviceName))
+                ClientLog.NoServiceName(_log);
+            else
+                ClientLog.LockNamesExpanded(_log, _serviceName);
+        }
+
+        return WorkNames.Expand(name, _serviceName);
     }
 
     // These locks count all keys below their name, so names must not contain each other.

@@ -17,7 +17,7 @@ public sealed class EtcdLocksOptions
 
     /// <summary>
     /// What <c>[service]</c> in a lock's name stands for. A host builder's <c>AddEtcdClient</c> sets it to the service's name. Without it, such
-    /// names are refused.
+    /// names are taken literally, with a warning.
     /// </summary>
     public string? ServiceName { get; set; }
 }

@@ -1,9 +1,20 @@
+using System.Text.RegularExpressions;
+
 namespace Etcd.Client;
 
 /// <summary>Turns a name into one level of a key and back, so that "a" and "a/b" share no keys. The escaping is that of semaphores.</summary>
-internal static class WorkNames
+internal static partial class WorkNames
 {
     public static string Escape(string name) => name.Replace("%", "%25", StringComparison.Ordinal).Replace("/", "%2F", StringComparison.Ordinal);
 
     public static string Unescape(string level) => level.Replace("%2F", "/", StringComparison.Ordinal).Replace("%25", "%", StringComparison.Ordinal);
+
+    /// <summary>Replaces <c>[service]</c> if the service has a name, and <c>[[service]]</c> with a literal <c>[service]</c>.</summary>
+    public static string Expand(string name, string? service) =>
+        Placeholder().Replace(name, match => match.Groups[1].Success ? match.Groups[1].Value : string.IsNullOrEmpty(service) ? match.Value : service);
+
+    public static bool HasPlaceholder(string name) => Placeholder().Matches(name).Any(static match => !match.Groups[1].Success);
+
+    [GeneratedRegex(@"\[(\[service\])\]|\[service\]", RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
+    private static partial Regex Placeholder();
 }
