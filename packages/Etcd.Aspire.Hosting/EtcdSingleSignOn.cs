@@ -6,6 +6,9 @@ public sealed class EtcdSingleSignOn
     /// <summary>The provider's https URL, exactly as its tokens state it.</summary>
     public required string Issuer { get; init; }
 
+    /// <summary>The provider's CA for the members and the browser, as a PEM file in base64; null (the default) for the system's CAs.</summary>
+    public string? CaData { get; init; }
+
     /// <summary>The browser's client ID at the provider.</summary>
     public required string ClientId { get; init; }
 

@@ -62,6 +62,8 @@ public sealed class BrowserCommandTests
     [InlineData("NAME=VALUE", SignOn + " --oidc-parameter=audience")]
     [InlineData("cannot set scope", SignOn + " --oidc-parameter=a=b --oidc-parameter=scope=groups")]
     [InlineData("cannot be read", SignOn + " --oidc-cacert=none.pem")]
+    [InlineData("invalid base64", SignOn + " --oidc-cacert=base64:ca.pem")]
+    [InlineData("no PEM certificate", SignOn + " --oidc-cacert=base64:YWJj")]
     public void A_mistake_in_single_sign_on_stops_the_start(string expected, string arguments)
     {
         var command = new BrowserCommand();

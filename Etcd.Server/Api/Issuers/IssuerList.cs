@@ -10,6 +10,11 @@ internal sealed partial record IssuerList(IssuerEntry[] Issuers)
 {
     private const string Base64 = "base64:";
 
+    /// <summary>Reads a file, or decodes its contents after "base64:".</summary>
+    public static string ReadText(string source) => source.StartsWith(Base64, StringComparison.Ordinal)
+        ? Encoding.UTF8.GetString(Convert.FromBase64String(source[Base64.Length..])).TrimStart('\uFEFF')
+        : File.ReadAllText(source);
+
     /// <summary>Equal for lists with equal contents.</summary>
     public string ToJson() => JsonSerializer.Serialize(this, Json.Default.IssuerList);
 
@@ -20,10 +25,8 @@ internal sealed partial record IssuerList(IssuerEntry[] Issuers)
     {
         try
         {
-            string text = flag.StartsWith(Base64, StringComparison.Ordinal) ? Encoding.UTF8.GetString(Convert.FromBase64String(flag[Base64.Length..]))
-                : flag.TrimStart().StartsWith('{') ? flag
-                : File.ReadAllText(flag);
-            IssuerList? list = JsonSerializer.Deserialize(text.TrimStart('\uFEFF'), Json.Default.IssuerList);
+            string text = flag.TrimStart().StartsWith('{') ? flag : ReadText(flag);
+            IssuerList? list = JsonSerializer.Deserialize(text, Json.Default.IssuerList);
             Require(list is not null, "expected an object with issuers");
             return new IssuerList([.. list.Issuers.Select(entry => Complete(entry, previous))]);
         }

@@ -32,7 +32,7 @@ internal sealed record KeySource(string Issuer, string? KeysUrl, string? KeysFil
                 RevocationMode = X509RevocationMode.NoCheck,
                 DisableCertificateDownloads = true,
             };
-            policy.CustomTrustStore.ImportFromPemFile(CaFile);
+            policy.CustomTrustStore.ImportFromPem(IssuerList.ReadText(CaFile));
             handler.SslOptions.CertificateChainPolicy = policy;
         }
 

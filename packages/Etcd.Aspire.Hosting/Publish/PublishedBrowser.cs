@@ -31,6 +31,9 @@ internal static class PublishedBrowser
         if (signOn?.ClientSecret is { } secret)
             browser.WithEnvironment("ETCD_BROWSER_OIDC_CLIENT_SECRET", secret);
 
+        if (PublishedPeople.CaOf(signOn) is { } ca)
+            browser.WithEnvironment("ETCD_BROWSER_OIDC_CACERT", ca);
+
         return signOn is null ? browser : browser
             .WithEnvironment("ETCD_BROWSER_OIDC_ISSUER", signOn.Issuer)
             .WithEnvironment("ETCD_BROWSER_OIDC_CLIENT_ID", signOn.ClientId)

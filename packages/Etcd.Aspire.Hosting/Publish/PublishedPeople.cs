@@ -1,7 +1,9 @@
+using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json.Nodes;
 using Aspire.Hosting.Users;
 using Etcd.Client;
+using Etcd.Server.Tls.Trust;
 
 namespace Aspire.Hosting.Publish;
 
@@ -31,12 +33,30 @@ internal sealed record PublishedPeople(string[] Users, string[] Grants, string I
             ["nameClaim"] = signOn.NameClaim,
             ["rules"] = new JsonArray([.. signOn.Groups.Select(g => new JsonObject { ["claims"] = new JsonObject { [g.Claim] = g.Value }, ["user"] = NameOf(g) })]),
         };
+        if (CaOf(signOn) is { } ca)
+            issuer["caFile"] = ca;
+
         return new PublishedPeople(
             [.. signOn.Groups.Select(NameOf).Distinct()],
             [.. signOn.Groups.GroupBy(NameOf).SelectMany(GrantsOf)],
             "base64:" + Convert.ToBase64String(Encoding.UTF8.GetBytes(new JsonObject { ["issuers"] = new JsonArray(issuer) }.ToJsonString())));
 
         static string NameOf(EtcdUserGroup group) => ServiceUser.NameFrom(group.UserName, nameof(signOn));
+    }
+
+    /// <summary>The provider's CA, as members and the browser take it in place of a file.</summary>
+    public static string? CaOf(EtcdSingleSignOn? signOn)
+    {
+        try
+        {
+            return signOn?.CaData is { Length: > 0 } data
+                ? "base64:" + Convert.ToBase64String(Encoding.UTF8.GetBytes(PemFiles.Inline(data).ExportCertificatePems()))
+                : null;
+        }
+        catch (CryptographicException e)
+        {
+            throw new ArgumentException(e.Message, nameof(signOn), e);
+        }
     }
 
     private static IEnumerable<string> GrantsOf(IGrouping<string, EtcdUserGroup> user)

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using System.Text;
 using System.Text.RegularExpressions;
 using Etcd.Server.Primitives;
 
@@ -20,7 +21,7 @@ internal sealed class SignInFlags
     private readonly Option<string[]> _scopes = Flag<string[]>("--oidc-scope", $"scopes besides openid; by default, {DefaultScopes}");
     private readonly Option<string[]> _parameters = Flag<string[]>("--oidc-parameter", "NAME=VALUE for the authorization request; repeatable");
     private readonly Option<string> _token = Flag<string>("--oidc-token", "token to send to the cluster: access (the default) or id");
-    private readonly Option<string> _caFile = Flag<string>("--oidc-cacert", "CA bundle for verifying the provider's certificate");
+    private readonly Option<string> _caFile = Flag<string>("--oidc-cacert", "the provider's CA: a PEM file, or base64: and its contents");
     private readonly Option<Secret> _secret = new("--oidc-client-secret")
     {
         Description = "client secret; other processes can see flags, so prefer ETCD_BROWSER_OIDC_CLIENT_SECRET",
@@ -93,7 +94,13 @@ internal sealed class SignInFlags
         var authorities = new X509Certificate2Collection();
         try
         {
-            authorities.ImportFromPemFile(file);
+            authorities.ImportFromPem(file.Split(':', 2) is ["base64", var data]
+                ? Encoding.UTF8.GetString(Convert.FromBase64String(data)).TrimStart('\uFEFF')
+                : File.ReadAllText(file));
+        }
+        catch (FormatException)
+        {
+            throw new FormatException("--oidc-cacert has invalid base64.");
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or CryptographicException)
         {

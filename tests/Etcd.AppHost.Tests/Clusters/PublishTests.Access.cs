@@ -55,6 +55,8 @@ public sealed partial class PublishTests
         await RefusedAsync("needs WithPassword", static b => b.AddEtcd("etcd").PublishAsEtcdServer("image").PublishWithBrowser(BrowserUrl, image: "b"));
         await RefusedAsync("needs an image", static b => AddCluster(b, "compose").PublishWithBrowser(BrowserUrl));
         await RefusedAsync("must be https", static b => AddCluster(b, "compose").PublishWithBrowser("http://etcd.example", image: "b"));
+        await RefusedAsync("CaData is not a PEM file", static b => AddCluster(b, "compose").PublishWithBrowser(
+            BrowserUrl, new() { Issuer = SignOn.Issuer, ClientId = "browser", CaData = "ca.crt", Groups = { SignOn.Groups[0] } }, "b"));
         await RefusedAsync("both a service and a group", static b =>
         {
             IResourceBuilder<EtcdClusterResource> etcd = AddCluster(b, "compose").PublishWithBrowser(BrowserUrl, SignOn, "b");

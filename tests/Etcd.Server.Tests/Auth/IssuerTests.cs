@@ -171,8 +171,10 @@ public sealed class IssuerTests : IAsyncLifetime
         Assert.Empty(_issuer.Requests);
     }
 
-    [Fact]
-    public async Task The_members_token_names_the_issuer_and_goes_only_to_the_trusted_keys_url()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task The_members_token_names_the_issuer_and_goes_only_to_the_trusted_keys_url(bool isInline)
     {
         using TestAuthority authority = new(), stranger = new();
         TestCertificate files = authority.Issue("api", addresses: ["127.0.0.1"]);
@@ -181,8 +183,9 @@ public sealed class IssuerTests : IAsyncLifetime
         await using FakeIssuer api = await FakeIssuer.StartAsync(_clock, certificate);
         api.Keys = _issuer.Keys;
         string own = _issuer.Token("member");
-        foreach (string caFile in (string[])[stranger.File, authority.File])
+        foreach (string file in (string[])[stranger.File, authority.File])
         {
+            string caFile = isInline ? "base64:" + Convert.ToBase64String(await File.ReadAllBytesAsync(file, TestContext.Current.CancellationToken)) : file;
             Assert.Empty(api.Requests);
             _issuer.List(new { audience = "etcd", keysUrl = api.Url + "/keys", caFile, tokenFile = _folder.Write("token", own), rules = FakeIssuer.RulesFor("alice") });
             await StartAsync();
