@@ -1,5 +1,6 @@
 // People at the key browser, in Chromium. A TLS proxy stands in for the ingress controller. Screenshots go to artifacts/sign-in.
-//   usage: node person.mjs CHROMIUM BROWSER_URL BACKEND_HOST:PORT PEM_FILE PROVIDER_LOG     with ROOT_PASSWORD
+//   usage: node person.mjs CHROMIUM BROWSER_URL [BACKEND_HOST:PORT PEM_FILE PROVIDER_LOG]     with ROOT_PASSWORD
+// Without a backend there is no proxy, and people only sign in.
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { connect } from 'node:net';
@@ -9,11 +10,12 @@ import { createServer } from 'node:tls';
 import { chromium } from 'playwright-core';
 
 const [executablePath, url, backend, pem, providerLog] = process.argv.slice(2);
-const [host, port] = backend.split(':');
-const ingress = createServer({ cert: readFileSync(pem), key: readFileSync(pem) }, client => pipeline(client, connect(port, host), client, () => {}));
-ingress.listen(443, '127.0.0.1');
+const [host, port] = backend?.split(':') ?? [];
+const ingress = backend
+  && createServer({ cert: readFileSync(pem), key: readFileSync(pem) }, client => pipeline(client, connect(port, host), client, () => {}));
+ingress?.listen(443, '127.0.0.1');
 
-const browser = await chromium.launch({ executablePath, args: ['--disable-gpu', `--host-resolver-rules=MAP ${new URL(url).host} 127.0.0.1`] });
+const browser = await chromium.launch({ executablePath, args: ['--disable-gpu', `--host-resolver-rules=MAP ${new URL(url).hostname} 127.0.0.1`] });
 let page;
 let frames = 0;
 
@@ -42,7 +44,7 @@ async function signOn(name) {
   await page.getByRole('button', { name: 'Continue' }).click();
 }
 
-try {
+async function checkAccess() {
   // Passwords work too, even when a visitor with a session returns from the provider's site.
   await open();
   await usePassword();
@@ -59,6 +61,9 @@ try {
   await page.getByRole('treeitem').filter({ hasText: 'config/' }).waitFor();
   assert.equal(await page.getByRole('treeitem').filter({ hasText: 'customers/' }).count(), 0, "ann sees the service's keys");
   assert.ok(frames > 0, 'the page uses no WebSocket');
+}
+
+async function changeSetting() {
   assert.deepEqual((await page.context().cookies(url)).filter(cookie => !cookie.secure || !cookie.httpOnly), []);
   await page.getByRole('link', { name: 'Settings' }).click();
   await page.getByText('1 of 1 applied').waitFor();
@@ -72,8 +77,13 @@ try {
   await dialog.getByText('Review').click();
   await dialog.getByText('Save', { exact: true }).click();
   await page.getByRole('region', { name: 'History' }).getByText('ann@example.com').waitFor();
+}
+
+try {
+  await checkAccess();
+  if (backend) await changeSetting();
 } finally {
   await screenshot('last');
   await browser.close();
-  ingress.close();
+  ingress?.close();
 }

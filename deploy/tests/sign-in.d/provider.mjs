@@ -1,5 +1,5 @@
 // The company's identity provider. Any password works, and only ann is an editor.
-//   usage: node provider.mjs ISSUER BROWSER_URL PEM_FILE     with CLIENT_SECRET
+//   usage: node provider.mjs ISSUER BROWSER_URL PEM_FILE     with CLIENT_SECRET, unless the client is public
 import { generateKeyPairSync } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { createServer } from 'node:https';
@@ -11,13 +11,14 @@ const claims = name => ({ email: `${name}@example.com`, groups: name === 'ann' ?
 const provider = new Provider(issuer, {
   clients: [{
     client_id: 'etcd-browser',
-    client_secret: process.env.CLIENT_SECRET,
+    client_secret: process.env.CLIENT_SECRET || undefined,
     redirect_uris: [`${browser}/signin-oidc`],
     grant_types: ['authorization_code', 'refresh_token'],
-    token_endpoint_auth_method: 'client_secret_post',
+    token_endpoint_auth_method: process.env.CLIENT_SECRET ? 'client_secret_post' : 'none',
   }],
   jwks: { keys: [generateKeyPairSync('rsa', { modulusLength: 2048 }).privateKey.export({ format: 'jwk' })] },
-  claims: { email: ['email'] },
+  claims: { email: ['email', 'groups'] },
+  conformIdTokenClaims: false,
   findAccount: (_, name) => ({ accountId: name, claims: () => ({ sub: name, ...claims(name) }) }),
   extraTokenClaims: (_, token) => claims(token.accountId),
   rotateRefreshToken: true,
