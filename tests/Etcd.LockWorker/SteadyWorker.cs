@@ -4,15 +4,15 @@ namespace Etcd.LockWorker;
 
 /// <summary>
 /// A service for the deployment tests. It holds a lock, and writes, reads and watches a key, printing a line for each round. Any failed call,
-/// missed event or lost lock ends the process.
+/// missed event or lost lock ends the process. It is also built on the SDK of 0.2.0.
 /// </summary>
 internal static class SteadyWorker
 {
     public static async Task RunAsync(string name, string connectionString)
     {
         await using var client = new EtcdClient(connectionString);
-        await using var locks = new EtcdLocks(client, new EtcdLocksOptions { ServiceName = "Orders" });
-        await using EtcdLock held = await locks.AcquireAsync($"[service]/{name}");
+        await using var locks = new EtcdLocks(client);
+        await using EtcdLock held = await locks.AcquireAsync($"Orders/{name}");
         string key = $"orders/{name}";
         await using IAsyncEnumerator<EtcdWatchBatch> batches =
             client.Watch.WatchAsync(key, new EtcdWatchOptions { StartRevision = held.FencingRevision }, held.LostToken).GetAsyncEnumerator();
