@@ -1,3 +1,5 @@
+using Etcd.Client;
+
 namespace Aspire.Hosting.Users;
 
 /// <summary>The prefixes that Etcd.Configuration, Etcd.Client and their hosting packages use for a service, by their conventions.</summary>
@@ -24,9 +26,8 @@ internal sealed record ServiceKeys(string SettingsName, string HostName, string 
 
     private string[] Locks(string prefix)
     {
-        string name = prefix.Replace("[service]", SettingsName, StringComparison.OrdinalIgnoreCase);
-        // As EtcdLocks escapes the names of read-write locks and semaphores; partitions and schedules do the same.
-        string escaped = name.Replace("%", "%25", StringComparison.Ordinal).Replace("/", "%2F", StringComparison.Ordinal);
+        string name = WorkNames.Expand(prefix, SettingsName);
+        string escaped = WorkNames.Escape(name);
         return [$"locks/{name}", $"elections/{name}", $"rwlocks/{escaped}", $"semaphores/{escaped}", $"partitions/{escaped}", $"schedules/{escaped}"];
     }
 }
