@@ -33,8 +33,8 @@ internal sealed record Cell(WorkloadKind Workload, int Clients, bool FixedLoad)
             {
                 WorkloadKind.Put => "put",
                 WorkloadKind.Range => "linearizable range",
-                WorkloadKind.TxnPut => $"txn-put, {TxnPutWorkload.Puts} puts each",
-                WorkloadKind.TxnMixed => $"txn-mixed, {TxnMixedWorkload.PageKeys} keys read or one put",
+                WorkloadKind.TxnPut => $"txn-put, {Load.Workload.TxnPuts} puts each",
+                WorkloadKind.TxnMixed => $"txn-mixed, {Load.Workload.PageKeys} keys read or one put",
                 WorkloadKind.LeaseKeepalive => "lease-keepalive",
                 WorkloadKind.Stm => "stm, one key read and written",
                 WorkloadKind.SdkPut => "put as the SDK sends it",

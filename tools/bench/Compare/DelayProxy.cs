@@ -2,7 +2,6 @@ using System.Buffers;
 using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
-using Etcd.Bench.Load;
 
 namespace Etcd.Bench.Compare;
 

@@ -40,7 +40,8 @@ internal sealed class ConnectionsLimit : Limit
             run.Settle();
             yield return new LimitFigure("opened, used once and closed", run.Time(() =>
             {
-                run.Run(load with { Workload = WorkloadKind.Range, CallsMax = run.Count });
+                // A load opens each of its connections with a read.
+                run.Run(load with { Workload = WorkloadKind.Range, CallsMax = 1 });
                 return Task.CompletedTask;
             }));
         }

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Runtime.InteropServices;
 
 namespace Etcd.Bench.Load;
 
@@ -6,7 +7,7 @@ namespace Etcd.Bench.Load;
 /// The due times of an open loop's calls, evenly spaced and independent of the server. After a stall, all calls of that time are waiting, and their
 /// latency counts from when they were due.
 /// </summary>
-internal sealed class ArrivalSchedule(double perSecond)
+internal sealed partial class ArrivalSchedule(double perSecond)
 {
     private readonly double _interval = Stopwatch.Frequency / perSecond;
     private long _start;
@@ -24,4 +25,17 @@ internal sealed class ArrivalSchedule(double perSecond)
         Next = _start + (long)(++_taken * _interval);
         return time;
     }
+
+    /// <summary>Blocks until the next call is due, but at most for a timeout of under a second. Returns whether it is due.</summary>
+    public bool WaitUntilDue(TimeSpan timeout)
+    {
+        TimeSpan left = Stopwatch.GetElapsedTime(Stopwatch.GetTimestamp(), Next);
+        if (left > TimeSpan.Zero)
+            _ = SleepMicroseconds((uint)Math.Min(left.TotalMicroseconds, timeout.TotalMicroseconds));
+        return Stopwatch.GetTimestamp() >= Next;
+    }
+
+    // .NET sleeps for whole milliseconds, which is longer than most calls take.
+    [LibraryImport("libc", EntryPoint = "usleep")]
+    private static partial int SleepMicroseconds(uint microseconds);
 }

@@ -1,6 +1,8 @@
+using Grpc.Core;
+
 namespace Etcd.Bench.Load;
 
-/// <summary>Counts failures by text. Written by one thread; read it after that thread has ended.</summary>
+/// <summary>Counts failures by text. Not safe for concurrent use.</summary>
 internal sealed class ErrorTally
 {
     private readonly Dictionary<string, long> _counts = [];
@@ -8,6 +10,8 @@ internal sealed class ErrorTally
     public long Total { get; private set; }
 
     public IEnumerable<KeyValuePair<string, long>> MostFrequent => _counts.OrderByDescending(entry => entry.Value);
+
+    public static string Describe(RpcException failure) => $"{failure.StatusCode}: {failure.Status.Detail}";
 
     public void Add(string error, long count = 1)
     {

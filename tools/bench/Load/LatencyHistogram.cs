@@ -4,7 +4,7 @@ namespace Etcd.Bench.Load;
 
 /// <summary>
 /// Counts durations in log-linear buckets: each power of two is split into 128 equal parts, so a percentile is off by less than 0.8 percent, and
-/// exact below 256 ns. The maximum is kept exactly. Written by one thread.
+/// exact below 256 ns. The maximum is kept exactly. Not safe for concurrent use.
 /// </summary>
 internal sealed class LatencyHistogram
 {

@@ -1,3 +1,5 @@
+using Grpc.Core;
+
 namespace Etcd.Bench.Load;
 
 /// <summary>What clients do. All but the first two and the last are named as in etcd's benchmark.</summary>
@@ -38,8 +40,6 @@ internal sealed record LoadOptions
     /// <summary>The number of connections, shared evenly by the clients; 0 for one per client, up to ten.</summary>
     public int Connections { get; init; }
 
-    public int Threads { get; init; } = 1;
-
     public TimeSpan Duration { get; init; } = TimeSpan.FromSeconds(5);
 
     /// <summary>If set, the measurement continues after the duration while this returns true. Called often, from one thread.</summary>
@@ -47,9 +47,6 @@ internal sealed record LoadOptions
 
     /// <summary>Whether the measured time may pass without a completed call, as one short turn of many may.</summary>
     public bool MayStall { get; init; }
-
-    /// <summary>Called with true when the measured time begins, and with false when it ends.</summary>
-    public Action<bool>? OnMeasuring { get; init; }
 
     /// <summary>The time under load before the measurement starts, so that connecting and the first calls do not count.</summary>
     public TimeSpan Ramp { get; init; } = TimeSpan.FromMilliseconds(500);
@@ -71,6 +68,15 @@ internal sealed record LoadOptions
     public ulong Seed { get; init; } = 1;
 
     public int ConnectionCount => Math.Min(Clients, Connections > 0 ? Connections : ConnectionsDefaultMax);
+
+    /// <summary>The headers of each call, as the SDK sends them.</summary>
+    public Metadata CreateHeaders()
+    {
+        var headers = new Metadata { { "client-api-version", "3.7" } };
+        if (Token is not null)
+            headers.Add("token", Token);
+        return headers;
+    }
 
     /// <summary>The same load with other keys for each turn. The seed is an offset into the sequence of random keys, and these are far apart.</summary>
     public LoadOptions ForTurn(int turn) => this with { Seed = Seed + ((ulong)turn << 32) };

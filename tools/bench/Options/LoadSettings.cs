@@ -16,7 +16,7 @@ internal static class LoadSettings
     private static readonly Option<int> Connections =
         Values.Whole("--conns", $"number of shared connections; defaults to one per client up to {LoadOptions.ConnectionsDefaultMax}", null);
 
-    private static readonly Option<int> Threads = Values.Whole("--threads", "number of load generator threads", Defaults.Threads, 1, 64);
+    private static readonly Option<int> Threads = Values.Whole("--threads", "has no effect: the load runs on the thread pool", null, 1, 64);
     private static readonly Option<double> Seconds = Values.Number("--seconds", "measured time", Defaults.Duration.TotalSeconds, 0.1);
     private static readonly Option<double> Ramp = Values.Number("--ramp", "ramp-up time in seconds, not measured", Defaults.Ramp.TotalSeconds, 0);
     private static readonly Option<int> KeySize = Values.Whole("--key-size", "key size in bytes", Defaults.KeyBytes, KeyBytesMin, 1024);
@@ -36,7 +36,6 @@ internal static class LoadSettings
         Host = host,
         Ports = ports,
         Connections = typed.GetValue(Connections),
-        Threads = typed.GetValue(Threads),
         Duration = TimeSpan.FromSeconds(typed.GetValue(Seconds)),
         Ramp = TimeSpan.FromSeconds(typed.GetValue(Ramp)),
         KeyBytes = typed.GetValue(KeySize),

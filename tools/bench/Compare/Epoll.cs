@@ -2,7 +2,7 @@ using System.ComponentModel;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 
-namespace Etcd.Bench.Load;
+namespace Etcd.Bench.Compare;
 
 /// <summary>
 /// Linux's epoll, level-triggered. A single thread waits for all its sockets, without the runtime's event loop and the switch to the thread pool,
@@ -12,10 +12,8 @@ internal sealed partial class Epoll : IDisposable
 {
     private const int Add = 1;
     private const int Delete = 2;
-    private const int Modify = 3;
     private const int CloseOnExec = 0x80000;
     private const uint EventIn = 0x1;
-    private const uint EventOut = 0x4;
     private const int InterruptedCall = 4;
     private const int EventsMax = 256;
 
@@ -36,10 +34,6 @@ internal sealed partial class Epoll : IDisposable
     public void Register(int socket, int id) => Control(Add, socket, id, EventIn);
 
     public void Unregister(int socket) => Control(Delete, socket, 0, 0);
-
-    /// <summary>Sets whether to also report the socket when it can be written to.</summary>
-    public void Watch(int socket, int id, bool writable) =>
-        Control(Modify, socket, id, writable ? EventIn | EventOut : EventIn);
 
     /// <summary>Waits until a socket is ready or the timeout elapses; returns the number of ready sockets.</summary>
     public unsafe int Wait(TimeSpan timeout)
