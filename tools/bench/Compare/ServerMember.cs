@@ -26,7 +26,7 @@ internal sealed partial class ServerMember : IDisposable
 
     public ServerMember(
         string executable, string folder, string name, int port, int peerPort, int advertisedPeerPort, string initialCluster,
-        IReadOnlyList<string> flags, IMemberHost? host = null)
+        IReadOnlyList<string> flags, IMemberHost? host = null, string scheme = "http")
     {
         _host = host ?? LoopbackHost.Instance;
         _executable = executable;
@@ -36,11 +36,11 @@ internal sealed partial class ServerMember : IDisposable
         Port = port;
         if (Directory.Exists(folder))
             Directory.Delete(folder, recursive: true);
-        string client = $"http://127.0.0.1:{port}";
+        string client = $"{scheme}://127.0.0.1:{port}";
         _flags = ["--name", name, "--data-dir", folder,
             "--listen-client-urls", client, "--advertise-client-urls", client,
-            "--listen-peer-urls", $"http://{_host.PeerAddress}:{peerPort}",
-            "--initial-advertise-peer-urls", $"http://{_host.PeerAddress}:{advertisedPeerPort}",
+            "--listen-peer-urls", $"{scheme}://{_host.PeerAddress}:{peerPort}",
+            "--initial-advertise-peer-urls", $"{scheme}://{_host.PeerAddress}:{advertisedPeerPort}",
             "--initial-cluster", initialCluster, .. flags];
         _process = Launch();
     }

@@ -19,12 +19,13 @@ internal sealed class LoadConnections(LoadOptions options) : IDisposable
     private readonly List<GrpcChannel> _channels = [];
 
     public static GrpcChannel CreateChannel(LoadOptions options, int port) => GrpcChannel.ForAddress(
-        new UriBuilder("http", options.Host, port).Uri,
+        new UriBuilder(options.Tls is null ? "http" : "https", options.Host, port).Uri,
         new GrpcChannelOptions
         {
             HttpHandler = new SocketsHttpHandler
             {
                 UseProxy = false,
+                SslOptions = { RemoteCertificateValidationCallback = options.Tls },
                 InitialHttp2StreamWindowSize = StreamWindowBytes,
                 PooledConnectionIdleTimeout = Timeout.InfiniteTimeSpan,
             },

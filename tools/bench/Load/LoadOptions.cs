@@ -1,3 +1,4 @@
+using System.Net.Security;
 using Grpc.Core;
 
 namespace Etcd.Bench.Load;
@@ -28,6 +29,11 @@ internal sealed record LoadOptions
 
     /// <summary>Identifies the user; null for none.</summary>
     public string? Token { get; init; }
+
+    public string TokenHeader { get; init; } = "token";
+
+    /// <summary>Verifies a server's certificate; null for plaintext.</summary>
+    public RemoteCertificateValidationCallback? Tls { get; init; }
 
     /// <summary>The servers' ports. Connections are spread over them round-robin.</summary>
     public required IReadOnlyList<int> Ports { get; init; }
@@ -74,7 +80,7 @@ internal sealed record LoadOptions
     {
         var headers = new Metadata { { "client-api-version", "3.7" } };
         if (Token is not null)
-            headers.Add("token", Token);
+            headers.Add(TokenHeader, Token);
         return headers;
     }
 
