@@ -23,10 +23,10 @@ internal static partial class SecretValues
         RegexOptions.ExplicitCapture)]
     private static partial Regex Token { get; }
 
-    // In a connection string, query, document, XML element or command line. The lookahead leaves the value to be searched further.
+    // In a connection string, query, document, XML element or command line. The lookahead leaves values and attributes to be searched further.
     [GeneratedRegex(
-        """((?<![\w.-])(?<name>(?>[\w.-]+))\\?["']?\s*[=:]|<(?<name>(?>[\w.:-]+))[^<>]{0,256}>|(?<!\S)--?(?<name>(?>[\w.-]+))\s)"""
-            + """(?=\s*["']?(?<value>[^"';&,}<\r\n]{0,64}))""",
+        """(?=((?<![\w.-])(?<name>(?>[\w.-]+))\\?["']?\s*[=:]|<(?<name>(?>[\w.:-]+))[^<>]{0,256}>|(?<!\S)--?(?<name>(?>[\w.-]+))\s)"""
+            + """\s*["']?(?<value>[^"';&,}<\r\n]{0,64}))""",
         AnyCase)]
     private static partial Regex Assignment { get; }
 
