@@ -113,7 +113,10 @@ public sealed class RecoveryTests : IAsyncLifetime
     public async Task Nothing_is_recovered_while_a_cluster_that_cannot_be_reached_writes_the_archive()
     {
         await using var elsewhere = new Deployment { Flags = _cluster.Flags };
-        await _cluster.StopAsync(Deployment.All);
+        // A copy that lacks an archived entry begins a second history, and a stopping leader's successor adds one. Without m1, every commit needs m0.
+        await _cluster.StopAsync(1);
+        await _cluster.PutAsync(0, "caught-up", 1);
+        await _cluster.StopAsync(0, 2);
         Deployment.Copy(_cluster.Volume(0), elsewhere.Volume(0));
         _cluster.DeleteVolumes(Deployment.All);
         elsewhere.Launch(0, "--force-new-cluster");

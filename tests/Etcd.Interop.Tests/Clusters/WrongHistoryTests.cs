@@ -177,6 +177,8 @@ public sealed class WrongHistoryTests : IAsyncLifetime
     [Fact]
     public async Task A_forgotten_force_flag_splits_nothing()
     {
+        // The survivor need not have been in the quorum of the early writes. A linearizable read makes it catch up.
+        await _cluster.CountAsync(1, "early");
         await _cluster.KillAsync(Deployment.All);
         Array.ForEach([0, 2], i => Directory.Delete(_cluster.Volume(i), recursive: true));
         _cluster.Flags = ["--auto-bootstrap", Force];
