@@ -219,7 +219,7 @@ internal sealed partial class EtcdMember : IMemberStatus, IReads, IWatchesAndLea
         MaxRequestBytes = _options.MaxRequestBytes,
         RequestTimeout = _settings.RequestTimeout,
         AllowsPlaintext = _options.ListenClientUrls.Concat(_options.ListenClientHttpUrls).Any(static url => !url.IsTls && !url.IsUnix),
-        HasTlsOnAllPorts = ClientTls.IsOnAllPorts(_options.ListenClientUrls),
+        HasTlsAtPlaintextUrls = ClientTls.IsAtPlaintextUrls(_options),
         IsPeerPortOpen = PeerTls.IsOpen(_options),
     }, _stopping.Token)
     {

@@ -79,8 +79,8 @@ internal sealed record ApiOptions
     /// <summary>Whether a client port accepts TCP connections without TLS.</summary>
     public bool AllowsPlaintext { get; init; }
 
-    /// <summary>Whether every TCP port for gRPC clients accepts TLS, alone or beside plaintext.</summary>
-    public bool HasTlsOnAllPorts { get; init; }
+    /// <summary>Whether the members' plaintext client URLs accept TLS too.</summary>
+    public bool HasTlsAtPlaintextUrls { get; init; }
 
     /// <summary>Whether other machines can use a peer port without a certificate.</summary>
     public bool IsPeerPortOpen { get; init; }

@@ -70,9 +70,15 @@ internal static class ClientTls
     public static Reloaded<TrustAnchors>? Asked(ServerOptions options, bool asks, string trustedCaFile) =>
         asks || trustedCaFile.Length > 0 ? TlsFiles.Of(options).Anchors(trustedCaFile).Checked() : null;
 
-    /// <summary>Whether there is TLS, and no TCP port without it.</summary>
-    public static bool IsOnAllPorts(IReadOnlyList<EtcdUrl> urls) =>
-        urls.Any(static url => url.IsTls) && urls.All(url => url.IsUnix || urls.Any(tls => tls.IsTls && tls.Host == url.Host && tls.Port == url.Port));
+    /// <summary>
+    /// Whether members with these flags accept TLS at their plaintext URLs. A member with only TLS and a supplied certificate says nothing about
+    /// the others, which may have no TLS at all.
+    /// </summary>
+    public static bool IsAtPlaintextUrls(ServerOptions options)
+    {
+        ILookup<bool, EtcdUrl> byTls = options.ListenClientUrls.Where(static url => !url.IsUnix).ToLookup(static url => url.IsTls);
+        return (options.HasIssuingCa || byTls.Contains(false)) && byTls[false].All(url => byTls[true].Any(tls => tls.Host == url.Host && tls.Port == url.Port));
+    }
 
     private static Func<SslStreamCertificateContext> OwnCertificate(ServerOptions options)
     {

@@ -71,7 +71,7 @@ internal sealed class ClusterService(ApiContext api) : Protocol.Etcdserverpb.Clu
         var message = new Protocol.Etcdserverpb.Member { ID = member.Id.Value, Name = member.Name, IsLearner = member.IsLearner };
         message.PeerURLs.AddRange(member.PeerUrls);
         // Members that serve both protocols advertise the plaintext one, where a caller who chose TLS must not send its token.
-        message.ClientURLs.AddRange(api.Options.HasTlsOnAllPorts && context.GetHttpContext().Request.IsHttps
+        message.ClientURLs.AddRange(api.Options.HasTlsAtPlaintextUrls && context.GetHttpContext().Request.IsHttps
             ? member.ClientUrls.Select(static url => url.Replace("http://", "https://", StringComparison.OrdinalIgnoreCase)).Distinct()
             : member.ClientUrls);
         return message;

@@ -342,7 +342,7 @@ public sealed partial class PublishTests : IDisposable
             builder.AddContainer("cart", "cart").WithEtcdService(etcd).WithEnvironment("DOTNET_ENVIRONMENT", "Staging");
             builder.AddContainer("shop", "shop").WithEtcdService(etcd);
             return etcd;
-        }))!["resources"]!["etcd-0"]!["env"]!["ETCD_MANAGED_USERS"]!;
+        }))!["resources"]!["etcd-0"]!["args"]!.AsArray()[^1]!;
 
         Assert.Equal(
             ["cart:read:config/cart%40Staging/", "shop:read:config/shop%40Production/"],

@@ -113,7 +113,7 @@ public sealed class SettingsPageTests(ShownStore store) : IClassFixture<ShownSto
         await page.GetByRole(AriaRole.Link, new() { Name = "edit/cart/" }).ClickAsync();
 
         await page.GetByLabel("Edit Limit").ClickAsync();
-        await page.GetByRole(AriaRole.Combobox).SelectOptionAsync("edit/cart/");
+        await page.GetByRole(AriaRole.Combobox, new() { Name = "Layer" }).SelectOptionAsync("edit/cart/");
         await ReviewAsync(page, "20");
         await page.Button("Save").ClickAsync();
         await Expect(Setting(page, "Limit")).ToContainTextAsync("overrides 10 in edit/common/");
