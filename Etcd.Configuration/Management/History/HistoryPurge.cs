@@ -84,7 +84,14 @@ internal sealed class HistoryPurge(IEtcdKv kv, SettingsWriter writer, FolderSnap
         (string Key, string Value)[] values =
             [.. (from c in known from value in new[] { c.OldValue, c.NewValue }.OfType<string>() where !SettingText.IsPlaceholder(value) select (c.Key, value)).Distinct()];
         ILookup<bool, (string Key, string Value)> isPurged = values.ToLookup(found => IsSelected(found.Key) && found.Value != now.TextOf(found.Key));
-        (string Key, string Value)[] secrets = [.. isPurged[true].Where(static old => old.Value.Length >= SearchedCharsMin && EtcdSecrets.LooksSecret(old.Key, old.Value))];
+        (string Key, string Value)[] secrets =
+        [
+            .. from old in isPurged[true]
+               where EtcdSecrets.LooksSecret(old.Key, old.Value)
+               from secret in ConnectionStrings.CredentialsOf(old.Value).Append(old.Value)
+               where secret.Length >= SearchedCharsMin
+               select (old.Key, secret),
+        ];
         return
         [
             .. isPurged[false].Where(kept => secrets.Any(old => old.Key != kept.Key && kept.Value.Contains(old.Value, StringComparison.Ordinal)))

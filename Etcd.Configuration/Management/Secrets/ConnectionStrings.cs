@@ -72,6 +72,10 @@ internal static partial class ConnectionStrings
     public static bool DifferInCredentials(string one, string other) => CredentialsIn(one) is [_, ..] first && CredentialsIn(other) is [_, ..] second
         && !first.Select(static found => found.Value).SequenceEqual(second.Select(static found => found.Value));
 
+    /// <summary>The credentials without their quotes; none unless it is certainly a connection string.</summary>
+    public static IEnumerable<string> CredentialsOf(string text) =>
+        (CredentialsIn(text) ?? []).Select(static found => found.Value.Trim(' ', '"', '\'', '{', '}'));
+
     private static List<Capture>? CredentialsIn(string text) => text.Length > CharsMax ? null
         : CredentialsIn(Url.Match(text)) ?? CredentialsIn(Semicolons.Match(text)) ?? CredentialsIn(Spaces.Match(text)) ?? CredentialsIn(Redis.Match(text));
 

@@ -77,6 +77,15 @@ public abstract partial class SettingsStoreSuite
     }
 
     [Fact]
+    public async Task A_purge_names_other_keys_with_the_password_of_a_connection_string()
+    {
+        await PutTogetherAsync(("Db", "Host=primary;Password='hunter'"), ("Replica", "postgres://app:hunter@replica"), ("Other", "Host=primary;Password=another"));
+        await ImportAsync("Db=next");
+
+        Assert.Equal([Prefix + "Replica"], (await Store.PurgeAsync(["Db"], false, Token)).KeysWithCopies);
+    }
+
+    [Fact]
     public async Task A_value_whose_label_is_in_another_layer_is_masked()
     {
         EtcdSettingsResult result = await Store.SeedAsync(Settings("Upstream:Value=hunter Transforms:0:Set=hunter"), "ann", null, Token);
