@@ -60,13 +60,13 @@ public sealed class EtcdConfigurationProvider : ConfigurationProvider, IDisposab
         if (factory.Parsers.Any)
             _loops.Add(refresher.RunAsync);
         if (_context.Keys.CanChange)
-            _loops.Add(stopping => _context.Keys.FollowAsync(() => _reporter?.Reconsider(), stopping));
+            _loops.Add(stopping => _context.Keys.FollowAsync(() => _machine.State.UsedKeyIds(), () => _reporter?.Reconsider(), stopping));
         if (_reporter is not null)
         {
             _reads = new ReadTracker(_context.CallOuts, _reporter.Reconsider);
             var effects = new EffectReporter(_machine, _reads, _others, _context.Log);
             _reporter.DescribeEffects = effects.DescribeStored;
-            _reporter.DescribeSealing = () => new(_context.Keys.Ids, [.. _machine.State.Opened.Select(static v => v.KeyId).Distinct()], SealingReport.MappingOf(source));
+            _reporter.DescribeSealing = () => new(_context.Keys.Ids, _machine.State.UsedKeyIds(), SealingReport.MappingOf(source), _context.Keys.LostIds);
             if (source.ReloadOnChange)
                 JoinRollouts(new CandidateTarget(_context, _machine, factory, _loader, effects), _reporter);
         }

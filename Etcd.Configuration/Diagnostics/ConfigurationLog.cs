@@ -127,4 +127,7 @@ internal static partial class ConfigurationLog
 
     [LoggerMessage(80, LogLevel.Warning, "The private keys for sealed values stay as they were, but a restart may fail: {Reason}")]
     public static partial void KeysNotRead(ILogger log, string reason);
+
+    [LoggerMessage(81, LogLevel.Warning, "The private key {KeyId} was removed, but sealed values in use need it. Put it back, or a restart will fail.")]
+    public static partial void UsedKeyRemoved(ILogger log, string keyId);
 }

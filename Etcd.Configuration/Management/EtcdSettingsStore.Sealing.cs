@@ -39,7 +39,7 @@ public sealed partial class EtcdSettingsStore
                 {
                     HeldBy = Count(keys => keys.Keys.Contains(id)),
                     UsedBy = Count(keys => keys.Used.Contains(id)),
-                    MissingOn = Count(keys => keys.Used.Except(keys.Keys).Contains(id)),
+                    MissingOn = Count(keys => keys.Used.Except(keys.Keys).Concat(keys.Lost ?? []).Contains(id)),
                     StoredValues = stored.Count(other => other == id),
                 }),
         ];

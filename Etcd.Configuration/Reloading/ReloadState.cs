@@ -56,6 +56,8 @@ internal sealed record ReloadState
 
     public IEnumerable<OpenedValue> Opened => Settings.Opened.Concat(Attempt?.Settings?.Opened ?? []);
 
+    public string[] UsedKeyIds() => [.. Opened.Select(static value => value.KeyId).Distinct()];
+
     public bool IsFromEtcd => Settings.Origin == EtcdConfigurationOrigin.Etcd;
 
     public EtcdConfigurationState Name => !IsLoaded ? EtcdConfigurationState.Starting

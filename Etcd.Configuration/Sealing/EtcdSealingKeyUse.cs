@@ -14,7 +14,7 @@ public sealed class EtcdSealingKeyUse
     /// <summary>The number of reporting instances whose settings or candidate need it, in any of their layers.</summary>
     public int UsedBy { get; internal init; }
 
-    /// <summary>How many of those no longer have it. They keep their values, but could not start again.</summary>
+    /// <summary>How many instances need it but no longer have it, or can no longer read its file. They keep their values, but could not start again.</summary>
     public int MissingOn { get; internal init; }
 
     /// <summary>The number of values below the prefix that are sealed for it, including overridden ones.</summary>

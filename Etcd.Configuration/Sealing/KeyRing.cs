@@ -27,20 +27,27 @@ internal sealed class KeyRing
 
     public string[] Ids => [.. All.Select(static key => key.Id).Distinct()];
 
+    /// <summary>The keys that are kept from a file that has become unusable; null while it is usable.</summary>
+    public string[]? LostIds => _fileProblem is null ? null : [.. _inFile.Select(static key => key.Id)];
+
     public bool CanChange => !string.IsNullOrEmpty(_source.PrivateKeyFile) || _source.PrivateKeyProvider is not null;
 
     private IEnumerable<Key> All => _given.Concat(_inFile).Concat(_provided);
 
     private SemaphoreSlim Turn { get; } = new(1, 1);
 
-    public async Task FollowAsync(Action onChange, CancellationToken cancellation)
+    public async Task FollowAsync(Func<string[]> usedIds, Action onChange, CancellationToken cancellation)
     {
+        string[] missing = [];
         for (string[] known = []; ; await Task.Delay(RefreshInterval, _source.TimeProvider, cancellation).ConfigureAwait(false))
         {
             await RefreshAsync(cancellation).ConfigureAwait(false);
-            (string[] before, known) = (known, Ids);
+            (string[] before, known) = (known, Ids.Concat(LostIds ?? []).ToArray());
             if (!known.SequenceEqual(before))
                 onChange();
+            (string[] logged, missing) = (missing, usedIds().Except(Ids).ToArray());
+            foreach (string id in missing.Except(logged))
+                ConfigurationLog.UsedKeyRemoved(_log, id);
         }
     }
 

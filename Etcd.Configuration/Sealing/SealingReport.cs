@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using Etcd.Configuration.Mapping;
 
 namespace Etcd.Configuration.Sealing;
@@ -9,7 +10,9 @@ internal sealed record LayerMapping(string Layer, string Format, string? Section
 /// <param name="Keys">The IDs of its private keys.</param>
 /// <param name="Used">The IDs of the keys that its settings and its candidate need.</param>
 /// <param name="Mapping">Its selections; empty if all are plain text without a section, and null if the application's code names the settings.</param>
-internal sealed record SealingReport(string[] Keys, string[] Used, LayerMapping?[]? Mapping)
+/// <param name="Lost">The IDs of the keys whose file has become unusable. They work until a restart.</param>
+internal sealed record SealingReport(
+    string[] Keys, string[] Used, LayerMapping?[]? Mapping, [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string[]? Lost = null)
 {
     public static LayerMapping[]? MappingOf(EtcdConfigurationSource source) =>
         source is not { MapName: null, KeyDelimiter: "/" } || source.SelectKeys().Any(static s => s.HasParser) ? null

@@ -12,8 +12,9 @@ internal sealed class ConfigStatusCommand()
     protected override async Task RunAsync(Invocation call, ServerConnection server, EtcdSettingsStore store, CancellationToken cancellation)
     {
         EtcdRollout rollout = await store.GetRolloutAsync(cancellation);
-        server.Answer(RolloutOutput.OfStatus(rollout, await store.GetRunningRolloutsAsync(cancellation), await store.GetSealingKeysAsync(cancellation)));
-        if (rollout.Rejected.Count + rollout.Failing.Count > 0)
+        IReadOnlyList<EtcdSealingKeyUse> keys = await store.GetSealingKeysAsync(cancellation);
+        server.Answer(RolloutOutput.OfStatus(rollout, await store.GetRunningRolloutsAsync(cancellation), keys));
+        if (RolloutOutput.FaultOf(rollout, keys) is not null)
             throw new CommandFailedException(ExitCodes.Error);
         if (rollout.Total == 0)
             call.Terminal.Error.WriteLine($"Warning: {RolloutOutput.FailureOf(rollout)}");

@@ -14,7 +14,10 @@ internal static class RolloutOutput
             : rollout.WithoutLayer.Count > 0 ? EtcdSettingsFailure.Other : EtcdSettingsFailure.Timeout));
 
     public static Answer OfStatus(EtcdRollout rollout, IReadOnlyList<EtcdRunningRollout> running, IReadOnlyList<EtcdSealingKeyUse> keys) =>
-        Of(rollout, running, keys, listsApplied: true, FaultOf(rollout));
+        Of(rollout, running, keys, listsApplied: true, FaultOf(rollout, keys));
+
+    public static EtcdSettingsFailure? FaultOf(EtcdRollout rollout, IReadOnlyList<EtcdSealingKeyUse> keys) =>
+        FaultOf(rollout) ?? (keys.Any(static key => key.MissingOn > 0) ? EtcdSettingsFailure.Unhealthy : null);
 
     private static EtcdSettingsFailure? FaultOf(EtcdRollout rollout) =>
         rollout.Failing.Count > 0 ? EtcdSettingsFailure.Unhealthy : rollout.Rejected.Count > 0 ? EtcdSettingsFailure.Rejected : null;

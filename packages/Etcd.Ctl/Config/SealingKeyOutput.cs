@@ -9,7 +9,7 @@ internal static class SealingKeyOutput
 {
     public static string LineOf(EtcdSealingKeyUse key, int instances) => $"key {KeyText.Of(key.KeyId)}: held by {key.HeldBy} of {instances} instances, "
         + (key.IsUnused ? "unused" : $"used by {key.UsedBy}, stored values: {key.StoredValues}")
-        + (key.MissingOn == 0 ? "" : $"; MISSING on {key.MissingOn}, which could not start again");
+        + (key.MissingOn == 0 ? "" : $"; MISSING on {key.MissingOn}, which could not start again: restore the key or its file");
 
     public static void Write(GoJson json, EtcdSealingKeyUse key)
     {

@@ -37,6 +37,16 @@ public sealed class ConfigCommandTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task The_status_fails_while_an_instance_lacks_a_key_that_it_uses()
+    {
+        await RunAsync(0, """put config-status/Shop/a/1 {"service":"Shop","instance":"a","layers":["app/"],"revision":2,"sealing":"""
+            + """{"keys":[],"used":["k"],"mapping":[]}}""");
+
+        Assert.Contains("MISSING on 1", await RunAsync(1, "config status app"));
+        Assert.Contains("\"failure\":\"unhealthy\"", await RunAsync(1, "config status app -w json"));
+    }
+
+    [Fact]
     public async Task A_diff_shows_whether_the_host_or_the_password_changes()
     {
         await RunAsync(0, "put app/ConnectionStrings/Db Host=a;Password=hunter");

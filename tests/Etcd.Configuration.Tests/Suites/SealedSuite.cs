@@ -1,8 +1,10 @@
 using System.Security.Cryptography;
 using System.Text;
 using Etcd.Client;
+using Etcd.TestKit;
 using Etcd.TestKit.Processes;
 using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.Logging.Testing;
 
 namespace Etcd.Configuration.Tests.Suites;
 
@@ -170,19 +172,36 @@ public abstract class SealedSuite : ConfigurationSuite
         using var folder = new TempFolder();
         string file = folder.Write("keys", Old.ExportRSAPrivateKeyPem());
         await PutAsync("Db", Seal("Db"));
+        var log = new FakeLogCollector();
         IConfigurationRoot root = await StartAsync(source =>
-            (source.PrivateKey, source.PrivateKeyFile, source.PrivateKeyProvider) = (null, file, static () => throw new IOException()));
+            (source.LoggerFactory, source.PrivateKey, source.PrivateKeyFile, source.PrivateKeyProvider) = (log.Factory, null, file, static () => throw new IOException()));
 
         // Too early for the old key.
         folder.Write("keys", New.ExportPkcs8PrivateKeyPem());
         await UntilAsync(async () => (await Store.GetSealingKeysAsync(Token)).Count == 2);
         Assert.Equal([(KeyOf(Old).Id, 1)], (await Store.GetSealingKeysAsync(Token)).Where(static key => !key.IsUnused).Select(static key => (key.KeyId, key.MissingOn)));
+        await UntilAsync(() => log.GetSnapshot().Any(static record => record.Message.Contains($"{KeyOf(Old).Id} was removed", StringComparison.Ordinal)));
         EtcdSettingsResult resealed = await EditAsync("Db", Seal("Db", New));
         await UntilAsync(async () => await Store.GetSealingKeysAsync(Token) is [{ HeldBy: 1, UsedBy: 1, StoredValues: 1 }]);
 
         EtcdSettingsPlan revert = await Store.PlanRevertAsync(resealed.Revision, force: false, Token);
         Assert.Contains(KeyOf(Old).Id, (await Assert.ThrowsAsync<EtcdConfigurationException>(() => Store.ApplyAsync(revert, "ann", null, Token))).Message);
         Assert.Equal(Secret, root["Db"]);
+    }
+
+    [Fact]
+    public async Task A_half_written_key_file_is_reported_until_it_is_repaired()
+    {
+        using var folder = new TempFolder();
+        string pem = Old.ExportRSAPrivateKeyPem(), file = folder.Write("keys", pem);
+        await PutAsync("Db", Seal("Db"));
+        await StartAsync(source => (source.PrivateKey, source.PrivateKeyFile) = (null, file));
+
+        folder.Write("keys", pem + New.ExportRSAPrivateKeyPem()[..500]);
+        await UntilAsync(async () => await Store.GetSealingKeysAsync(Token) is [{ HeldBy: 1, MissingOn: 1 }]);
+        folder.Write("keys", pem);
+
+        await UntilAsync(async () => await Store.GetSealingKeysAsync(Token) is [{ HeldBy: 1, MissingOn: 0 }]);
     }
 
     [Theory]

@@ -78,7 +78,7 @@ public sealed partial class SealingTests
         await UntilStatusAsync($"{newId}: held by 2 of 2 instances, unused");
         await ImportAsync(resealed, "--wait");
         await UntilStatusAsync($"{oldId}: held by 2 of 2 instances, unused");
-        _folder.Write("orders.key", next.ExportPkcs8PrivateKeyPem());
+        File.Move(_folder.Write("next.key", next.ExportPkcs8PrivateKeyPem()), _private, overwrite: true);
         await UntilAsync(async () => !(await ConfigAsync("status", "-w=json")).Contains(oldId, StringComparison.Ordinal));
         await UntilQueriesAsync("second");
 
