@@ -100,7 +100,7 @@ tests:
               summary: a waits 12ms for its log
               description: >-
                 One in a hundred syncs of the write-ahead log takes longer than this; the limit is 10 ms. Every write waits for a sync. Give the log a
-                faster disk, or one that nothing else uses (--wal-dir).
+                faster disk, or one that nothing else uses.
 
   - name: commit
     interval: 1m

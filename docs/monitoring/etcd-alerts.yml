@@ -210,7 +210,7 @@ groups:
           summary: "{{ $labels.instance }} waits {{ $value | humanizeDuration }} for its log"
           description: >-
             One in a hundred syncs of the write-ahead log takes longer than this; the limit is 10 ms. Every write waits for a sync. Give the log a
-            faster disk, or one that nothing else uses (--wal-dir).
+            faster disk, or one that nothing else uses.
 
       - alert: EtcdSlowCommit
         expr: histogram_quantile(0.99, sum by (job, namespace, cluster, instance, le) (rate(etcd_disk_backend_commit_duration_seconds_bucket[5m]))) > 0.025
