@@ -16,7 +16,7 @@ namespace Etcd.Server.Tests.Api;
 
 /// <summary>
 /// Goal: OpenTelemetry gets what /metrics says, under the names that the documentation has. Method: a whole member with a listener to its meter;
-/// each row of the table in docs/monitoring.md is compared with the page.
+/// each instrument in docs/reference/metrics.md and docs/monitoring.md is compared with the page.
 /// </summary>
 public sealed class MemberMeterTests
 {
@@ -190,10 +190,19 @@ public sealed class MemberMeterTests
     }
 
     private static IEnumerable<Row> Rows() =>
-        from line in File.ReadLines(Path.Combine(Repository.Root, "docs/monitoring.md"))
-        let cells = line.Split('|', StringSplitOptions.TrimEntries)
-        where cells.Length == 6 && cells[1].StartsWith("`etcd.", StringComparison.Ordinal) | cells[1].StartsWith("`rpc.", StringComparison.Ordinal)
-        select new Row(cells[1].Trim('`'), cells[2], cells[3].Trim('`'));
+    [
+        .. from cells in CellsOf("docs/reference/metrics.md")
+           where cells[4].Length > 0
+           select new Row(cells[4], cells[5], cells[1]),
+        .. from cells in CellsOf("docs/monitoring.md")
+           where cells[1].Contains(".server.", StringComparison.Ordinal)
+           select new Row(cells[1], cells[2], cells[1] == "rpc.server.call.duration" ? "grpc_server_handling_seconds" : ""),
+    ];
+
+    private static IEnumerable<string[]> CellsOf(string page) =>
+        from line in File.ReadLines(Path.Combine(Repository.Root, page))
+        where line.StartsWith("| `", StringComparison.Ordinal)
+        select line.Replace("`", "", StringComparison.Ordinal).Split('|', StringSplitOptions.TrimEntries);
 
     private sealed record Row(string Instrument, string Unit, string Family);
 

@@ -35,7 +35,7 @@ public sealed class ReferenceTests
         IEnumerable<string[]> rows =
             from figure in new MetricsPage(host.Member.Api).Collect().Figures
             where !figure.Name!.StartsWith("process_", StringComparison.Ordinal) && !figure.Name.StartsWith("os_", StringComparison.Ordinal)
-            select new[] { Code(figure.Name), figure.Type.ToString().ToLowerInvariant(), Text(figure.Help), Code(figure.Instrument) };
+            select new[] { Code(figure.Name), figure.Type.ToString().ToLowerInvariant(), Text(figure.Help), Code(figure.Instrument), Code(figure.Unit) };
 
         Require("metrics.md", $"""
             # Server metrics
@@ -47,7 +47,7 @@ public sealed class ReferenceTests
             [schedules and partitions](../work.md#monitoring), and [settings](../../Etcd.Configuration/README.md#monitoring).
             The [application alerts](../monitoring.md#application-alerts) use them.
 
-            {Table("Metric | Type | Meaning | OpenTelemetry", rows.OrderBy(row => row[0], StringComparer.Ordinal))}
+            {Table("Metric | Type | Meaning | OpenTelemetry | Unit", rows.OrderBy(row => row[0], StringComparer.Ordinal))}
             """);
     }
 
