@@ -118,7 +118,8 @@ internal sealed partial class RolloutDriver(IEtcdClient client, EtcdSettingsStor
         {
             throw new EtcdConfigurationException("No instance can take part, so nothing was changed. " + (outsiders.Length > 0
                 ? string.Join(' ', outsiders)
-                : $"None reports that it reads the changed keys below '{_prefix}': check the prefix, and set ReportStatus in the application."))
+                : $"None reports that it reads the changed keys below '{_prefix}': check the prefix, "
+                    + "and set ReportStatus in the application's AddEtcdConfiguration, or ReportAs in its AddEtcd."))
             {
                 Failure = EtcdSettingsFailure.NoInstances,
             };

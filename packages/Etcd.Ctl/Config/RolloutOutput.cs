@@ -76,7 +76,8 @@ internal static class RolloutOutput
         { Rejected: [var first, ..] } => $"{rollout.Rejected.Count} of {rollout.Total} instances rejected the settings: {ReasonOf(first)}",
         { Vanished.Count: > 0 } => $"{rollout.Vanished.Count} of {rollout.Total} instances vanished, and may still use the earlier settings. A retry will not see them",
         { WithoutLayer.Count: > 0 } => $"{rollout.WithoutLayer.Count} of {rollout.Total} instances {MissedLayers.Problem}",
-        { Total: 0 } => "no instance reports these settings; check the prefix, and set ReportStatus in the application",
+        { Total: 0 } => "no instance reports these settings; check the prefix, "
+            + "and set ReportStatus in the application's AddEtcdConfiguration, or ReportAs in its AddEtcd",
         _ => $"timed out waiting for {rollout.Pending.Count} of {rollout.Total} instances",
     };
 

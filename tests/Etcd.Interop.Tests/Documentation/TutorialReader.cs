@@ -10,12 +10,15 @@ namespace Etcd.Interop.Tests.Documentation;
 /// <list type="bullet">
 /// <item>"Create `FILE`" or "Replace `FILE`" writes a file, and "In `FILE`, add this before `TEXT`" edits it.</item>
 /// <item>With "in terminal N", the block's command keeps running, and must print the lines that follow it. <c>^C</c> stops it.</item>
-/// <item>Otherwise, each command must succeed. If lines follow it, they are its whole output.</item>
+/// <item>Otherwise, each command must succeed. If lines follow it, they are its whole output, or its end if the first is <c>...</c>.
+/// If the last one is an <c>Error:</c>, the command must fail with it.</item>
 /// </list>
 /// </summary>
 internal sealed partial class TutorialReader : IAsyncDisposable
 {
-    private readonly Queue<(string Paragraph, string Code)> _steps = new(MarkdownPage.All["docs/tutorial.md"].Steps);
+    private readonly Queue<(string Paragraph, string Code)> _steps =
+        new(MarkdownPage.All["docs/tutorial.md"].Steps.Concat(MarkdownPage.All["docs/production.md"].Steps));
+
     private readonly Dictionary<string, int> _ports = [];
     private readonly Dictionary<int, Terminal> _terminals = [];
     private readonly TempFolder _home = new();
@@ -77,10 +80,12 @@ internal sealed partial class TutorialReader : IAsyncDisposable
         Assert.True(result.ExitCode == 0, result.ToString());
     }
 
-    /// <summary>Follows the page to its end, or up to the block whose paragraph contains a text.</summary>
-    public async Task FollowAsync(string? until = null)
+    /// <summary>Follows the pages up to the block whose paragraph contains a text.</summary>
+    public async Task FollowAsync(string until)
     {
-        while (until is null ? _steps.Count > 0 : !_steps.Peek().Paragraph.Contains(until, StringComparison.Ordinal))
+        // A reworded paragraph must not let the reader run on into the commands that deploy.
+        Assert.Contains(_steps, step => step.Paragraph.Contains(until, StringComparison.Ordinal));
+        while (!_steps.Peek().Paragraph.Contains(until, StringComparison.Ordinal))
         {
             (string paragraph, string code) = _steps.Dequeue();
             code = Relocate(code).Replace("/path/to/artifacts/packages", Feed, StringComparison.Ordinal);
@@ -106,6 +111,10 @@ internal sealed partial class TutorialReader : IAsyncDisposable
         Assert.True(parts.Length == 2, $"{file} must contain {before} once");
         File.WriteAllText(file, $"{parts[0]}{code}\n{before}{parts[1]}");
     }
+
+    private static bool Shows(string[] shown, string[] lines) => shown is ["...", .. var end]
+        ? Shows(end, [.. lines.TakeLast(end.Length)])
+        : shown.Length == lines.Length && shown.Zip(lines, Terminal.Matches).All(static ok => ok);
 
     private async Task TypeAsync(int terminal, string block)
     {
@@ -141,14 +150,15 @@ internal sealed partial class TutorialReader : IAsyncDisposable
     // A reader types more slowly than a server starts or a change spreads. So a command whose output is shown is repeated until that appears.
     private async Task RunAsync(string command, string[] shown)
     {
+        bool fails = shown is [.., var last] && last.StartsWith("Error: ", StringComparison.Ordinal);
         CommandResult? result = null;
         await UntilAsync(async () =>
         {
             await using var terminal = new Terminal(command, _folder, _variables);
             result = await terminal.WaitForExitAsync();
-            string[] lines = result.Stdout.Split('\n', StringSplitOptions.RemoveEmptyEntries);
+            string[] lines = (fails ? $"{result.Stdout}\n{result.Stderr}" : result.Stdout).Split('\n', StringSplitOptions.RemoveEmptyEntries);
             Assert.True(shown.Length > 0 || result.ExitCode == 0, $"{command}\n{result}");
-            return result.ExitCode == 0 && (shown.Length == 0 || (shown.Length == lines.Length && shown.Zip(lines, Terminal.Matches).All(static ok => ok)));
+            return result.ExitCode == (fails ? 1 : 0) && (shown.Length == 0 || Shows(shown, lines));
         }, command, () => $"{result}");
     }
 

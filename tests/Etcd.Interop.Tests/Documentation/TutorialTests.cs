@@ -3,16 +3,17 @@ using Etcd.TestKit.Processes;
 namespace Etcd.Interop.Tests.Documentation;
 
 /// <summary>
-/// Goal: a reader who follows docs/tutorial.md sees what it shows. Method: <see cref="TutorialReader"/> packs the packages and follows the page.
+/// Goal: a reader who follows docs/tutorial.md and docs/production.md sees what they show. Method: <see cref="TutorialReader"/> packs the
+/// packages and follows the pages, until they need Kubernetes. deploy/tests/values checks the files for that.
 /// That takes minutes: <c>dotnet test tests/Etcd.Interop.Tests -p:RunSettingsFilePath= --filter TutorialTests</c>.
 /// </summary>
 [Collection(Alone.Name)]
 [Trait("Category", "Slow")]
-[Needs("setsid", "sh", "curl")]
+[Needs("setsid", "sh", "curl", "openssl")]
 public sealed class TutorialTests
 {
     [Fact]
-    public async Task It_leads_from_an_empty_directory_to_a_live_setting_a_lock_and_a_leader()
+    public async Task It_leads_from_an_empty_directory_to_a_service_that_is_ready_to_deploy()
     {
         const string Report = "Visits so far";
         await using var reader = new TutorialReader();
@@ -25,7 +26,7 @@ public sealed class TutorialTests
         await reader[2].WaitUntilAsync("another report", () => reader[2].Count(Report) > reports);
         Assert.Equal(0, reader[3].Count(Report));
 
-        await reader.FollowAsync();
+        await reader.FollowAsync(until: "install the cluster");
         Assert.Equal(0, reader.RunningCommands);
     }
 }
