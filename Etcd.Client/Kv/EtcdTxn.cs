@@ -131,6 +131,9 @@ public sealed class EtcdTxnResult
     /// <summary>Whether all conditions held, so that the Then operations ran and not the Else ones.</summary>
     public bool Succeeded => _message.Succeeded;
 
+    /// <summary>The results that a test has supplied, instead of the message's.</summary>
+    internal object[]? Supplied { get; init; }
+
     /// <summary>Gets the result of an operation.</summary>
     /// <typeparam name="TResult">The type of the result.</typeparam>
     /// <param name="operation">The same object that was added to the transaction.</param>
@@ -140,6 +143,12 @@ public sealed class EtcdTxnResult
     {
         ArgumentNullException.ThrowIfNull(operation);
         int at = _plan.IndexOf(operation, Succeeded, out EtcdTxnPlan? nested);
+        if (Supplied is not null && (at >= 0 || Supplied.Length == 0))
+        {
+            return Supplied.ElementAtOrDefault(at) is TResult result ? result : throw new InvalidOperationException(
+                $"EtcdModelFactory.TxnResult needs the transaction, and an {typeof(TResult).Name} at this operation's position in the results.");
+        }
+
         return at >= 0
             ? operation.Read(_message.Responses[at], nested, _prefixLength)
             : throw new ArgumentException(

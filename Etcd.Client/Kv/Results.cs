@@ -21,6 +21,9 @@ public sealed class EtcdRangeResult
         Count = message.Count;
     }
 
+    internal EtcdRangeResult(EtcdHeader header, EtcdKeyValue[] items, bool more, long count) =>
+        (Header, Items, More, Count) = (header, items, more, count);
+
     /// <summary>The member that answered, and the revision of its store.</summary>
     public EtcdHeader Header { get; }
 

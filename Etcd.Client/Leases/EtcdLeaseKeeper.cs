@@ -19,13 +19,13 @@ namespace Etcd.Client;
 /// </example>
 public sealed class EtcdLeaseKeeper : IAsyncDisposable
 {
-    private readonly KeepAliveHub _hub;
+    private readonly IKeptLeases _hub;
 
-    internal EtcdLeaseKeeper(KeepAliveHub hub, KeptLease lease)
+    internal EtcdLeaseKeeper(IKeptLeases hub, KeptLease lease, LossSignal loss)
     {
         _hub = hub;
         Lease = lease;
-        Loss = new LossSignal(hub.Log);
+        Loss = loss;
     }
 
     /// <summary>The lease.</summary>

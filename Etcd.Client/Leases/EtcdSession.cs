@@ -15,20 +15,18 @@ namespace Etcd.Client;
 /// </example>
 public sealed class EtcdSession : IAsyncDisposable
 {
-    private readonly EtcdConnection _connection;
+    private readonly EtcdConnection? _connection;
     private readonly EtcdLeaseKeeper _keeper;
-    private readonly LeaseClient _leases;
     private readonly EtcdKey _prefix;
     private int _ended;
 
-    internal EtcdSession(EtcdConnection connection, LeaseClient leases, EtcdLeaseKeeper keeper, IEtcdClient client, EtcdKey prefix)
+    internal EtcdSession(EtcdConnection? connection, EtcdLeaseKeeper keeper, IEtcdClient client, EtcdKey prefix)
     {
         _connection = connection;
-        _leases = leases;
         _keeper = keeper;
         _prefix = prefix;
         Client = client;
-        ClientEnding = connection.Ending;
+        ClientEnding = connection?.Ending ?? CancellationToken.None;
     }
 
     /// <summary>The client of the session, with its namespace. The session does not own it.</summary>
@@ -57,11 +55,11 @@ public sealed class EtcdSession : IAsyncDisposable
 
     internal LossSignal Loss => _keeper.Loss;
 
-    internal TimeProvider Time => _connection.Time;
+    internal TimeProvider Time => Connection.Time;
 
-    internal EtcdRetryOptions Retry => _connection.Options.Retry;
+    internal EtcdRetryOptions Retry => Connection.Options.Retry;
 
-    internal ILogger Log => _connection.Log;
+    internal ILogger Log => Connection.Log;
 
     /// <summary>Fires when the client is disposed of.</summary>
     internal CancellationToken ClientEnding { get; }
@@ -69,11 +67,14 @@ public sealed class EtcdSession : IAsyncDisposable
     /// <summary>Whether the session was disposed of, or left to another one.</summary>
     internal bool HasEnded => Volatile.Read(ref _ended) != 0;
 
+    private EtcdConnection Connection => _connection ?? throw new NotSupportedException(
+        "A session from EtcdModelFactory cannot lock, campaign or enter a barrier. Mock IEtcdLocks or IEtcdLeaderElection, or use Etcd.Testing.");
+
     /// <summary>Stops the renewals and leaves the lease to expire, or to another session that resumes it.</summary>
     public void Orphan()
     {
         if (Interlocked.Exchange(ref _ended, 1) == 0)
-            _connection.Leases.StopRenewing(_keeper);
+            _connection?.Leases.StopRenewing(_keeper);
     }
 
     /// <summary>Revokes the lease. Never throws: a lease that cannot be revoked expires, since the renewals have stopped.</summary>
@@ -85,12 +86,12 @@ public sealed class EtcdSession : IAsyncDisposable
         await _keeper.DisposeAsync().ConfigureAwait(false);
         Loss.Set();
         // An expired lease needs no revoke, and one about to expire is not worth a long call.
-        if (left <= TimeSpan.Zero || _connection.IsDisposed)
+        if (left <= TimeSpan.Zero || _connection is not { IsDisposed: false })
             return;
         try
         {
-            TimeSpan timeout = _connection.Options.Timeout is var most && (most == Timeout.InfiniteTimeSpan || most > left) ? left : most;
-            await _leases.RevokeAsync(LeaseId, new EtcdCallOptions { Timeout = timeout }, CancellationToken.None).ConfigureAwait(false);
+            TimeSpan timeout = Connection.Options.Timeout is var most && (most == Timeout.InfiniteTimeSpan || most > left) ? left : most;
+            await Client.Leases.RevokeAsync(LeaseId, new EtcdCallOptions { Timeout = timeout }, CancellationToken.None).ConfigureAwait(false);
         }
         catch (EtcdLeaseNotFoundException)
         {
@@ -98,23 +99,23 @@ public sealed class EtcdSession : IAsyncDisposable
         }
         catch (Exception e) when (e is EtcdException or ObjectDisposedException)
         {
-            ClientLog.RevokeFailed(_connection.Log, LeaseId, e.Message);
+            ClientLog.RevokeFailed(Connection.Log, LeaseId, e.Message);
         }
     }
 
     /// <summary>The value for a lock's key.</summary>
     /// <param name="places">The places of a semaphore; 0 for other locks.</param>
     internal EtcdValue DescribeHolder(int places = 0) =>
-        _connection.Options.LockHolder is { } text ? text : LockHolder.OfThisProcess(Time.GetUtcNow(), places);
+        Connection.Options.LockHolder is { } text ? text : LockHolder.OfThisProcess(Time.GetUtcNow(), places);
 
     /// <summary>Waits until the key is at the front of the line.</summary>
     internal ValueTask WaitInLineAsync(Line line, LineKey own, CancellationToken cancellation) =>
-        _connection.Lines.WaitAsync(_prefix, line, own, cancellation);
+        Connection.Lines.WaitAsync(_prefix, line, own, cancellation);
 
     /// <summary>Waits until no other caller with this lease uses the key.</summary>
     internal ValueTask<IDisposable> EnterAsync(EtcdKey key, CancellationToken cancellation) =>
-        _connection.LocalLocks.EnterAsync(LeaseId, _prefix.Append(key), cancellation);
+        Connection.LocalLocks.EnterAsync(LeaseId, _prefix.Append(key), cancellation);
 
     /// <summary>Takes the key's local lock if no other caller with this lease uses the key; otherwise returns null.</summary>
-    internal IDisposable? TryEnter(EtcdKey key) => _connection.LocalLocks.TryEnter(LeaseId, _prefix.Append(key));
+    internal IDisposable? TryEnter(EtcdKey key) => Connection.LocalLocks.TryEnter(LeaseId, _prefix.Append(key));
 }

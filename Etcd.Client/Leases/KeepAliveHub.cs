@@ -12,7 +12,7 @@ namespace Etcd.Client;
 /// the call moves to another endpoint. From half of the TTL on, renewals are also hedged (<see cref="HedgedRenewals"/>). Detecting a lost
 /// lease needs only the timer, no running call or loop, and no pool thread. Safe for concurrent use.
 /// </summary>
-internal sealed class KeepAliveHub : IAsyncDisposable
+internal sealed class KeepAliveHub : IAsyncDisposable, IKeptLeases
 {
     private const string Operation = "lease_keep_alive";
     private const string OutOfTime = "it could not be renewed in time";
@@ -73,7 +73,7 @@ internal sealed class KeepAliveHub : IAsyncDisposable
 
             lease.Renewed(sentAt, timeToLive, _time);
             lease.Renewers++;
-            keeper = new EtcdLeaseKeeper(this, lease);
+            keeper = new EtcdLeaseKeeper(this, lease, new LossSignal(Log));
             lease.Keepers.Add(keeper);
             Schedule(lease);
             if (!_loops)

@@ -78,7 +78,7 @@ internal sealed class LeaseClient(EtcdConnection connection, EtcdKey prefix, IEt
     public async ValueTask<EtcdSession> ResumeSessionAsync(EtcdLeaseId lease, CancellationToken cancellationToken) =>
         NewSession(await KeepAliveAsync(lease, cancellationToken).ConfigureAwait(false));
 
-    private EtcdSession NewSession(EtcdLeaseKeeper keeper) => new(connection, this, keeper, client, prefix);
+    private EtcdSession NewSession(EtcdLeaseKeeper keeper) => new(connection, keeper, client, prefix);
 
     private static long Seconds(TimeSpan timeToLive)
     {

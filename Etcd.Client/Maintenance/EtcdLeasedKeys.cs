@@ -12,6 +12,9 @@ public sealed class EtcdLeasedKeys
         FirstKeys = [.. summary.FirstKeys.Select(static key => (EtcdKey)key.ToByteArray())];
     }
 
+    internal EtcdLeasedKeys(long leaseCount, long keyCount, EtcdKey[] firstKeys) =>
+        (LeaseCount, KeyCount, FirstKeys) = (leaseCount, keyCount, firstKeys);
+
     /// <summary>The number of leases, with or without keys.</summary>
     public long LeaseCount { get; }
 

@@ -1,5 +1,3 @@
-using Etcd.Protocol.Restorepb;
-
 namespace Etcd.Client;
 
 /// <summary>
@@ -17,21 +15,10 @@ namespace Etcd.Client;
 /// </example>
 public sealed class EtcdPreparedRestore : IAsyncDisposable
 {
-    private readonly EtcdConnection _connection;
-    private readonly ScheduleKeeper _schedules;
-    private readonly ulong _id;
-    private bool _isOver;
-    private bool _mayHaveSwitched;
+    private readonly IStagedRestore _staged;
 
-    private EtcdPreparedRestore(EtcdConnection connection, PrepareResponse prepared)
-    {
-        _connection = connection;
-        _schedules = new(connection);
-        _id = prepared.Id;
-        Header = EtcdHeader.From(prepared.Header);
-        Revision = prepared.Revision;
-        KeyCount = prepared.Keys;
-    }
+    internal EtcdPreparedRestore(IStagedRestore staged, EtcdHeader header, long revision, long keyCount) =>
+        (_staged, Header, Revision, KeyCount) = (staged, header, revision, keyCount);
 
     /// <summary>The member that answered, and the revision of the present state.</summary>
     public EtcdHeader Header { get; }
@@ -54,7 +41,7 @@ public sealed class EtcdPreparedRestore : IAsyncDisposable
     /// at the keys, and they will not change any more.
     /// </exception>
     public ValueTask<EtcdRestoreResult> SwitchAsync(EtcdCallOptions? options = null, CancellationToken cancellationToken = default) =>
-        CallSwitchAsync(Methods.SwitchRestore, options, cancellationToken);
+        _staged.SwitchAsync(keepsLeases: false, options, cancellationToken);
 
     /// <summary>
     /// Restores the snapshot's keys that have no lease, in one step. The cluster's leases and their keys stay exactly as they are, and the
@@ -67,78 +54,10 @@ public sealed class EtcdPreparedRestore : IAsyncDisposable
     /// while a member runs a version without this mode.
     /// </exception>
     public ValueTask<EtcdRestoreResult> SwitchKeepingLeasesAsync(EtcdCallOptions? options = null, CancellationToken cancellationToken = default) =>
-        CallSwitchAsync(Methods.SwitchRestoreKeepingLeases, options, cancellationToken);
+        _staged.SwitchAsync(keepsLeases: true, options, cancellationToken);
 
     /// <summary>Discards the snapshot on all members, unless the cluster has switched to it. Never throws.</summary>
-    public async ValueTask DisposeAsync()
-    {
-        if (_isOver)
-            return;
-
-        _isOver = true;
-        try
-        {
-            await _connection.Caller.CallAsync(Methods.DiscardRestore, new DiscardRequest { Id = _id }, null, CancellationToken.None).ConfigureAwait(false);
-        }
-        catch (Exception e) when (e is EtcdException or ObjectDisposedException)
-        {
-            // It was used or replaced, or nobody can be reached. Then the members discard it by themselves.
-        }
-
-        if (_mayHaveSwitched)
-            await _schedules.WriteBackAsync(Header.Revision).ConfigureAwait(false);
-    }
-
-    internal static async ValueTask<EtcdPreparedRestore> CreateAsync(EtcdConnection connection, PrepareResponse response, CancellationToken cancellation)
-    {
-        var prepared = new EtcdPreparedRestore(connection, response);
-        try
-        {
-            await prepared._schedules.FindAsync(cancellation).ConfigureAwait(false);
-            return prepared;
-        }
-        catch (OperationCanceledException)
-        {
-            await prepared.DisposeAsync().ConfigureAwait(false);
-            throw;
-        }
-    }
-
-    /// <summary>The time of these calls depends on the size of the store, so there is a limit only if the caller sets one.</summary>
-    internal static EtcdCallOptions WithoutTimeout(EtcdCallOptions? options) =>
-        options is null ? new EtcdCallOptions { Timeout = Timeout.InfiniteTimeSpan } : options with { Timeout = options.Timeout ?? Timeout.InfiniteTimeSpan };
-
-    private async ValueTask<EtcdRestoreResult> CallSwitchAsync(
-        Rpc<SwitchRequest, SwitchResponse> method, EtcdCallOptions? options, CancellationToken cancellation)
-    {
-        if (_isOver)
-            throw new InvalidOperationException("The cluster has switched to this snapshot already, or it was discarded.");
-
-        // After a lost response, the keys may already be the snapshot's.
-        if (!_mayHaveSwitched)
-            await _schedules.SaveAsync(cancellation).ConfigureAwait(false);
-        SwitchResponse switched;
-        try
-        {
-            switched = await _connection.Caller.CallAsync(method, new SwitchRequest { Id = _id }, WithoutTimeout(options), cancellation)
-                .ConfigureAwait(false);
-        }
-        catch (Exception e) when (e is OperationCanceledException or EtcdException { OutcomeUnknown: true })
-        {
-            _mayHaveSwitched = true;
-            throw;
-        }
-
-        _isOver = true;
-        await _schedules.WriteBackAsync(switched.Header.Revision).ConfigureAwait(false);
-        await _schedules.MarkRestoredAsync(cancellation).ConfigureAwait(false);
-        var result = new EtcdRestoreResult(EtcdHeader.From(switched.Header), switched.ReplacedRevision)
-        {
-            KeptSchedules = _schedules.Kept.ToArray(),
-            Warnings = _schedules.Warnings.Distinct().ToArray(),
-        };
-        return switched.Leases is { } leases ? result with { Kept = new(leases.Kept), Omitted = new(leases.Omitted) } : result;
-    }
+    public ValueTask DisposeAsync() => _staged.DisposeAsync();
 }
 
 /// <summary>What a restore into the running cluster has done.</summary>

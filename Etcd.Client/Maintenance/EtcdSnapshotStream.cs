@@ -19,8 +19,7 @@ public sealed class EtcdSnapshotStream : Stream
 {
     private const int PageBytes = 512;
 
-    private readonly EtcdConnection _connection;
-    private readonly Endpoint _endpoint;
+    private readonly Endpoint? _endpoint;
     private readonly IncrementalHash _hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
     private readonly byte[] _tail = new byte[SHA256.HashSizeInBytes];
     private AsyncServerStreamingCall<SnapshotResponse>? _call;
@@ -31,11 +30,11 @@ public sealed class EtcdSnapshotStream : Stream
     private bool _ended;
     private bool _disposed;
 
-    internal EtcdSnapshotStream(EtcdConnection connection, Endpoint endpoint)
-    {
-        _connection = connection;
-        _endpoint = endpoint;
-    }
+    internal EtcdSnapshotStream(Endpoint endpoint) => _endpoint = endpoint;
+
+    /// <summary>A snapshot that has been received in full.</summary>
+    internal EtcdSnapshotStream(ReadOnlyMemory<byte> content, string version) =>
+        (_chunk, _total, _ended, Version) = (content, content.Length, true, version);
 
     /// <summary>The version of the member's storage, such as 3.6.0; empty if the member does not report it (before v3.6).</summary>
     public string Version { get; private set; } = "";
@@ -105,11 +104,11 @@ public sealed class EtcdSnapshotStream : Stream
     public override void Write(byte[] buffer, int offset, int count) => throw new NotSupportedException();
 
     /// <summary>Starts the call and waits for the first bytes.</summary>
-    internal async ValueTask OpenAsync(bool requireLeader, DateTime deadline, CancellationToken cancellation)
+    internal async ValueTask OpenAsync(Caller caller, bool requireLeader, DateTime deadline, CancellationToken cancellation)
     {
         (CallHeaders headers, CallOptions options) =
-            await _connection.Caller.StreamOptionsAsync(requireLeader, CancellationToken.None).ConfigureAwait(false);
-        _call = _endpoint.Invoker.AsyncServerStreamingCall(
+            await caller.StreamOptionsAsync(requireLeader, CancellationToken.None).ConfigureAwait(false);
+        _call = _endpoint!.Invoker.AsyncServerStreamingCall(
             Methods.Snapshot, null, deadline == DateTime.MaxValue ? options : options.WithDeadline(deadline), new SnapshotRequest());
         try
         {
@@ -117,7 +116,7 @@ public sealed class EtcdSnapshotStream : Stream
         }
         catch (EtcdException e)
         {
-            _connection.Caller.NoteFailure(e, _endpoint, headers);
+            caller.NoteFailure(e, _endpoint, headers);
             throw;
         }
     }
@@ -129,7 +128,7 @@ public sealed class EtcdSnapshotStream : Stream
         {
             _disposed = true;
             _call?.Dispose();
-            _endpoint.Leave();
+            _endpoint?.Leave();
             _hash.Dispose();
         }
 
@@ -184,6 +183,6 @@ public sealed class EtcdSnapshotStream : Stream
     {
         // A database consists of whole pages, so the length reveals a file without a hash.
         if (_total % PageBytes != SHA256.HashSizeInBytes || !_hash.GetHashAndReset().AsSpan().SequenceEqual(_tail))
-            throw new EtcdException($"The snapshot of {_total} bytes from {_endpoint.Address.Text} does not match its hash.");
+            throw new EtcdException($"The snapshot of {_total} bytes from {_endpoint?.Address.Text} does not match its hash.");
     }
 }

@@ -40,10 +40,10 @@ internal sealed class MaintenanceClient(EtcdConnection connection) : IEtcdMainte
         {
             Endpoint picked = endpoint is null ? connection.Pool.Enter(tried) : connection.Pool.EnterAt(endpoint);
             tried.Add(picked);
-            var snapshot = new EtcdSnapshotStream(connection, picked);
+            var snapshot = new EtcdSnapshotStream(picked);
             try
             {
-                await snapshot.OpenAsync(requireLeader, deadline, cancellationToken).ConfigureAwait(false);
+                await snapshot.OpenAsync(connection.Caller, requireLeader, deadline, cancellationToken).ConfigureAwait(false);
                 return snapshot;
             }
             catch (EtcdException e) when (endpoint is null && e.Advice != RetryAdvice.No && connection.Pool.HasUntried(tried))
@@ -64,13 +64,13 @@ internal sealed class MaintenanceClient(EtcdConnection connection) : IEtcdMainte
         if (!snapshot.CanRead)
             throw new ArgumentException("The stream cannot be read.", nameof(snapshot));
 
-        var upload = new SnapshotUpload(snapshot, _caller.DeadlineOf(EtcdPreparedRestore.WithoutTimeout(options)));
+        var upload = new SnapshotUpload(snapshot, _caller.DeadlineOf(StagedRestore.WithoutTimeout(options)));
         try
         {
             PrepareResponse? prepared = await _caller.RunAsync(
                 upload, options?.RequireLeader ?? connection.Options.RequireLeader, cancellationToken).ConfigureAwait(false);
             upload.Unread?.Throw();
-            return await EtcdPreparedRestore.CreateAsync(connection, prepared!, cancellationToken).ConfigureAwait(false);
+            return await StagedRestore.CreateAsync(connection, prepared!, cancellationToken).ConfigureAwait(false);
         }
         catch (EtcdException e) when (e.Code == StatusCode.Unimplemented)
         {

@@ -11,12 +11,14 @@ namespace Etcd.Client;
 /// </example>
 public sealed class EtcdWatcher : IAsyncEnumerable<EtcdWatchBatch>, IAsyncDisposable
 {
-    private readonly WatchRun _run;
+    private readonly IAsyncEnumerable<EtcdWatchBatch> _batches;
+    private Action? _stop;
     private int _read;
 
-    internal EtcdWatcher(WatchRun run, long startRevision)
+    internal EtcdWatcher(IAsyncEnumerable<EtcdWatchBatch> batches, long startRevision, Action? stop)
     {
-        _run = run;
+        _batches = batches;
+        _stop = stop;
         StartRevision = startRevision;
     }
 
@@ -27,13 +29,13 @@ public sealed class EtcdWatcher : IAsyncEnumerable<EtcdWatchBatch>, IAsyncDispos
     /// <exception cref="InvalidOperationException">The watch was already enumerated.</exception>
     public IAsyncEnumerator<EtcdWatchBatch> GetAsyncEnumerator(CancellationToken cancellationToken = default) =>
         Interlocked.Exchange(ref _read, 1) == 0
-            ? _run.ReadAsync(stopsAtEnd: false, cancellationToken).GetAsyncEnumerator(cancellationToken)
+            ? _batches.GetAsyncEnumerator(cancellationToken)
             : throw new InvalidOperationException("A watcher can be read only once.");
 
     /// <inheritdoc/>
     public ValueTask DisposeAsync()
     {
-        _run.Stop();
+        Interlocked.Exchange(ref _stop, null)?.Invoke();
         return ValueTask.CompletedTask;
     }
 }

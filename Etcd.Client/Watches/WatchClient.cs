@@ -12,7 +12,8 @@ internal sealed class WatchClient(EtcdConnection connection, KvClient kv, EtcdKe
     public async ValueTask<EtcdWatcher> StartAsync(EtcdRange range, EtcdWatchOptions? options, CancellationToken cancellationToken)
     {
         WatchRun run = CreateRun(range, options, snapshot: false);
-        return new EtcdWatcher(run, await run.StartAsync(cancellationToken).ConfigureAwait(false));
+        long startRevision = await run.StartAsync(cancellationToken).ConfigureAwait(false);
+        return new EtcdWatcher(run.ReadAsync(stopsAtEnd: false, CancellationToken.None), startRevision, run.Stop);
     }
 
     public ValueTask RequestProgressAsync(CancellationToken cancellationToken)

@@ -5,7 +5,10 @@ public sealed class EtcdSettingsConflictException : Exception
 {
     private const int KeysShown = 5;
 
-    internal EtcdSettingsConflictException(IReadOnlyList<string> keys, long revision)
+    /// <summary>Creates an exception, for example in a test.</summary>
+    /// <param name="keys">The keys that were changed.</param>
+    /// <param name="revision">The revision after which they were changed.</param>
+    public EtcdSettingsConflictException(IReadOnlyList<string> keys, long revision)
         : base($"Nothing was written: {string.Join(", ", keys.Take(KeysShown).Select(key => $"'{key}'"))}"
             + $"{(keys.Count > KeysShown ? $" and {keys.Count - KeysShown} more" : "")} changed after revision {revision}.") => Keys = keys;
 

@@ -121,7 +121,7 @@ public sealed class EtcdElection
         try
         {
             LineLook look = await own.CreateAsync(EtcdCompare.NotExists(_key), value, _line.Count(), cancellation).ConfigureAwait(false);
-            var leadership = new EtcdLeadership(_session, own, look.Found?.ModRevision ?? own.Revision);
+            var leadership = new EtcdLeadership(new LeaderKey(_session, own, look.Found?.ModRevision ?? own.Revision));
             if (look.Found is { } found && found.Value != value)
                 await leadership.ProclaimAsync(value, cancellation).ConfigureAwait(false);
             if (!_line.IsShort(look.Others, _key))

@@ -16,17 +16,9 @@ namespace Etcd.Client;
 /// </example>
 public sealed class EtcdLeadership : IAsyncDisposable
 {
-    private readonly EtcdSession _session;
-    private readonly LineKey _key;
-    private readonly SemaphoreSlim _proclaiming = new(1);
-    private long _modRevision;
+    private readonly ILeaderKey _key;
 
-    internal EtcdLeadership(EtcdSession session, LineKey key, long modRevision)
-    {
-        _session = session;
-        _key = key;
-        _modRevision = modRevision;
-    }
+    internal EtcdLeadership(ILeaderKey key) => _key = key;
 
     /// <summary>The leader's key.</summary>
     public EtcdKey Key => _key.Key;
@@ -47,45 +39,11 @@ public sealed class EtcdLeadership : IAsyncDisposable
     public bool IsLost => _key.IsLost;
 
     /// <summary>How long the leadership lasts without renewals, unless its key is deleted; see <see cref="EtcdSession.Remaining"/>.</summary>
-    public TimeSpan Remaining => IsLost ? TimeSpan.Zero : _session.Remaining;
+    public TimeSpan Remaining => IsLost ? TimeSpan.Zero : _key.Remaining;
 
     /// <summary>Publishes a new value to observers without a new election.</summary>
     /// <exception cref="EtcdSessionLostException">The leadership has ended.</exception>
-    public async ValueTask ProclaimAsync(EtcdValue value, CancellationToken cancellationToken = default)
-    {
-        await _proclaiming.WaitAsync(cancellationToken).ConfigureAwait(false);
-        try
-        {
-            // An earlier, cancelled proclamation may still have been written, or another client may have changed the key: retry on top of that
-            // change.
-            while (!await TryProclaimAsync(value, cancellationToken).ConfigureAwait(false))
-            {
-            }
-        }
-        catch (EtcdLeaseNotFoundException)
-        {
-            throw _key.Lose();
-        }
-        finally
-        {
-            _proclaiming.Release();
-        }
-    }
-
-    /// <returns>False if the key has changed since but still belongs to this leadership.</returns>
-    private async ValueTask<bool> TryProclaimAsync(EtcdValue value, CancellationToken cancellation)
-    {
-        // Conditional on the last change, so that a delayed older write cannot replace a newer one.
-        var put = EtcdOp.Put(Key, value, new EtcdPutOptions { Lease = _session.LeaseId });
-        var own = EtcdOp.Get(Key);
-        EtcdTxn transaction = new EtcdTxn().If(EtcdCompare.ModRevision(Key).EqualTo(_modRevision)).Then(put).Else(own);
-        EtcdTxnResult result = await _key.CommitAsync(transaction, cancellation).ConfigureAwait(false);
-        EtcdKeyValue? found = result.Succeeded ? null : result.ResultOf(own).Items.SingleOrDefault();
-        if (!result.Succeeded && !_key.Matches(found))
-            throw _key.Lose();
-        _modRevision = found?.ModRevision ?? result.Revision;
-        return found is null || found.Value == value;
-    }
+    public ValueTask ProclaimAsync(EtcdValue value, CancellationToken cancellationToken = default) => _key.ProclaimAsync(value, cancellationToken);
 
     /// <summary>
     /// Resigns, so that the next candidate leads. Never throws: if the cluster cannot be reached, the client retries until it succeeds or the session

@@ -8,7 +8,7 @@ namespace Etcd.Client;
 /// <param name="session">The session whose lease the key has.</param>
 /// <param name="key">The key.</param>
 /// <param name="hold">Keeps other callers with this session away; released once the key is gone.</param>
-internal sealed class LineKey(EtcdSession session, EtcdKey key, IDisposable? hold) : IAsyncDisposable
+internal sealed class LineKey(EtcdSession session, EtcdKey key, IDisposable? hold) : IHeldKey
 {
     // A release must not block on a cluster that does not answer.
     private static readonly TimeSpan AtOnce = TimeSpan.FromSeconds(1);

@@ -8,15 +8,18 @@ namespace Etcd.Client;
 /// </remarks>
 public sealed class EtcdLock : IAsyncDisposable
 {
-    private readonly LineKey _key;
-    private int _released;
+    private readonly IHeldKey _key;
+    private int _counted;
 
     internal EtcdLock(LineKey key, Line line)
     {
         _key = key;
         key.MonitorAsHolder(line);
         Telemetry.LocksHeldChanged(1);
+        _counted = 1;
     }
+
+    internal EtcdLock(FakeKey key) => _key = key;
 
     /// <summary>The key that represents the lock.</summary>
     public EtcdKey Key => _key.Key;
@@ -46,7 +49,7 @@ public sealed class EtcdLock : IAsyncDisposable
     /// </summary>
     public ValueTask DisposeAsync()
     {
-        if (Interlocked.Exchange(ref _released, 1) == 0)
+        if (Interlocked.Exchange(ref _counted, 0) == 1)
             Telemetry.LocksHeldChanged(-1);
         return _key.DisposeAsync();
     }
