@@ -6,7 +6,7 @@ namespace Etcd.Client;
 /// <summary>Shortcuts and typed values for <see cref="IEtcdKv"/>.</summary>
 public static class EtcdKvExtensions
 {
-    /// <summary>Reads a range of any size, ordered by key and all at one revision; see <see cref="IEtcdKv.ListPagesAsync"/>.</summary>
+    /// <summary>Lists a range of any size, ordered by key and all at one revision. It reads page by page, and resumes after a lost connection.</summary>
     /// <param name="kv">The store.</param>
     /// <param name="range">The keys.</param>
     /// <param name="options">Read options, such as the page size; null for the defaults.</param>

@@ -28,7 +28,10 @@ public interface IEtcdKv
     /// </example>
     ValueTask<EtcdKeyValue?> GetAsync(EtcdKey key, EtcdGetOptions? options = null, CancellationToken cancellationToken = default);
 
-    /// <summary>Reads a range in one request. The whole response is held in memory; for large ranges use <see cref="ListPagesAsync"/>.</summary>
+    /// <summary>
+    /// Reads a range in one request, for a limit or a sort order. The whole response is held in memory. To list keys, use
+    /// <see cref="EtcdKvExtensions.ListAsync"/>.
+    /// </summary>
     /// <param name="range">The keys.</param>
     /// <param name="options">Read options, such as a limit and a sort order; null for a linearizable read of all keys at the latest revision.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
@@ -41,6 +44,7 @@ public interface IEtcdKv
     /// <summary>
     /// Reads a range of any size in pages, ordered by key. All pages are at one revision: the first page's, unless the options set one. Members of
     /// v3.7 and later stream the pages after the first. A lost connection is resumed without repeating keys.
+    /// Prefer <see cref="EtcdKvExtensions.ListAsync"/>, unless you need the pages or their revision.
     /// </summary>
     /// <param name="range">The keys.</param>
     /// <param name="options">Read options, such as the page size; null for the defaults.</param>

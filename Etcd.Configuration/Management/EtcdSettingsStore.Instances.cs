@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Etcd.Client;
 using Etcd.Configuration.Management;
 using Etcd.Protocol.Errors;
@@ -68,9 +69,10 @@ public sealed partial class EtcdSettingsStore
     /// <summary>
     /// Waits until every instance that reads a changed key has applied or rejected the change, and returns the state then or at the timeout.
     /// For a result without changes it waits for the current settings, so repeating a rejected import fails again.
+    /// To follow a staged rollout, use <c>WatchRolloutAsync</c>.
     /// </summary>
     /// <exception cref="EtcdConfigurationException">The user may not read <c>config-status/</c>.</exception>
-    public async Task<EtcdRollout> WaitForRolloutAsync(EtcdSettingsResult result, TimeSpan timeout, CancellationToken cancellationToken = default)
+    public async Task<EtcdRollout> WaitForPropagationAsync(EtcdSettingsResult result, TimeSpan timeout, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(result);
         long start = _clock.GetTimestamp();
@@ -93,6 +95,11 @@ public sealed partial class EtcdSettingsStore
             await Task.WhenAll(departures.ReadLeasesAsync(cancellationToken), Task.Delay(PollInterval, _clock, cancellationToken)).ConfigureAwait(false);
         }
     }
+
+    /// <summary>An alias of <see cref="WaitForPropagationAsync"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public Task<EtcdRollout> WaitForRolloutAsync(EtcdSettingsResult result, TimeSpan timeout, CancellationToken cancellationToken = default) =>
+        WaitForPropagationAsync(result, timeout, cancellationToken);
 
     private async Task<FleetSnapshot> ReadFleetAsync(CancellationToken cancellation) =>
         await CompareAsync(await GetInstancesAsync(cancellation).ConfigureAwait(false), cancellation).ConfigureAwait(false);

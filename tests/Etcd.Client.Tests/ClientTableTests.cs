@@ -10,7 +10,7 @@ public sealed partial class ClientTableTests
     public void Each_task_names_public_members_that_exist()
     {
         string table = File.ReadAllText(Path.Combine(Repository.Root, "docs", "client.md")).Split("| Task | Use |")[1];
-        string[] rows = [.. table.Split('\n').Where(line => line.StartsWith('|')).Skip(1)];
+        string[] rows = [.. table.Split('\n').Where(line => line.StartsWith("| ", StringComparison.Ordinal) && !line.Contains("| Use |", StringComparison.Ordinal))];
         string shipped = string.Concat(Directory.EnumerateFiles(Repository.Root, "PublicAPI.*.txt", new EnumerationOptions { RecurseSubdirectories = true, MaxRecursionDepth = 2 })
             .Select(File.ReadAllText));
 

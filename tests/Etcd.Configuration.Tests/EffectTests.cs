@@ -322,7 +322,7 @@ public sealed class EffectTests(OurEtcd etcd) : ApplicationSuite(etcd)
     private async Task<EtcdRollout> ExpectAsync(params (string Name, string? Value, string Effect)[] changes)
     {
         EtcdSettingsPlan plan = await Store.PlanEditAsync(changes.ToDictionary(static c => c.Name, static c => c.Value), Token);
-        EtcdRollout rollout = await Store.WaitForRolloutAsync(await Store.ApplyAsync(plan, "ann", null, Token), Patience, Token);
+        EtcdRollout rollout = await Store.WaitForPropagationAsync(await Store.ApplyAsync(plan, "ann", null, Token), Patience, Token);
         Assert.All(changes, change => Assert.Equal(change.Effect, rollout.Effects.Single(e => e.Key == Prefix + change.Name.Replace(':', '/')).Description));
         return rollout;
     }

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -81,10 +82,12 @@ public sealed class EtcdLocks : IEtcdLocks, IAsyncDisposable
     }
 
     /// <inheritdoc/>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public async ValueTask<EtcdLock> AcquirePlaceAsync(string name, int places, CancellationToken cancellationToken = default) =>
         (await TryAcquirePlaceAsync(name, places, Timeout.InfiniteTimeSpan, cancellationToken).ConfigureAwait(false))!;
 
     /// <inheritdoc/>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public ValueTask<EtcdLock?> TryAcquirePlaceAsync(
         string name, int places, TimeSpan timeout = default, CancellationToken cancellationToken = default)
     {

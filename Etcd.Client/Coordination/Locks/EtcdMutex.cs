@@ -5,6 +5,7 @@ namespace Etcd.Client;
 /// <summary>
 /// A cluster-wide mutex; first come, first served. It also excludes callers with the same session, and holders of the same name from
 /// concurrency.Mutex of etcd's Go client and <c>etcdctl lock</c>. Safe for concurrent use.
+/// <para>Prefer <see cref="IEtcdLocks.AcquireAsync"/>, unless you need your own session or key layout.</para>
 /// </summary>
 /// <remarks>
 /// The holder's key is <c>name/</c> followed by the lease id in hexadecimal. The lock lasts as long as its session, which renews its lease. After an

@@ -3,6 +3,7 @@ namespace Etcd.Client;
 /// <summary>
 /// A cluster-wide lock for many readers or one writer. Requests are served in order, so later readers cannot starve a writer. Compatible with the
 /// RWMutex recipe of etcd's Go client of the same name. Safe for concurrent use.
+/// <para>Prefer <see cref="IEtcdLocks.AcquireReadAsync"/>, unless you need your own session or key layout.</para>
 /// </summary>
 /// <remarks>Keys are <c>name/read/</c> or <c>name/write/</c> followed by a unique name.</remarks>
 /// <example>

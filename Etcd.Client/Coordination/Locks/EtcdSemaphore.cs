@@ -3,6 +3,7 @@ namespace Etcd.Client;
 /// <summary>
 /// A cluster-wide semaphore; first come, first served. All users must pass the same number of places. One session may hold several places. Safe for
 /// concurrent use.
+/// <para>Prefer <see cref="IEtcdLocks.AcquireSemaphoreAsync"/>, unless you need your own session or key layout.</para>
 /// </summary>
 /// <remarks>Keys are <c>name/</c> followed by a unique name. The oldest keys are the holders'.</remarks>
 /// <example>

@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace Etcd.Client;
 
 /// <summary>
@@ -81,7 +83,8 @@ public interface IEtcdLocks
     /// <exception cref="ArgumentOutOfRangeException">There is less than one slot.</exception>
     /// <exception cref="EtcdException">A request failed permanently, for example because a permission is missing.</exception>
     /// <exception cref="OperationCanceledException">The wait was cancelled.</exception>
-    ValueTask<EtcdLock> AcquirePlaceAsync(string name, int places, CancellationToken cancellationToken = default);
+    ValueTask<EtcdLock> AcquireSemaphoreAsync(string name, int places, CancellationToken cancellationToken = default) =>
+        AcquirePlaceAsync(name, places, cancellationToken);
 
     /// <summary>Takes a slot of a semaphore if one becomes free within the timeout.</summary>
     /// <param name="name">The semaphore's name.</param>
@@ -94,15 +97,16 @@ public interface IEtcdLocks
     /// <exception cref="EtcdUnavailableException">The timeout passed in an outage, and <see cref="EtcdLocksOptions.ThrowIfUnavailable"/> is set.</exception>
     /// <exception cref="EtcdException">A request failed permanently. With a zero timeout, transient failures are thrown too.</exception>
     /// <exception cref="OperationCanceledException">The wait was cancelled.</exception>
-    ValueTask<EtcdLock?> TryAcquirePlaceAsync(string name, int places, TimeSpan timeout = default, CancellationToken cancellationToken = default);
-
-    /// <summary>Takes one of the slots of a semaphore; first come, first served. The same as <see cref="AcquirePlaceAsync"/>.</summary>
-    /// <inheritdoc cref="AcquirePlaceAsync"/>
-    ValueTask<EtcdLock> AcquireSemaphoreAsync(string name, int places, CancellationToken cancellationToken = default) =>
-        AcquirePlaceAsync(name, places, cancellationToken);
-
-    /// <summary>Takes a slot of a semaphore if one becomes free within the timeout. The same as <see cref="TryAcquirePlaceAsync"/>.</summary>
-    /// <inheritdoc cref="TryAcquirePlaceAsync"/>
     ValueTask<EtcdLock?> TryAcquireSemaphoreAsync(string name, int places, TimeSpan timeout = default, CancellationToken cancellationToken = default) =>
         TryAcquirePlaceAsync(name, places, timeout, cancellationToken);
+
+    /// <summary>Implements <see cref="AcquireSemaphoreAsync"/>. Call that method instead.</summary>
+    /// <inheritdoc cref="AcquireSemaphoreAsync"/>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    ValueTask<EtcdLock> AcquirePlaceAsync(string name, int places, CancellationToken cancellationToken = default);
+
+    /// <summary>Implements <see cref="TryAcquireSemaphoreAsync"/>. Call that method instead.</summary>
+    /// <inheritdoc cref="TryAcquireSemaphoreAsync"/>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    ValueTask<EtcdLock?> TryAcquirePlaceAsync(string name, int places, TimeSpan timeout = default, CancellationToken cancellationToken = default);
 }

@@ -52,7 +52,7 @@ public static class EtcdOptimisticExtensions
 
     /// <summary>
     /// Lists one part of a prefix in one request, for callers that also hand the list on in parts. To read all of it, use
-    /// <see cref="IEtcdKv.ListPagesAsync"/>.
+    /// <see cref="EtcdKvExtensions.ListAsync"/>.
     /// </summary>
     /// <param name="kv">The store.</param>
     /// <param name="prefix">The prefix of the keys.</param>

@@ -100,7 +100,7 @@ internal abstract class ConfigWriteCommand : ConfigCommand
         if (!call.Get(_wait))
             return;
 
-        EtcdRollout rollout = await store.WaitForRolloutAsync(result, call.Get(_waitTimeout), cancellation);
+        EtcdRollout rollout = await store.WaitForPropagationAsync(result, call.Get(_waitTimeout), cancellation);
         server.Answer(RolloutOutput.OfWait(rollout));
         if (!rollout.IsComplete)
             throw new CommandFailedException(ExitCodes.Error, RolloutOutput.FailureOf(rollout) + await UndoHintAsync(call, store, result, rollout, cancellation));

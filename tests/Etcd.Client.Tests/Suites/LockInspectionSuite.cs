@@ -16,7 +16,7 @@ public abstract class LockInspectionSuite : CoordinationSuite
         await locks.AcquireReadAsync("schema", Token);
         _ = locks.AcquireWriteAsync("schema", Token).AsTask();
         await locks.AcquireSemaphoreAsync("downloads", 2, Token);
-        await locks.AcquirePlaceAsync("downloads", 2, Token);
+        await locks.AcquireSemaphoreAsync("downloads", 2, Token);
         Assert.Null(await locks.TryAcquireSemaphoreAsync("downloads", 2, cancellationToken: Token));
         _ = locks.AcquireSemaphoreAsync("downloads", 2, Token).AsTask();
         EtcdSession session = await NewSessionAsync();

@@ -13,15 +13,15 @@ public abstract partial class SettingsStoreSuite
         await ReportAsync("unrelated", "elsewhere/", before);
         await Client.Kv.PutAsync("config-status/stray", "not JSON", null, Token);
 
-        Assert.Equal("fast||slow", Names(await Store.WaitForRolloutAsync(deletion, TimeSpan.Zero, Token)));
+        Assert.Equal("fast||slow", Names(await Store.WaitForPropagationAsync(deletion, TimeSpan.Zero, Token)));
         Assert.Equal("fast,unaffected||slow", Names(await Store.GetRolloutAsync(Token)));
 
-        Task<EtcdRollout> waiting = Store.WaitForRolloutAsync(deletion, Patience, Token);
+        Task<EtcdRollout> waiting = Store.WaitForPropagationAsync(deletion, Patience, Token);
         await ReportAsync("slow", Prefix + "a/", before, $",\"rejectedRevision\":{deletion.Revision},\"reason\":\"X is required\"");
         Assert.Equal("fast|slow|", Names(await waiting));
         await CompactAsync();
-        Assert.Equal("fast,unaffected|slow|", Names(await Store.WaitForRolloutAsync(await ImportAsync("a:X"), Patience, Token)));
-        Assert.Equal("||fast,slow", Names(await Store.WaitForRolloutAsync(await ImportAsync("a:X=2"), TimeSpan.Zero, Token)));
+        Assert.Equal("fast,unaffected|slow|", Names(await Store.WaitForPropagationAsync(await ImportAsync("a:X"), Patience, Token)));
+        Assert.Equal("||fast,slow", Names(await Store.WaitForPropagationAsync(await ImportAsync("a:X=2"), TimeSpan.Zero, Token)));
     }
 
     [Fact]
@@ -33,7 +33,7 @@ public abstract partial class SettingsStoreSuite
         await ReportAsync("stuck", Prefix, result.Revision + 1000, Rejecting(result.Revision));
         await ReportAsync("slow", Prefix, result.Revision + 1000, Rejecting(result.Revision - 1));
 
-        Assert.Equal("ahead|stuck|slow", Names(await Store.WaitForRolloutAsync(result, TimeSpan.Zero, Token)));
+        Assert.Equal("ahead|stuck|slow", Names(await Store.WaitForPropagationAsync(result, TimeSpan.Zero, Token)));
     }
 
     [Fact]
@@ -51,12 +51,12 @@ public abstract partial class SettingsStoreSuite
 
         await UntilAsync(async () => (await Store.GetRolloutAsync(Token)).Applied.Count == 2);
         EtcdSettingsResult typo = await ImportAsync("Limit=1o");
-        EtcdRollout rollout = await Store.WaitForRolloutAsync(typo, Patience, Token);
+        EtcdRollout rollout = await Store.WaitForPropagationAsync(typo, Patience, Token);
 
         Assert.Equal("Raw|Json|", Names(rollout));
         Assert.Contains(Prefix + "Limit", rollout.Rejected[0].Reason);
         Assert.Equal(["not read", "unknown (the change was rejected)"], rollout.Effects.Select(static effect => effect.Description));
-        Assert.Equal("Json,Raw||", Names(await Store.WaitForRolloutAsync(await RevertAsync(typo.Revision), Patience, Token)));
+        Assert.Equal("Json,Raw||", Names(await Store.WaitForPropagationAsync(await RevertAsync(typo.Revision), Patience, Token)));
     }
 
     [Fact]
@@ -69,7 +69,7 @@ public abstract partial class SettingsStoreSuite
         await ReportAsync("failed", Prefix + "b/", 0, $",\"rejectedRevision\":{result.Revision},\"reason\":\"X is too low\"");
         await ReportAsync("half", Prefix + "b/", 0);
 
-        Assert.Equal("done|failed|half", Names(await Store.WaitForRolloutAsync(result, TimeSpan.Zero, Token)));
+        Assert.Equal("done|failed|half", Names(await Store.WaitForPropagationAsync(result, TimeSpan.Zero, Token)));
         Assert.Equal("done|failed|half", Names(await Store.GetRolloutAsync(Token)));
     }
 

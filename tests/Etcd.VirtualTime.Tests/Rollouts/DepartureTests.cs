@@ -21,7 +21,7 @@ public sealed class DepartureTests : ConfigurationSuite
             new EtcdPutOptions { Lease = session.LeaseId },
             Token)));
 
-        Task<EtcdRollout> waiting = store.WaitForRolloutAsync(new(await PutAsync("Password", "new"), []), TimeSpan.FromMinutes(1), Token);
+        Task<EtcdRollout> waiting = store.WaitForPropagationAsync(new(await PutAsync("Password", "new"), []), TimeSpan.FromMinutes(1), Token);
         await Task.Delay(TimeSpan.FromSeconds(1), Time, Token);
         await session.DisposeAsync();
 
@@ -43,7 +43,7 @@ public sealed class DepartureTests : ConfigurationSuite
             port.Hold();
 
         EtcdSettingsPlan plan = await store.PlanEditAsync(new Dictionary<string, string?> { ["Password"] = "new" }, Token);
-        Task<EtcdRollout> waiting = store.WaitForRolloutAsync(await store.ApplyAsync(plan, "ann", null, Token), TimeSpan.FromMinutes(1), Token);
+        Task<EtcdRollout> waiting = store.WaitForPropagationAsync(await store.ApplyAsync(plan, "ann", null, Token), TimeSpan.FromMinutes(1), Token);
         await Task.Delay(TimeSpan.FromSeconds(20), Time, Token);
         if (!isFrozen)
             await ProviderOf(late).DisposeAsync();

@@ -154,7 +154,7 @@ public sealed class PipelineTests : ConfigurationSuite
 
         EtcdSettingsResult result = await Store.ApplyAsync(await ImportOfAsync(Store, "Color=red"), "bob", null, Token);
 
-        Assert.Single((await Store.WaitForRolloutAsync(result, TimeSpan.FromMinutes(1), Token)).Vanished);
+        Assert.Single((await Store.WaitForPropagationAsync(result, TimeSpan.FromMinutes(1), Token)).Vanished);
         Assert.Equal(EtcdRolloutPhase.Aborted, (await rollout).Phase);
     }
 
