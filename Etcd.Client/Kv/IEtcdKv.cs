@@ -72,7 +72,7 @@ public interface IEtcdKv
     /// <exception cref="EtcdException">The requested revision does not exist yet (<c>FutureRevision</c>).</exception>
     ValueTask<long> CountAsync(EtcdRange range, EtcdGetOptions? options = null, CancellationToken cancellationToken = default);
 
-    /// <summary>Creates a key, or replaces its value.</summary>
+    /// <summary>Creates a key, or replaces its value. For a key that expires, use <see cref="EtcdLeaseExtensions.PutWithTtlAsync"/>.</summary>
     /// <param name="key">The key.</param>
     /// <param name="value">Its new value.</param>
     /// <param name="options">

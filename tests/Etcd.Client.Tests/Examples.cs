@@ -40,6 +40,7 @@ internal static partial class Examples
     public static async Task KeysAsync(IEtcdClient client)
     {
         await client.Kv.PutAsync("config/color", "blue", new EtcdPutOptions { ReturnPrevious = true });
+        await client.PutWithTtlAsync("invitations/7", "ann", TimeSpan.FromMinutes(10));
         await client.Kv.PutJsonAsync("config/window", new Window(800, 600), AppJson.Default.Window);
         Window? window = await client.Kv.GetJsonAsync("config/window", AppJson.Default.Window);
 

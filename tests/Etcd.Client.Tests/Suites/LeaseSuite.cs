@@ -32,6 +32,38 @@ public abstract class LeaseSuite : ClientSuite
     }
 
     [Fact]
+    public async Task A_put_with_a_TTL_ends_with_its_own_lease_and_not_an_earlier_one()
+    {
+        IEtcdClient client = NewClient().WithNamespace(Prefix);
+        await client.PutWithTtlAsync("k", "old", TimeSpan.FromHours(1), null, Token);
+
+        EtcdPutResult put = await client.PutWithTtlAsync("k", "new", TimeSpan.FromHours(2), new EtcdPutOptions { ReturnPrevious = true }, Token);
+        await client.Leases.RevokeAsync(put.Previous!.Lease, null, Token);
+
+        EtcdKeyValue stored = (await client.Kv.GetAsync("k", null, Token))!;
+        Assert.Equal("new", stored.Value.ToString());
+        Assert.Equal(TimeSpan.FromHours(2), (await client.Leases.TimeToLiveAsync(stored.Lease, cancellationToken: Token))!.Granted);
+        await client.Leases.RevokeAsync(stored.Lease, null, Token);
+        Assert.Null(await client.Kv.GetAsync("k", null, Token));
+    }
+
+    [Fact]
+    public async Task A_refused_put_with_a_TTL_leaves_no_lease()
+    {
+        EtcdClient client = NewClient();
+        var unique = TimeSpan.FromSeconds(7919);
+
+        await Assert.ThrowsAsync<ArgumentException>(() => PutAsync(new EtcdPutOptions { KeepLease = true }));
+        await Assert.ThrowsAsync<ArgumentException>(() => PutAsync(new EtcdPutOptions { Lease = new EtcdLeaseId(1) }));
+        await Assert.ThrowsAsync<EtcdException>(() => PutAsync(new EtcdPutOptions { KeepValue = true }));
+
+        foreach (EtcdLeaseId lease in await client.Leases.ListAsync(null, Token))
+            Assert.NotEqual<TimeSpan?>(unique, (await client.Leases.TimeToLiveAsync(lease, cancellationToken: Token))?.Granted);
+
+        Task PutAsync(EtcdPutOptions options) => client.PutWithTtlAsync(Prefix + "missing", "", unique, options, Token).AsTask();
+    }
+
+    [Fact]
     public async Task An_id_of_the_callers_choice_is_taken_once()
     {
         EtcdClient client = NewClient();

@@ -18,15 +18,6 @@ public sealed partial class SealingTests
 {
     private const string Layer = "config/Orders@Production/";
 
-    // PostgreSQL refuses to run as root, and Debian keeps its programs off the PATH.
-    private const string PostgresScript = """
-        PATH=$(pg_config --bindir):$PATH as=
-        if [ "$(id -u)" = 0 ]; then chown nobody .; as='setpriv --reuid=nobody --regid=nogroup --clear-groups'; fi
-        $as initdb -D data --auth=scram-sha-256 --auth-local=trust --pwfile=admin --no-sync
-        $as postgres --single -D data postgres
-        exec $as postgres -D data -h 127.0.0.1 -p "$0" -k ''
-        """;
-
     [Fact]
     [Trait("Category", "Slow")]
     [Needs("sh", "pg_config", "setpriv")]
@@ -34,11 +25,9 @@ public sealed partial class SealingTests
     {
         int port = FreePorts.Take(), spans = 0;
         using var database = new TempFolder();
-        database.Write("admin", Guid.NewGuid().ToString());
         string[] users = ["first", "second", "third"];
-        await using var postgres = CapturedProcess.Start(
-            "sh", ["-ec", PostgresScript, $"{port}"], input: string.Concat(users.Select(user => $"CREATE USER {user} PASSWORD '{_markers[user]}'\n")), folder: database.Path);
-        await postgres.WaitForLineAsync("ready to accept connections", Cancel);
+        await using CapturedProcess postgres = Postgres.Start(database, port, users.Select(user => $"CREATE USER {user} PASSWORD '{_markers[user]}'"));
+        await postgres.WaitForLineAsync(Postgres.Ready, Cancel);
         await Assert.ThrowsAsync<PostgresException>(() => QueryAsync(ConnectionOf("first") + "x"));
 
         await using OtlpReceiver telemetry = await OtlpReceiver.StartAsync();
