@@ -9,10 +9,10 @@ internal sealed class Consumer : IDisposable
     public string Folder { get; } = Directory.CreateTempSubdirectory("etcd-consumer-").FullName;
 
     /// <summary>Writes the program with its project, and gives its folder.</summary>
-    public string WriteProgram(string properties, string references)
+    public string WriteProgram(string properties, string references, string source = "Program.cs.txt")
     {
         string folder = Directory.CreateDirectory(Path.Combine(Folder, "Program")).FullName;
-        File.Copy(Path.Combine(AppContext.BaseDirectory, "Consumer", "Program.cs.txt"), Path.Combine(folder, "Program.cs"), overwrite: true);
+        File.Copy(Path.Combine(AppContext.BaseDirectory, "Consumer", source), Path.Combine(folder, "Program.cs"), overwrite: true);
         File.WriteAllText(Path.Combine(folder, "Program.csproj"), $"""
             <Project Sdk="Microsoft.NET.Sdk">
               <PropertyGroup>

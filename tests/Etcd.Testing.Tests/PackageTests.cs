@@ -81,16 +81,39 @@ public sealed class PackageTests
         Assert.All(Shipped, id => RequireNotices(packages, id));
 
         // A cache of its own: the user's may have packages of this version from an earlier pack.
-        string program = consumer.WriteProgram(
-            $"<RestorePackagesPath>{Path.Combine(consumer.Folder, "cache")}</RestorePackagesPath>",
-            string.Concat(new[] { "Etcd.Client", OldId, "Etcd.Testing" }
-                .Select(id => $"""<PackageReference Include="{id}" Version="{Version}" />""")));
+        string cache = $"<RestorePackagesPath>{Path.Combine(consumer.Folder, "cache")}</RestorePackagesPath>";
+        string program = consumer.WriteProgram(cache, Pin(Version, "Etcd.Client", OldId, "Etcd.Testing"));
         string settings = Path.Combine(program, "nuget.config");
         await File.WriteAllTextAsync(settings, "<configuration />", TestContext.Current.CancellationToken);
         await Consumer.RunAsync(program, "nuget", "add", "source", packages, "--name", "etcd", "--configfile", settings);
 
         await Consumer.RequireItRunsAsync(program);
+        await RequireLowestVersionsWorkAsync(consumer, cache);
     }
+
+    // The server runs in this process, since it needs newer versions. Data Protection is separate, since it raises Microsoft.Extensions.
+    private static async Task RequireLowestVersionsWorkAsync(Consumer consumer, string cache)
+    {
+        CancellationToken token = TestContext.Current.CancellationToken;
+        await using EtcdTestServer etcd = await EtcdTestServer.StartAsync(cancellationToken: token);
+        ILookup<bool, string> pins = XDocument.Load(Path.Combine(Repository.Root, "Libraries.props")).Descendants("PackageVersion")
+            .Select(package => Pin(package.Attribute("Version")!.Value, (package.Attribute("Update") ?? package.Attribute("Include"))!.Value.Split(';')))
+            .ToLookup(pin => pin.Contains("DataProtection", StringComparison.Ordinal));
+        string libraries = Pin(Version, "Etcd.Client.Hosting", OldId, "Etcd.Configuration.Hosting", "Etcd.DistributedLock");
+
+        await RunAsync("Lowest.cs.txt", libraries + Pin("10.0.0", "Microsoft.Extensions.Hosting") + string.Concat(pins[false]), "blue red True Healthy");
+        await RunAsync("Protection.cs.txt", Pin(Version, "Etcd.DataProtection") + pins[true].Single(), "secret");
+
+        async Task RunAsync(string source, string references, string expected)
+        {
+            string program = consumer.WriteProgram(cache, references, source);
+            Assert.Equal(expected, await Consumer.RunAsync(program, "run", "-v", "q", "--", etcd.ConnectionString));
+            Assert.DoesNotMatch(@"""(System|Microsoft)\.[\w.]+/1[1-9]\.", await File.ReadAllTextAsync(Path.Combine(program, "obj/project.assets.json"), token));
+        }
+    }
+
+    private static string Pin(string version, params string[] ids) =>
+        string.Concat(ids.Select(id => $"""<PackageReference Include="{id}" Version="{version}" />"""));
 
     private static void RequireWhole(string packages)
     {
