@@ -31,7 +31,7 @@ internal sealed class SettingsFactory(ProviderContext context, StateMachine mach
         Checked = State,
     };
 
-    public Task<SettingsSnapshot> BuildAsync(StoreView view, CancellationToken cancellation) => BuildAsync(view, isCandidate: false, cancellation);
+    public Task<SettingsSnapshot> BuildAsync(StoreView view, CancellationToken cancellation) => BuildAsync(view, stored: null, cancellation);
 
     public void RequireValid(SettingsSnapshot next, SettingsSnapshot previous)
     {
@@ -70,7 +70,7 @@ internal sealed class SettingsFactory(ProviderContext context, StateMachine mach
         try
         {
             StoreView changed = view.With(candidate.Changes.Select(change => (new EtcdKey(change.Key), ItemOf(change, view))));
-            SettingsSnapshot next = await BuildAsync(changed, isCandidate: true, cancellation).ConfigureAwait(false);
+            SettingsSnapshot next = await BuildAsync(changed, stored: view, cancellation).ConfigureAwait(false);
             RequireComplete(next.Values);
             RequireValidCandidate(next);
             return attempt.Pass(next);
@@ -97,15 +97,30 @@ internal sealed class SettingsFactory(ProviderContext context, StateMachine mach
             throw invalid;
     }
 
-    private async Task<SettingsSnapshot> BuildAsync(StoreView view, bool isCandidate, CancellationToken cancellation)
+    // For a candidate, stored is the view without it.
+    private async Task<SettingsSnapshot> BuildAsync(StoreView view, StoreView? stored, CancellationToken cancellation)
     {
-        ParsedValues parsed = await Parsers.ParseAsync(view, refreshes: false, keeps: !isCandidate, cancellation).ConfigureAwait(false);
+        ParsedValues parsed = await Parsers.ParseAsync(view, refreshes: false, keeps: stored is null, cancellation).ConfigureAwait(false);
         SettingsSnapshot built = CallOut("A parser or MapName", () => Checked is null ? context.Turns.RunReload(Build) : Build());
+        // Only the first failure is named, and a stored fault must not hide one that the candidate adds.
         (string, string[]?)[] wanted =
-            [.. built.Winners.Where(static s => s.Value.SealedNames is not null && SealedValue.OccursIn(s.Value.Value)).Select(static s => (s.Key, s.Value.SealedNames))];
+        [
+            .. built.Winners.Where(static s => s.Value.SealedNames is not null && SealedValue.OccursIn(s.Value.Value))
+                .OrderByDescending(s => stored is not null && IsNewOrUncovered(s.Key, s.Value, stored, view))
+                .Select(static s => (s.Key, s.Value.SealedNames)),
+        ];
         return await OpenedValue.OpenAllAsync(built, wanted, State.Opened, context.Keys, cancellation).ConfigureAwait(false);
 
         SettingsSnapshot Build() => Builder.Build(view, parsed, others.ReadFlags());
+    }
+
+    private bool IsNewOrUncovered(string name, EtcdEffectiveSetting setting, StoreView stored, StoreView changed)
+    {
+        return IsChanged(setting.Item.Key)
+            ? stored.Find(setting.Item.Key) is not { } old || !SealedValue.AllIn(SettingText.Decode(old.Value)).Contains(setting.Value!.Trim())
+            : State.Settings.Keys.TryGetValue(name, out string? keyInUse) && IsChanged(new EtcdKey(keyInUse));
+
+        bool IsChanged(EtcdKey key) => stored.Find(key)?.ModRevision != changed.Find(key)?.ModRevision;
     }
 
     private IReadOnlyList<OptionsFailure> Validate(OptionsCheck check, SettingsSnapshot settings) =>

@@ -56,6 +56,30 @@ public abstract class SealedSuite : ConfigurationSuite
     }
 
     [Fact]
+    public async Task A_stored_bad_value_neither_hides_another_nor_blocks_a_repair()
+    {
+        await PutTogetherAsync(("low/Z", Corrupt("Z")), ("high/Z", "clear"));
+        IConfigurationRoot root = await StartAsync(source => source.AddPrefix(Prefix + "low").AddPrefix(Prefix + "high").Selections.RemoveAt(0));
+        await PutTogetherAsync(("low/A", Corrupt("A")), ("low/B", Corrupt("B")));
+        Assert.False(await ProviderOf(root).ReloadAsync(Token));
+
+        Assert.Contains("low/C' cannot be opened", await RefusalAsync("low:C", Corrupt("C")));
+        Assert.Contains("low/B' cannot be opened", await RefusalAsync("low:B", Corrupt("B")));
+        Assert.Contains("low/Z' cannot be opened", await RefusalAsync("high:Z", null));
+        await EditAsync("low:Color", "red");
+        Assert.Contains("low/A' cannot be opened", string.Join(' ', (await EditAsync("low:B", Seal("B"))).Warnings));
+        await EditAsync("low:A", Seal("A"));
+
+        await UntilAsync(() => root["A"] == Secret);
+
+        static string Corrupt(string name)
+        {
+            string good = Seal(name);
+            return Change(good, good.Length - 30);
+        }
+    }
+
+    [Fact]
     public async Task A_start_without_the_key_fails_instead_of_going_back_to_the_clear_value()
     {
         await PutAsync("Db", "old");
