@@ -105,6 +105,9 @@ public sealed class EtcdConfigurationProvider : ConfigurationProvider, IDisposab
     /// <summary>Incremented before and after each replacement of the settings, so it is odd during one.</summary>
     internal long Version => _machine.Version;
 
+    /// <summary>Why the private keys would fail a restart; null if they would not, or are not followed.</summary>
+    internal string? KeyLoss => _context.Source.ReloadOnChange ? _context.Keys.DescribeLoss(_machine.State.UsedKeyIds()) : null;
+
     internal HostStartup Startup { get; }
 
     internal CheckResponder? Checks { get; private set; }

@@ -36,6 +36,10 @@ internal sealed class KeyRing
 
     private SemaphoreSlim Turn { get; } = new(1, 1);
 
+    /// <summary>Why a start with the present keys would fail; null if no reason is known.</summary>
+    public string? DescribeLoss(string[] usedIds) =>
+        _fileProblem ?? (usedIds.Except(Ids).FirstOrDefault() is { } id ? $"The private key {id} was removed, but sealed values in use need it." : null);
+
     public async Task FollowAsync(Func<string[]> usedIds, Action onChange, CancellationToken cancellation)
     {
         string[] missing = [];

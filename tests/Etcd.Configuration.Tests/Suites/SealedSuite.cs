@@ -4,6 +4,8 @@ using Etcd.Client;
 using Etcd.TestKit;
 using Etcd.TestKit.Processes;
 using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Logging.Testing;
 
 namespace Etcd.Configuration.Tests.Suites;
@@ -205,8 +207,10 @@ public abstract class SealedSuite : ConfigurationSuite
         await UntilAsync(async () => (await Store.GetSealingKeysAsync(Token)).Count == 2);
         Assert.Equal([(KeyOf(Old).Id, 1)], (await Store.GetSealingKeysAsync(Token)).Where(static key => !key.IsUnused).Select(static key => (key.KeyId, key.MissingOn)));
         await UntilAsync(() => log.GetSnapshot().Any(static record => record.Message.Contains($"{KeyOf(Old).Id} was removed", StringComparison.Ordinal)));
+        await UntilHealthAsync(root, HealthStatus.Degraded, $"{KeyOf(Old).Id} was removed");
         EtcdSettingsResult resealed = await EditAsync("Db", Seal("Db", New));
         await UntilAsync(async () => await Store.GetSealingKeysAsync(Token) is [{ HeldBy: 1, UsedBy: 1, StoredValues: 1 }]);
+        await UntilHealthAsync(root, HealthStatus.Healthy);
 
         EtcdSettingsPlan revert = await Store.PlanRevertAsync(resealed.Revision, force: false, Token);
         Assert.Contains(KeyOf(Old).Id, (await Assert.ThrowsAsync<EtcdConfigurationException>(() => Store.ApplyAsync(revert, "ann", null, Token))).Message);
@@ -214,18 +218,22 @@ public abstract class SealedSuite : ConfigurationSuite
     }
 
     [Fact]
-    public async Task A_half_written_key_file_is_reported_until_it_is_repaired()
+    public async Task A_half_written_or_removed_key_file_is_reported_until_it_is_repaired()
     {
         using var folder = new TempFolder();
         string pem = Old.ExportRSAPrivateKeyPem(), file = folder.Write("keys", pem);
         await PutAsync("Db", Seal("Db"));
-        await StartAsync(source => (source.PrivateKey, source.PrivateKeyFile) = (null, file));
+        IConfigurationRoot root = await StartAsync(source => (source.PrivateKey, source.PrivateKeyFile) = (null, file));
 
         folder.Write("keys", pem + New.ExportRSAPrivateKeyPem()[..500]);
         await UntilAsync(async () => await Store.GetSealingKeysAsync(Token) is [{ HeldBy: 1, MissingOn: 1 }]);
+        await UntilHealthAsync(root, HealthStatus.Degraded, "is not an RSA PRIVATE KEY");
+        File.Delete(file);
+        await UntilHealthAsync(root, HealthStatus.Degraded, "cannot be read");
         folder.Write("keys", pem);
 
         await UntilAsync(async () => await Store.GetSealingKeysAsync(Token) is [{ HeldBy: 1, MissingOn: 0 }]);
+        await UntilHealthAsync(root, HealthStatus.Healthy);
     }
 
     [Theory]
@@ -261,6 +269,16 @@ public abstract class SealedSuite : ConfigurationSuite
     private static string Seal(string name, RSA? key = null) => KeyOf(key ?? Old).Seal(name, Secret);
 
     private static string Change(string text, int at) => text.Remove(at, 1).Insert(at, text[at] == 'A' ? "B" : "A");
+
+    private static async Task UntilHealthAsync(IConfiguration configuration, HealthStatus status, string cause = "")
+    {
+        var services = new ServiceCollection();
+        services.AddLogging().AddSingleton(configuration).AddHealthChecks().AddEtcdConfiguration(failureStatus: HealthStatus.Unhealthy);
+        await using ServiceProvider provider = services.BuildServiceProvider();
+        HealthCheckService health = provider.GetRequiredService<HealthCheckService>();
+        await UntilAsync(async () => (await health.CheckHealthAsync(Token)).Entries.Values
+            .Any(entry => entry.Status == status && (entry.Description ?? "").Contains(cause, StringComparison.Ordinal)));
+    }
 
     private Task<EtcdSettingsPlan> PlanAsync(string name, string? value) => Store.PlanEditAsync(new Dictionary<string, string?> { [name] = value }, Token);
 
