@@ -43,7 +43,9 @@
 {{- $write = concat $write (list (print "config-status/" $service "/") (print "services/" (first $) "/")) }}
 {{- end }}
 {{- range dig "locks" (empty $user.service | ternary list (list "")) $user }}
-{{- $lock := regexReplaceAllLiteral "(?i)\\[service\\]" . ($user.service | default "") }}
+{{- /* [[service]] is a literal [service]. A NUL keeps it from being expanded. */}}
+{{- $marked := regexReplaceAll "(?i)\\[\\[(service)\\]\\]" . "[\x00${1}]" }}
+{{- $lock := regexReplaceAllLiteral "(?i)\\[service\\]" $marked ($user.service | default "") | replace "\x00" "" }}
 {{- $write = concat $write (list (print "locks/" $lock) (print "elections/" $lock)) }}
 {{- range list "rwlocks/" "semaphores/" "partitions/" "schedules/" }}
 {{- $write = append $write (print . ($lock | replace "%" "%25" | replace "/" "%2F")) }}

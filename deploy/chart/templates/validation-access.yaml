@@ -46,7 +46,7 @@
 {{- $account := and $user.serviceAccount (print $user.namespace "/" $user.serviceAccount) | default "" }}
 {{- range $message, $isBroken := dict
   "needs a permission: service, read, readWrite, locks or editSettings" (not (include "etcd.grants" (list $name $user)))
-  "needs service, for [service] in locks" (and (join "," $user.locks | lower | contains "[service]") (not $user.service))
+  "needs service, for [service] in locks" (and (join "," $user.locks | lower | replace "[[service]]" "" | contains "[service]") (not $user.service))
   "takes no placeholder but [service] in locks" (join "," $user.locks | lower | replace "[service]" "" | regexMatch "\\[[\\w -]+\\]")
   "takes prefixes, not patterns: remove the * at the end" (include "etcd.grants" (list $name $user) | contains "%2A,")
   "takes either existingSecret or passwordVersions" (and $user.existingSecret (gt (len ($user.passwordVersions | default list)) 1))
