@@ -63,7 +63,8 @@ public static class EtcdSettingsBuilderExtensions
         ArgumentNullException.ThrowIfNull(secrets);
 
         IDistributedApplicationBuilder builder = service.ApplicationBuilder;
-        var parameters = secrets.ToDictionary(static secret => secret.Name, static secret => secret.Value.Resource, StringComparer.OrdinalIgnoreCase);
+        Dictionary<string, ParameterResource> parameters =
+            secrets.ToDictionary(static secret => secret.Name, static secret => secret.Value.Resource, StringComparer.OrdinalIgnoreCase);
         var settings = new SealedSettings(service.Resource.Name, prefix.EndsWith('/') ? prefix : prefix + "/", parameters);
         if (cluster.Resource.Sealed.Exists(other => other.Prefix == settings.Prefix)
             || builder.Resources.OfType<EtcdClusterResource>().Any(any => any.Sealed.Exists(other => other.Service == settings.Service)))

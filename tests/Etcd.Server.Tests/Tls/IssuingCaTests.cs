@@ -127,6 +127,18 @@ public sealed class IssuingCaTests : IDisposable
         Assert.Contains(error, Assert.Throws<FlagException>(() => Parse(flags.Split(' '))).Message, StringComparison.Ordinal);
 
     [Fact]
+    public void A_list_of_issuers_may_carry_a_CA_but_not_in_place_of_a_path()
+    {
+        Assert.NotNull(ParseList("base64:").InitialIssuers);
+        Assert.EndsWith("not a path", Assert.Throws<FlagException>(() => ParseList("")).Message, StringComparison.Ordinal);
+
+        ServerOptions ParseList(string prefix) => Parse(["--initial-root-password=secret", "--auth-issuers", $$"""
+            {"issuers": [{"issuer": "https://127.0.0.1", "audience": "etcd", "rules": [{"claims": {"sub": "a"}, "user": "a"}],
+              "caFile": "{{prefix}}{{Convert.ToBase64String(Encoding.UTF8.GetBytes(_ca.Pem))}}"}]}
+            """]);
+    }
+
+    [Fact]
     public void The_inline_value_works_in_a_file_and_is_not_quoted_as_a_path()
     {
         string pem = _ca.Pem + _ca.Key.ExportPkcs8PrivateKeyPem();
