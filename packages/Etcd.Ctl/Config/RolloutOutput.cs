@@ -24,54 +24,54 @@ internal static class RolloutOutput
 
     private static Answer Of(
         EtcdRollout rollout, IReadOnlyList<EtcdRunningRollout> running, IReadOnlyList<EtcdSealingKeyUse> keys, bool listsApplied, EtcdSettingsFailure? failure) => new()
-    {
-        Simple = output =>
         {
-            foreach (EtcdRunningRollout gradual in running)
-                Masked.Print(output, gradual, "not committed yet");
-            foreach (EtcdInstanceReport report in listsApplied ? rollout.Applied : [])
-                output.WriteLine(LineOf(report));
-            foreach (EtcdInstanceReport report in listsApplied ? rollout.NeedsRestart : [])
-                output.WriteLine($"{LineOf(report)}, waiting for a restart");
-            foreach (EtcdInstanceReport report in rollout.Canaries)
-                output.WriteLine($"{LineOf(report)} with a rollout's candidate");
-            foreach (EtcdInstanceReport report in rollout.Pending)
-                output.WriteLine($"{LineOf(report)}, pending");
-            foreach (EtcdInstanceReport report in rollout.Rejected)
-                output.WriteLine($"{LineOf(report)}, rejected {report.RejectedRevision}: {ReasonOf(report)}");
-            foreach (EtcdInstanceReport report in rollout.Failing)
-                output.WriteLine($"{LineOf(report)}, and fails with it: {KeyText.Of(report.Problem!)}");
-            foreach (EtcdInstanceReport report in rollout.WithoutLayer)
-                output.WriteLine($"{LineOf(report)} without its SERVICE@ENVIRONMENT layer; upgrade it from 0.2.0, or grant the layer");
-            foreach (EtcdInstanceReport report in rollout.Stopped)
-                output.WriteLine($"{NameOf(report)}: stopped");
-            foreach (EtcdInstanceReport report in rollout.Vanished)
-                output.WriteLine($"{NameOf(report)}: vanished, and may still run revision {report.Revision}");
-            foreach (EtcdKeyEffect effect in rollout.Total == 0 ? [] : rollout.Effects)
-                output.WriteLine(EffectOutput.LineOf(effect));
-            foreach (EtcdSealingKeyUse key in keys)
-                output.WriteLine(SealingKeyOutput.LineOf(key, rollout.Total));
-            string waiting = rollout.NeedsRestart.Count == 0 ? "" : $", {rollout.NeedsRestart.Count} waiting for a restart";
-            string trying = rollout.Canaries.Count == 0 ? "" : $", {rollout.Canaries.Count} running a candidate";
-            output.WriteLine($"{rollout.Applied.Count} of {rollout.Total} instances applied{waiting}{trying}");
-        },
-        Json = json => json.Object(null, () =>
-        {
-            json.List("applied", rollout.Applied, WriteReport, always: true);
-            json.List("pending", rollout.Pending, WriteReport, always: true);
-            json.List("rejected", rollout.Rejected, WriteReport, always: true);
-            json.List("failing", rollout.Failing, WriteReport);
-            json.List("needs_restart", rollout.NeedsRestart, WriteReport);
-            json.List("canaries", rollout.Canaries, WriteReport);
-            json.List("without_layer", rollout.WithoutLayer, WriteReport);
-            json.List("stopped", rollout.Stopped, WriteReport);
-            json.List("vanished", rollout.Vanished, WriteReport);
-            json.List("sealing_keys", keys, SealingKeyOutput.Write);
-            json.List("effects", rollout.Effects, EffectOutput.Write);
-            json.List("running_rollouts", running, Masked.WriteRollout);
-            FailureOutput.Write(json, failure);
-        }),
-    };
+            Simple = output =>
+            {
+                foreach (EtcdRunningRollout gradual in running)
+                    Masked.Print(output, gradual, "not committed yet");
+                foreach (EtcdInstanceReport report in listsApplied ? rollout.Applied : [])
+                    output.WriteLine(LineOf(report));
+                foreach (EtcdInstanceReport report in listsApplied ? rollout.NeedsRestart : [])
+                    output.WriteLine($"{LineOf(report)}, waiting for a restart");
+                foreach (EtcdInstanceReport report in rollout.Canaries)
+                    output.WriteLine($"{LineOf(report)} with a rollout's candidate");
+                foreach (EtcdInstanceReport report in rollout.Pending)
+                    output.WriteLine($"{LineOf(report)}, pending");
+                foreach (EtcdInstanceReport report in rollout.Rejected)
+                    output.WriteLine($"{LineOf(report)}, rejected {report.RejectedRevision}: {ReasonOf(report)}");
+                foreach (EtcdInstanceReport report in rollout.Failing)
+                    output.WriteLine($"{LineOf(report)}, and fails with it: {KeyText.Of(report.Problem!)}");
+                foreach (EtcdInstanceReport report in rollout.WithoutLayer)
+                    output.WriteLine($"{LineOf(report)} without its SERVICE@ENVIRONMENT layer; upgrade it from 0.2.0, or grant the layer");
+                foreach (EtcdInstanceReport report in rollout.Stopped)
+                    output.WriteLine($"{NameOf(report)}: stopped");
+                foreach (EtcdInstanceReport report in rollout.Vanished)
+                    output.WriteLine($"{NameOf(report)}: vanished, and may still run revision {report.Revision}");
+                foreach (EtcdKeyEffect effect in rollout.Total == 0 ? [] : rollout.Effects)
+                    output.WriteLine(EffectOutput.LineOf(effect));
+                foreach (EtcdSealingKeyUse key in keys)
+                    output.WriteLine(SealingKeyOutput.LineOf(key, rollout.Total));
+                string waiting = rollout.NeedsRestart.Count == 0 ? "" : $", {rollout.NeedsRestart.Count} waiting for a restart";
+                string trying = rollout.Canaries.Count == 0 ? "" : $", {rollout.Canaries.Count} running a candidate";
+                output.WriteLine($"{rollout.Applied.Count} of {rollout.Total} instances applied{waiting}{trying}");
+            },
+            Json = json => json.Object(null, () =>
+            {
+                json.List("applied", rollout.Applied, WriteReport, always: true);
+                json.List("pending", rollout.Pending, WriteReport, always: true);
+                json.List("rejected", rollout.Rejected, WriteReport, always: true);
+                json.List("failing", rollout.Failing, WriteReport);
+                json.List("needs_restart", rollout.NeedsRestart, WriteReport);
+                json.List("canaries", rollout.Canaries, WriteReport);
+                json.List("without_layer", rollout.WithoutLayer, WriteReport);
+                json.List("stopped", rollout.Stopped, WriteReport);
+                json.List("vanished", rollout.Vanished, WriteReport);
+                json.List("sealing_keys", keys, SealingKeyOutput.Write);
+                json.List("effects", rollout.Effects, EffectOutput.Write);
+                json.List("running_rollouts", running, Masked.WriteRollout);
+                FailureOutput.Write(json, failure);
+            }),
+        };
 
     public static string FailureOf(EtcdRollout rollout) => rollout switch
     {
