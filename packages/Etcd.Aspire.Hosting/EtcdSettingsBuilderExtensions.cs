@@ -47,7 +47,9 @@ public static class EtcdSettingsBuilderExtensions
     /// <exception cref="ArgumentException">The service or the prefix already has sealed settings, or a name occurs twice.</exception>
     /// <example>
     /// <code>
-    /// orders.WithSealedSettings(etcd, "config/Orders/", ("ConnectionStrings:Db", builder.AddParameter("db", secret: true)));
+    /// var etcd = builder.AddEtcd("etcd").PublishAsEtcdServer();
+    /// builder.AddProject&lt;Projects.Orders&gt;("orders").WithEtcdService(etcd)
+    ///     .WithSealedSettings(etcd, "config/Orders/", ("ConnectionStrings:Db", builder.AddParameter("db", secret: true)));
     /// </code>
     /// </example>
     public static IResourceBuilder<T> WithSealedSettings<T>(
