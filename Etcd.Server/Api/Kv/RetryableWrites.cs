@@ -4,6 +4,7 @@ using Etcd.Protocol.Wire;
 using Etcd.Server.Admission;
 using Etcd.Server.Admission.Calls;
 using Etcd.Server.Api.Calls;
+using Etcd.Server.Api.Provisioning;
 using Etcd.Server.Auth;
 using Etcd.Server.Commands;
 using Grpc.Core;
@@ -13,6 +14,10 @@ namespace Etcd.Server.Api.Kv;
 /// <summary>oncepb.KV: the writes of <see cref="KvService"/>, made safe to retry. Not part of etcd's protocol.</summary>
 internal sealed class RetryableWrites(ApiContext api, KvService kv)
 {
+    private const int BurstChecksMax = 12;
+
+    private static readonly TimeSpan BurstGap = TimeSpan.FromMilliseconds(250);
+
     /// <summary>The index is read first, so the revision is never older than it.</summary>
     public (ulong Index, long Revision) Here => (api.Status.Applied.Value, api.Status.Revision);
 
@@ -58,6 +63,9 @@ internal sealed class RetryableWrites(ApiContext api, KvService kv)
                 throw;
         }
 
+        if (outcome.Error == EtcdErrors.AuthOldRevision && api.Auth.Current.Roles.ContainsKey(ManagedRecord.Role))
+            await OutlastProvisioningAsync(call);
+
         if (outcome.Error is { } error)
             throw Failure(outcome, error);
 
@@ -66,6 +74,20 @@ internal sealed class RetryableWrites(ApiContext api, KvService kv)
             await call.Memory().HoldAsync(Use.Response, (long)call.Memory().ResponseCopies * outcome.Body.Length, call.CancellationToken);
 
         return outcome;
+    }
+
+    /// <summary>
+    /// Managed users are provisioned in a burst of entries, and each entry fails the writes in flight. SDKs up to 0.2.0 retry only three times,
+    /// at once. So the error waits for the burst's end, as long as the call has time left for a retry.
+    /// </summary>
+    private async Task OutlastProvisioningAsync(ServerCallContext call)
+    {
+        ulong seen = 0;
+        for (int i = 0; i < BurstChecksMax && seen != api.Auth.Current.Revision && call.Deadline - DateTime.UtcNow > 4 * BurstGap; i++)
+        {
+            seen = api.Auth.Current.Revision;
+            await Task.Delay(BurstGap, api.Clock, call.CancellationToken);
+        }
     }
 
     private static RpcException Failure(ApplyOutcome outcome, EtcdError error)
