@@ -196,7 +196,8 @@ internal sealed class FlagSet<TOptions>(IReadOnlyList<Flag<TOptions>> flags)
             throw new FlagException($"invalid value for {source}: {Redaction.UrlRefusal}", exitCode);
 
         // A list of issuers may carry CAs, as JSON strings with this prefix.
-        if (!flag.IsSecret && value.Split('"').Where(static (text, i) => i == 0 || !text.StartsWith("base64:", StringComparison.Ordinal)).Any(PemFiles.IsContent))
+        bool isJson = value.TrimStart().StartsWith('{');
+        if (!flag.IsSecret && value.Split('"').Where(text => !isJson || !text.StartsWith("base64:", StringComparison.Ordinal)).Any(PemFiles.IsContent))
             throw new FlagException($"invalid value for {source}: it is the content of a PEM file, not a path", exitCode);
 
         if (!flag.IsSecret && SwallowedSecret(value) is { } secret)
