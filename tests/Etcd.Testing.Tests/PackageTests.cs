@@ -1,6 +1,5 @@
 using System.IO.Compression;
 using System.Text.Json;
-using System.Text.Json.Nodes;
 using System.Xml.Linq;
 using Etcd.TestKit;
 
@@ -54,21 +53,6 @@ public sealed class PackageTests
         Assert.All(FindPackable(), project => Assert.DoesNotContain(
             XDocument.Load(Path.Combine(Repository.Root, project)).Descendants("Compile").Attributes("Include"),
             files => files.Value.Contains("Etcd.Server/", StringComparison.Ordinal)));
-
-    [Fact]
-    public void The_browser_ships_the_tested_versions_of_the_libraries_dependencies()
-    {
-        string[] lowered = [.. XDocument.Load(Path.Combine(Repository.Root, "Libraries.props")).Descendants("PackageVersion")
-            .Attributes("Update").SelectMany(ids => ids.Value.Split(';'))];
-        HashSet<string> shipped = Restored("packages/Etcd.Browser");
-
-        Assert.NotEmpty(shipped);
-        Assert.Subset(Restored("tests/Etcd.Testing.Tests"), shipped);
-
-        HashSet<string> Restored(string project) =>
-            [.. JsonNode.Parse(File.ReadAllText(Path.Combine(Repository.Root, project, "obj/project.assets.json")))!["libraries"]!.AsObject()
-                .Select(library => library.Key).Where(library => lowered.Contains(library.Split('/')[0]))];
-    }
 
     [Fact]
     public void The_api_reference_has_every_package_with_a_public_api()

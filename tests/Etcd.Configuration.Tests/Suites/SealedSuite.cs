@@ -107,12 +107,15 @@ public abstract class SealedSuite : ConfigurationSuite
     public async Task An_overridden_value_may_be_stored_but_not_uncovered()
     {
         await PutAsync("orders/Db", "own");
-        await StartAsync(source => source.AddPrefix(Prefix + "common").AddPrefix(Prefix + "QA").AddPrefix(Prefix + "orders").Selections.RemoveAt(0));
+        IConfigurationRoot root = await StartAsync(
+            source => source.AddPrefix(Prefix + "common").AddPrefix(Prefix + "QA").AddPrefix(Prefix + "orders").Selections.RemoveAt(0));
 
         Assert.Matches("shared layer.*do not report", string.Join(' ', (await EditAsync("QA:Db", Seal("Db", New))).Warnings));
         Assert.Contains($"'{Prefix}QA/Db' cannot be opened", await RefusalAsync("orders:Db", null));
         string good = Seal("Db");
         await EditAsync("QA:Db", Change(good, good.Length - 30));
+        // The check must not overtake the instance's watch.
+        Assert.True(await ProviderOf(root).ReloadAsync(Token));
         Assert.Contains("corrupt", await RefusalAsync("orders:Db", null));
 
         await PutAsync("QA/Pin", "1234");
