@@ -37,15 +37,16 @@ internal sealed class Downgrades(MemberNode node, ClusterState cluster, ILogger 
         {
             Version target = Parse(version);
             await CheckAsync(target, cancellation);
+            // The leader may lower the version before this call returns.
+            string agreed = Agreed;
             await SetAsync(new Downgrade(DowngradeRules.Text(target)), cancellation);
+            return agreed;
         }
         catch (EtcdErrorException e)
         {
             MembershipLog.DowngradeRefused(log, e.Error.Text);
             throw;
         }
-
-        return Agreed;
     }
 
     /// <inheritdoc/>
