@@ -1,3 +1,4 @@
+using System.Security.Cryptography;
 using Etcd.Client;
 using Etcd.Configuration.Hosting;
 using Etcd.TestKit;
@@ -55,7 +56,9 @@ public sealed class SourceTests(OurEtcd etcd) : IClassFixture<OurEtcd>
         await using var client = new EtcdClient(etcd.Url);
         var store = new EtcdSettingsStore(client, "config/");
         IReadOnlyDictionary<string, string?> settings = await store.ExportAsync(TestContext.Current.CancellationToken);
+        using var key = RSA.Create(2048);
         await new NullArguments(typeof(EtcdConfigurationSource).Assembly)
+            .With(EtcdSealingKey.Parse(key.ExportSubjectPublicKeyInfoPem()))
             .With(new EtcdValidationContext(new ConfigurationBuilder().Build(), new ServiceCollection().BuildServiceProvider()))
             .With<IServiceProvider>(new ServiceCollection().BuildServiceProvider())
             .With(provider).With(store).With(settings).With(await store.PlanEditAsync(settings, TestContext.Current.CancellationToken))

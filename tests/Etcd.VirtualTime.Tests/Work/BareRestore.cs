@@ -1,4 +1,4 @@
-using System.Runtime.CompilerServices;
+using System.Reflection;
 using Etcd.Client;
 using Etcd.Protocol.Restorepb;
 
@@ -15,6 +15,8 @@ internal static class BareRestore
     }
 
     // The client's invoker cannot upload a stream, so the SDK prepares the restore.
-    [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_id")]
-    private static extern ref ulong IdOf(EtcdPreparedRestore prepared);
+    private static ulong IdOf(EtcdPreparedRestore prepared) => OnlyField<ulong>(OnlyField<IAsyncDisposable>(prepared));
+
+    private static T OnlyField<T>(object owner) =>
+        owner.GetType().GetFields(BindingFlags.Instance | BindingFlags.NonPublic).Select(field => field.GetValue(owner)).OfType<T>().Single();
 }
