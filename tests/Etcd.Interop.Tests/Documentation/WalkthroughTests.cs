@@ -42,8 +42,19 @@ public sealed class WalkthroughTests
 
         string imported = await page.RunAsync("etcdctl get config/Orders/Shop/Limit -w json");
         page.Placeholders["42"] = JsonNode.Parse(imported)!["kvs"]![0]!["mod_revision"]!.ToString();
-        await page.FollowAsync();
+        await page.FollowAsync(until: "purge");
         Assert.Equal("10", await page.RunAsync("etcdctl get config/Orders/Shop/Limit --print-value-only"));
+
+        foreach (string password in (string[])["leaked-password", "next-password"])
+        {
+            page.Folder.Write("appsettings.json", $$"""{ "Db": { "Password": "{{password}}" } }""");
+            await page.RunAsync("etcdctl config import config/Orders/ appsettings.json");
+        }
+
+        const string History = "etcdctl config history config/Orders/ --show-secrets";
+        Assert.Contains("leaked-password", await page.RunAsync(History), StringComparison.Ordinal);
+        await page.FollowAsync();
+        Assert.DoesNotContain("leaked-password", await page.RunAsync(History), StringComparison.Ordinal);
     }
 
     [Fact]
