@@ -36,8 +36,6 @@ internal sealed class WatchMetrics
     /// <summary>Hand-overs left out of <see cref="ApplyHeld"/> because of preemption (etcd_debugging_watch_apply_preempted_total).</summary>
     public Tally ApplyPreempted { get; } = new();
 
-    internal IEnumerable<WatchStream> OpenStreams => _open.Select(static pair => pair.Key);
-
     internal void Opened(WatchStream stream) => _open.TryAdd(stream, true);
 
     internal void Closed(WatchStream stream) => _open.TryRemove(stream, out _);

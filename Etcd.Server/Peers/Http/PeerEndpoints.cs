@@ -130,12 +130,6 @@ internal static class PeerEndpoints
         }
 
         context.Metrics[message.From].CountReceived(buffer.Received.Length);
-        if (transport.Peer(message.From) is { IsPaused: true })
-        {
-            http.Abort();
-            return;
-        }
-
         if (context.Receive(message) is { } refusal)
         {
             await PeerReply.JsonErrorAsync(http, refusal.Status, refusal.Text);

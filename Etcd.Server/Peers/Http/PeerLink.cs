@@ -64,15 +64,9 @@ internal sealed class PeerLink : IAsyncDisposable
     /// <summary>The process from which a stream is open; null if there is none, or it runs etcd or an older release.</summary>
     public string? ProcessAtUrl => _readers.Select(static reader => reader.Process).FirstOrDefault(static process => process is not null);
 
-    /// <summary>Whether to drop all traffic with it: simulates a network partition in tests.</summary>
-    public bool IsPaused { get; set; }
-
     /// <summary>Queues a message; call <see cref="Kick"/> afterwards.</summary>
     public void Add(in Message message)
     {
-        if (IsPaused)
-            return;
-
         bool needsRequest = _context.Identity.History?.NeedsRequest(message.Type) == true;
         if (needsRequest ? Outbox.Pipeline.Add(message) : Outbox.Add(message) != PeerChannel.Dropped)
             return;

@@ -26,8 +26,7 @@ internal sealed class PeerProber(PeerContext context, PeerLink link)
             if (stopping.IsCancellationRequested)
                 return;
 
-            if (!link.IsPaused)
-                await ProbeAsync(stopping);
+            await ProbeAsync(stopping);
 
             if (context.Clock.GetElapsedTime(reported) >= reportInterval && !stopping.IsCancellationRequested)
             {

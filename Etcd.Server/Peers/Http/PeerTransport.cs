@@ -210,13 +210,6 @@ internal sealed class PeerTransport : IPeerConnections, IPeerDirectory
         }
     }
 
-    /// <summary>Drops all traffic with a member until reset: simulates a network partition in tests.</summary>
-    public void SetPaused(MemberId member, bool paused)
-    {
-        if (Peer(member) is { } link)
-            link.IsPaused = paused;
-    }
-
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {

@@ -16,7 +16,7 @@ internal sealed class RefusalDetector(PeerContext context, PeerLink link)
     private volatile TaskCompletionSource _disconnected = TaskSource.New();
     private int _streams;
 
-    private bool IsDisconnected => Volatile.Read(ref _streams) == 0 && !link.IsPaused;
+    private bool IsDisconnected => Volatile.Read(ref _streams) == 0;
 
     public void OnStreamOpened() => Interlocked.Increment(ref _streams);
 

@@ -207,7 +207,7 @@ internal sealed class StreamReader(PeerContext context, PeerLink link, StreamKin
         while (decoder.Decode(buffer.Received, out int taken, out Message message) is var item and not StreamItem.Incomplete)
         {
             buffer.Take(taken);
-            if (item == StreamItem.Message && !link.IsPaused && context.Admits(message, out _))
+            if (item == StreamItem.Message && context.Admits(message, out _))
                 context.Inbox.Deliver(message);
         }
 

@@ -34,7 +34,7 @@ internal sealed class SnapshotSender(PeerContext context, PeerLink link, Cancell
     /// <param name="content">The state; disposed when the transfer ends.</param>
     public void Send(Message message, ISnapshotContent content)
     {
-        if (link.IsPaused || stopping.IsCancellationRequested)
+        if (stopping.IsCancellationRequested)
         {
             content.Dispose();
             context.Inbox.ReportSnapshot(link.Member, arrived: false);

@@ -231,16 +231,6 @@ internal sealed class LogSegment
     /// <summary>Whether a record is dead according to copied marks.</summary>
     public static bool IsDead(ulong[]? marks, int at) => marks is not null && at >> 6 < marks.Length && (marks[at >> 6] & (1UL << (at & 63))) != 0;
 
-    /// <summary>Number of dead records in copied marks.</summary>
-    public static int CountDead(ulong[]? marks)
-    {
-        int dead = 0;
-        foreach (ulong bits in marks ?? [])
-            dead += BitOperations.PopCount(bits);
-
-        return dead;
-    }
-
     /// <summary>Revisions that have died since the marks were copied.</summary>
     public IEnumerable<Revision> DeadSince(ulong[]? marks)
     {
