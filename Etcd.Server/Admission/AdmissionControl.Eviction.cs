@@ -13,6 +13,9 @@ internal sealed partial class AdmissionControl
 
     public static readonly TimeSpan PatienceWithFew = TimeSpan.FromSeconds(30);
 
+    /// <summary>The most time that a reader can save up by being faster than the minimum rate.</summary>
+    public static readonly TimeSpan ReadCreditMax = TimeSpan.FromSeconds(30);
+
     private static readonly TimeSpan PatienceWithFiles = TimeSpan.FromMilliseconds(Limits.ClientStallMilliseconds);
 
     // A scan visits every holder, so one that finds nobody is not repeated for each refusal of a flood.
@@ -45,9 +48,10 @@ internal sealed partial class AdmissionControl
         }
     }
 
-    /// <summary>Evicts the watch stream that has been stalled the longest.</summary>
+    /// <summary>Evicts the watch stream that has been stalled the longest. Other streams wait for it, and it resumes without loss.</summary>
     /// <returns>False if none is stalled.</returns>
-    public bool EvictForSharedBytes() => EvictOldest(static holder => holder.ReleaseShared is not null, Patience, ref _nextSharingScan);
+    public bool EvictForSharedBytes() =>
+        EvictOldest(static holder => holder.ReleaseShared is not null, Patience, ref _nextSharingScan, isUrgent: true);
 
     private bool EvictFor(Reservation needy, Shortage shortage) => shortage switch
     {
@@ -60,12 +64,14 @@ internal sealed partial class AdmissionControl
     private void EvictIfOverdrawn()
     {
         while (-FreeBytes > Math.Max(LimitBytes / 4, Budget.CallBytesMin / 2)
-            && EvictOldest(static holder => holder[Use.Unsent] > holder[Use.Response], TimeSpan.Zero, ref _nextOverdraftScan))
+            && EvictOldest(static holder => holder[Use.Unsent] > holder[Use.Response], TimeSpan.Zero, ref _nextOverdraftScan, isUrgent: true))
         {
         }
     }
 
-    private bool EvictOldest(Func<Reservation, bool> helps, TimeSpan patience, ref long nextScan, long fewBytes = -1, TimeSpan? rest = null)
+    // If it is urgent, the time that readers have earned only decides their order.
+    private bool EvictOldest(
+        Func<Reservation, bool> helps, TimeSpan patience, ref long nextScan, long fewBytes = -1, TimeSpan? rest = null, bool isUrgent = false)
     {
         long now = Now;
         if (now < nextScan)
@@ -77,8 +83,8 @@ internal sealed partial class AdmissionControl
         {
             for (Reservation? holder = _newest; holder is not null; holder = holder.Older)
             {
-                long began = holder.WaitingSince;
-                if (began > due || !helps(holder))
+                long began = holder.OverdueSince;
+                if ((isUrgent ? holder.WaitingSince : began) > due || !helps(holder))
                     continue;
 
                 // Shared events count once.
@@ -129,7 +135,7 @@ internal sealed partial class AdmissionControl
         holder.Client?.Evict();
     }
 
-    private long Timestamps(TimeSpan duration) => (long)(duration.TotalSeconds * _clock.TimestampFrequency);
+    internal long Timestamps(TimeSpan duration) => (long)(duration.TotalSeconds * _clock.TimestampFrequency);
 
     private struct Stalled
     {

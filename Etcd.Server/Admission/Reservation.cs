@@ -50,6 +50,9 @@ internal sealed class Reservation : IDisposable
     /// <summary>A small key-value grows by much more than its length once it is parsed. Add this for each in a response.</summary>
     public const int BytesPerKey = 48;
 
+    /// <summary>A client that reads this fast is not stalled.</summary>
+    public const int ReadBytesPerSecondMin = 64 * 1024;
+
     private const long NotWaiting = long.MaxValue;
 
     // A client that sends a byte now and then makes no progress.
@@ -61,6 +64,8 @@ internal sealed class Reservation : IDisposable
     private long _requestAwaitedSince = NotWaiting;
     private long _readAwaitedSince = NotWaiting;
     private long _arrivedBytes;
+    private long _uncreditedBytes;
+    private long _readDue;
 
     internal Reservation(AdmissionControl control, Slots slots, IClient? client) => (_control, Slots, Client) = (control, slots, client);
 
@@ -96,6 +101,10 @@ internal sealed class Reservation : IDisposable
 
     /// <summary>Since when it has waited for its client without progress; <see cref="long.MaxValue"/> if it does not wait.</summary>
     internal long WaitingSince => Math.Min(Volatile.Read(ref _requestAwaitedSince), Volatile.Read(ref _readAwaitedSince));
+
+    /// <summary>The same, but a reader's wait begins only when it should have read all that was <see cref="Sent"/>.</summary>
+    internal long OverdueSince =>
+        Math.Min(Volatile.Read(ref _requestAwaitedSince), Math.Max(Volatile.Read(ref _readAwaitedSince), Volatile.Read(ref _readDue)));
 
     // The rest is guarded by the control's lock.
     internal long Bytes => KeptBytes + Math.Max(this[Use.Response], this[Use.Unsent]);
@@ -182,12 +191,16 @@ internal sealed class Reservation : IDisposable
 
     public void Release(Use use) => Set(use, 0);
 
-    /// <summary>Releases what one step of a long call has reserved: its turn, its work, its response and its time.</summary>
-    public void Rest()
+    public void EndTurn()
     {
         if (Turn.Kind != TurnKind.None)
             _control!.EndTurn(this);
+    }
 
+    /// <summary>Releases what one step of a long call has reserved: its turn, its work, its response and its time.</summary>
+    public void Rest()
+    {
+        EndTurn();
         Release(Use.Work);
         Release(Use.Response);
         if (Steps > 0)
@@ -224,6 +237,22 @@ internal sealed class Reservation : IDisposable
     }
 
     public void RequestArrived() => Volatile.Write(ref _requestAwaitedSince, NotWaiting);
+
+    /// <summary>
+    /// Gives the client time to read these bytes at the minimum rate. Socket buffers and flow control windows take megabytes at once and free them in
+    /// large steps, so a long wait alone does not prove a stall. One thread at a time.
+    /// </summary>
+    public void Sent(long bytes)
+    {
+        if ((_uncreditedBytes += bytes) < ProgressBytes)
+            return;
+
+        long now = _control!.Now;
+        long earned = _control.Timestamps(TimeSpan.FromSeconds((double)_uncreditedBytes / ReadBytesPerSecondMin));
+        long saved = Math.Clamp(_readDue - now, 0, _control.Timestamps(AdmissionControl.ReadCreditMax));
+        Volatile.Write(ref _readDue, now + saved + earned);
+        _uncreditedBytes = 0;
+    }
 
     /// <summary>Notes that the next piece of the response waits for the client.</summary>
     /// <param name="wholeBytes">Its length, if it is long and progress within it cannot be seen. It gets time for a MiB per second.</param>

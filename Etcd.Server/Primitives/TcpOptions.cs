@@ -7,6 +7,7 @@ internal static class TcpOptions
 {
     private const int ThinLinearTimeouts = 16;
     private const int UserTimeout = 18;
+    private const int NotSentLowWater = 25;
 
     /// <summary>
     /// With few packets in flight, only a timeout detects a loss, and each further loss doubles it: at 10 % loss, some messages take seconds. This
@@ -24,6 +25,9 @@ internal static class TcpOptions
         if (SetOnLinux(socket, KeepIdle, 1) && SetOnLinux(socket, KeepInterval, 1) && SetOnLinux(socket, KeepCount, (int)Math.Clamp(limit.TotalSeconds, 1, CountMax)))
             socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
     }
+
+    /// <summary>Limits the bytes that wait in the kernel. Those in flight do not count, so a long link stays full.</summary>
+    public static void LimitUnsent(Socket socket, int bytes) => SetOnLinux(socket, NotSentLowWater, bytes);
 
     private static bool SetOnLinux(Socket socket, int option, int value)
     {

@@ -1,7 +1,9 @@
 using System.IO.Pipelines;
 using System.Net;
 using System.Runtime.CompilerServices;
+using Etcd.Server.Primitives;
 using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Connections.Features;
 
 namespace Etcd.Server.Admission.Calls;
 
@@ -69,6 +71,10 @@ internal sealed class ConnectionScope : PipeWriter, IDuplexPipe, IClient, IDispo
             };
             if (control.Open(slots, scope) is not { } memory)
                 return null;
+
+            // Otherwise a client that reads nothing would earn time for the megabytes in the kernel's send buffer.
+            if (connection.Features.Get<IConnectionSocketFeature>() is { } transport)
+                TcpOptions.LimitUnsent(transport.Socket, 2 * ResponseBody.PieceBytes);
 
             scope._memory = memory;
             memory.AwaitRequest(0);
@@ -139,7 +145,11 @@ internal sealed class ConnectionScope : PipeWriter, IDuplexPipe, IClient, IDispo
     public override Span<byte> GetSpan(int sizeHint = 0) => _output.GetSpan(sizeHint);
 
     /// <inheritdoc/>
-    public override void Advance(int bytes) => _output.Advance(bytes);
+    public override void Advance(int bytes)
+    {
+        _output.Advance(bytes);
+        _memory.Sent(bytes);
+    }
 
     /// <inheritdoc/>
     public override void CancelPendingFlush() => _output.CancelPendingFlush();

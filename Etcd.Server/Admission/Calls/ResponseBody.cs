@@ -192,6 +192,7 @@ internal sealed class ResponseBody : PipeWriter, IHttpResponseBodyFeature
         using (new Exclusion(_gate))
         {
             Pass();
+            _memory?.Sent(_passedBytes);
             _passedBytes = 0;
 
             // As for a lost connection, which stops a stream's service and is no error of the member.

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Text.Encodings.Web;
 using System.Text.Json;
+using Etcd.Protocol.Errors;
 using Google.Protobuf;
 using Grpc.Core;
 using Microsoft.AspNetCore.Http;
@@ -40,7 +41,7 @@ internal static class GatewayJson
     /// <summary>The error that ends a stream; has the field names of v3.5 and before as well as the current ones.</summary>
     public static ReadOnlyMemory<byte> OfStreamError(Status status) => Write(json =>
     {
-        int http = HttpStatus(status.StatusCode);
+        int http = HttpStatus(status);
         json.WriteStartObject();
         json.WriteStartObject("error");
         json.WriteNumber("grpc_code", (int)status.StatusCode);
@@ -52,8 +53,10 @@ internal static class GatewayJson
     });
 
     /// <summary>The HTTP status for a gRPC status (google.rpc.Code's table).</summary>
-    public static int HttpStatus(StatusCode code) => code switch
+    public static int HttpStatus(Status status) => status.StatusCode switch
     {
+        // Over gRPC, etcd's clients know this error by its text. HTTP clients retry by the status.
+        StatusCode.Unknown when status.Detail == EtcdErrors.TooManyRequests.Text => StatusCodes.Status429TooManyRequests,
         StatusCode.OK => StatusCodes.Status200OK,
         StatusCode.Cancelled => StatusCodes.Status499ClientClosedRequest,
         StatusCode.InvalidArgument or StatusCode.FailedPrecondition or StatusCode.OutOfRange => StatusCodes.Status400BadRequest,

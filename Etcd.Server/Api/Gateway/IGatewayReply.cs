@@ -46,6 +46,7 @@ internal sealed class HttpReply(HttpContext http) : IGatewayReply
         // Write in pieces; otherwise Kestrel would hold a full copy for as long as the client reads.
         for (; !json.IsEmpty; json = json[Math.Min(json.Length, WriteBytes)..])
         {
+            Memory?.Sent(Math.Min(json.Length, WriteBytes));
             Memory?.AwaitRead();
             await http.Response.BodyWriter.WriteAsync(json[..Math.Min(json.Length, WriteBytes)], http.RequestAborted);
             Memory?.ClientRead();
@@ -61,7 +62,7 @@ internal sealed class HttpReply(HttpContext http) : IGatewayReply
             http.Response.Headers.WWWAuthenticate = status.Detail;
         }
 
-        return WriteWholeAsync(GatewayJson.HttpStatus(status.StatusCode), GatewayJson.OfError(status));
+        return WriteWholeAsync(GatewayJson.HttpStatus(status), GatewayJson.OfError(status));
     }
 
     /// <inheritdoc/>
@@ -74,6 +75,7 @@ internal sealed class HttpReply(HttpContext http) : IGatewayReply
         {
             json.CopyTo(line);
             line[json.Length] = (byte)'\n';
+            Memory?.Sent(json.Length);
             Memory?.AwaitRead(json.Length);
             await http.Response.Body.WriteAsync(line.AsMemory(0, json.Length + 1), http.RequestAborted);
             await http.Response.Body.FlushAsync(http.RequestAborted);

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Buffers.Binary;
 using System.Globalization;
 using System.IO.Pipelines;
+using System.Runtime.InteropServices;
 using Etcd.Protocol.Errors;
 using Etcd.Server.Admission;
 using Etcd.Server.Admission.Estimates;
@@ -134,6 +135,14 @@ internal sealed class InnerCall : IAsyncDisposable
 
     /// <summary>Releases the memory of the last response.</summary>
     public void Release() => _memory.Release(Use.Unsent);
+
+    /// <summary>Releases the turn and the copies of the only response, once it is text. Its client may take long to read it.</summary>
+    public void KeepOnly(ReadOnlyMemory<byte> text)
+    {
+        _memory.EndTurn();
+        if (MemoryMarshal.TryGetArray(text, out ArraySegment<byte> buffer))
+            _memory.Set(Use.Unsent, Math.Min(_memory[Use.Unsent], buffer.Array!.Length));
+    }
 
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()

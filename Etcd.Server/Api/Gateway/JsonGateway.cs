@@ -158,7 +158,7 @@ internal sealed class JsonGateway
     }
 
     private static Task FailAsync(IGatewayReply reply, MethodDescriptor method, Status status) => method.IsServerStreaming
-        ? reply.WriteLineAsync(GatewayJson.HttpStatus(status.StatusCode), GatewayJson.OfStreamError(status))
+        ? reply.WriteLineAsync(GatewayJson.HttpStatus(status), GatewayJson.OfStreamError(status))
         : reply.WriteErrorAsync(status);
 
     private static ValueTask<IMessage?> ReadAsync(JsonValues requests, MethodDescriptor method, CancellationToken cancellation) =>
@@ -198,6 +198,7 @@ internal sealed class JsonGateway
         {
         }
 
+        call.KeepOnly(response.GetValueOrDefault());
         await (response is not null && call.Status.StatusCode == StatusCode.OK
             ? reply.WriteWholeAsync(StatusCodes.Status200OK, response.Value)
             : reply.WriteErrorAsync(call.Status));

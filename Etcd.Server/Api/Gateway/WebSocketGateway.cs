@@ -104,11 +104,12 @@ internal static class WebSocketGateway
 
         public Task WriteWholeAsync(int status, ReadOnlyMemory<byte> json) => WriteLineAsync(status, json);
 
-        public Task WriteErrorAsync(Status status) => WriteLineAsync(GatewayJson.HttpStatus(status.StatusCode), GatewayJson.OfError(status));
+        public Task WriteErrorAsync(Status status) => WriteLineAsync(GatewayJson.HttpStatus(status), GatewayJson.OfError(status));
 
         public async Task WriteLineAsync(int status, ReadOnlyMemory<byte> json)
         {
             HasStarted = true;
+            Memory?.Sent(json.Length);
             Memory?.AwaitRead(json.Length);
             await socket.SendAsync(json, WebSocketMessageType.Text, endOfMessage: true, closed);
             Memory?.ClientRead();

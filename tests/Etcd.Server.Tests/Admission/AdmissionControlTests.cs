@@ -128,6 +128,30 @@ public sealed class AdmissionControlTests
         Assert.Equal(isEvicted, client.IsEvicted);
     }
 
+    [Theory]
+    [InlineData(1.0, false)]
+    [InlineData(0.8, true)]
+    public void A_reader_at_the_minimum_rate_is_spared_although_buffers_hide_its_progress(double ofMinimum, bool isEvicted)
+    {
+        List<(Reservation Memory, Client Client)> readers = Fill(_calls, Use.Response, 10 * MiB);
+        for (int step = 0; step < 5; step++)
+        {
+            readers.ForEach(static reader => Send(reader.Memory, MiB));
+            _clock.Advance(TimeSpan.FromSeconds(MiB / ofMinimum / Reservation.ReadBytesPerSecondMin));
+            _control.Open(_calls)!.Add(Use.Response, 10 * MiB);
+        }
+
+        Assert.Equal(isEvicted, readers.Exists(static reader => reader.Client.IsEvicted));
+    }
+
+    [Fact]
+    public void A_fast_reader_that_stops_has_only_limited_credit()
+    {
+        Fill(_calls, Use.Response, 10 * MiB).ForEach(static reader => Send(reader.Memory, 100 * MiB));
+        _clock.Advance(AdmissionControl.ReadCreditMax + (2 * AdmissionControl.Patience));
+        Assert.Null(_control.Open(_calls)!.Add(Use.Response, 10 * MiB));
+    }
+
     [Fact]
     public void A_slow_client_is_spared_while_busy_ones_hold_the_memory()
     {
@@ -252,6 +276,14 @@ public sealed class AdmissionControlTests
         open.ForEach(static reservation => reservation.Dispose());
         Assert.Equal(0, _control.UsedBytes);
     });
+
+    private static void Send(Reservation reader, long bytes)
+    {
+        for (; bytes > 0; bytes -= ResponseBody.PieceBytes)
+            reader.Sent(ResponseBody.PieceBytes);
+
+        reader.AwaitRead();
+    }
 
     private List<(Reservation Memory, Client Client)> Fill(Slots slots, Use use, long bytes)
     {

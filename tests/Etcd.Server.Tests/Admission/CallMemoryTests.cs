@@ -1,3 +1,4 @@
+using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using Etcd.Protocol.Etcdserverpb;
@@ -87,6 +88,33 @@ public sealed class CallMemoryTests : IAsyncLifetime
         await UntilAsync(() => _host.Member.Store.OpenReads == 0, "the files to be released");
     }
 
+    [Theory]
+    [InlineData("reading")]
+    [InlineData("reading JSON")]
+    public async Task A_reader_that_keeps_the_minimum_rate_finishes_while_memory_is_short(string reads)
+    {
+        var clock = new FakeTimeProvider();
+        await _host.DisposeAsync();
+        _host = await ApiHost.StartAsync(static options => options with { MemoryLimitBytes = 128 << 20 }, clock);
+        for (int i = 0; i < 5; i++)
+            await Kv.PutAsync(new() { Key = Key(i), Value = Value }, Call);
+
+        using HttpResponseMessage response = await _host.Http.SendAsync(Stalling(reads), HttpCompletionOption.ResponseHeadersRead, Cancel);
+        Stream body = await response.Content.ReadAsStreamAsync(Cancel);
+        byte[] step = new byte[3 * Reservation.ReadBytesPerSecondMin];
+
+        // Lasting memory leaves so small a share that this one reader is the cause of the shortage.
+        using Reservation streams = Admission.Open(new Slots("streams", 1, SlotKind.Lasting))!;
+        streams.Set(Use.Kept, Admission.LimitBytes - 300_000);
+        while (await body.ReadAtLeastAsync(step, step.Length, throwOnEndOfStream: false, Cancel) > 0)
+        {
+            clock.Advance(TimeSpan.FromSeconds(3));
+            Admission.Tick(0);
+        }
+
+        Assert.Equal(0, Admission.Refusals[Refusal.Stalled]);
+    }
+
     [Fact]
     public async Task A_request_that_is_evicted_before_it_is_complete_gets_etcds_error()
     {
@@ -119,6 +147,7 @@ public sealed class CallMemoryTests : IAsyncLifetime
             Assert.Equal(TooMany, await RefusalAsync(Kv.TxnAsync(new() { Success = { new RequestOp { RequestDeleteRange = delete } } }, Call)));
             Assert.Equal(TooMany, await RefusalAsync(Kv.RangeAsync(All, Call)));
             using HttpResponseMessage json = await _host.Http.PostAsync("/v3/kv/put", new StringContent(LargePut.ToString()), Cancel);
+            Assert.Equal(HttpStatusCode.TooManyRequests, json.StatusCode);
             Assert.Contains(TooMany, await json.Content.ReadAsStringAsync(Cancel), StringComparison.Ordinal);
 
             await Kv.PutAsync(new() { Key = Text("small"), PrevKv = true }, Call);
