@@ -68,7 +68,7 @@ internal sealed class CallerTurns
 /// calls are slow, and grows otherwise. A lone caller has no limit. Guarded by the lock of <see cref="AdmissionControl"/>.
 /// <para>Waiting comes before refusing, because a client that retries at once would spend the member's time on refusals.</para>
 /// </summary>
-internal sealed class Turns(TimeProvider clock)
+internal sealed class Turns(TimeProvider clock, SyncLatency syncs)
 {
     /// <summary>Costs count bytes. Serving a call takes about as long as handling this many.</summary>
     public const int CallCost = 4 * 1024;
@@ -98,6 +98,9 @@ internal sealed class Turns(TimeProvider clock)
     // A caller is light if the heaviest asks for this many times as much.
     private const int LightFactor = 4;
 
+    // Beside even one other writer, a write in a cluster waits for up to three syncs. The fourth is a margin.
+    private const int SyncsPerWriteMax = 4;
+
     private static readonly TimeSpan Jitter = TimeSpan.FromMilliseconds(1);
 
     // The average latency of a small write on the idle member, which depends on its disks and network.
@@ -105,6 +108,7 @@ internal sealed class Turns(TimeProvider clock)
 
     // What the member is slower than that whatever its load, as on a failing disk.
     private TimeSpan _excess;
+    private TimeSpan _sync;
     private long _runningCost;
     private long? _slowAt;
     private long? _slowAtFloorSince;
@@ -114,7 +118,7 @@ internal sealed class Turns(TimeProvider clock)
     /// <summary>Whether a light caller has recently been slow beside a heavy one.</summary>
     public bool IsSaturated { get; private set; }
 
-    private TimeSpan SlowFrom => (2 * (_unloaded + _excess)) + Jitter;
+    private TimeSpan SlowFrom => TimeSpan.FromTicks(Math.Max(2 * (_unloaded + _excess).Ticks, SyncsPerWriteMax * _sync.Ticks)) + Jitter;
 
     /// <summary>Starts a call of <see cref="TurnKind.Relief"/> beside its caller's share, if there is room.</summary>
     public static bool TryRelieve(Reservation call, CallerTurns caller)
@@ -175,6 +179,7 @@ internal sealed class Turns(TimeProvider clock)
     public void Tick(List<Caller> callers)
     {
         long now = clock.GetTimestamp();
+        _sync = syncs.Usual;
         Load load = Measure(callers, now);
         bool isSlow = load.Active > 1 && load.Slow > 0 && load.Slow * 4 >= load.Timed;
         _slowAt = isSlow ? now : _slowAt;

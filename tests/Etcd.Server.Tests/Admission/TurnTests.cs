@@ -81,6 +81,24 @@ public sealed class TurnTests
         Assert.Equal((1000, false), (Running, _control.IsSaturated));
     }
 
+    [Theory]
+    [InlineData(60_000, false)]
+    [InlineData(10_000_000, true)]
+    public void Slow_syncs_hold_writers_back_only_if_their_size_is_the_cause(int bytesPerSync, bool isHeldBack)
+    {
+        for (int i = 0; i < 20; i++)
+        {
+            _control.Syncs.Note(Tick, bytesPerSync);
+            Flood(200);
+            if (i < 10)
+                Pass(Tick);
+            else
+                CallOf("light", 3.2 * Tick);
+        }
+
+        Assert.Equal((isHeldBack, isHeldBack), (Caller("heavy").Turns.Waits > 0, _control.IsSaturated));
+    }
+
     [Fact]
     public void A_light_callers_slow_scans_hold_nobody_back()
     {
