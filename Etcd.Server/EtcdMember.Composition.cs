@@ -90,6 +90,7 @@ internal sealed partial class EtcdMember
             Checkpoints = settings.Checkpoints,
             Pace = new WorkPace(_clock),
             CompactionMetrics = compactions,
+            Writers = Admission.Writers,
             Events = this,
             Prepared = _prepared,
         };

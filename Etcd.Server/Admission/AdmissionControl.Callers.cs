@@ -28,6 +28,8 @@ internal sealed partial class AdmissionControl
 
     public SyncLatency Syncs { get; } = new();
 
+    public ClusterWriters Writers { get; } = new();
+
     public ExposedClients Exposed { get; }
 
     public Caller CallerOf(string name, bool isUser)

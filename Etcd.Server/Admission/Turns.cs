@@ -68,7 +68,7 @@ internal sealed class CallerTurns
 /// calls are slow, and grows otherwise. A lone caller has no limit. Guarded by the lock of <see cref="AdmissionControl"/>.
 /// <para>Waiting comes before refusing, because a client that retries at once would spend the member's time on refusals.</para>
 /// </summary>
-internal sealed class Turns(TimeProvider clock, SyncLatency syncs)
+internal sealed class Turns(TimeProvider clock, SyncLatency syncs, ClusterWriters writers)
 {
     /// <summary>Costs count bytes. Serving a call takes about as long as handling this many.</summary>
     public const int CallCost = 4 * 1024;
@@ -102,6 +102,9 @@ internal sealed class Turns(TimeProvider clock, SyncLatency syncs)
     private const int SyncsPerWriteMax = 4;
 
     private static readonly TimeSpan Jitter = TimeSpan.FromMilliseconds(1);
+    private static readonly TimeSpan DrainTime = TimeSpan.FromSeconds(1);
+
+    private readonly HashSet<string> _localUsers = new(StringComparer.Ordinal);
 
     // The average latency of a small write on the idle member, which depends on its disks and network.
     private TimeSpan _unloaded = Jitter;
@@ -112,6 +115,10 @@ internal sealed class Turns(TimeProvider clock, SyncLatency syncs)
     private long _runningCost;
     private long? _slowAt;
     private long? _slowAtFloorSince;
+    private long? _remoteWriterAt;
+
+    // Of all callers, since the last tick.
+    private (int Timed, int Slow) _writes;
 
     public long Share { get; private set; } = Unlimited;
 
@@ -119,6 +126,9 @@ internal sealed class Turns(TimeProvider clock, SyncLatency syncs)
     public bool IsSaturated { get; private set; }
 
     private TimeSpan SlowFrom => TimeSpan.FromTicks(Math.Max(2 * (_unloaded + _excess).Ticks, SyncsPerWriteMax * _sync.Ticks)) + Jitter;
+
+    // A member that holds a flood back looks idle, while its writes still queue behind those of other members. That is not its usual latency.
+    private bool IsDraining => IsSaturated && (_slowAtFloorSince is not { } since || clock.GetElapsedTime(since) < DrainTime);
 
     /// <summary>Starts a call of <see cref="TurnKind.Relief"/> beside its caller's share, if there is room.</summary>
     public static bool TryRelieve(Reservation call, CallerTurns caller)
@@ -214,7 +224,9 @@ internal sealed class Turns(TimeProvider clock, SyncLatency syncs)
     private void Start(ref Turn turn, CallerTurns caller)
     {
         turn.IsUnloaded = turn.Kind == TurnKind.Write && _runningCost < ShareMin;
-        turn.Since = turn.Cost <= SmallCost && (turn.IsUnloaded || Share != Unlimited) ? clock.GetTimestamp() : null;
+        turn.Since = (turn.Cost <= SmallCost || turn.Kind == TurnKind.Write) && (turn.IsUnloaded || Share != Unlimited)
+            ? clock.GetTimestamp()
+            : null;
         _runningCost += turn.Cost;
         caller.RunningCost += turn.Cost;
         caller.RunningSmall += turn.Cost <= SmallCost ? 1 : 0;
@@ -233,13 +245,19 @@ internal sealed class Turns(TimeProvider clock, SyncLatency syncs)
 
     private void Time(in Turn turn, CallerTurns caller, TimeSpan took)
     {
+        // A very large write takes longer on an idle member too.
+        if (turn.Kind == TurnKind.Write)
+            _writes = (_writes.Timed + 1, _writes.Slow + (took > SlowFrom * (1 + (turn.Cost / ShareMin)) ? 1 : 0));
+        if (turn.Cost > SmallCost)
+            return;
+
         caller.Timed++;
         caller.Slow += took > SlowFrom ? 1 : 0;
         if (turn.Kind == TurnKind.Write && took < SlowFrom / 4)
             _excess -= _excess / 64;
 
         // An election must not pass for the usual latency. Nor must the first call of a burst, which waits for the rest.
-        if (turn.IsUnloaded && _runningCost < 2 * ShareMin)
+        if (turn.IsUnloaded && _runningCost < 2 * ShareMin && !IsDraining)
             _unloaded += TimeSpan.FromTicks((Math.Min(took.Ticks, 2 * SlowFrom.Ticks) - _unloaded.Ticks) / 16);
     }
 
@@ -258,6 +276,7 @@ internal sealed class Turns(TimeProvider clock, SyncLatency syncs)
     private Load Measure(List<Caller> callers, long now)
     {
         Load load = default;
+        _localUsers.Clear();
         foreach (Caller each in callers)
         {
             CallerTurns caller = each.Turns;
@@ -265,6 +284,8 @@ internal sealed class Turns(TimeProvider clock, SyncLatency syncs)
             load.Active += IsRecent(caller.ActiveAt, now) ? 1 : 0;
             load.Demand = Math.Max(load.Demand, caller.PeakDemand);
             load.Running = Math.Max(load.Running, caller.PeakRunningCost);
+            if (each.IsUser && IsRecent(caller.ActiveAt, now))
+                _localUsers.Add(each.Name);
         }
 
         foreach (Caller each in callers)
@@ -273,6 +294,19 @@ internal sealed class Turns(TimeProvider clock, SyncLatency syncs)
                 (load.Timed, load.Slow, load.LightDemand) = (load.Timed + light.Timed, load.Slow + light.Slow, Math.Max(load.LightDemand, light.PeakDemand));
         }
 
+        return WithRemoteWriters(load, now);
+    }
+
+    // A light user's write through another member has taken about as long as the writes that ran here.
+    private Load WithRemoteWriters(Load load, long now)
+    {
+        (long local, long? remote) = writers.Tick(_localUsers);
+        _remoteWriterAt = remote is null ? _remoteWriterAt : now;
+        load.Active += IsRecent(_remoteWriterAt, now) ? 1 : 0;
+        if (load.Timed == 0 && load.Demand > ShareMin && remote * LightFactor <= local)
+            (load.Timed, load.Slow) = _writes;
+
+        _writes = default;
         return load;
     }
 

@@ -82,6 +82,9 @@ internal sealed partial class StateMachine : IStateMachine
     /// <summary>Records compaction durations; may be null.</summary>
     public CompactionMetrics? CompactionMetrics { get; init; }
 
+    /// <summary>Learns who writes; may be null. It has no effect on the state.</summary>
+    public ClusterWriters? Writers { get; init; }
+
     public AlarmBoard Alarms { get; } = new();
 
     public AuthStore Auth { get; }
@@ -169,6 +172,9 @@ internal sealed partial class StateMachine : IStateMachine
     {
         if ((_gate.Refuse(command) ?? _permissions.Refuse(command)) is { } refusal)
             return new ApplyOutcome(refusal, _store.WorkingRevision);
+
+        if (!command.User.IsEmpty && command.Field is CommandFields.Put or CommandFields.Txn or CommandFields.LeaseGrant)
+            Writers?.Note(_permissions.CallerOf(command).Username, command.Payload.Length);
 
         bool fits = _quota.HasRoomFor(command);
         ApplyOutcome? outcome = Apply(command);

@@ -22,7 +22,7 @@ internal sealed class PermissionGate(AuthStore auth, LeaseManager leases)
         return now.IsEnabled ? new RequestPermissions(now, CallerOf(command), leases).Command(command.Field, command.Payload) : null;
     }
 
-    private AuthInfo CallerOf(in CommandReader command)
+    public AuthInfo CallerOf(in CommandReader command)
     {
         ReadOnlySpan<byte> name = command.User.Span;
         if (!name.SequenceEqual(_lastName))

@@ -99,6 +99,29 @@ public sealed class TurnTests
         Assert.Equal((isHeldBack, isHeldBack), (Caller("heavy").Turns.Waits > 0, _control.IsSaturated));
     }
 
+    [Theory]
+    [InlineData("light", 1, 100, true)]
+    [InlineData("light", 1, 1, false)]
+    [InlineData("equal", 1000, 100, false)]
+    [InlineData("heavy", 1, 100, false)]
+    public void A_flood_is_held_back_for_a_light_user_of_another_member(string remote, int writes, int milliseconds, bool isHeldBack)
+    {
+        for (int i = 0; i < 15; i++)
+        {
+            // Waiting calls end first, or they would run in no time.
+            _flood.FindAll(static call => call.Turn.Waiting is not null).ForEach(static call => call.Dispose());
+            Flood(1000);
+            foreach (string user in Enumerable.Repeat("heavy", Running).Concat(Enumerable.Repeat(remote, writes)))
+                _control.Writers.Note(user, 0);
+
+            Pass(TimeSpan.FromMilliseconds(milliseconds));
+        }
+
+        Assert.Equal(isHeldBack ? Turns.ShareMin / Turns.CallCost : 1000, Running);
+        Pass(Turns.Memory);
+        Assert.Equal(1000, Running);
+    }
+
     [Fact]
     public void A_light_callers_slow_scans_hold_nobody_back()
     {
