@@ -74,6 +74,26 @@ internal sealed partial class AdmissionControl
         return started is null ? null : AwaitTurnAsync(call, started, cancellation);
     }
 
+    /// <summary>Lets others go first before a stream continues with a burst of requests. Where a call would be refused, it continues.</summary>
+    public async Task PaceAsync(Reservation stream, CancellationToken cancellation)
+    {
+        Task? started;
+        lock (_gate)
+            started = stream is { HasEnded: false, Caller: { } caller } ? _turns.Take(stream, caller.Turns, TurnKind.Read, Turns.ShareMin) : null;
+
+        try
+        {
+            await (started ?? Task.CompletedTask).WaitAsync(cancellation);
+
+            // The turn covers the wait for a thread, so the share bounds the bursts that are queued ahead of other calls.
+            await Task.Yield();
+        }
+        finally
+        {
+            EndTurn(stream);
+        }
+    }
+
     /// <summary>Charges a write that is about to be proposed to its user's limit.</summary>
     /// <returns>The error for the client if its user has written too much.</returns>
     public EtcdError? ChargeWrite(Reservation call, long bytes)

@@ -113,7 +113,7 @@ internal static class EtcdApiExtensions
     {
         services.AddSingleton<TService>();
         services.AddSingleton<IServiceMethodProvider<Metered<TService>>>(provider => new MeteredMethods<TService>(
-            provider.GetRequiredService<TService>(), bind, provider.GetRequiredService<GrpcMetrics>(), provider.GetRequiredService<ApiContext>().Audit));
+            provider.GetRequiredService<TService>(), bind, provider.GetRequiredService<ApiContext>()));
         services.ServeWithoutScope<Metered<TService>>();
     }
 

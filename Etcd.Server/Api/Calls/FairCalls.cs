@@ -6,36 +6,13 @@ using Etcd.Server.Commands;
 using Etcd.Server.Commands.Requests;
 using Etcd.Server.Primitives;
 using Etcd.Server.Quota;
-using Etcd.Server.Storage;
 using Grpc.Core;
 
 namespace Etcd.Server.Api.Calls;
 
-/// <summary>
-/// Tells admission what a call on keys or leases is about to do (docs/fair-shares.md). Keep-alives, watch streams and administration take no
-/// turns: their own slots bound them.
-/// </summary>
+/// <summary>Charges writes and leases to their callers (docs/fair-shares.md).</summary>
 internal static class FairCalls
 {
-    private const int SmallDeleteBytes = 1024;
-
-    /// <inheritdoc cref="AdmissionControl.TakeTurn"/>
-    public static Task? TakeTurn(this ApiContext api, ServerCallContext call, TurnKind kind, int requestBytes = 0) =>
-        api.Admission.TakeTurn(call.Memory(), kind, requestBytes, call.CancellationToken);
-
-    public static Task TakeTurnAsync(this ApiContext api, ServerCallContext call, TurnKind kind, int requestBytes = 0) =>
-        api.TakeTurn(call, kind, requestBytes) ?? Task.CompletedTask;
-
-    public static TurnKind KindOf(in RangeQuery query) => query.RangeEnd.IsEmpty ? TurnKind.Read : TurnKind.List;
-
-    public static TurnKind KindOf(in DeleteRangeRequestView delete, int requestBytes) =>
-        requestBytes <= SmallDeleteBytes && (!delete.PrevKv || delete.RangeEnd.IsEmpty) ? TurnKind.Relief : TurnKind.Write;
-
-    /// <summary>A lock is released by a transaction that compares and deletes.</summary>
-    public static TurnKind KindOf(TxnRequestTree txn, bool isReadOnly, int requestBytes) => isReadOnly ? TurnKind.List
-        : requestBytes <= SmallDeleteBytes && IsRelease(txn) ? TurnKind.Relief
-        : TurnKind.Write;
-
     /// <summary>Applies the user's limit and the reserve to a command that is about to be proposed.</summary>
     /// <returns>The error for the client; null if it is admitted.</returns>
     public static EtcdError? AdmitWrite(this ApiContext api, RaftCommand command, Reservation call, out long cost)
@@ -72,7 +49,6 @@ internal static class FairCalls
     /// <summary>Proposes a grant, and counts the lease for the caller.</summary>
     public static async Task<ApplyOutcome> GrantAsync(this ApiContext api, LeaseId lease, byte[] request, ServerCallContext call)
     {
-        await api.TakeTurnAsync(call, TurnKind.Write);
         Caller? caller = call.Memory().Caller;
         if (caller is not null && api.Admission.BeginGrant(call.Memory(), caller) is { } refusal)
             throw refusal.ToException();
@@ -103,19 +79,6 @@ internal static class FairCalls
         RaftCommandKind.LeaseGrant => WriteCost.LeaseGrant,
         _ => 0,
     };
-
-    private static bool IsRelease(TxnRequestTree txn)
-    {
-        foreach (CompareCondition compare in txn.Compares)
-        {
-            if (!compare.RangeEnd.IsEmpty)
-                return false;
-        }
-
-        return txn.Success.All(IsSingleDelete) && txn.Failure.All(IsSingleDelete);
-
-        static bool IsSingleDelete(TxnOp op) => op.Kind == TxnOpKind.DeleteRange && new DeleteRangeRequestView(op.Payload.Span).RangeEnd.IsEmpty;
-    }
 
     private static bool IsLeased(RaftCommand command) => command.Kind switch
     {

@@ -41,7 +41,6 @@ internal sealed class ElectionService(ApiContext api) : Election.ElectionBase
     /// <inheritdoc/>
     public override Task<LeaderResponse> Leader(LeaderRequest request, ServerCallContext context) => ConcurrencyErrors.Run(async () =>
     {
-        await api.TakeTurnAsync(context, Admission.TurnKind.Read);
         FoundKey first = await _keys.FirstAsync(new Line(request.Name.Span, context), context, context.CancellationToken);
         return first.Kv is { } kv ? new LeaderResponse { Header = first.Header, Kv = kv } : throw ConcurrencyErrors.NoLeader();
     });
@@ -134,7 +133,6 @@ internal sealed class ElectionService(ApiContext api) : Election.ElectionBase
 
     private async Task<ResignResponse> ResignAsync(LeaderKey leader, ServerCallContext context)
     {
-        await api.TakeTurnAsync(context, Admission.TurnKind.Relief);
         var request = new TxnRequest { Compare = { Compares.CreatedAt(leader.Key, leader.Rev) } };
         request.Success.Add(new RequestOp { RequestDeleteRange = new DeleteRangeRequest { Key = leader.Key } });
         // Resigning without being the leader does nothing and is no error.

@@ -13,7 +13,6 @@ using Etcd.Server.Auth.Permissions;
 using Etcd.Server.Commands;
 using Etcd.Server.Commands.Requests;
 using Etcd.Server.Primitives;
-using Etcd.Server.Quota;
 using Etcd.Server.Storage;
 using Google.Protobuf;
 using Grpc.Core;
@@ -55,9 +54,6 @@ internal sealed class LocalKeys(ApiContext api)
         if (RequestChecks.Txn(txn, api.Options.MaxTxnOps) is { } error)
             throw error.ToException();
 
-        // A waiter that gives up must be able to leave, so a transaction that only deletes is never refused here.
-        if (WriteCost.Txn(txn) > 0)
-            await api.TakeTurnAsync(call, TurnKind.Write, command.Payload.Length);
         if (WriteEstimate.ReadsStore(txn))
         {
             var estimate = new WriteEstimate(api.Reads.Store, api.Admission, call.Memory());

@@ -1,6 +1,5 @@
 using Etcd.Protocol.Errors;
 using Etcd.Protocol.V3Lockpb;
-using Etcd.Server.Api.Calls;
 using Etcd.Server.Primitives;
 using Google.Protobuf;
 using Grpc.Core;
@@ -20,11 +19,8 @@ internal sealed class LockService(ApiContext api) : Protocol.V3Lockpb.Lock.LockB
         ConcurrencyErrors.Run(() => LockAsync(request, context));
 
     /// <inheritdoc/>
-    public override Task<UnlockResponse> Unlock(UnlockRequest request, ServerCallContext context) => ConcurrencyErrors.Run(async () =>
-    {
-        await api.TakeTurnAsync(context, Admission.TurnKind.Relief);
-        return new UnlockResponse { Header = await _keys.DeleteAsync(request.Key, context) };
-    });
+    public override Task<UnlockResponse> Unlock(UnlockRequest request, ServerCallContext context) =>
+        ConcurrencyErrors.Run(async () => new UnlockResponse { Header = await _keys.DeleteAsync(request.Key, context) });
 
     private async Task<LockResponse> LockAsync(LockRequest request, ServerCallContext context)
     {

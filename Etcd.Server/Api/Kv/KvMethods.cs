@@ -30,37 +30,37 @@ internal sealed class KvMethods(ApiContext api, KvService service) : IServiceMet
         Marshaller<RangeChunk> chunk = Responses<RangeChunk>(WriteChunk);
         var rangeStream = new Method<RangeExchange, RangeChunk>(MethodType.ServerStreaming, Service, "RangeStream", new(WriteRange, ReadRangeStream), chunk);
         _rangeStream = _metrics.Of(rangeStream);
-        context.AddUnaryMethod(
-            new Method<RangeExchange, RangeExchange>(MethodType.Unary, Service, "Range", range, range),
-            [],
-            api.Audit.Unary(WellFormed<RangeExchange, RangeExchange>(service.Range)));
+        Add(context, new Method<RangeExchange, RangeExchange>(MethodType.Unary, Service, "Range", range, range), service.Range);
+        ServerStreamingServerMethod<RangeExchange, RangeChunk> stream =
+            api.Admission.StreamInTurn<RangeExchange, RangeChunk>(TurnPolicy.Of(rangeStream), _streamer.Stream);
         context.AddServerStreamingMethod(
             rangeStream,
             [],
             api.Audit.ServerStream<KvService, RangeExchange, RangeChunk>(
-                (_, request, chunks, call) => CallErrors.TranslateAsync(_streamer.Stream(request, chunks, call), call)));
-        AddCommand(context, "Put", RaftCommandKind.Put, outcome, service.Put);
-        AddCommand(context, "DeleteRange", RaftCommandKind.DeleteRange, outcome, service.DeleteRange);
-        AddCommand(context, "Txn", RaftCommandKind.Txn, outcome, service.Txn);
-        AddCommand(context, "Compact", RaftCommandKind.Compaction, outcome, service.Compact);
+                (_, request, chunks, call) => CallErrors.TranslateAsync(stream(request, chunks, call), call)));
+        Add(context, Command("Put", RaftCommandKind.Put, outcome), service.Put);
+        Add(context, Command("DeleteRange", RaftCommandKind.DeleteRange, outcome), service.DeleteRange);
+        Add(context, Command("Txn", RaftCommandKind.Txn, outcome), service.Txn);
+        Add(context, Command("Compact", RaftCommandKind.Compaction, outcome), service.Compact);
     }
 
-    private void AddCommand(
-        ServiceMethodProviderContext<KvService> context,
-        string name,
-        RaftCommandKind kind,
-        Marshaller<ApplyOutcome> outcome,
-        UnaryServerMethod<RaftCommand, ApplyOutcome> serve) =>
-        context.AddUnaryMethod(Command(name, kind, outcome), [], api.Audit.Unary(WellFormed(serve)));
+    private void Add<TRequest, TResponse>(
+        ServiceMethodProviderContext<KvService> context, Method<TRequest, TResponse> method, UnaryServerMethod<TRequest, TResponse> serve)
+        where TRequest : class
+        where TResponse : class
+    {
+        UnaryServerMethod<TRequest, TResponse> fair = api.Admission.InTurn(TurnPolicy.Of(method), WellFormed(serve));
+        context.AddUnaryMethod(method, [], api.Audit.Unary<KvService, TRequest, TResponse>((_, request, call) => fair(request, call)));
+    }
 
     /// <summary>
     /// The services parse requests while they check them, before their first await. Malformed bytes end the call with the same
     /// status as a generated marshaller gives.
     /// </summary>
-    private static UnaryServerMethod<KvService, TRequest, TResponse> WellFormed<TRequest, TResponse>(
+    private static UnaryServerMethod<TRequest, TResponse> WellFormed<TRequest, TResponse>(
         UnaryServerMethod<TRequest, TResponse> serve)
         where TRequest : class
-        where TResponse : class => (_, request, call) =>
+        where TResponse : class => (request, call) =>
         {
             try
             {

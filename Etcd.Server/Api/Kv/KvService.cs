@@ -48,9 +48,6 @@ internal sealed class KvService(ApiContext api)
         if (Trampoline.IsRunning && (!query.RangeEnd.IsEmpty || query.Revision > 0))
             return OnPoolAsync(Range, exchange, context);
 
-        if (api.TakeTurn(context, FairCalls.KindOf(query), exchange.Request.Length) is { } turn)
-            return AfterAsync(turn, Range, exchange, context);
-
         if (query.Serializable)
             return Read(exchange, query, context, began, began);
 
@@ -71,8 +68,6 @@ internal sealed class KvService(ApiContext api)
 
         if (Trampoline.IsRunning && put.PrevKv)
             return OnPoolAsync(Put, command, context);
-        if (api.TakeTurn(context, TurnKind.Write, command.Payload.Length) is { } turn)
-            return AfterAsync(turn, Put, command, context);
         if (!put.NeedsPrevious)
             return api.ProposeAsync(command, context);
 
@@ -87,8 +82,6 @@ internal sealed class KvService(ApiContext api)
 
         if (Trampoline.IsRunning && (delete.PrevKv || api.Reads.Store.IsDiskFull))
             return OnPoolAsync(DeleteRange, command, context);
-        if (api.TakeTurn(context, FairCalls.KindOf(delete, command.Payload.Length), command.Payload.Length) is { } turn)
-            return AfterAsync(turn, DeleteRange, command, context);
 
         return api.Auth.IsEnabled && (delete.PrevKv || api.Reads.Store.IsDiskFull) ? RunAsUserAsync(command, context) : Run(command, context);
     }
@@ -107,8 +100,6 @@ internal sealed class KvService(ApiContext api)
         (bool readsStore, bool isReadOnly) = (WriteEstimate.ReadsStore(txn), txn.IsReadOnly);
         if (Trampoline.IsRunning && (readsStore || isReadOnly))
             return OnPoolAsync(Txn, command, context);
-        if (api.TakeTurn(context, FairCalls.KindOf(txn, isReadOnly, command.Payload.Length), command.Payload.Length) is { } turn)
-            return AfterAsync(turn, Txn, command, context);
 
         return api.Auth.IsEnabled && (isReadOnly ? keyed > WriteEstimate.PassesMax : readsStore || keyed == 0)
             ? RunAsUserAsync(command, txn, keyed, readsStore, context)
@@ -119,9 +110,6 @@ internal sealed class KvService(ApiContext api)
     public Task<ApplyOutcome> Compact(RaftCommand command, ServerCallContext context)
     {
         (long revision, bool physical) = ReadCompaction(command.Payload.Span);
-        if (api.TakeTurn(context, TurnKind.Relief) is { } turn)
-            return AfterAsync(turn, Compact, command, context);
-
         Task<ApplyOutcome> compacted = api.Auth.IsEnabled ? CompactAsRootAsync(command, context) : api.ProposeAsync(command, context);
         return physical ? WhenFinishedAsync(compacted, revision, context.CancellationToken) : compacted;
     }
@@ -156,14 +144,6 @@ internal sealed class KvService(ApiContext api)
         Func<TRequest, ServerCallContext, Task<TResponse>> serve, TRequest request, ServerCallContext context)
     {
         await Trampoline.LeaveAsync();
-        return await serve(request, context);
-    }
-
-    /// <summary>Begins again once the call has its turn: the store may have filled up meanwhile.</summary>
-    private static async Task<TResponse> AfterAsync<TRequest, TResponse>(
-        Task turn, Func<TRequest, ServerCallContext, Task<TResponse>> serve, TRequest request, ServerCallContext context)
-    {
-        await turn;
         return await serve(request, context);
     }
 

@@ -27,7 +27,6 @@ internal sealed class RangeStreamer(ApiContext api)
     public async Task Stream(RangeExchange request, IServerStreamWriter<RangeChunk> chunks, ServerCallContext context)
     {
         Check(request.Request);
-        await api.TakeTurnAsync(context, FairCalls.KindOf(RangeRequestReader.Read(request.Request)), request.Request.Length);
         if (!RangeRequestReader.Read(request.Request).Serializable)
             await api.Reads.LinearizeAsync(context.CancellationToken);
 

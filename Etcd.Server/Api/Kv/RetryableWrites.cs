@@ -13,6 +13,16 @@ namespace Etcd.Server.Api.Kv;
 /// <summary>oncepb.KV: the writes of <see cref="KvService"/>, made safe to retry. Not part of etcd's protocol.</summary>
 internal sealed class RetryableWrites(ApiContext api, KvService kv)
 {
+    // Wrapped here, because a retry that is refused its turn must still get its result.
+    private readonly UnaryServerMethod<RaftCommand, ApplyOutcome> _write = api.Admission.InTurn<RaftCommand, ApplyOutcome>(
+        TurnPolicy.OfCommand,
+        (command, call) => command.Kind switch
+        {
+            RaftCommandKind.Put => kv.Put(command, call),
+            RaftCommandKind.DeleteRange => kv.DeleteRange(command, call),
+            _ => kv.Txn(command, call),
+        });
+
     /// <summary>The index is read first, so the revision is never older than it.</summary>
     public (ulong Index, long Revision) Here => (api.Status.Applied.Value, api.Status.Revision);
 
@@ -38,12 +48,7 @@ internal sealed class RetryableWrites(ApiContext api, KvService kv)
         ApplyOutcome? outcome;
         try
         {
-            outcome = await (command.Kind switch
-            {
-                RaftCommandKind.Put => kv.Put(command, call),
-                RaftCommandKind.DeleteRange => kv.DeleteRange(command, call),
-                _ => kv.Txn(command, call),
-            });
+            outcome = await _write(command, call);
         }
         catch (ProtoFormatException malformed)
         {

@@ -44,7 +44,6 @@ internal sealed class LeaseService(ApiContext api) : Protocol.Etcdserverpb.Lease
     public override async Task<LeaseRevokeResponse> LeaseRevoke(LeaseRevokeRequest request, ServerCallContext context)
     {
         await api.Auth.RequireUserAsync(context);
-        await api.TakeTurnAsync(context, TurnKind.Relief);
         ApplyOutcome outcome = await api.ProposeAsync(
             RaftCommand.Create(RaftCommandKind.LeaseRevoke, request.ToByteArray(), api.Auth.UserRoom), context);
         return new LeaseRevokeResponse { Header = ResponseHeader.Message(api.Status, outcome.Revision) };
@@ -96,7 +95,6 @@ internal sealed class LeaseService(ApiContext api) : Protocol.Etcdserverpb.Lease
     /// <inheritdoc/>
     public override async Task<LeaseTimeToLiveResponse> LeaseTimeToLive(LeaseTimeToLiveRequest request, ServerCallContext context)
     {
-        await api.TakeTurnAsync(context, TurnKind.Read);
         AuthSnapshot rights = api.Auth.Current;
         if (rights.IsEnabled)
             await CheckAsync(KeyAccess.Read, request.Keys ? [new LeaseId(request.ID)] : [], context);
@@ -128,7 +126,6 @@ internal sealed class LeaseService(ApiContext api) : Protocol.Etcdserverpb.Lease
     /// <inheritdoc/>
     public override async Task<LeaseLeasesResponse> LeaseLeases(LeaseLeasesRequest request, ServerCallContext context)
     {
-        await api.TakeTurnAsync(context, TurnKind.List);
         await api.Reads.LinearizeAsync(context.CancellationToken);
         context.Memory().Found((long)api.Local.Leases.Count * ListedLeaseBytes);
         context.Memory().Hold(Use.Work, (long)api.Local.Leases.Count * ListedLeaseBytes);

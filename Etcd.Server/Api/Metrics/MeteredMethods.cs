@@ -1,4 +1,5 @@
 using System.Buffers;
+using Etcd.Server.Admission;
 using Etcd.Server.Admission.Calls;
 using Etcd.Server.Api.Audit;
 using Etcd.Server.Api.Calls;
@@ -21,28 +22,27 @@ internal sealed class Metered<TService>
 /// <typeparam name="TService">The service.</typeparam>
 /// <param name="service">The object for all calls.</param>
 /// <param name="bind">The generated method that lists the service's calls.</param>
-/// <param name="metrics">Where messages are counted.</param>
-/// <param name="audit">Records the calls; null for none.</param>
-internal sealed class MeteredMethods<TService>(TService service, Action<ServiceBinderBase, TService> bind, GrpcMetrics metrics, AuditLog? audit)
+/// <param name="api">The node.</param>
+internal sealed class MeteredMethods<TService>(TService service, Action<ServiceBinderBase, TService> bind, ApiContext api)
     : IServiceMethodProvider<Metered<TService>>
     where TService : class
 {
     /// <inheritdoc/>
     public void OnServiceMethodDiscovery(ServiceMethodProviderContext<Metered<TService>> context) =>
-        bind(new Binder(context, metrics, audit), service);
+        bind(new Binder(context, api.Metrics.Grpc, api.Audit, api.Admission), service);
 
     /// <summary>
     /// To gRPC, all messages are of the type <see cref="object"/>. It makes dozens of generic types for each pair of request and response, which would
     /// take a third of a native member's start.
     /// </summary>
-    private sealed class Binder(ServiceMethodProviderContext<Metered<TService>> context, GrpcMetrics metrics, AuditLog? audit) : ServiceBinderBase
+    private sealed class Binder(ServiceMethodProviderContext<Metered<TService>> context, GrpcMetrics metrics, AuditLog? audit, AdmissionControl admission)
+        : ServiceBinderBase
     {
         public override void AddMethod<TRequest, TResponse>(
             Method<TRequest, TResponse> method, UnaryServerMethod<TRequest, TResponse>? handler) => context.AddUnaryMethod(
             Counted(method, method.RequestMarshaller.ContextualDeserializer),
             [],
-            audit.Unary<Metered<TService>, object, object>(
-                (_, request, call) => CallErrors.TranslateAsync(UntypedAsync(handler!((TRequest)request, call), ResultOf<TResponse>))));
+            Unary(method, (request, call) => CallErrors.TranslateAsync(UntypedAsync(handler!((TRequest)request, call), ResultOf<TResponse>))));
 
         public override void AddMethod<TRequest, TResponse>(
             Method<TRequest, TResponse> method, ClientStreamingServerMethod<TRequest, TResponse>? handler) => context.AddClientStreamingMethod(
@@ -55,8 +55,7 @@ internal sealed class MeteredMethods<TService>(TService service, Action<ServiceB
             Method<TRequest, TResponse> method, ServerStreamingServerMethod<TRequest, TResponse>? handler) => context.AddServerStreamingMethod(
             Counted(method, method.RequestMarshaller.ContextualDeserializer),
             [],
-            audit.ServerStream<Metered<TService>, object, object>(
-                (_, request, responses, call) => CallErrors.TranslateAsync(handler!((TRequest)request, responses, call), call)));
+            ServerStream(method, (request, responses, call) => CallErrors.TranslateAsync(handler!((TRequest)request, responses, call), call)));
 
         public override void AddMethod<TRequest, TResponse>(
             Method<TRequest, TResponse> method, DuplexStreamingServerMethod<TRequest, TResponse>? handler) => context.AddDuplexStreamingMethod(
@@ -72,6 +71,18 @@ internal sealed class MeteredMethods<TService>(TService service, Action<ServiceB
         {
             await answering;
             return result(answering);
+        }
+
+        private UnaryServerMethod<Metered<TService>, object, object> Unary(IMethod method, UnaryServerMethod<object, object> serve)
+        {
+            UnaryServerMethod<object, object> fair = admission.InTurn(TurnPolicy.Of(method), serve);
+            return audit.Unary<Metered<TService>, object, object>((_, request, call) => fair(request, call));
+        }
+
+        private ServerStreamingServerMethod<Metered<TService>, object, object> ServerStream(IMethod method, ServerStreamingServerMethod<object, object> serve)
+        {
+            ServerStreamingServerMethod<object, object> fair = admission.StreamInTurn(TurnPolicy.Of(method), serve);
+            return audit.ServerStream<Metered<TService>, object, object>((_, request, responses, call) => fair(request, responses, call));
         }
 
         private Method<object, object> Counted(IMethod method, Func<DeserializationContext, object> read)

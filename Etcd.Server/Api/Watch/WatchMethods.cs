@@ -29,7 +29,10 @@ internal sealed class WatchMethods(ApiContext api, WatchService service) : IServ
                 static _ => throw new NotSupportedException("a server does not read responses")));
         api.Metrics.Grpc.Of(method);
         context.AddDuplexStreamingMethod(
-            method, [], (_, requests, _, call) => CallErrors.TranslateAsync(service.Watch(requests, call.GetHttpContext().Response.BodyWriter, call), call));
+            method,
+            [],
+            (_, requests, _, call) => CallErrors.TranslateAsync(
+                service.Watch(api.Admission.Paced(requests, call), call.GetHttpContext().Response.BodyWriter, call), call));
     }
 
     private WatchRequest Read(DeserializationContext payload)

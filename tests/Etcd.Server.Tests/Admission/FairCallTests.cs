@@ -105,6 +105,44 @@ public sealed class FairCallTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Calls_on_keys_and_leases_take_turns_and_administration_does_not()
+    {
+        await StartAsync("--user-limits=noisy:requests=1/720h");
+        await Kv.PutAsync(Put("k", 1), _noisy);
+        string[] limited =
+        [
+            "kv/range", "kv/put", "kv/txn", "lease/grant", "lease/timetolive", "lease/leases", "lock/lock", "election/campaign", "election/proclaim",
+            "election/leader",
+        ];
+        string[] free =
+        [
+            "kv/deleterange", "kv/compaction", "lease/revoke", "lease/keepalive", "lock/unlock", "election/resign", "maintenance/status",
+            "cluster/member/list", "auth/user/list",
+        ];
+        foreach (string path in limited.Concat(free))
+        {
+            using var json = new HttpRequestMessage(HttpMethod.Post, "/v3/" + path) { Content = new StringContent("{}") };
+            json.Headers.Add("Grpc-Metadata-Token", _noisy.Headers![0].Value);
+            using HttpResponseMessage response = await _host.Http.SendAsync(json, Cancel);
+            Assert.Equal((path, limited.Contains(path)), (path, response.Headers.Contains(LimitTrailer.Key)));
+        }
+    }
+
+    [Fact]
+    public async Task Many_watches_at_once_take_turns_and_are_all_created()
+    {
+        const int Watches = 500;
+        await StartAsync("--user-limits=noisy:requests=1/720h");
+        using RawClient client = await RawClient.ConnectAsync(_host);
+        byte[] create = ApiHost.Frame(new WatchRequest { CreateRequest = new() { Key = Text("k") } }.ToByteArray());
+        await client.SendAsync(RawClient.Headers, RawClient.EndHeaders, 1, RawClient.Call("/etcdserverpb.Watch/Watch", ("token", _noisy.Headers![0].Value)));
+        await client.SendAsync(RawClient.Data, 0, 1, [.. Enumerable.Repeat(create, Watches).SelectMany(static bytes => bytes)]);
+
+        Caller noisy = _host.Member.Admission.CallerOf("noisy", isUser: true);
+        await UntilAsync(() => noisy is { Watchers: Watches, Turns: { ActiveAt: not null, RunningCost: 0 } }, "the watches and their turns");
+    }
+
+    [Fact]
     public async Task A_write_that_is_refused_for_another_reason_costs_no_allowance()
     {
         await StartAsync("--user-limits=noisy:write-bytes=10KB/720h", "--max-request-bytes=6000");

@@ -179,6 +179,22 @@ public sealed class TurnTests
     }
 
     [Fact]
+    public async Task A_burst_of_watches_waits_for_its_turn_and_is_never_refused()
+    {
+        Saturate();
+        Reservation stream = _control.Open(_slots, new FakeCall(Caller("heavy")))!;
+        Task paced = _control.PaceAsync(stream, CancellationToken.None);
+        for (TimeSpan waited = default; waited < Turns.WaitMax; waited += 2 * Tick)
+        {
+            Assert.NotNull(stream.Turn.Waiting);
+            CallOf("light", Tick);
+        }
+
+        await paced;
+        Assert.Equal((TurnKind.None, null), (stream.Turn.Kind, ((FakeCall)stream.Client!).Refused));
+    }
+
+    [Fact]
     public void A_few_revokes_and_deletes_pass_their_callers_queue()
     {
         Saturate();

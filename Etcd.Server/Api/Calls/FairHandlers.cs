@@ -1,0 +1,81 @@
+using Etcd.Protocol.Wire;
+using Etcd.Server.Admission;
+using Etcd.Server.Admission.Calls;
+using Grpc.Core;
+
+namespace Etcd.Server.Api.Calls;
+
+/// <summary>
+/// Wraps a gRPC handler when it is bound, so that it runs in its caller's turn (<see cref="TurnPolicy"/>). The request has been read by then: a call
+/// that waited earlier would hold its connection's flow control window. The turn ends when the call ends or rests.
+/// </summary>
+internal static class FairHandlers
+{
+    /// <summary>So many requests of a stream share one turn.</summary>
+    public const int BurstRequests = 32;
+
+    public static UnaryServerMethod<TRequest, TResponse> InTurn<TRequest, TResponse>(
+        this AdmissionControl admission, TurnRule? rule, UnaryServerMethod<TRequest, TResponse> serve)
+        where TRequest : class
+        where TResponse : class => rule is null
+        ? serve
+        : (request, call) => Take(admission, rule, request, call) is { } turn ? AfterAsync(turn, serve, request, call) : serve(request, call);
+
+    public static ServerStreamingServerMethod<TRequest, TResponse> StreamInTurn<TRequest, TResponse>(
+        this AdmissionControl admission, TurnRule? rule, ServerStreamingServerMethod<TRequest, TResponse> serve)
+        where TRequest : class
+        where TResponse : class => rule is null ? serve : async (request, responses, call) =>
+        {
+            await (Take(admission, rule, request, call) ?? Task.CompletedTask);
+            await serve(request, responses, call);
+        };
+
+    /// <summary>Paces requests that arrive faster than they are served. Single ones never wait, and none is refused.</summary>
+    public static IAsyncStreamReader<TRequest> Paced<TRequest>(this AdmissionControl admission, IAsyncStreamReader<TRequest> requests, ServerCallContext call) =>
+        new PacedRequests<TRequest>(admission, requests, call.Memory());
+
+    private static Task? Take(AdmissionControl admission, TurnRule rule, object request, ServerCallContext call)
+    {
+        try
+        {
+            (TurnKind kind, int bytes) = rule(request);
+            return admission.TakeTurn(call.Memory(), kind, bytes, call.CancellationToken);
+        }
+        catch (ProtoFormatException)
+        {
+            // The service reports it, in the order of etcd's checks.
+            return admission.TakeTurn(call.Memory(), TurnKind.Read, 0, call.CancellationToken);
+        }
+    }
+
+    private static async Task<TResponse> AfterAsync<TRequest, TResponse>(
+        Task turn, UnaryServerMethod<TRequest, TResponse> serve, TRequest request, ServerCallContext call)
+        where TRequest : class
+        where TResponse : class
+    {
+        await turn;
+        return await serve(request, call);
+    }
+
+    private sealed class PacedRequests<TRequest>(AdmissionControl admission, IAsyncStreamReader<TRequest> requests, Reservation call)
+        : IAsyncStreamReader<TRequest>
+    {
+        private int _burst;
+
+        public TRequest Current => requests.Current;
+
+        public Task<bool> MoveNext(CancellationToken cancellationToken)
+        {
+            Task<bool> next = requests.MoveNext(cancellationToken);
+            _burst = next.IsCompletedSuccessfully ? _burst + 1 : 0;
+            return _burst < BurstRequests ? next : PauseAsync(next, cancellationToken);
+        }
+
+        private async Task<bool> PauseAsync(Task<bool> next, CancellationToken cancellation)
+        {
+            _burst = 0;
+            await admission.PaceAsync(call, cancellation);
+            return await next;
+        }
+    }
+}

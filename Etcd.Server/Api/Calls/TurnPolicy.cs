@@ -1,0 +1,73 @@
+using Etcd.Protocol.Wire;
+using Etcd.Server.Admission;
+using Etcd.Server.Api.Kv;
+using Etcd.Server.Commands;
+using Etcd.Server.Commands.Requests;
+using Google.Protobuf;
+using Grpc.Core;
+
+namespace Etcd.Server.Api.Calls;
+
+/// <summary>The turn that a request needs, and its length.</summary>
+internal delegate (TurnKind Kind, int Bytes) TurnRule(object request);
+
+/// <summary>Which turn the calls of each method take (docs/fair-shares.md). A method that is not listed counts as a write.</summary>
+internal static class TurnPolicy
+{
+    private const int SmallDeleteBytes = 1024;
+
+    /// <returns>Null if its calls never wait. Their slots bound them.</returns>
+    public static TurnRule? Of(IMethod method) => (method.ServiceName, method.Name) switch
+    {
+        ("etcdserverpb.Auth" or "etcdserverpb.Cluster" or "etcdserverpb.Maintenance", _) => null,
+        ("grpc.health.v1.Health" or "historypb.History" or "restorepb.Restore" or "usagepb.Usage", _) => null,
+        (_, "Observe") => null,
+        (_, "Range" or "RangeStream") => OfRange,
+        (_, "Put" or "DeleteRange" or "Txn" or "Compact") => OfCommand,
+        (_, "LeaseRevoke" or "Unlock" or "Resign") => Always(TurnKind.Relief),
+        (_, "LeaseTimeToLive" or "Leader") => Always(TurnKind.Read),
+        (_, "LeaseLeases") => Always(TurnKind.List),
+        _ => Always(TurnKind.Write),
+    };
+
+    /// <summary>The rule for a <see cref="RaftCommand"/>.</summary>
+    /// <exception cref="ProtoFormatException">The request is malformed.</exception>
+    public static (TurnKind Kind, int Bytes) OfCommand(object request)
+    {
+        var command = (RaftCommand)request;
+        bool isSmall = command.Payload.Length <= SmallDeleteBytes;
+        TurnKind kind = command.Kind switch
+        {
+            RaftCommandKind.Compaction => TurnKind.Relief,
+            RaftCommandKind.DeleteRange when isSmall && !ReturnsRange(new DeleteRangeRequestView(command.Payload.Span)) => TurnKind.Relief,
+            RaftCommandKind.Txn when TxnRequestTree.Read(command.Payload).IsReadOnly => TurnKind.List,
+            RaftCommandKind.Txn when isSmall && IsRelease(TxnRequestTree.Read(command.Payload)) => TurnKind.Relief,
+            _ => TurnKind.Write,
+        };
+        return (kind, command.Payload.Length);
+    }
+
+    private static (TurnKind Kind, int Bytes) OfRange(object request)
+    {
+        ReadOnlySpan<byte> range = ((RangeExchange)request).Request;
+        return (RangeRequestReader.Read(range).RangeEnd.IsEmpty ? TurnKind.Read : TurnKind.List, range.Length);
+    }
+
+    private static TurnRule Always(TurnKind kind) => request => (kind, ((IMessage)request).CalculateSize());
+
+    private static bool ReturnsRange(in DeleteRangeRequestView delete) => delete.PrevKv && !delete.RangeEnd.IsEmpty;
+
+    // A lock is released by a transaction that compares and deletes.
+    private static bool IsRelease(TxnRequestTree txn)
+    {
+        foreach (CompareCondition compare in txn.Compares)
+        {
+            if (!compare.RangeEnd.IsEmpty)
+                return false;
+        }
+
+        return txn.Success.All(IsSingleDelete) && txn.Failure.All(IsSingleDelete);
+
+        static bool IsSingleDelete(TxnOp op) => op.Kind == TxnOpKind.DeleteRange && new DeleteRangeRequestView(op.Payload.Span).RangeEnd.IsEmpty;
+    }
+}
