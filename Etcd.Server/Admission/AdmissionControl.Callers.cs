@@ -6,6 +6,12 @@ namespace Etcd.Server.Admission;
 /// <content>Counts by caller, and applies <see cref="Turns"/> and <see cref="UserLimits"/>.</content>
 internal sealed partial class AdmissionControl
 {
+    /// <summary>At least so many requests of a stream share one turn.</summary>
+    public const int BurstRequests = 32;
+
+    /// <summary>What a stream earns by waiting. Its locks' watches and its cancels queue behind a burst, so the backlog must drain.</summary>
+    public const int PacedRequestsPerSecond = 1000;
+
     private const int LeaseChecksMax = 4096;
 
     private static readonly TimeSpan IdleTimeMax = TimeSpan.FromMinutes(10);
@@ -75,8 +81,10 @@ internal sealed partial class AdmissionControl
     }
 
     /// <summary>Lets others go first before a stream continues with a burst of requests. Where a call would be refused, it continues.</summary>
-    public async Task PaceAsync(Reservation stream, CancellationToken cancellation)
+    /// <returns>How many requests it may serve before its next turn.</returns>
+    public async Task<int> PaceAsync(Reservation stream, CancellationToken cancellation)
     {
+        long began = Now;
         Task? started;
         lock (_gate)
             started = stream is { HasEnded: false, Caller: { } caller } ? _turns.Take(stream, caller.Turns, TurnKind.Read, Turns.ShareMin) : null;
@@ -87,6 +95,8 @@ internal sealed partial class AdmissionControl
 
             // The turn covers the wait for a thread, so the share bounds the bursts that are queued ahead of other calls.
             await Task.Yield();
+            double waited = Math.Min(_clock.GetElapsedTime(began).TotalSeconds, Turns.WaitMax.TotalSeconds);
+            return Math.Max(BurstRequests, (int)(waited * PacedRequestsPerSecond));
         }
         finally
         {

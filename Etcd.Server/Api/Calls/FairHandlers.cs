@@ -11,9 +11,6 @@ namespace Etcd.Server.Api.Calls;
 /// </summary>
 internal static class FairHandlers
 {
-    /// <summary>So many requests of a stream share one turn.</summary>
-    public const int BurstRequests = 32;
-
     public static UnaryServerMethod<TRequest, TResponse> InTurn<TRequest, TResponse>(
         this AdmissionControl admission, TurnRule? rule, UnaryServerMethod<TRequest, TResponse> serve)
         where TRequest : class
@@ -29,10 +26,6 @@ internal static class FairHandlers
             await (Take(admission, rule, request, call) ?? Task.CompletedTask);
             await serve(request, responses, call);
         };
-
-    /// <summary>Paces requests that arrive faster than they are served. Single ones never wait, and none is refused.</summary>
-    public static IAsyncStreamReader<TRequest> Paced<TRequest>(this AdmissionControl admission, IAsyncStreamReader<TRequest> requests, ServerCallContext call) =>
-        new PacedRequests<TRequest>(admission, requests, call.Memory());
 
     private static Task? Take(AdmissionControl admission, TurnRule rule, object request, ServerCallContext call)
     {
@@ -55,27 +48,5 @@ internal static class FairHandlers
     {
         await turn;
         return await serve(request, call);
-    }
-
-    private sealed class PacedRequests<TRequest>(AdmissionControl admission, IAsyncStreamReader<TRequest> requests, Reservation call)
-        : IAsyncStreamReader<TRequest>
-    {
-        private int _burst;
-
-        public TRequest Current => requests.Current;
-
-        public Task<bool> MoveNext(CancellationToken cancellationToken)
-        {
-            Task<bool> next = requests.MoveNext(cancellationToken);
-            _burst = next.IsCompletedSuccessfully ? _burst + 1 : 0;
-            return _burst < BurstRequests ? next : PauseAsync(next, cancellationToken);
-        }
-
-        private async Task<bool> PauseAsync(Task<bool> next, CancellationToken cancellation)
-        {
-            _burst = 0;
-            await admission.PaceAsync(call, cancellation);
-            return await next;
-        }
     }
 }

@@ -32,7 +32,7 @@ internal sealed class WatchMethods(ApiContext api, WatchService service) : IServ
             method,
             [],
             (_, requests, _, call) => CallErrors.TranslateAsync(
-                service.Watch(api.Admission.Paced(requests, call), call.GetHttpContext().Response.BodyWriter, call), call));
+                service.Watch(new PacedWatchRequests(api.Admission, requests, call.Memory()), call.GetHttpContext().Response.BodyWriter, call), call));
     }
 
     private WatchRequest Read(DeserializationContext payload)

@@ -1,5 +1,8 @@
 using Etcd.Protocol.Errors;
+using Etcd.Protocol.Etcdserverpb;
 using Etcd.Server.Admission;
+using Etcd.Server.Api.Watch;
+using Grpc.Core;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Etcd.Server.Tests.Admission;
@@ -183,15 +186,37 @@ public sealed class TurnTests
     {
         Saturate();
         Reservation stream = _control.Open(_slots, new FakeCall(Caller("heavy")))!;
-        Task paced = _control.PaceAsync(stream, CancellationToken.None);
+        Task<int> paced = _control.PaceAsync(stream, CancellationToken.None);
         for (TimeSpan waited = default; waited < Turns.WaitMax; waited += 2 * Tick)
         {
             Assert.NotNull(stream.Turn.Waiting);
             CallOf("light", Tick);
         }
 
-        await paced;
+        Assert.Equal(3 * AdmissionControl.PacedRequestsPerSecond, await paced);
         Assert.Equal((TurnKind.None, null), (stream.Turn.Kind, ((FakeCall)stream.Client!).Refused));
+    }
+
+    [Fact]
+    public async Task Only_creates_of_watches_wait_and_an_ended_stream_leaves_the_queue()
+    {
+        Saturate();
+        using var ended = new CancellationTokenSource();
+        Reservation stream = _control.Open(_slots, new FakeCall(Caller("heavy")))!;
+        var request = new WatchRequest { CancelRequest = new() };
+        var requests = new PacedWatchRequests(_control, new Repeated(request), stream);
+        for (int i = 0; i < 2 * AdmissionControl.BurstRequests; i++)
+            Assert.True(requests.MoveNext(ended.Token).IsCompletedSuccessfully);
+
+        request.CreateRequest = new();
+        for (int i = 1; i < AdmissionControl.BurstRequests; i++)
+            Assert.True(requests.MoveNext(ended.Token).IsCompletedSuccessfully);
+
+        Task waiting = requests.MoveNext(ended.Token);
+        Assert.NotNull(stream.Turn.Waiting);
+        await ended.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => waiting);
+        Assert.Null(stream.Turn.Waiting);
     }
 
     [Fact]
@@ -278,5 +303,12 @@ public sealed class TurnTests
         }
 
         Assert.Equal((Turns.ShareMin / Turns.CallCost, true), (Running, _control.IsSaturated));
+    }
+
+    private sealed class Repeated(WatchRequest request) : IAsyncStreamReader<WatchRequest>
+    {
+        public WatchRequest Current => request;
+
+        public Task<bool> MoveNext(CancellationToken cancellationToken) => Task.FromResult(true);
     }
 }
