@@ -36,6 +36,9 @@ internal static partial class Limits
     /// </summary>
     public const long CatchUpBytesMax = 1024L * 1024 * 1024;
 
+    /// <summary>The same for entries that every member has. They only spare a member that joins a new cluster the snapshot.</summary>
+    public const long ReplicatedBytesMax = 1024 * 1024;
+
     /// <summary>
     /// Disk space that another member's state must leave free for the log, bytes; at most half of the free space. While the state arrives,
     /// the log cannot be shortened and grows by up to <see cref="UnappliedBytesMax"/>. Beyond: the state is refused.

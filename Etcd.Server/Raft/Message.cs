@@ -99,7 +99,10 @@ internal readonly record struct Message()
     /// <summary>The term of the entry before <see cref="Entries"/>.</summary>
     public Term LogTerm { get; init; }
 
-    /// <summary>The index of the entry before <see cref="Entries"/>, or the acknowledged index.</summary>
+    /// <summary>
+    /// The index of the entry before <see cref="Entries"/>, or the acknowledged index. In a heartbeat, where etcd ignores it: the last entry
+    /// that all members have.
+    /// </summary>
     public LogIndex Index { get; init; }
 
     /// <summary>

@@ -258,10 +258,10 @@ internal sealed class RaftLog
         _entries.ForgetThrough(index);
     }
 
-    /// <summary>Drops the oldest applied entries until the rest fits into a number of bytes.</summary>
-    public void LimitRetained(long bytesMax)
+    /// <summary>Drops the oldest applied entries until the rest fits into a number of bytes, but none after an index.</summary>
+    public void LimitRetained(long bytesMax, LogIndex through)
     {
-        while (_retainedBytes > bytesMax)
+        while (_retainedBytes > bytesMax && Forgotten < through)
             Forget(Forgotten.Next);
     }
 

@@ -21,6 +21,7 @@ internal sealed partial class RaftNode
                 return AppendEntries(message);
             case MessageType.Heartbeat:
                 _log.CommitTo(message.Commit);
+                _reportedReplicated = LeaderHasExtensions ? message.Index : default;
                 Send(new Message { Type = MessageType.HeartbeatResp, To = message.From, Context = message.Context });
                 return StepResult.Accepted;
             case MessageType.Snap:

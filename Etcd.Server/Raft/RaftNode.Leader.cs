@@ -171,6 +171,7 @@ internal sealed partial class RaftNode
     private void BroadcastHeartbeat()
     {
         ReadOnlyMemory<byte> mark = _reads.Mark;
+        LogIndex replicated = _options.Extensions ? ReplicatedToAll() : default;
         for (int i = 0; i < _members.Count; i++)
         {
             Progress to = _members[i];
@@ -180,7 +181,16 @@ internal sealed partial class RaftNode
             // Do not exceed the follower's known match index: its log may differ after that.
             LogIndex commit = to.Match < _log.Committed ? to.Match : _log.Committed;
             Term term = _options.Extensions ? _log.TermOrZero(commit) : default;
-            Send(new Message { Type = MessageType.Heartbeat, To = to.Id, Commit = commit, LogTerm = term, Context = mark, RejectHint = Announcement });
+            Send(new Message
+            {
+                Type = MessageType.Heartbeat,
+                To = to.Id,
+                Index = replicated,
+                Commit = commit,
+                LogTerm = term,
+                Context = mark,
+                RejectHint = Announcement,
+            });
             to.SentCommit = commit;
         }
     }

@@ -4,7 +4,7 @@ namespace Etcd.Server.Raft;
 
 /// <content>
 /// Which applied entries stay in memory. Besides the newest ones, a leader retains all that follow a snapshot, until its receiver has
-/// caught up. Otherwise a transfer under load would end behind the log, and another one would follow.
+/// caught up. Otherwise a transfer under load would end behind the log, and another one would follow. Few are kept of those that every member has.
 /// </content>
 internal sealed partial class RaftNode
 {
@@ -19,6 +19,9 @@ internal sealed partial class RaftNode
     // Dropping visits each entry, and heartbeats wait meanwhile. Ticks drop the rest of a long backlog.
     private const ulong TrimEntriesMax = 64 * 1024;
 
+    // The leader's last report of ReplicatedToAll. A follower retains the later entries, because it may be the next leader.
+    private LogIndex _reportedReplicated;
+
     private void TrimLog()
     {
         ulong newest = _members.Count > 1 ? (ulong)_options.CatchUpEntries : 0;
@@ -30,8 +33,21 @@ internal sealed partial class RaftNode
                 through = needed;
         }
 
-        _log.Forget(new LogIndex(Math.Min(through.Value, _log.Forgotten.Value + TrimEntriesMax)));
-        _log.LimitRetained(_options.CatchUpBytesMax);
+        ulong furthest = _log.Forgotten.Value + TrimEntriesMax;
+        LogIndex replicated = Role == RaftRole.Leader ? ReplicatedToAll() : _reportedReplicated;
+        _log.Forget(new LogIndex(Math.Min(through.Value, furthest)));
+        _log.LimitRetained(Limits.ReplicatedBytesMax, new LogIndex(Math.Min(replicated.Value, furthest)));
+        _log.LimitRetained(_options.CatchUpBytesMax, _log.Applied);
+    }
+
+    /// <summary>The last committed entry that all members, learners included, have acknowledged to this leader.</summary>
+    private LogIndex ReplicatedToAll()
+    {
+        ulong least = _log.Committed.Value;
+        for (int i = 0; i < _members.Count; i++)
+            least = Math.Min(least, _members[i].Match.Value);
+
+        return new LogIndex(least);
     }
 
     /// <summary>Called once per election timeout.</summary>
