@@ -22,6 +22,7 @@ internal sealed class CallPipeline(ApiContext api)
         if (refusal is not null || CallScope.Open(http, api.Admission, route.Policy, caller, out shortage) is not { } scope)
             return EndAsync(CallAnswer.EndAsync(http, refusal ?? shortage!.ToStatus()), http, route, began, scope: null);
 
+        KeepAliveBody.Install(http, route);
         scope.CountMessages(api.Options.MessageBytesMax, ShortCalls.Has);
         Task call = Invoke(http, route);
         if (!call.IsCompletedSuccessfully || scope.WasRefused)

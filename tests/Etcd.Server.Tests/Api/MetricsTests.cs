@@ -347,6 +347,10 @@ public sealed partial class MetricsTests
         Assert.Equal(102, page["etcd_debugging_lease_ttl_total_sum"]);
         Assert.Equal(1, page["grpc_server_msg_received_total", "LeaseKeepAlive", "etcdserverpb.Lease", "bidi_stream"]);
         Assert.Equal(1, page["grpc_server_msg_sent_total", "LeaseKeepAlive", "etcdserverpb.Lease", "bidi_stream"]);
+
+        keepAlive.Dispose();
+        await UntilAsync(async () =>
+            (await Page.ReadAsync(host))["grpc_server_handled_total", "Canceled", "LeaseKeepAlive", "etcdserverpb.Lease", "bidi_stream"] == 1);
     }
 
     [Fact]

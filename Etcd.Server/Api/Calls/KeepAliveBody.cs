@@ -1,0 +1,64 @@
+using System.Buffers;
+using System.IO.Pipelines;
+using System.Runtime.CompilerServices;
+using Etcd.Protocol.Errors;
+using Grpc.AspNetCore.Server;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
+
+namespace Etcd.Server.Api.Calls;
+
+/// <summary>
+/// The requests of a keep-alive stream, which simply end if the client resets it; the call counts as cancelled. KeepAliveOnce of etcd's client
+/// resets a stream for each renewal. Every await up to gRPC's handler would rethrow that exception, for a third of the renewal's CPU time.
+/// </summary>
+internal sealed class KeepAliveBody(HttpContext http) : PipeReader, IRequestBodyPipeFeature
+{
+    private readonly PipeReader _body = http.Request.BodyReader;
+    private bool _isReset;
+
+    /// <inheritdoc/>
+    public PipeReader Reader => this;
+
+    /// <summary>Leaves other calls alone: a watch outlives its requests, and an upload that was cut off must not look complete.</summary>
+    public static void Install(HttpContext http, CallRoute route)
+    {
+        if (route.Metrics.Method == "LeaseKeepAlive")
+            http.Features[typeof(IRequestBodyPipeFeature)] = new KeepAliveBody(http);
+    }
+
+    /// <inheritdoc/>
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    public override async ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default)
+    {
+        try
+        {
+            return await _body.ReadAsync(cancellationToken);
+        }
+        catch (IOException e) when (CallErrors.IsOfConnection(e))
+        {
+            _isReset = true;
+            http.Feature<IServerCallContextFeature>()!.ServerCallContext.Status = EtcdErrors.Canceled.ToStatus();
+            return new ReadResult(ReadOnlySequence<byte>.Empty, isCanceled: false, isCompleted: true);
+        }
+    }
+
+    /// <inheritdoc/>
+    public override bool TryRead(out ReadResult result) => _body.TryRead(out result);
+
+    /// <inheritdoc/>
+    public override void AdvanceTo(SequencePosition consumed) => AdvanceTo(consumed, consumed);
+
+    /// <inheritdoc/>
+    public override void AdvanceTo(SequencePosition consumed, SequencePosition examined)
+    {
+        if (!_isReset)
+            _body.AdvanceTo(consumed, examined);
+    }
+
+    /// <inheritdoc/>
+    public override void CancelPendingRead() => _body.CancelPendingRead();
+
+    /// <inheritdoc/>
+    public override void Complete(Exception? exception = null) => _body.Complete(exception);
+}
