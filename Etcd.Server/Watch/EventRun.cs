@@ -82,6 +82,10 @@ internal sealed class EventRun
         return bytes;
     }
 
+    /// <summary>Joins consecutive runs of the same watchers.</summary>
+    public static EventRun Concat(List<EventRun> runs) =>
+        new([.. runs.SelectMany(static run => run.Events)], runs[0].WithPrevious, runs.Sum(static run => run.EncodedSize));
+
     public static int SizeInResponse(WatchEvent e, bool withPrevious) => FieldWriter.FieldSize(e.EncodedSize(withPrevious));
 
     /// <summary>

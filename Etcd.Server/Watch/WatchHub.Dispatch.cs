@@ -56,6 +56,7 @@ internal sealed partial class WatchHub
         foreach (EventRun run in runs)
         {
             int given = group.Stream.TryOffer(run, run.LastRevision, group.Ids);
+            Announce(group, run);
             Metrics.AddEvents((long)given * run.Events.Length);
             NoteEvents(group, given);
             while (group.Watchers.Count > given)

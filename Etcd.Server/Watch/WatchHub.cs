@@ -83,7 +83,7 @@ internal sealed partial class WatchHub : IEventSink
     /// <returns>The stream; close it when the call ends.</returns>
     public WatchStream OpenStream(IWatchOutput output, Reservation? memory = null, bool isInternal = false, IWatchAccess? access = null)
     {
-        var stream = new WatchStream(this, output, _options.StreamPendingBytesMax, memory)
+        var stream = new WatchStream(this, output, _options, memory)
         {
             IsInternal = isInternal,
             Access = access,
@@ -139,7 +139,7 @@ internal sealed partial class WatchHub : IEventSink
     /// </summary>
     /// <returns>
     /// When to call again unless woken before: zero if work is left, else the time to the next progress notification, end of a
-    /// stream's rest or check of the backlog; <see cref="Timeout.InfiniteTimeSpan"/> if none is due.
+    /// stream's rest or burst, or check of the backlog; <see cref="Timeout.InfiniteTimeSpan"/> if none is due.
     /// </returns>
     public TimeSpan RunOnce()
     {
@@ -151,13 +151,14 @@ internal sealed partial class WatchHub : IEventSink
             NotifyStreams();
             bool more = RunRequests();
             TimeSpan untilProgress = RunProgressTimers();
+            TimeSpan untilBursts = EndBursts();
             NotifyStreams();
             TimeSpan untilRested = EndRests();
             MakeRoom();
             more |= CatchUpSlice();
             NotifyStreams();
             more |= EndTurn();
-            return more ? TimeSpan.Zero : Sooner(Sooner(untilProgress, untilRested), UntilRoomCheck);
+            return more ? TimeSpan.Zero : Sooner(Sooner(untilProgress, untilRested), Sooner(untilBursts, UntilRoomCheck));
         }
     }
 

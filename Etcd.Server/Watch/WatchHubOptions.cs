@@ -32,6 +32,15 @@ internal sealed record WatchHubOptions
     /// <summary>Responses of this size or more are split for watches that allow it (etcd: max request bytes plus overhead).</summary>
     public int FragmentBytesMax { get; init; } = Limits.RequestBytesMax + Limits.GrpcOverheadBytes;
 
+    /// <summary>With this many equal watches on a stream, bursts of events are merged into fewer responses.</summary>
+    public int BurstWatchersMin { get; init; } = 16;
+
+    /// <summary>How long the events of such a burst wait for further ones.</summary>
+    public TimeSpan BurstDelayMax { get; init; } = TimeSpan.FromMilliseconds(10);
+
+    /// <summary>Bytes of events in a merged response, which must need no fragments. Beyond 16 KiB, the cost per response no longer matters.</summary>
+    public int MergedBytesMax => Math.Min(16 * 1024, Math.Min(ResponseBytesSoftMax, FragmentBytesMax - WatchBatch.OverheadBytes - 1));
+
     /// <summary>Interval of progress notifications for idle watches (--watch-progress-notify-interval).</summary>
     public TimeSpan ProgressInterval { get; init; } = TimeSpan.FromMilliseconds(Limits.WatchProgressMilliseconds);
 

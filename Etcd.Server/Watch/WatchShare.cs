@@ -62,6 +62,12 @@ internal readonly struct WatchShare
     /// <summary>The responses after the first <paramref name="count"/>; there must be some.</summary>
     public WatchShare Skip(int count) => new(Run!, Revision, _ids!, _first + count, Count - count);
 
+    /// <summary>Whether both go to the same watches of a group that has not changed in between.</summary>
+    public bool HasSameWatches(in WatchShare other) => _ids is not null && _ids == other._ids && _first == other._first && Count == other.Count;
+
+    /// <summary>Other events for the same watches.</summary>
+    public WatchShare With(EventRun run) => new(run, run.LastRevision, _ids!, _first, Count);
+
     /// <summary>The first response as a batch of its own.</summary>
     public WatchBatch ToBatch() => Single ?? new WatchBatch(_ids![_first], Revision, Run!);
 }

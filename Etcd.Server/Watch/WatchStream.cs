@@ -15,7 +15,7 @@ namespace Etcd.Server.Watch;
 /// events are still to come; nothing follows a watch's "canceled", except that the hub answers a cancel request for a watch that it has
 /// ended itself with a second one, as etcd does.
 /// </remarks>
-internal sealed class WatchStream
+internal sealed partial class WatchStream
 {
     /// <summary>
     /// Limit of requests whose answers the client has not taken. At the limit, the reader of client requests pauses until
@@ -29,7 +29,7 @@ internal sealed class WatchStream
     private readonly IWatchOutput _output;
     private readonly Reservation? _memory;
     private readonly WatchBacklog _backlog;
-    private readonly int _pendingBytesMax;
+    private readonly WatchHubOptions _options;
     private readonly Lock _gate = new();
     private readonly Queue<WatchShare> _queue = new();
 
@@ -50,14 +50,14 @@ internal sealed class WatchStream
     private bool _notifyPending;
     private EventRun? _sending;
 
-    internal WatchStream(WatchHub hub, IWatchOutput output, int pendingBytesMax, Reservation? memory)
+    internal WatchStream(WatchHub hub, IWatchOutput output, WatchHubOptions options, Reservation? memory)
     {
         _hub = hub;
         _output = output;
         _memory = memory;
         _backlog = hub.Backlog;
         _backlog.CountStreams(+1);
-        _pendingBytesMax = pendingBytesMax;
+        _options = options;
     }
 
     /// <summary>Requests without an answer yet, or whose answer the client has not taken.</summary>
@@ -324,7 +324,7 @@ internal sealed class WatchStream
         return true;
     }
 
-    /// <summary>Queues the same events for as many of the watches as there is room for.</summary>
+    /// <summary>Queues the same events for as many of the watches as there is room for. The caller has the stream notified.</summary>
     /// <param name="run">The events.</param>
     /// <param name="revision">The revision for the headers.</param>
     /// <param name="ids">The watch ids; must not change any more.</param>
@@ -338,14 +338,13 @@ internal sealed class WatchStream
             if (_closed)
                 return ids.Length;
 
-            fit = HasRoom(each) ? (int)Math.Clamp((_pendingBytesMax - _pendingBytes) / each, 1, ids.Length) : 0;
+            fit = HasRoom(each) ? (int)Math.Clamp((_options.StreamPendingBytesMax - _pendingBytes) / each, 1, ids.Length) : 0;
             if (fit > 0)
                 Append(new WatchShare(run, revision, ids, 0, fit));
 
             _full |= fit < ids.Length;
         }
 
-        _hub.NotifyLater(this);
         return fit;
     }
 
@@ -393,6 +392,7 @@ internal sealed class WatchStream
             return false;
         }
 
+        MergeHead();
         int count = (int)Math.Min(_next.Count, ((bytesMax - 1) / _next.PendingBytesEach) + 1);
         share = _next.Take(count);
         if (count == _next.Count)
@@ -412,14 +412,19 @@ internal sealed class WatchStream
             _next = default;
         }
 
-        _pendingBytes -= share.PendingBytes;
-        _shareTaken |= _untilShareTaken > 0 && (_untilShareTaken -= share.PendingBytes) <= 0;
+        CountTaken(share.PendingBytes);
         return true;
+    }
+
+    private void CountTaken(long bytes)
+    {
+        _pendingBytes -= bytes;
+        _shareTaken |= _untilShareTaken > 0 && (_untilShareTaken -= bytes) <= 0;
     }
 
     private bool HasRoomAgain()
     {
-        bool roomAgain = _full && _pendingBytes <= _pendingBytesMax / 2;
+        bool roomAgain = _full && _pendingBytes <= _options.StreamPendingBytesMax / 2;
         _full &= !roomAgain;
         if (_shareTaken)
         {
@@ -444,7 +449,7 @@ internal sealed class WatchStream
     // An empty queue accepts any response, however large; otherwise it could never be sent.
     private bool HasRoom(long bytes)
     {
-        _full |= _pendingBytes > 0 && _pendingBytes + bytes > _pendingBytesMax;
+        _full |= _pendingBytes > 0 && _pendingBytes + bytes > _options.StreamPendingBytesMax;
         return !_full;
     }
 
