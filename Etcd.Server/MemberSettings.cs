@@ -59,6 +59,7 @@ internal sealed record MemberSettings(ServerOptions Options, MemoryBudget Memory
     {
         Entries = Options.SnapshotCount,
         Bytes = Math.Min(Memory.QueueBytes / 2, Limits.CheckpointBytes),
+        BytesMin = Limits.CheckpointBytesMin,
         UnwrittenBytesMax = Math.Min(Memory.QueueBytes, 8 * Limits.CheckpointBytes),
     };
 

@@ -11,6 +11,12 @@ internal sealed record CheckpointOptions
     /// <summary>Checkpoint after this many bytes of records or of entries, if that comes first.</summary>
     public long Bytes { get; init; } = Limits.CheckpointBytes;
 
+    /// <summary>Lowers <see cref="Bytes"/> while the state is small.</summary>
+    public long BytesMin { get; init; } = long.MaxValue;
+
     /// <summary>With this many bytes of records in memory only, further entries wait for a checkpoint.</summary>
     public long UnwrittenBytesMax { get; init; } = 8 * Limits.CheckpointBytes;
+
+    /// <summary>The bytes after which a checkpoint is due. Each one lists all runs of records and all leases, so a larger state gets fewer.</summary>
+    public long BytesFor(long storeBytes, long leaseBytes) => Math.Min(Bytes, Math.Max(BytesMin, (storeBytes / 32) + leaseBytes));
 }

@@ -90,7 +90,8 @@ internal sealed partial class StateMachine
 
         TakeDiskWork();
         ulong since = _last.Index.Value - _checkpointed.Value;
-        bool isDue = since >= (ulong)Checkpoints.Entries || Math.Max(_store.UnwrittenBytes, _entryBytes) >= Checkpoints.Bytes;
+        long bytesMax = Checkpoints.BytesFor(_store.SizeInUseBytes, _leaseRoom.MemoryBytes);
+        bool isDue = since >= (ulong)Checkpoints.Entries || Math.Max(_store.UnwrittenBytes, _entryBytes) >= bytesMax;
         if (isDue)
             BeginCheckpoint();
 

@@ -165,6 +165,9 @@ internal static partial class Limits
     /// <summary>Bytes of records that trigger a checkpoint in any case. (etcd has no such limit.)</summary>
     public const long CheckpointBytes = 64L * 1024 * 1024;
 
+    /// <summary>The same for an empty store, whose checkpoints are cheap. Until one is written, the records stay in memory.</summary>
+    public const long CheckpointBytesMin = 4L * 1024 * 1024;
+
     /// <summary>Segments of the write-ahead log to keep (--max-wals, etcd's default).</summary>
     public const int WalsMax = 5;
 

@@ -56,6 +56,20 @@ public sealed class MemberStoreTests
     }
 
     [Fact]
+    public void A_small_store_keeps_few_records_in_memory()
+    {
+        _member.Checkpoints = new() { BytesMin = 20_000 };
+        Restart();
+        for (int i = 0; i < 100; i++)
+        {
+            _member.Put("k", new string('v', 900));
+            _cluster.Run();
+        }
+
+        Assert.InRange(_member.Store.UnwrittenBytes, 0, 25_000);
+    }
+
+    [Fact]
     public void Refused_entries_do_not_pile_up_for_a_restart()
     {
         _member.Checkpoints = new() { Bytes = 20_000 };
