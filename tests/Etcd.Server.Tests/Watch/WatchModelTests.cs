@@ -67,6 +67,7 @@ public sealed class WatchModelTests
                 NotifyBatchMax = _random.Next(1, 8),
                 ProgressInterval = TimeSpan.FromSeconds(10),
                 Seed = seed,
+                BurstWatchersMin = 1 + (seed % 3),
                 CatchUpBytesMax = _random.Next(1, 3000),
                 SmallResponseBytes = _random.Next(1, 200),
             }, backlogBytesMax: seed % 2 == 0 ? _random.Next(1, 10_000) : null);
