@@ -17,6 +17,7 @@ internal sealed record CheckpointOptions
     /// <summary>With this many bytes of records in memory only, further entries wait for a checkpoint.</summary>
     public long UnwrittenBytesMax { get; init; } = 8 * Limits.CheckpointBytes;
 
-    /// <summary>The bytes after which a checkpoint is due. Each one lists all runs of records and all leases, so a larger state gets fewer.</summary>
-    public long BytesFor(long storeBytes, long leaseBytes) => Math.Min(Bytes, Math.Max(BytesMin, (storeBytes / 32) + leaseBytes));
+    /// <summary>The bytes after which a checkpoint is due. Each one lists all runs, leases, users and roles, so a larger state gets fewer.</summary>
+    public long BytesFor(long storeBytes, long leaseBytes, int metaRecords) =>
+        Math.Min(Bytes, Math.Max(BytesMin, (storeBytes / 32) + leaseBytes + (4096L * metaRecords)));
 }

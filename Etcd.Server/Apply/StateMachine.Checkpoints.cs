@@ -35,6 +35,9 @@ internal sealed partial class StateMachine
     // Since the last checkpoint began. Refused entries leave no records, but a restart loads them too.
     private long _entryBytes;
 
+    // In the last checkpoint, without leases: mostly users and roles, which this thread encodes.
+    private int _metaRecords;
+
     public CheckpointOptions Checkpoints { get; init; } = new();
 
     /// <inheritdoc/>
@@ -90,7 +93,8 @@ internal sealed partial class StateMachine
 
         TakeDiskWork();
         ulong since = _last.Index.Value - _checkpointed.Value;
-        long bytesMax = Checkpoints.BytesFor(_store.SizeInUseBytes, _leaseRoom.MemoryBytes);
+        // The disk does one job at a time. On a slow one, an early checkpoint would always be due, and no copy would free space.
+        long bytesMax = _store.HasDiskWork ? Checkpoints.Bytes : Checkpoints.BytesFor(_store.SizeInUseBytes, _leaseRoom.MemoryBytes, _metaRecords);
         bool isDue = since >= (ulong)Checkpoints.Entries || Math.Max(_store.UnwrittenBytes, _entryBytes) >= bytesMax;
         if (isDue)
             BeginCheckpoint();
@@ -109,6 +113,7 @@ internal sealed partial class StateMachine
         IReadOnlyList<LeaseRecord> leases = _leaseRoom.Records();
         _writing = _last;
         _entryBytes = 0;
+        _metaRecords = records.Count;
         _writingPrepared = PreparedState;
         _store.BeginCheckpoint(
             _last,

@@ -136,6 +136,9 @@ internal sealed class MvccStore : IEventHistory, IStoreSize
     /// <summary>Whether a disk job is running or its result has not been taken. Writer thread only.</summary>
     public bool IsWriting => _disk is not null && _disk.Jobs.IsRunning;
 
+    /// <summary>Whether a disk job is running, or a file may need to be copied. Writer thread only.</summary>
+    public bool HasDiskWork => _disk is { Jobs.HasWork: true };
+
     /// <summary>Whether files are waiting for another checkpoint before they can be deleted. Writer thread only.</summary>
     public bool WantsCheckpoint => _disk is not null && _disk.Jobs.WantsCheckpoint;
 

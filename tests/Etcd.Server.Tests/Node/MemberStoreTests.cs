@@ -58,15 +58,36 @@ public sealed class MemberStoreTests
     [Fact]
     public void A_small_store_keeps_few_records_in_memory()
     {
-        _member.Checkpoints = new() { BytesMin = 20_000 };
+        _member.Checkpoints = new() { BytesMin = 200_000 };
         Restart();
         for (int i = 0; i < 100; i++)
         {
-            _member.Put("k", new string('v', 900));
+            _member.Put("k", new string('v', 9000));
             _cluster.Run();
         }
 
-        Assert.InRange(_member.Store.UnwrittenBytes, 0, 25_000);
+        Assert.InRange(_member.Store.UnwrittenBytes, 0, 250_000);
+    }
+
+    [Fact]
+    public void Early_checkpoints_leave_a_slow_disk_time_to_free_space()
+    {
+        _member.Checkpoints = new() { BytesMin = 200_000 };
+        Restart();
+        _member.IsStoreStalled = true;
+        _member.Store.Compact(_member.Store.CurrentRevision);
+        Task done = _member.Machine.DefragmentAsync();
+        _member.Node.ExpectMaintenance();
+        for (int i = 0; i < 20 && !done.IsCompleted; i++)
+        {
+            _member.Put("k", new string('v', 300_000));
+            _cluster.Run();
+            _member.Store.RunDiskOnce();
+            // Under load, the end of a batch is the first to see that the job is done.
+            _member.Machine.Publish(_member.Node.Applied);
+        }
+
+        Assert.True(done.IsCompletedSuccessfully);
     }
 
     [Fact]
