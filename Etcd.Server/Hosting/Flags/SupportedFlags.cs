@@ -68,7 +68,7 @@ internal static class SupportedFlags
         new("strict-reconfig-check", "true", "Reject membership changes that could lose the quorum.",
             (o, v) => o with { StrictReconfigCheck = Bool(v) }, IsBool: true),
         new("max-learners", "1", "Maximum number of learners in the cluster.", (o, v) => o with { MaxLearners = Number(v, 0, int.MaxValue) }),
-        new("snapshot-catchup-entries", "5000", "Log entries to keep for slow members; a member further behind gets a snapshot.",
+        new("snapshot-catchup-entries", "5000", "Log entries to keep while a member lacks them; a member further behind gets a snapshot.",
             (o, v) => o with { SnapshotCatchUpEntries = NumberAtMost(v, 0, int.MaxValue) is > 0 and var count ? count : Defaults.SnapshotCatchUpEntries }),
         new("snapshot-count", "10000", "Number of applied entries between checkpoints, which allow older WAL segments to be deleted.",
             (o, v) => o with { SnapshotCount = GoInteger.ParseAtMost(v, 0, long.MaxValue) is > 0 and var count ? count : Limits.CheckpointEntries }),
