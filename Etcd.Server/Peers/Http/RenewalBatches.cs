@@ -5,8 +5,8 @@ using Etcd.Server.Primitives;
 namespace Etcd.Server.Peers.Http;
 
 /// <summary>
-/// Forwards lease renewals that arrive together in one request: big-endian 64-bit lease ids, answered by their TTLs. A batch collects only
-/// until it gets its turn in the thread pool, and never waits for an earlier one. Whatever it does not renew is sent again by etcd's route,
+/// Forwards lease renewals that arrive together in one request: big-endian 64-bit lease ids, answered by their TTLs. A batch collects until
+/// the previous one to that member is answered, but only briefly. Whatever it does not renew is sent again by etcd's route,
 /// which has the errors. Thread-safe.
 /// </summary>
 /// <param name="renewOne">Renews a lease by etcd's route.</param>
@@ -15,6 +15,9 @@ namespace Etcd.Server.Peers.Http;
 internal sealed class RenewalBatches(
     Func<string, LeaseId, CancellationToken, Task<long>> renewOne, Func<string, byte[], CancellationToken, Task<byte[]>> post, TimeProvider clock)
 {
+    /// <summary>The longest wait for the previous batch, whose receiver may be distant or dead.</summary>
+    public static readonly TimeSpan CollectTimeout = TimeSpan.FromMilliseconds(5);
+
     private const int LeasesMax = 1024;
 
     // A lease that waits for its revocation or for the log must not hold up the others.
@@ -24,6 +27,7 @@ internal sealed class RenewalBatches(
     private readonly Lock _gate = new();
     private (string Url, long At) _unsupported = ("", 0);
     private Batch? _open;
+    private Batch? _newest;
     private int _underWay;
 
     /// <summary>The receiving side: renews each lease as if it had come alone. A TTL of zero means "ask again".</summary>
@@ -80,9 +84,10 @@ internal sealed class RenewalBatches(
 
             if (_open is null || _open.Url != url || _open.Ids.Count == LeasesMax)
             {
+                Task previous = _newest is { } newest && newest.Url == url ? newest.Sent : Task.CompletedTask;
                 // The request ends when its oldest renewal is given up.
                 List<long> ids = [];
-                _open = new Batch(url, ids, SendAsync(url, ids, cancellation).MayFailLate());
+                _open = _newest = new Batch(url, ids, SendAsync(url, ids, previous, cancellation).MayFailLate());
             }
 
             _open.Ids.Add(lease.Value);
@@ -90,14 +95,12 @@ internal sealed class RenewalBatches(
         }
     }
 
-    private async Task<byte[]?> SendAsync(string url, List<long> ids, CancellationToken cancellation)
+    private async Task<byte[]?> SendAsync(string url, List<long> ids, Task previous, CancellationToken cancellation)
     {
         await Task.Yield();
+        await previous.WaitAtMostAsync(CollectTimeout, clock, cancellation);
         lock (_gate)
             _open = _open?.Ids == ids ? null : _open;
-
-        if (ids.Count == 1)
-            return null;
 
         try
         {

@@ -12,6 +12,7 @@ public sealed class RenewalBatchesTests
     private readonly FakeTimeProvider _clock = new();
     private readonly ConcurrentQueue<long> _alone = new();
     private readonly RenewalBatches _renewals;
+    private readonly Dictionary<string, Task> _delays = [];
     private bool _isEtcd;
     private int _batches;
 
@@ -40,27 +41,66 @@ public sealed class RenewalBatchesTests
         Assert.Equal((2, 21), (_batches, _alone.Count));
     }
 
-    private async Task RenewTenAsync()
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public Task A_batch_collects_until_the_previous_one_is_answered_or_late(bool isAnswered) => ExclusivelyAsync(async () =>
     {
-        CancellationToken token = TestContext.Current.CancellationToken;
-        long[] ttls = await Task.Factory.StartNew(
-            () => Task.WhenAll(Enumerable.Range(1, 10).Select(id => _renewals.RenewAsync("leader", new LeaseId(id), token))),
-            token,
-            TaskCreationOptions.None,
-            new ConcurrentExclusiveSchedulerPair().ExclusiveScheduler).Unwrap();
+        var answer = new TaskCompletionSource();
+        _delays["leader"] = answer.Task;
+        List<Task<long>> renewals = [];
+        for (int id = 1; id <= 5; id++)
+        {
+            renewals.Add(RenewAsync("leader", id));
+            await Task.Yield();
+        }
+
+        Assert.Equal(1, _batches);
+        _delays.Clear();
+        if (isAnswered)
+            answer.SetResult();
+        else
+            _clock.Advance(RenewalBatches.CollectTimeout);
+
+        long[] ttls = await Task.WhenAll(renewals.Skip(2));
+        Assert.Equal([4L, 5L, 6L], ttls);
+        Assert.Equal(2, _batches);
+    });
+
+    [Fact]
+    public Task A_batch_for_a_new_leader_does_not_wait_for_the_old_one() => ExclusivelyAsync(async () =>
+    {
+        _delays["old"] = new TaskCompletionSource().Task;
+        Task stuck = Task.WhenAll(RenewAsync("old", 1), RenewAsync("old", 2));
+        Assert.Equal(4, await RenewAsync("new", 3));
+        Assert.False(stuck.IsCompleted);
+    });
+
+    private static Task ExclusivelyAsync(Func<Task> test) => Task.Factory
+        .StartNew(test, TestContext.Current.CancellationToken, TaskCreationOptions.None, new ConcurrentExclusiveSchedulerPair().ExclusiveScheduler)
+        .Unwrap()
+        .WaitAsync(Patience, TestContext.Current.CancellationToken);
+
+    private Task<long> RenewAsync(string url, int id) => _renewals.RenewAsync(url, new LeaseId(id), TestContext.Current.CancellationToken);
+
+    private Task RenewTenAsync() => ExclusivelyAsync(async () =>
+    {
+        long[] ttls = await Task.WhenAll(Enumerable.Range(1, 10).Select(id => RenewAsync("leader", id)));
         Assert.Equal(Enumerable.Range(2, 10).Select(static ttl => (long)ttl), ttls);
-    }
+    });
 
     private async Task<long> RenewOneAsync(string url, LeaseId lease, CancellationToken cancellation)
     {
         _alone.Enqueue(lease.Value);
+        await _delays.GetValueOrDefault(url, Task.CompletedTask);
         await Task.Yield();
         return lease.Value + 1;
     }
 
-    private Task<byte[]> PostAsync(string url, byte[] ids, CancellationToken cancellation)
+    private async Task<byte[]> PostAsync(string url, byte[] ids, CancellationToken cancellation)
     {
         _batches++;
-        return _isEtcd ? throw EtcdErrors.LeaseNotFound.ToException() : RenewalBatches.AnswerAsync(ids, _leader, cancellation);
+        await _delays.GetValueOrDefault(url, Task.CompletedTask);
+        return _isEtcd ? throw EtcdErrors.LeaseNotFound.ToException() : await RenewalBatches.AnswerAsync(ids, _leader, cancellation);
     }
 }
