@@ -29,7 +29,7 @@ internal sealed class FileRewrites
     private Queue<LogSegment> _planned = new();
 
     /// <summary>Whether a file may need to be copied.</summary>
-    public bool MayBeNeeded { get; private set; } = true;
+    public bool MayBeNeeded { get; private set; }
 
     /// <summary>Whether files are copied because <see cref="Force"/> or <see cref="Repair"/> asked for it.</summary>
     public bool IsForced => _forcedThrough != 0 || _damaged.Count > 0;
