@@ -6,6 +6,7 @@ namespace Etcd.Client;
 internal sealed class CallHeaders
 {
     private const string TokenKey = "token";
+    private const string AuthorizationKey = "authorization";
     private const string RequireLeaderKey = "hasleader";
     private const string ApiVersionKey = "client-api-version";
     private const string ApiVersion = "3.7";
@@ -17,8 +18,8 @@ internal sealed class CallHeaders
     public CallHeaders(string? token)
     {
         (Token, Life) = (token, TokenLife.Of(token));
-        _plain = Create(token);
-        _requiringLeader = Create(token);
+        _plain = Create();
+        _requiringLeader = Create();
         _requiringLeader.Add(RequireLeaderKey, "true");
     }
 
@@ -41,11 +42,12 @@ internal sealed class CallHeaders
 
     public Metadata For(bool requireLeader) => requireLeader ? _requiringLeader : _plain;
 
-    private static Metadata Create(string? token)
+    private Metadata Create()
     {
         var headers = new Metadata { { ApiVersionKey, ApiVersion } };
-        if (token is not null)
-            headers.Add(TokenKey, token);
+        // An issuer's token has about a kilobyte, and Kestrel reuses the strings only of headers that it knows.
+        if (Token is not null)
+            headers.Add(Life is null ? TokenKey : AuthorizationKey, Token);
         return headers;
     }
 }
