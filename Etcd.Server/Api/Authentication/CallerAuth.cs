@@ -207,6 +207,18 @@ internal sealed class CallerAuth(AuthStore store, IMemberStatus status, IReads r
         return values.Count == 0 ? null : values[0] ?? "";
     }
 
+    /// <summary>
+    /// Like <see cref="TokenOf"/>, and gives the request the cache's copy of an external token. Kestrel reuses that string for the stream's next
+    /// request, so later comparisons need not read its kilobyte.
+    /// </summary>
+    public string? InternToken(IHeaderDictionary headers)
+    {
+        if (headers.Authorization is [{ } given] && Issuers?.Find(given)?.Token.Value is { } known && !ReferenceEquals(given, known))
+            headers.Authorization = known;
+
+        return TokenOf(headers);
+    }
+
     private AuthInfo? NamedByCertificate(HttpContext http)
     {
         ulong revision = store.Current.Revision;

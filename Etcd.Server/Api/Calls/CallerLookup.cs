@@ -1,6 +1,5 @@
 using Etcd.Server.Admission;
 using Etcd.Server.Admission.Calls;
-using Etcd.Server.Api.Authentication;
 using Microsoft.AspNetCore.Http;
 
 namespace Etcd.Server.Api.Calls;
@@ -26,7 +25,7 @@ internal static class CallerLookup
 
     private static Caller Find(ApiContext api, HttpContext http, IHeaderDictionary metadata, ConnectionScope? connection)
     {
-        string? token = api.Auth.IsEnabled ? CallerAuth.TokenOf(metadata) : null;
+        string? token = api.Auth.IsEnabled ? api.Auth.InternToken(metadata) : null;
         if (connection?.LastCaller is { Caller.IsForgotten: false } last && last.Token == token)
             return last.Caller;
 
