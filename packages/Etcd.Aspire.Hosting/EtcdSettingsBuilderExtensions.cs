@@ -47,7 +47,9 @@ public static class EtcdSettingsBuilderExtensions
     /// <exception cref="ArgumentException">The service or the prefix already has sealed settings, or a name occurs twice.</exception>
     /// <example>
     /// <code>
-    /// orders.WithSealedSettings(etcd, "config/Orders/", ("ConnectionStrings:Db", builder.AddParameter("db", secret: true)));
+    /// var etcd = builder.AddEtcd("etcd").PublishAsEtcdServer();
+    /// builder.AddProject&lt;Projects.Orders&gt;("orders").WithEtcdService(etcd)
+    ///     .WithSealedSettings(etcd, "config/Orders/", ("ConnectionStrings:Db", builder.AddParameter("db", secret: true)));
     /// </code>
     /// </example>
     public static IResourceBuilder<T> WithSealedSettings<T>(
@@ -63,7 +65,8 @@ public static class EtcdSettingsBuilderExtensions
         ArgumentNullException.ThrowIfNull(secrets);
 
         IDistributedApplicationBuilder builder = service.ApplicationBuilder;
-        var parameters = secrets.ToDictionary(static secret => secret.Name, static secret => secret.Value.Resource, StringComparer.OrdinalIgnoreCase);
+        Dictionary<string, ParameterResource> parameters =
+            secrets.ToDictionary(static secret => secret.Name, static secret => secret.Value.Resource, StringComparer.OrdinalIgnoreCase);
         var settings = new SealedSettings(service.Resource.Name, prefix.EndsWith('/') ? prefix : prefix + "/", parameters);
         if (cluster.Resource.Sealed.Exists(other => other.Prefix == settings.Prefix)
             || builder.Resources.OfType<EtcdClusterResource>().Any(any => any.Sealed.Exists(other => other.Service == settings.Service)))
