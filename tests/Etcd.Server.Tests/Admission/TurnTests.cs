@@ -1,5 +1,8 @@
 using Etcd.Protocol.Errors;
+using Etcd.Protocol.Etcdserverpb;
 using Etcd.Server.Admission;
+using Etcd.Server.Api.Watch;
+using Grpc.Core;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Etcd.Server.Tests.Admission;
@@ -81,6 +84,47 @@ public sealed class TurnTests
         Assert.Equal((1000, false), (Running, _control.IsSaturated));
     }
 
+    [Theory]
+    [InlineData(60_000, false)]
+    [InlineData(10_000_000, true)]
+    public void Slow_syncs_hold_writers_back_only_if_their_size_is_the_cause(int bytesPerSync, bool isHeldBack)
+    {
+        for (int i = 0; i < 20; i++)
+        {
+            _control.Syncs.Note(Tick, bytesPerSync);
+            Flood(200);
+            if (i < 10)
+                Pass(Tick);
+            else
+                CallOf("light", 3.2 * Tick);
+        }
+
+        Assert.Equal((isHeldBack, isHeldBack), (Caller("heavy").Turns.Waits > 0, _control.IsSaturated));
+    }
+
+    [Theory]
+    [InlineData("light", 1, 100, true)]
+    [InlineData("light", 1, 1, false)]
+    [InlineData("equal", 1000, 100, false)]
+    [InlineData("heavy", 1, 100, false)]
+    public void A_flood_is_held_back_for_a_light_user_of_another_member(string remote, int writes, int milliseconds, bool isHeldBack)
+    {
+        for (int i = 0; i < 15; i++)
+        {
+            // Waiting calls end first, or they would run in no time.
+            _flood.FindAll(static call => call.Turn.Waiting is not null).ForEach(static call => call.Dispose());
+            Flood(1000);
+            foreach (string user in Enumerable.Repeat("heavy", Running).Concat(Enumerable.Repeat(remote, writes)))
+                _control.Writers.Note(user, 0);
+
+            Pass(TimeSpan.FromMilliseconds(milliseconds));
+        }
+
+        Assert.Equal(isHeldBack ? Turns.ShareMin / Turns.CallCost : 1000, Running);
+        Pass(Turns.Memory);
+        Assert.Equal(1000, Running);
+    }
+
     [Fact]
     public void A_light_callers_slow_scans_hold_nobody_back()
     {
@@ -135,6 +179,44 @@ public sealed class TurnTests
 
         Assert.Equal(EtcdErrors.TooManyRequests, (await Assert.ThrowsAsync<EtcdErrorException>(() => turn!)).Error);
         Assert.Equal((Refusal.FairShare, TimeSpan.FromSeconds(1)), ((FakeCall)call.Client!).Refused);
+    }
+
+    [Fact]
+    public async Task A_burst_of_watches_waits_for_its_turn_and_is_never_refused()
+    {
+        Saturate();
+        Reservation stream = _control.Open(_slots, new FakeCall(Caller("heavy")))!;
+        Task<int> paced = _control.PaceAsync(stream, CancellationToken.None);
+        for (TimeSpan waited = default; waited < Turns.WaitMax; waited += 2 * Tick)
+        {
+            Assert.NotNull(stream.Turn.Waiting);
+            CallOf("light", Tick);
+        }
+
+        Assert.Equal(3 * AdmissionControl.PacedRequestsPerSecond, await paced);
+        Assert.Equal((TurnKind.None, null), (stream.Turn.Kind, ((FakeCall)stream.Client!).Refused));
+    }
+
+    [Fact]
+    public async Task Only_creates_of_watches_wait_and_an_ended_stream_leaves_the_queue()
+    {
+        Saturate();
+        using var ended = new CancellationTokenSource();
+        Reservation stream = _control.Open(_slots, new FakeCall(Caller("heavy")))!;
+        var request = new WatchRequest { CancelRequest = new() };
+        var requests = new PacedWatchRequests(_control, new Repeated(request), stream);
+        for (int i = 0; i < 2 * AdmissionControl.BurstRequests; i++)
+            Assert.True(requests.MoveNext(ended.Token).IsCompletedSuccessfully);
+
+        request.CreateRequest = new();
+        for (int i = 1; i < AdmissionControl.BurstRequests; i++)
+            Assert.True(requests.MoveNext(ended.Token).IsCompletedSuccessfully);
+
+        Task waiting = requests.MoveNext(ended.Token);
+        Assert.NotNull(stream.Turn.Waiting);
+        await ended.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => waiting);
+        Assert.Null(stream.Turn.Waiting);
     }
 
     [Fact]
@@ -221,5 +303,12 @@ public sealed class TurnTests
         }
 
         Assert.Equal((Turns.ShareMin / Turns.CallCost, true), (Running, _control.IsSaturated));
+    }
+
+    private sealed class Repeated(WatchRequest request) : IAsyncStreamReader<WatchRequest>
+    {
+        public WatchRequest Current => request;
+
+        public Task<bool> MoveNext(CancellationToken cancellationToken) => Task.FromResult(true);
     }
 }
