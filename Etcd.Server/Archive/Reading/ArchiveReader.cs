@@ -24,7 +24,11 @@ internal sealed class ArchiveReader(IArchiveTarget target, IFileSystem files, Ti
 
     /// <summary>All lineages that have or had a state, oldest first.</summary>
     /// <exception cref="IOException">The archive cannot be read.</exception>
-    public IReadOnlyList<Lineage> Lineages() => [.. Lineage.Of(All()).Where(static l => l.WasRestorable)];
+    public IReadOnlyList<Lineage> Lineages() => [.. BegunLineages().Where(static l => l.WasRestorable)];
+
+    /// <summary>All lineages, including those whose first state is incomplete.</summary>
+    /// <exception cref="IOException">The archive cannot be read.</exception>
+    public IReadOnlyList<Lineage> BegunLineages() => Lineage.Of(All());
 
     /// <summary>Saves the state at a point as a snapshot, which etcd and this server restore.</summary>
     /// <inheritdoc cref="Restore"/>

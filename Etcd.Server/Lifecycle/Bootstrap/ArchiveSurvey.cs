@@ -64,7 +64,8 @@ internal sealed class ArchiveSurvey(LifecycleParts parts)
         try
         {
             using var archive = new ClusterArchive(parts, cancellation);
-            IReadOnlyList<Lineage> all = archive.Lineages();
+            IReadOnlyList<Lineage> begun = archive.BegunLineages();
+            Lineage[] all = [.. begun.Where(static l => l.WasRestorable)];
             Lineage[] own = archive.Own(all);
             if (own.Length == 0)
                 return all.MaxBy(static l => l.Current.LastSecond) is { } newest ? new(ArchiveContent.Foreign, ClusterArchive.Describe(newest.Current)) : new(ArchiveContent.Nothing);
@@ -73,7 +74,7 @@ internal sealed class ArchiveSurvey(LifecycleParts parts)
             if (own is not [var only])
                 return new(ArchiveContent.Several, detail);
 
-            string activity = ClusterArchive.ActivityOf(own);
+            string activity = archive.ActivityOf(archive.Own(begun));
             _activity = activity == before.Text ? before : (activity, parts.Clock.GetTimestamp(), before.Text is not null, null);
             return parts.Clock.GetElapsedTime(_activity.Since) >= ClusterArchive.QuietTime(parts.Options)
                 ? new(ArchiveContent.Own, detail, _activity.End ??= archive.EndOf(only, only.Current))

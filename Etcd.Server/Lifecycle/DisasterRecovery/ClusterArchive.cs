@@ -51,9 +51,9 @@ internal sealed class ClusterArchive : IDisposable
     public static TimeSpan QuietTime(ServerOptions options) => (options.ArchivePace.Interval * (options.Archive.IsS3 ? 20 : 3))
         + TimeSpan.FromMilliseconds(5 * options.ElectionMilliseconds);
 
-    /// <summary>A text that changes whenever a cluster writes to one of the lineages.</summary>
-    public static string ActivityOf(IEnumerable<Lineage> lineages) => string.Join(' ', lineages.SelectMany(static l => l.Timelines).Select(
-        static t => $"{t.Name}/{t.LastIndex}/{t.States.Count}/{(t.Marks is [.., var mark] ? mark.ToString() : "")}"));
+    /// <summary>A text that changes whenever a cluster writes to one of the lineages. Take them from <see cref="BegunLineages"/>.</summary>
+    public string ActivityOf(IEnumerable<Lineage> lineages) => string.Join(' ', lineages.SelectMany(static l => l.Timelines).Select(
+        t => $"{t.Name}/{t.LastIndex}/{t.States.Count}/{FirstCopyParts(t)}/{(t.Marks is [.., var mark] ? mark.ToString() : "")}"));
 
     /// <summary>Makes an order start above everything in these lineages.</summary>
     public static RecoveryOrder Above(IReadOnlyList<Lineage> lineages, RecoveryOrder order) => order with
@@ -74,7 +74,7 @@ internal sealed class ClusterArchive : IDisposable
 
     /// <summary>Lists the archive. A directory that does not exist yet is an empty one.</summary>
     /// <exception cref="IOException">The archive cannot be read.</exception>
-    public IReadOnlyList<Lineage> Lineages()
+    public IReadOnlyList<Lineage> BegunLineages()
     {
         string? path = _options.Archive.IsS3 ? null : Path.GetFullPath(_options.Archive.Name);
         for (; path is not null && !_files.DirectoryExists(path); path = Path.GetDirectoryName(path))
@@ -83,8 +83,12 @@ internal sealed class ClusterArchive : IDisposable
                 throw new IOException($"{path} is a file, or a link to something that is missing");
         }
 
-        return Reader.Lineages();
+        return Reader.BegunLineages();
     }
+
+    /// <summary>Lists the lineages that are or were a backup.</summary>
+    /// <exception cref="IOException">The archive cannot be read.</exception>
+    public IReadOnlyList<Lineage> Lineages() => [.. BegunLineages().Where(static l => l.WasRestorable)];
 
     /// <summary>
     /// The lineages that this deployment may have written. A cluster's ID comes from its first member list, which may have changed since, so the
@@ -118,4 +122,9 @@ internal sealed class ClusterArchive : IDisposable
 
     /// <inheritdoc/>
     public void Dispose() => Target.Dispose();
+
+    // Marks begin after the first full copy. Until then, its parts are all that an idle cluster writes.
+    private int FirstCopyParts(Timeline timeline) => timeline.WasRestorable
+        ? 0
+        : Target.List(timeline.Name.States).Where(static name => name.EndsWith('/')).Sum(name => Target.List(timeline.Name.States + name).Count);
 }

@@ -114,7 +114,8 @@ internal sealed class RecoverCommand(RecoverOptions own, LifecycleParts parts, T
             using var archive = new ClusterArchive(parts, CancellationToken.None);
             MemberReport[] survivors = [.. RecoveryPlan.Survivors(members).Select(static s => s.Report!)];
             string? known = survivors.Select(static r => r.Lineage).FirstOrDefault(static lineage => lineage is not null);
-            IReadOnlyList<Lineage> all = archive.Lineages();
+            IReadOnlyList<Lineage> begun = archive.BegunLineages();
+            Lineage[] all = [.. begun.Where(static l => l.WasRestorable)];
             (Lineage Lineage, Timeline Timeline)? named = Named(all);
             Lineage[] ours = Ours(all);
             if (Choose(ours, named, survivors.Length > 0, known) is not var (lineage, timeline))
@@ -123,6 +124,7 @@ internal sealed class RecoverCommand(RecoverOptions own, LifecycleParts parts, T
                 return null;
             }
 
+            string activity = archive.ActivityOf(Ours(begun));
             TimeSpan quiet = ClusterArchive.QuietTime(parts.Options);
             await output.WriteLineAsync($"The archive has {ClusterArchive.Describe(timeline)}, log index {timeline.LastIndex}.");
             if (ClusterArchive.DescribeUnrestorable(lineage) is { } unrestorable)
@@ -133,7 +135,7 @@ internal sealed class RecoverCommand(RecoverOptions own, LifecycleParts parts, T
 
             await output.WriteLineAsync($"Watching it for {quiet.TotalSeconds:F0} s, to see that nobody is writing it.");
             await Task.Delay(quiet, _clock);
-            return ClusterArchive.ActivityOf(Ours(archive.Lineages())) == ClusterArchive.ActivityOf(ours)
+            return archive.ActivityOf(Ours(archive.BegunLineages())) == activity
                 ? archive.EndOf(lineage, timeline) with { Others = [.. ours.Where(l => l.Id != lineage.Id)] }
                 : throw new RecoveryException("a cluster is still writing to the archive: the silent members, or a copy. Stop it, or repair the network");
 
@@ -174,7 +176,7 @@ internal sealed class RecoverCommand(RecoverOptions own, LifecycleParts parts, T
         };
     }
 
-    private (Lineage, Timeline)? Named(IReadOnlyList<Lineage> all) => own.Timeline.Length == 0 ? null
+    private (Lineage, Timeline)? Named(Lineage[] all) => own.Timeline.Length == 0 ? null
         : all.SelectMany(static l => l.Timelines, static (l, t) => (l, t)).Where(p => p.t.Name.ToString() == own.Timeline).ToArray() is [var found] ? found
         : throw new RecoveryException($"the archive has no timeline \"{own.Timeline}\"");
 
