@@ -65,5 +65,9 @@ internal static class Advice
         "A cluster finds its data by its peer URLs and --initial-cluster-token. If those have changed, get the keys back with "
         + $"\"etcdctl restore --archive {flags.Archive.Name} --timeline TIMELINE --to REVISION\". The newest data is {archive.Detail}";
 
+    public static string ForMissingArchive(ServerOptions flags) =>
+        $"If this cluster had data, mount {flags.Archive.Name}, find its timeline with \"etcdutl archive list\", and get the keys back with "
+        + $"\"etcdctl restore --archive {flags.Archive.Name} --timeline TIMELINE --to REVISION\"";
+
     private static string Recover(string flags = "") => $"run \"{ProgramName.Server} recover{flags}\"";
 }

@@ -35,6 +35,9 @@ internal static partial class LifecycleLog
     [LoggerMessage(1177, LogLevel.Warning, "the archive has data of other clusters only; starting empty despite --auto-restore")]
     public static partial void ForeignArchive(ILogger log, string advice);
 
+    [LoggerMessage(1179, LogLevel.Warning, "the archive directory does not exist; starting empty despite --auto-restore")]
+    public static partial void MissingArchive(ILogger log, string advice);
+
     [LoggerMessage(1178, LogLevel.Warning, "failed to compare this member's history with a peer's")]
     public static partial void SurveyFailed(ILogger log, Exception error);
 }

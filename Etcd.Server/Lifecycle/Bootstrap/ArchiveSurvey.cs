@@ -27,6 +27,9 @@ internal enum ArchiveContent
 /// <param name="Restorable">The end of the only history, if it has just been found unchanged for long enough.</param>
 internal sealed record ArchiveFinding(ArchiveContent Content, string Detail = "", ArchiveEnd? Restorable = null)
 {
+    /// <summary>Whether the archive's directory does not exist.</summary>
+    public bool IsMissing { get; init; }
+
     public bool AllowsFounding => Content is ArchiveContent.Nothing or ArchiveContent.Foreign;
 }
 
@@ -68,7 +71,11 @@ internal sealed class ArchiveSurvey(LifecycleParts parts)
             Lineage[] all = [.. begun.Where(static l => l.WasRestorable)];
             Lineage[] own = archive.Own(all);
             if (own.Length == 0)
-                return all.MaxBy(static l => l.Current.LastSecond) is { } newest ? new(ArchiveContent.Foreign, ClusterArchive.Describe(newest.Current)) : new(ArchiveContent.Nothing);
+            {
+                return all.MaxBy(static l => l.Current.LastSecond) is { } newest
+                    ? new(ArchiveContent.Foreign, ClusterArchive.Describe(newest.Current))
+                    : new(ArchiveContent.Nothing) { IsMissing = archive.Target.FindRoot() == ArchiveRoot.Missing };
+            }
 
             string detail = string.Join("; ", own.Select(static l => ClusterArchive.Describe(l.Current)));
             if (own is not [var only])

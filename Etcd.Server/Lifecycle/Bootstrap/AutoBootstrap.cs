@@ -113,6 +113,10 @@ internal sealed class AutoBootstrap
             _parts.Starts.NoteOrigin("empty_beside_archive", _parts.Clock);
         }
 
+        // No refusal, because a first start looks the same.
+        if (_options.AutoRestore && _archive.Last.IsMissing)
+            LifecycleLog.MissingArchive(_parts.Log, Advice.ForMissingArchive(_options));
+
         MembershipLog.Founding(_parts.Log, _self.ToString());
         return _planned!;
     }
