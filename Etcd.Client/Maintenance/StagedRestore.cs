@@ -59,6 +59,9 @@ internal sealed class StagedRestore(EtcdConnection connection, ulong id, long re
         if (_isOver)
             throw new InvalidOperationException("The cluster has switched to this snapshot already, or it was discarded.");
 
+        if (!keepsLeases)
+            ClientLog.LeasedKeysReplaced(connection.Log, "The restore", nameof(EtcdPreparedRestore.SwitchKeepingLeasesAsync));
+
         // After a lost response, the keys may already be the snapshot's.
         if (!_mayHaveSwitched)
             await _schedules.SaveAsync(cancellation).ConfigureAwait(false);

@@ -32,6 +32,7 @@ internal sealed class RollbackRun(IEtcdClient client, EtcdRange range, EtcdRollb
 
     // Whether an answer was lost, so that no failure may claim that nothing was written.
     private bool _mayHaveWritten;
+    private bool _hasWarnedOfLeases;
     private Action<EtcdRollbackResult>? _beforeFirstWrite = options.BeforeFirstWrite;
 
     public async ValueTask<EtcdRollbackResult> RunAsync(long revision)
@@ -256,6 +257,11 @@ internal sealed class RollbackRun(IEtcdClient client, EtcdRange range, EtcdRollb
     {
         _beforeFirstWrite?.Invoke(result);
         _beforeFirstWrite = null;
+        if (!_hasWarnedOfLeases && writes.Any(IsLeased) && client.Leases is LeaseClient leases)
+        {
+            _hasWarnedOfLeases = true;
+            ClientLog.LeasedKeysReplaced(leases.Connection.Log, "The rollback", nameof(EtcdRollbackOptions.KeepLeases));
+        }
 
         // Each key has its own condition, so one that somebody has written keeps no other from being rolled back.
         EtcdOp<EtcdRangeResult>[] reads = [.. writes.Select(change => EtcdOp.Get(change.Key))];
@@ -302,6 +308,9 @@ internal sealed class RollbackRun(IEtcdClient client, EtcdRange range, EtcdRollb
 
         return [.. left];
     }
+
+    private bool IsLeased(EtcdRollbackChange write) =>
+        write.Now is { Lease.IsNone: false } || (write.Action == EtcdRollbackAction.Restore && !_comparison.LeaseOf(write.Then!).IsNone);
 
     private EtcdOp OperationOf(EtcdRollbackChange change, bool isQuestion) => change.Action == EtcdRollbackAction.Delete
         ? EtcdOp.Delete(change.Key)
