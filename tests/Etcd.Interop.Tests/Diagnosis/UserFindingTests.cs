@@ -74,7 +74,7 @@ public sealed class UserFindingTests
         }
 
         await cluster.LaunchAsync();
-        await cluster.UntilAsync("mixed-versions");
+        Assert.Matches(@"can diverge while etcd older than 3\.5\.30 runs on [^,]+$", (await cluster.UntilAsync("mixed-versions")).Summary("mixed-versions"));
 
         await DeployAsync(0, previous: "old");
         await Setup.OkAsync(cluster[1].Url, "--user orders:new put orders/k v");

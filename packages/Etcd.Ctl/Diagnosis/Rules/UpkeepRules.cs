@@ -8,6 +8,9 @@ internal static class UpkeepRules
 {
     private static readonly TimeSpan CertificateNotice = TimeSpan.FromDays(14);
 
+    // Earlier releases of etcd permit transactions that later ones and this server deny.
+    private static readonly Version SamePermissionsSince = new(3, 5, 30);
+
     public static IEnumerable<Finding> OfVersions(ClusterFacts facts)
     {
         Observation[] members = [.. facts.Running.Select(static e => e.Last)];
@@ -16,8 +19,17 @@ internal static class UpkeepRules
 
         IEnumerable<string> groups = members.GroupBy(static o => $"{o.Program} {o.Version}".Trim(), o => facts.NameOf(o.Id))
             .Select(static group => $"{group.Key} on {string.Join(", ", group)}");
+        // The version alone does not tell, because this server may claim such a one.
+        string[] lenient =
+        [
+            .. members.Where(static o => o.Program == "etcd" && Version.TryParse(o.Version, out Version? version) && version < SamePermissionsSince)
+                .Select(o => facts.NameOf(o.Id)),
+        ];
+        string risk = lenient.Length == 0 || lenient.Length == members.Length
+            ? ""
+            : $" With authentication enabled, their data can diverge while etcd older than {SamePermissionsSince} runs on {string.Join(", ", lenient)}.";
         yield return Finding.Warning(
-            "mixed-versions", $"The members run different versions: {string.Join("; ", groups)}.", "Finish the upgrade, one member at a time: docs/upgrade.md");
+            "mixed-versions", $"The members run different versions: {string.Join("; ", groups)}.{risk}", "Finish the upgrade, one member at a time: docs/upgrade.md");
     }
 
     public static IEnumerable<Finding> OfCertificates(ClusterFacts facts) =>
