@@ -227,6 +227,7 @@ internal sealed partial class EtcdMember : IMemberStatus, IReads, IWatchesAndLea
         Reserve = _reserve,
         Metadata = _metadata,
         Metrics = _metrics,
+        Logger = _log,
         Clock = _settings.Leases.Clock ?? _clock,
         Auth = _auth,
         ManagedUsers = _managedUsers,

@@ -7,6 +7,7 @@ using Etcd.Server.Api.Provisioning;
 using Etcd.Server.Node;
 using Etcd.Server.Primitives;
 using Etcd.Server.Quota;
+using Microsoft.Extensions.Logging;
 
 namespace Etcd.Server.Api;
 
@@ -41,6 +42,8 @@ internal sealed record ApiContext(
     public Func<string?>? ArchiveLineage { get; init; }
 
     public required MemberMetrics Metrics { get; init; }
+
+    public required ILogger Logger { get; init; }
 
     public required AdmissionControl Admission { get; init; }
 

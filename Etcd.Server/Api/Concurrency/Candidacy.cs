@@ -5,6 +5,7 @@ using Etcd.Server.Node;
 using Etcd.Server.Primitives;
 using Google.Protobuf;
 using Grpc.Core;
+using Microsoft.Extensions.Logging;
 
 namespace Etcd.Server.Api.Concurrency;
 
@@ -17,7 +18,8 @@ namespace Etcd.Server.Api.Concurrency;
 /// <param name="line">The queue.</param>
 /// <param name="lease">The lease to which the key is attached.</param>
 /// <param name="call">The client's call.</param>
-internal sealed class Candidacy(LocalKeys keys, Line line, LeaseId lease, ServerCallContext call)
+/// <param name="logger">Logs a key that is left behind.</param>
+internal sealed class Candidacy(LocalKeys keys, Line line, LeaseId lease, ServerCallContext call, ILogger logger)
 {
     private static readonly TimeSpan OutagePause = TimeSpan.FromMilliseconds(250);
 
@@ -119,9 +121,10 @@ internal sealed class Candidacy(LocalKeys keys, Line line, LeaseId lease, Server
             request.Success.Add(new RequestOp { RequestDeleteRange = new DeleteRangeRequest { Key = Key } });
             await keys.TxnAsync(request, call, isCleanup: true);
         }
-        catch (EtcdErrorException)
+        catch (EtcdErrorException e)
         {
-            // The client is gone; no one to report to. No retry: by then it may hold the lock with this key through another member.
+            // No retry: by then the client may hold the lock with this key through another member.
+            ConcurrencyLog.WaiterStays(logger, lease.ToString(), e.Error.Text);
         }
     }
 }

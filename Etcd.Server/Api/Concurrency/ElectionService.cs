@@ -67,7 +67,7 @@ internal sealed class ElectionService(ApiContext api) : Election.ElectionBase
     private async Task<CampaignResponse> CampaignAsync(CampaignRequest request, ServerCallContext context)
     {
         LeaseId lease = await _keys.LeaseOrNewAsync(request.Lease, context);
-        var candidacy = new Candidacy(_keys, new Line(request.Name.Span, context), lease, context);
+        var candidacy = new Candidacy(_keys, new Line(request.Name.Span, context), lease, context, api.Logger);
         Protocol.Etcdserverpb.ResponseHeader header = await candidacy.EnterAsync(request.Value);
         if (candidacy.ValueBefore is { } before && before != request.Value)
             await ChangeValueAsync(candidacy, lease, request.Value, context);

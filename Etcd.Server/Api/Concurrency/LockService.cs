@@ -25,7 +25,7 @@ internal sealed class LockService(ApiContext api) : Protocol.V3Lockpb.Lock.LockB
     private async Task<LockResponse> LockAsync(LockRequest request, ServerCallContext context)
     {
         LeaseId lease = await _keys.LeaseOrNewAsync(request.Lease, context);
-        var candidacy = new Candidacy(_keys, new Line(request.Name.Span, context), lease, context);
+        var candidacy = new Candidacy(_keys, new Line(request.Name.Span, context), lease, context, api.Logger);
         Protocol.Etcdserverpb.ResponseHeader header = await candidacy.EnterAsync(ByteString.Empty);
         // If an earlier call with the same lease created the key, cancelling this call must not give it up.
         if (!candidacy.IsFirst || (candidacy.IsNew && context.CancellationToken.IsCancellationRequested))

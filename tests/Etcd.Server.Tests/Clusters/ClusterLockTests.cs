@@ -1,9 +1,13 @@
+using Etcd.Protocol.Errors;
 using Etcd.Protocol.V3Lockpb;
 using Etcd.Server.Api.Concurrency;
+using Etcd.Server.Commands;
+using Etcd.Server.Node;
 using Etcd.Server.Primitives;
 using Etcd.Server.Storage;
 using Google.Protobuf;
 using Grpc.Core;
+using Microsoft.Extensions.Logging.Testing;
 
 namespace Etcd.Server.Tests.Clusters;
 
@@ -48,6 +52,27 @@ public sealed class ClusterLockTests
         Assert.Equal(1, InLine(others[1]));
     }
 
+    [Fact]
+    public async Task A_waiter_that_cannot_be_removed_is_logged_with_its_lease()
+    {
+        await using InProcessCluster cluster = await InProcessCluster.StartAsync(1);
+        RunningMember member = await cluster.WaitForLeaderAsync();
+        await Lock(member, await member.GrantAsync(600));
+        LeaseId lease = await member.GrantAsync(600);
+        var log = new FakeLogger();
+        var service = new LockService(member.Member.Api with { Proposals = new NoCleanup(member.Member.Api.Proposals), Logger = log });
+        using var givenUp = new CancellationTokenSource();
+
+        Task waiting = service.Lock(new LockRequest { Name = ByteString.CopyFromUtf8("l"), Lease = lease.Value }, new TestCall(givenUp.Token));
+        await UntilAsync(() => InLine(member) == 2, "two in line");
+        await givenUp.CancelAsync();
+        await UntilAsync(() => waiting.IsCompleted, "the call to end");
+        await Assert.ThrowsAnyAsync<Exception>(() => waiting);
+
+        Assert.Equal(2, InLine(member));
+        Assert.Equal(lease.ToString(), Assert.Single(log.Collector.GetSnapshot()).GetStructuredStateValue("leaseId"));
+    }
+
     private static Task<LockResponse> Lock(RunningMember member, LeaseId lease) => new LockService(member.Member.Api).Lock(
         new LockRequest { Name = ByteString.CopyFromUtf8("l"), Lease = lease.Value }, new TestCall(Cancel));
 
@@ -56,5 +81,15 @@ public sealed class ClusterLockTests
         var result = new RangeResult();
         member.Member.Store.Range(new RangeQuery { Key = "l/"u8, RangeEnd = "l0"u8 }, result);
         return result.Kvs.Length;
+    }
+
+    private sealed class NoCleanup(IProposals node) : IProposals
+    {
+        public bool TakesRetryableWrites => node.TakesRetryableWrites;
+
+        public Task<ApplyOutcome> ProposeAsync(RaftCommand command) =>
+            command.IsCleanup ? Task.FromException<ApplyOutcome>(EtcdErrors.NoLeader.ToException()) : node.ProposeAsync(command);
+
+        public ApplyOutcome? Recall(RaftCommand attempt, string user) => node.Recall(attempt, user);
     }
 }
