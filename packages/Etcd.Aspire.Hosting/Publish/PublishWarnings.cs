@@ -4,6 +4,7 @@ using Aspire.Hosting.Run;
 
 using Aspire.Hosting.Pipelines;
 using Aspire.Hosting.Users;
+using Etcd.Client;
 using Microsoft.Extensions.Logging;
 
 namespace Aspire.Hosting.Publish;
@@ -67,6 +68,15 @@ internal static partial class PublishWarnings
     {
         if (cluster.PasswordParameter is null)
             yield return "Authentication is off: anyone who reaches a member can read and write all keys. Call WithPassword.";
+
+        ServiceUser[] locking = [.. cluster.Users.Where(static user => user.Prefixes.Keys.Any(static p => p.StartsWith("locks/", StringComparison.Ordinal)))];
+        string[] unlimited =
+        [
+            .. locking.Where(static user => user.Prefixes.TryGetValue("locks/", out EtcdPermissionType access) && access == EtcdPermissionType.ReadWrite)
+                .Select(static user => user.UserName),
+        ];
+        if (cluster.PasswordParameter is not null && locking.Length > 1 && unlimited.Length > 0)
+            yield return $"Other services' locks can be revoked by {string.Join(", ", unlimited)}. Pass locks to WithEtcdService, such as [\"[service]/\"].";
 
         if (cluster.PublishedTls is { Plaintext: not EtcdPlaintext.Refused })
             yield return "Members still serve plaintext. Refuse it once 'etcdctl diagnose --security' lists no such clients.";

@@ -31,6 +31,24 @@ public sealed partial class PublishTests
         Assert.DoesNotContain("certificates", $"{all}{string.Concat(Warnings)}", StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(null, null, "revoked by cart, shop\\. ")]
+    [InlineData(null, "[service]/", "revoked by cart\\. ")]
+    [InlineData(null, "", "^$")]
+    [InlineData("[service]/", "[service]/", "^$")]
+    public async Task A_service_that_can_revoke_the_locks_of_another_is_reported(string? cart, string? shop, string expected)
+    {
+        await PublishAsync(builder =>
+        {
+            IResourceBuilder<EtcdClusterResource> etcd = AddCluster(builder, "compose");
+            builder.AddContainer("cart", "cart").WithEtcdService(etcd, locks: cart?.Split(',', StringSplitOptions.RemoveEmptyEntries));
+            builder.AddContainer("shop", "shop").WithEtcdService(etcd, locks: shop?.Split(',', StringSplitOptions.RemoveEmptyEntries));
+            return etcd;
+        });
+
+        Assert.Matches(expected, string.Concat(Warnings));
+    }
+
     [Fact]
     public async Task The_browser_gets_no_password_and_members_get_its_people()
     {
