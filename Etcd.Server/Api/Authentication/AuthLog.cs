@@ -32,4 +32,7 @@ internal static partial class AuthLog
 
     [LoggerMessage(1503, LogLevel.Warning, "the declaration gives a managed user access that may have been revoked")]
     public static partial void AccessRestored(ILogger log, string user, string access);
+
+    [LoggerMessage(1504, LogLevel.Warning, "a declared user already exists, and keeps its other roles; to limit it, run etcdctl user revoke-role")]
+    public static partial void OtherRolesKept(ILogger log, string user, string roles);
 }

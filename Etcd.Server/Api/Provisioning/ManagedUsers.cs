@@ -52,6 +52,9 @@ internal sealed class ManagedUsers(string member, IReadOnlyList<ManagedUser> use
 
             foreach (ManagedUser user in users)
             {
+                if (auth.Current.Users.GetValueOrDefault(user.Name) is { Roles.Count: > 0 } adopted && !adopted.Roles.Contains(user.Role))
+                    AuthLog.OtherRolesKept(logger, user.Name, string.Join(", ", adopted.Roles));
+
                 await ApplyAsync(user.Name, state => new UserPlan(user, state, _hashes).FirstSteps());
                 await ApplyAsync(user.Name, state => new UserPlan(user, state, _hashes).Steps());
             }

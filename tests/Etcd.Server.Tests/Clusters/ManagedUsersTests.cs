@@ -150,6 +150,23 @@ public sealed class ManagedUsersTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task Adopting_a_user_warns_once_of_its_other_roles()
+    {
+        await DeployAsync("b:read:b/", "1");
+        await First.Auth.UserAdd(new() { Name = "a", Password = "1" }, await RootAsync());
+        await First.Auth.UserGrantRole(new() { User = "a", Role = "root" }, await RootAsync());
+        var log = new FakeLogCollector();
+        _cluster!.Log = new FakeLogger(log);
+
+        await DeployAsync(OnlyA + ",b:read:b/", "1");
+        await DeployAsync(OnlyA, "1");
+
+        FakeLogRecord warning = Assert.Single(log.GetSnapshot(), static record => record.Message.Contains("its other roles", StringComparison.Ordinal));
+        Assert.Equal("a", warning.GetStructuredStateValue("user"));
+        Assert.Equal("root", warning.GetStructuredStateValue("roles"));
+    }
+
+    [Fact]
     public async Task A_token_user_has_no_password_and_can_get_and_lose_one()
     {
         foreach ((string passwords, string working) in new[] { (TokensOnly, ""), ("1", "1"), ("2+1", "12"), (TokensOnly, "") })
