@@ -9,8 +9,12 @@ namespace Etcd.Client.Hosting;
 ///     {
 ///         using var second = new PeriodicTimer(TimeSpan.FromSeconds(1));
 ///         while (await second.WaitForNextTickAsync(stoppingToken))
-///             await etcd.Kv.CommitAsync(
+///         {
+///             EtcdTxnResult write = await etcd.Kv.CommitAsync(
 ///                 new EtcdTxn().If(partition.StillHeld).Then(EtcdOp.Delete(EtcdRange.Prefix($"sent/{partition.Name}/"))), null, stoppingToken);
+///             if (!write.Succeeded)
+///                 throw new InvalidOperationException("The partition is lost.");
+///         }
 ///     }
 /// }
 /// </code>

@@ -5,8 +5,13 @@ namespace Etcd.Client.Hosting;
 /// <code>
 /// internal sealed class NightlyReport(IEtcdClient etcd) : IScheduledJob
 /// {
-///     public async Task RunAsync(EtcdOccurrence occurrence, CancellationToken stoppingToken) => await etcd.Kv.CommitAsync(
-///         new EtcdTxn().If(occurrence.StillHeld).Then(EtcdOp.Put($"reports/{occurrence.Time:yyyy-MM-dd}", "done")), null, stoppingToken);
+///     public async Task RunAsync(EtcdOccurrence occurrence, CancellationToken stoppingToken)
+///     {
+///         EtcdTxnResult write = await etcd.Kv.CommitAsync(
+///             new EtcdTxn().If(occurrence.StillHeld).Then(EtcdOp.Put($"reports/{occurrence.Time:yyyy-MM-dd}", "done")), null, stoppingToken);
+///         if (!write.Succeeded)
+///             throw new InvalidOperationException("The run has lost its claim.");
+///     }
 /// }
 /// </code>
 /// </example>
