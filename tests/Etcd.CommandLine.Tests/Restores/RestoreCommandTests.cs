@@ -55,7 +55,7 @@ public sealed class RestoreCommandTests : IAsyncLifetime
     {
         string saved = _temp.File("it's.db");
         string plan = await SucceedAsync("restore", _temp.File("old.db"), "--backup", saved, "--dry-run");
-        Assert.Matches(@"^would replace revision 4 by revision 2 of \d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ, with 1 key\n.*\nthe current state would be saved in .*it's\.db\n$", plan);
+        Assert.Matches(@"^would replace revision 4 by revision 2 of \d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ, with 1 key\n.*\nthe current state would be saved in .*it's\.db\nnot checked: .*\n$", plan);
         Assert.Equal(New, await KeysAsync());
 
         string[] steps = (await SucceedAsync("restore", _temp.File("old.db"), "--backup", saved)).Split('\n');
@@ -176,7 +176,7 @@ public sealed class RestoreCommandTests : IAsyncLifetime
     public async Task The_archive_brings_a_revision_back_and_keeps_the_one_before()
     {
         string[] restore = ["restore", "--archive", Archive, "--scratch-dir", _temp.Path, "--to"];
-        Assert.Matches(@"with 1 key\n.*\nthe archive has the current state\n$", await SucceedAsync([.. restore, "2", "--dry-run"]));
+        Assert.Matches(@"with 1 key\n.*\nthe archive has the current state\nnot checked: .* room for it\n$", await SucceedAsync([.. restore, "2", "--dry-run"]));
 
         string[] steps = (await SucceedAsync([.. restore, "2"])).Split('\n');
         Assert.Equal(

@@ -122,6 +122,7 @@ internal sealed class RestoreCommand : ClientCommand
         {
             DatabaseStatus status = await Task.Run(target.Describe, cancellation);
             server.Answer(RestoreOutput.Plan(present.Revision, status, target.Archived, back, call.Get(_exact)));
+            steps.Tell("not checked: whether the members have room for it");
             return;
         }
 
