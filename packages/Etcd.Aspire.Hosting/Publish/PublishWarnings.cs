@@ -31,7 +31,7 @@ internal static partial class PublishWarnings
     private static Task ReportAsync(IResourceBuilder<EtcdClusterResource> cluster, PipelineStepContext context)
     {
         EtcdClusterResource it = cluster.Resource;
-        IEnumerable<string> ofImage = it.PublishedServer is null ? EtcdImage(it) : OwnServer(it);
+        IEnumerable<string> ofImage = it.PublishedServer is null ? EtcdImage(it) : OwnServer(it).Concat(Rotation(cluster));
         foreach (string warning in StorageWarnings.Of(cluster).Concat(ofImage).Concat(AnyImage(it)))
         {
             LogWarning(context.Logger, it.Name, warning);
@@ -86,6 +86,18 @@ internal static partial class PublishWarnings
 
         if (cluster is { PublishesBrowser: true, HasTls: false, PublishedTls: null })
             yield return "The browser sends people's passwords and tokens to the members in plaintext. Call PublishWithTls.";
+    }
+
+    // A previous password is the only sign of a changed one: publishing does not see the deployed secrets.
+    private static IEnumerable<string> Rotation(IResourceBuilder<EtcdClusterResource> cluster)
+    {
+        EtcdClusterResource it = cluster.Resource;
+        if (it.PasswordParameter is not null && it.Users.Any(static user => user.PreviousPassword is not null)
+            && it.Members.Any(m => PublishTarget.Of(cluster.ApplicationBuilder.CreateResourceBuilder(m)).IsKubernetes))
+        {
+            yield return "A changed secret restarts no pod. Restart one member after this deployment, so that the new password works, "
+                + "and again after you remove WithPreviousPassword, or the old one stays valid.";
+        }
     }
 
     private static IEnumerable<string> AnyImage(EtcdClusterResource cluster)

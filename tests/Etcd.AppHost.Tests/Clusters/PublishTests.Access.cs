@@ -17,6 +17,22 @@ public sealed partial class PublishTests
     };
 
     [Theory]
+    [InlineData("pvc", true, true)]
+    [InlineData("pvc", false, false)]
+    [InlineData("compose", true, false)]
+    public async Task A_rotation_on_Kubernetes_asks_for_a_restart(string target, bool rotates, bool warns)
+    {
+        await PublishAsync(builder =>
+        {
+            IResourceBuilder<EtcdClusterResource> etcd = AddCluster(builder, target);
+            builder.AddContainer("shop", "shop").WithEtcdService(etcd);
+            return rotates ? etcd.WithPreviousPassword("shop") : etcd;
+        });
+
+        Assert.Equal(warns, Warnings.Any(static w => w.Contains("restarts no pod", StringComparison.Ordinal)));
+    }
+
+    [Theory]
     [InlineData(EtcdPlaintext.Preferred, "http", "http://0.0.0.0:2379,https://0.0.0.0:2379 --advertise-client-urls http://")]
     [InlineData(EtcdPlaintext.Allowed, "https", "http://0.0.0.0:2379,https://0.0.0.0:2379 --advertise-client-urls http://")]
     [InlineData(EtcdPlaintext.Refused, "https", "https://0.0.0.0:2379 --advertise-client-urls {etcd-0.bindings.client.url}")]
