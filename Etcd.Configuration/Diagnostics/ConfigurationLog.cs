@@ -125,6 +125,9 @@ internal static partial class ConfigurationLog
     [LoggerMessage(70, LogLevel.Warning, "{Options} has an asynchronous validator. With ValidateEtcdConfiguration, only its Validate runs, never ValidateAsync.")]
     public static partial void AsyncValidator(ILogger log, string options);
 
+    [LoggerMessage(71, LogLevel.Warning, "This host's options are not tracked, so a change that IOptions misses may be reported as in effect. Call AddEtcdConfiguration on its services.")]
+    public static partial void OptionsNotTracked(ILogger log);
+
     [LoggerMessage(80, LogLevel.Warning, "The private keys for sealed values stay as they were, but a restart may fail: {Reason}")]
     public static partial void KeysNotRead(ILogger log, string reason);
 

@@ -1,3 +1,4 @@
+using Etcd.Configuration.Validation;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -12,7 +13,7 @@ namespace Etcd.Configuration.Diagnostics;
 internal static class HostLogging
 {
     // One for the process. It holds no provider and no host.
-    private static readonly Lazy<IDisposable> Subscription = new(static () => HostObserver.OnBuilt(Connect));
+    private static readonly Lazy<IDisposable> Subscription = new(static () => HostObserver.OnBuilt(static host => Connect(host.Services)));
 
     public static void ObserveHosts() => _ = Subscription.Value;
 
@@ -30,9 +31,16 @@ internal static class HostLogging
     }
 
     // Before the host starts, since missing settings may make its startup fail.
-    private static void Connect(IHost host)
+    public static void Connect(IServiceProvider services)
     {
-        if (host.Services.GetService<IConfiguration>() is { } configuration && host.Services.GetService<ILoggerFactory>() is { } logging)
-            Connect(configuration, logging, host.Services.GetService<IHostApplicationLifetime>());
+        if (services.GetService<IConfiguration>() is not { } configuration || services.GetService<ILoggerFactory>() is not { } logging)
+            return;
+
+        Connect(configuration, logging, services.GetService<IHostApplicationLifetime>());
+        if (configuration.GetEtcdProviders().Any(static provider => provider.NeedsHealth)
+            && services.GetService<IServiceProviderIsService>()?.IsService(typeof(OptionsValidation)) == false)
+        {
+            ConfigurationLog.OptionsNotTracked(logging.CreateLogger(EtcdConfigurationTelemetry.LogCategory));
+        }
     }
 }

@@ -66,6 +66,26 @@ public sealed class HostingTests(OurEtcd etcd) : ConfigurationSuite, IClassFixtu
         await host.StopAsync(Token);
     }
 
+    /// <summary>Without a real host, to which the providers of parallel tests would add the registration.</summary>
+    [Theory]
+    [InlineData("shop", false, true)]
+    [InlineData("shop", true, false)]
+    [InlineData(null, false, false)]
+    public async Task Reporting_without_a_registration_warns_of_untracked_options(string? name, bool isRegistered, bool warns)
+    {
+        await PutAsync("Color", "blue");
+        var log = new FakeLogCollector();
+        IConfigurationRoot root = new ConfigurationBuilder().AddEtcd(source =>
+            (source.AddPrefix(Prefix).ConnectionString, source.LoadTimeout, source.ReloadOnChange, source.ReportAs) = (Url, Patience, true, name)).Build();
+        await using EtcdConfigurationProvider provider = root.GetEtcdProviders().Single();
+        IServiceCollection registrations = new ServiceCollection().AddSingleton<IConfiguration>(root).AddSingleton(log.Factory);
+        await using ServiceProvider services = (isRegistered ? registrations.ValidateEtcdConfiguration() : registrations).BuildServiceProvider();
+
+        Diagnostics.HostLogging.Connect(services);
+
+        Assert.Equal(warns, log.Warnings.Any(static w => w.Contains("not tracked", StringComparison.Ordinal)));
+    }
+
     [Fact]
     public async Task The_health_check_tells_age_and_revision()
     {
