@@ -37,8 +37,13 @@ internal sealed class ProgressOutput(Invocation call, ServerConnection server)
     /// <exception cref="CommandFailedException">It was aborted.</exception>
     public static void RequireSuccess(EtcdRolloutProgress end)
     {
-        if (end.AbortReason is { } reason)
-            throw new CommandFailedException(ExitCodes.Error, $"the {(end.Stages.Count == 0 ? "check failed" : "rollout was aborted")}, and no setting has changed: {Plain(reason)}");
+        if (end.AbortReason is not { } reason)
+            return;
+
+        // Canaries report what they have kept only after they have gone back.
+        string kept = end.Stage > 0 ? " (a canary's singletons may keep the candidate's values; \"config status\" shows where IOptions does)" : "";
+        throw new CommandFailedException(
+            ExitCodes.Error, $"the {(end.Stages.Count == 0 ? "check failed" : "rollout was aborted")}, and no setting has changed: {Plain(reason)}{kept}");
     }
 
     /// <summary>Names and reasons come from other machines.</summary>

@@ -46,7 +46,7 @@ public sealed class RolloutCommandTests : IAsyncLifetime
         await UntilAsync(async () =>
             (await RunAsync(0, "config status app")).EndsWith("0 of 1 instances applied, 1 running a candidate\n", StringComparison.Ordinal));
         await RunAsync(0, "config abort app --author bob -m slow");
-        Assert.Matches("(?s)Stage 1 of 1 .*no setting has changed: Aborted by bob: slow", await aborted);
+        Assert.Matches("(?s)Stage 1 of 1 .*no setting has changed: Aborted by bob: slow.*singletons may keep", await aborted);
         Assert.Contains("ABORTED, nothing changed: Aborted by bob: slow", await RunAsync(0, "config history app"));
         await UntilAsync(() => Task.FromResult(root["Limit"] is null));
 
