@@ -9,6 +9,9 @@ namespace Etcd.Ctl.Config;
 /// <summary><c>config seal NAME</c>.</summary>
 internal sealed class ConfigSealCommand : ConsoleCommand
 {
+    // The default of --max-request-bytes. A cluster may allow more, so a larger value is not refused.
+    private const int DefaultRequestBytes = 1536 * 1024;
+
     private readonly Flag<string> _publicKey = Flag.Text("public-key", "PEM file with the service's public RSA key");
     private readonly Flag<string> _resealWith = Flag.Text("reseal-with", "PEM file with the old private key; the input is then a sealed value");
     private readonly Flag<bool> _keepWhitespace = Flag.Switch("keep-whitespace", "seal the input exactly, including a final line end");
@@ -42,7 +45,13 @@ internal sealed class ConfigSealCommand : ConsoleCommand
             string value = call.Has(_resealWith) ? EtcdSealingKey.Open(name, input, call.Get(_resealWith))
                 : call.Get(_keepWhitespace) ? input
                 : WithoutLineEnd(input);
-            call.Terminal.Output.WriteLine(key.Seal(name, value));
+            string text = key.Seal(name, value);
+            call.Terminal.Output.WriteLine(text);
+            if (text.Length >= DefaultRequestBytes)
+            {
+                call.Terminal.Error.WriteLine(
+                    $"Warning: the sealed value has {text.Length} bytes. A cluster refuses it unless --max-request-bytes is higher; the default is 1.5 MiB.");
+            }
         }
         catch (EtcdConfigurationException e)
         {

@@ -70,6 +70,12 @@ public sealed partial class SealingTests : IDisposable
         _markers.AssertNoLeak();
     }
 
+    [Theory]
+    [InlineData(100_000, false)]
+    [InlineData(1_200_000, true)]
+    public async Task A_value_that_exceeds_the_request_limit_once_sealed_gets_a_warning(int length, bool warns) =>
+        Assert.Equal(warns, (await SealAsync(new string('x', length))).Contains("unless --max-request-bytes", StringComparison.Ordinal));
+
     [Fact]
     public async Task No_changed_byte_goes_unnoticed()
     {
