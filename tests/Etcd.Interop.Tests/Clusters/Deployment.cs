@@ -153,7 +153,7 @@ internal sealed class Deployment : IAsyncDisposable
     public Task<StatusResponse> StatusAsync(int member) =>
         CallAsync(member, static (channel, call) => new Maintenance.MaintenanceClient(channel).StatusAsync(new(), call));
 
-    /// <summary>Repeats a call while the member is unavailable.</summary>
+    /// <summary>Repeats a call while the member is unavailable, or has joined and awaits its promotion.</summary>
     public async Task<T> CallAsync<T>(int member, Func<ChannelBase, CallOptions, AsyncUnaryCall<T>> call)
     {
         T response = default!;
@@ -165,7 +165,7 @@ internal sealed class Deployment : IAsyncDisposable
                 response = await call(channel, new CallOptions(cancellationToken: Cancel));
                 return true;
             }
-            catch (RpcException e) when (e.StatusCode == StatusCode.Unavailable)
+            catch (RpcException e) when (e.StatusCode == StatusCode.Unavailable || e.Status.Detail == "etcdserver: rpc not supported for learner")
             {
                 return false;
             }
