@@ -10,12 +10,12 @@ namespace Etcd.Server.Api.Calls;
 
 /// <summary>
 /// The requests of a keep-alive stream, which simply end if the client resets it; the call counts as cancelled. KeepAliveOnce of etcd's client
-/// resets a stream for each renewal. Every await up to gRPC's handler would rethrow that exception, for a third of the renewal's CPU time.
+/// resets a stream for each renewal. Every await up to gRPC's handler would rethrow that exception, for a quarter of the renewal's CPU time.
 /// </summary>
 internal sealed class KeepAliveBody(HttpContext http) : PipeReader, IRequestBodyPipeFeature
 {
     private readonly PipeReader _body = http.Request.BodyReader;
-    private bool _isReset;
+    private bool _hasEnded;
 
     /// <inheritdoc/>
     public PipeReader Reader => this;
@@ -33,14 +33,20 @@ internal sealed class KeepAliveBody(HttpContext http) : PipeReader, IRequestBody
     {
         try
         {
-            return await _body.ReadAsync(cancellationToken);
+            ReadResult read = await _body.ReadAsync(cancellationToken);
+            if (!read.IsCompleted || !read.Buffer.IsEmpty)
+                return read;
+
+            // Newer clients close their side just before the reset, after which Kestrel's AdvanceTo throws too.
+            _body.AdvanceTo(read.Buffer.End);
         }
         catch (IOException e) when (CallErrors.IsOfConnection(e))
         {
-            _isReset = true;
             http.Feature<IServerCallContextFeature>()!.ServerCallContext.Status = EtcdErrors.Canceled.ToStatus();
-            return new ReadResult(ReadOnlySequence<byte>.Empty, isCanceled: false, isCompleted: true);
         }
+
+        _hasEnded = true;
+        return new ReadResult(ReadOnlySequence<byte>.Empty, isCanceled: false, isCompleted: true);
     }
 
     /// <inheritdoc/>
@@ -52,7 +58,7 @@ internal sealed class KeepAliveBody(HttpContext http) : PipeReader, IRequestBody
     /// <inheritdoc/>
     public override void AdvanceTo(SequencePosition consumed, SequencePosition examined)
     {
-        if (!_isReset)
+        if (!_hasEnded)
             _body.AdvanceTo(consumed, examined);
     }
 
