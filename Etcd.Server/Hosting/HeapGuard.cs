@@ -26,8 +26,6 @@ internal sealed class HeapGuard(long heapBytes) : Heap
     /// <summary>Whether an <see cref="OutOfMemoryException"/> on this thread will be handled.</summary>
     public static bool WillRetry => s_willRetry;
 
-    private bool IsCheckDue => GC.GetTotalAllocatedBytes() >= Volatile.Read(ref _nextCheck);
-
     protected override byte[] Allocate(int length)
     {
         // Huge arrays take turns, so that one that has made room gets it.
@@ -35,23 +33,31 @@ internal sealed class HeapGuard(long heapBytes) : Heap
             return AllocateOrCollect(length);
 
         lock (_gate)
+        {
+            // It may exceed the margin by itself, and its content is usually copied next.
+            MakeRoom(2L * length);
             return AllocateOrCollect(length);
+        }
     }
 
-    protected override void MakeRoom()
+    protected override void MakeRoom() => MakeRoom(0);
+
+    private bool IsCheckDue(long comingBytes) => GC.GetTotalAllocatedBytes() + comingBytes >= Volatile.Read(ref _nextCheck);
+
+    private void MakeRoom(long comingBytes)
     {
-        if (!IsCheckDue)
+        if (!IsCheckDue(comingBytes))
             return;
 
         lock (_gate)
         {
-            if (!IsCheckDue)
+            if (!IsCheckDue(comingBytes))
                 return;
 
             // The committed size is known only as of the last collection.
             GCMemoryInfo last = GC.GetGCMemoryInfo();
             long growth = GC.GetTotalMemory(forceFullCollection: false) - (last.HeapSizeBytes - last.FragmentedBytes);
-            bool isTight = last.TotalCommittedBytes + Math.Max(growth, 0) > _tightBytes;
+            bool isTight = last.TotalCommittedBytes + Math.Max(growth, 0) + comingBytes > _tightBytes;
             if (isTight)
                 Collect();
 

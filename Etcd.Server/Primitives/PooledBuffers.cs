@@ -6,13 +6,14 @@ namespace Etcd.Server.Primitives;
 internal static class PooledBuffers
 {
     private const int SharedBytesMax = 64 * 1024;
+    private const int PooledBytesMax = 2 << 20;
 
-    private static readonly ArrayPool<byte> Large = ArrayPool<byte>.Create(2 << 20, maxArraysPerBucket: 2);
+    private static readonly ArrayPool<byte> Large = ArrayPool<byte>.Create(PooledBytesMax, maxArraysPerBucket: 2);
 
     public static byte[] Rent(int bytes)
     {
         Heap.Expect(bytes);
-        return PoolFor(bytes).Rent(bytes);
+        return bytes > PooledBytesMax ? Heap.Bytes(bytes) : PoolFor(bytes).Rent(bytes);
     }
 
     public static void Return(byte[] buffer) => PoolFor(buffer.Length).Return(buffer);

@@ -1,7 +1,7 @@
-using System.Buffers;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using Etcd.Protocol.Errors;
+using Etcd.Server.Primitives;
 using Google.Protobuf;
 using Grpc.Core;
 using Microsoft.AspNetCore.Http;
@@ -80,7 +80,7 @@ internal static class GatewayJson
     private static ReadOnlyMemory<byte> Write(Action<Utf8JsonWriter> write, int messageBytes = 0)
     {
         // Room for base64, so that a long text is not doubled.
-        var text = new ArrayBufferWriter<byte>((int)Math.Min(512 + (messageBytes * 3L / 2), Array.MaxLength));
+        var text = new HeapBuffer((int)Math.Min(512 + (messageBytes * 3L / 2), Array.MaxLength));
         using var json = new Utf8JsonWriter(text, Options);
         write(json);
         json.Flush();

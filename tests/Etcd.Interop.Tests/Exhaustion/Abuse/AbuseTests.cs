@@ -39,6 +39,27 @@ public sealed class AbuseTests(ITestOutputHelper output)
     [Trait("Category", "Random")]
     public Task Many_seeds_are_survived() => Seeded.EachAsync(7, seed => RunAsync((seed - 1) / 7 % 2 == 0 ? 128 : 512, seed, burstsPerField: 1));
 
+    /// <summary>Each response needs arrays that are larger than the margin below the heap's limit, on a heap that is full of garbage.</summary>
+    [Fact]
+    [Trait("Category", "CI")]
+    public async Task Huge_json_lists_are_served_or_refused()
+    {
+        var shape = new StoreShape("lists", Keys: 2000, ValueBytes: 10_000);
+        await using AbusedCluster cluster = await AbusedCluster.StartAsync(512, shape);
+        for (int i = 0; i < 12; i++)
+        {
+            await using (var burst = new Burst(KV.Descriptor.FindMethodByName("Range"), Conduct.NeverReads, Wire.Json, token: null))
+            {
+                cluster.Doing = $"burst {i}";
+                await burst.StartAsync([cluster.Urls[0]], [new RangeRequest { Key = shape.Key(0), RangeEnd = i % 2 == 0 ? shape.Key(90) : StoreShape.End }]);
+                await burst.Done.WaitAsync(Patience, Token);
+                Assert.NotEqual(0, burst.Served);
+            }
+
+            await cluster.RecoverAsync();
+        }
+    }
+
     // Requests with many fields, directly or nested, have more ways to be extreme.
     private static int FieldsOf(MessageDescriptor type, int depth = 0) => type.Fields.InDeclarationOrder()
         .Sum(field => field.FieldType == FieldType.Message && depth < 2 ? FieldsOf(field.MessageType, depth + 1) : 1);
