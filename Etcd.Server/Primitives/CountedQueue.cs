@@ -25,12 +25,6 @@ internal sealed class CountedQueue<T>
         _items.Enqueue(item);
     }
 
-    public bool TryPeek([MaybeNullWhen(false)] out T item)
-    {
-        item = default;
-        return Count > 0 && _items.TryPeek(out item);
-    }
-
     public bool TryDequeue([MaybeNullWhen(false)] out T item)
     {
         item = default;

@@ -1,6 +1,6 @@
-using System.Collections.Concurrent;
 using Etcd.Protocol.Errors;
 using Etcd.Server.Admission;
+using Etcd.Server.Primitives;
 
 namespace Etcd.Server.Watch;
 
@@ -16,7 +16,7 @@ internal sealed partial class WatchHub
 
     private static readonly byte[] SmallestKey = [0];
 
-    private readonly ConcurrentQueue<Request> _requests = new();
+    private readonly PeekableQueue<Request> _requests = new();
     private readonly HashSet<WatchStream> _streams = [];
 
     private enum RequestKind : byte

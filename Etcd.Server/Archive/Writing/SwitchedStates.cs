@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using Etcd.Server.Primitives;
 using Etcd.Server.Snapshots.State;
 
@@ -15,7 +14,7 @@ internal sealed class SwitchedStates(TimeProvider clock)
     private const int CountMax = 8;
     private static readonly TimeSpan Lifetime = TimeSpan.FromHours(1);
 
-    private readonly ConcurrentQueue<PinnedSwitch> _states = new();
+    private readonly PeekableQueue<PinnedSwitch> _states = new();
 
     public PinnedSwitch? Oldest => _states.TryPeek(out PinnedSwitch? oldest) ? oldest : null;
 
@@ -32,7 +31,7 @@ internal sealed class SwitchedStates(TimeProvider clock)
     }
 
     /// <summary>The last revision before a restore's entry; zero if it is not known.</summary>
-    public long ReplacedAt(LogIndex index) => _states.FirstOrDefault(s => s.State.Index == index)?.Replaced ?? 0;
+    public long ReplacedAt(LogIndex index) => _states.ToArray().FirstOrDefault(s => s.State.Index == index)?.Replaced ?? 0;
 
     public void ReleaseThrough(LogIndex index) => ReleaseWhile(s => s.State.Index <= index);
 

@@ -8,7 +8,7 @@ namespace Etcd.Server.Node.Apply;
 /// </summary>
 internal sealed class ApplyReports(ApplyProgress progress, ICompletions completions)
 {
-    private readonly CountedQueue<ApplyNews> _news = new();
+    private readonly PeekableQueue<ApplyNews> _news = new();
     private long _awaited = long.MaxValue;
     private ulong _toForget;
     private ulong _termTaken = progress.AppliedTerm.Value;

@@ -10,10 +10,8 @@ namespace Etcd.Server.Node.Apply;
 /// takes; any thread may ask whether there is something to take, and hold back entries.
 /// <para>While a repair is on its way, entries after its index are held. They are bounded like any unapplied entries
 /// (<see cref="RaftOptions.UnappliedBytesMax"/>): beyond that, raft accepts no more.</para>
-/// <para>Entries that were committed together are queued as one run, and taken one by one.
-/// <see cref="ConcurrentQueue{T}.TryPeek"/> would do, but a queue that was peeked keeps removed runs, and with them the entries' data,
-/// until a whole segment is used up, and allocates a new segment each time. So the first run or snapshot is dequeued and kept here until
-/// it is done.</para>
+/// <para>Entries that were committed together are queued as one run, and taken one by one. The first run or snapshot is dequeued and kept
+/// here until it is done, which avoids the lock of a <see cref="PeekableQueue{T}"/>.</para>
 /// </summary>
 internal sealed class CommittedQueue
 {

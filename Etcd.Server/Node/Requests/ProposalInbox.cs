@@ -8,7 +8,7 @@ namespace Etcd.Server.Node.Requests;
 internal sealed class ProposalInbox(long bytesMax)
 {
     private readonly CountedQueue<Proposal> _requests = new();
-    private readonly CountedQueue<Proposal> _changes = new();
+    private readonly PeekableQueue<Proposal> _changes = new();
     private long _waitingBytes;
 
     // Dequeued, but not taken. A queue that was peeked would keep the requests of a whole segment alive, with their data.

@@ -22,6 +22,28 @@ public sealed class WatchCreateTests
     }
 
     [Fact]
+    public void A_closed_stream_is_not_kept_alive_by_its_requests()
+    {
+        WeakReference stream = OpenAndClose();
+
+        GC.Collect();
+
+        Assert.False(stream.IsAlive);
+
+        [System.Runtime.CompilerServices.MethodImpl(System.Runtime.CompilerServices.MethodImplOptions.NoInlining)]
+        WeakReference OpenAndClose()
+        {
+            ClientStream client = _bench.Open();
+            client.Create("a");
+            _bench.Settle();
+            client.Stream.Close();
+            client.Memory!.Dispose();
+            _bench.Settle();
+            return new WeakReference(client.Stream);
+        }
+    }
+
+    [Fact]
     public void A_cancelled_id_is_not_given_again_by_itself()
     {
         _client.Create("a");
