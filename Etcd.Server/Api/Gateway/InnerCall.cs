@@ -128,8 +128,10 @@ internal sealed class InnerCall : IAsyncDisposable
         if (!await TryFillAsync(message))
             return null;
 
-        // A small key-value or event grows far more than its bytes do, as objects and as JSON.
-        await ReserveAsync(((ResponseCopies - 1L) * length) + MessageSize.Of(message, type), mayRefuse);
+        // A small key-value or event grows far more than its bytes do, as objects and as JSON. A slight growth fits into what the
+        // reservation had to leave free. Refusing it could fail all lists of a burst, each after its work was done.
+        long parsed = Math.Max(length, MessageSize.Of(message, type));
+        await ReserveAsync(((ResponseCopies - 1L) * length) + parsed, mayRefuse && parsed > length + (length / 4L));
         return type.Parser.ParseFrom(message);
     }
 
