@@ -74,7 +74,11 @@ public sealed class UserFindingTests
         }
 
         await cluster.LaunchAsync();
-        Assert.Matches(@"can diverge while etcd older than 3\.5\.30 runs on [^,]+$", (await cluster.UntilAsync("mixed-versions")).Summary("mixed-versions"));
+
+        // Only its metrics identify etcd, and a survey may miss them.
+        Report mixed = await cluster.UntilAsync("the old etcd", static report =>
+            report.Codes is ["mixed-versions"] && report.Summary("mixed-versions").Contains("can diverge", StringComparison.Ordinal));
+        Assert.Matches(@"while etcd older than 3\.5\.30 runs on [^,]+$", mixed.Summary("mixed-versions"));
 
         await DeployAsync(0, previous: "old");
         await Setup.OkAsync(cluster[1].Url, "--user orders:new put orders/k v");
