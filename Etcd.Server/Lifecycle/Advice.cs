@@ -66,7 +66,7 @@ internal static class Advice
         + $"\"etcdctl restore --archive {flags.Archive.Name} --timeline TIMELINE --to REVISION\". The newest data is {archive.Detail}";
 
     public static string ForMissingArchive(ServerOptions flags) =>
-        $"If this cluster had data, mount {flags.Archive.Name}, find its timeline with \"etcdutl archive list\", and get the keys back with "
+        $"If this cluster had data, mount the volume with {flags.Archive.Name}, find its timeline with \"etcdutl archive list\", and get the keys back with "
         + $"\"etcdctl restore --archive {flags.Archive.Name} --timeline TIMELINE --to REVISION\"";
 
     private static string Recover(string flags = "") => $"run \"{ProgramName.Server} recover{flags}\"";
