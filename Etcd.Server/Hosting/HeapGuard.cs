@@ -61,7 +61,7 @@ internal sealed class HeapGuard(long heapBytes) : Heap
             if (isTight)
                 Collect();
 
-            // A heap that is really full must not be collected all the time.
+            // A heap that is really full must not be collected all the time. Only huge arrays always check.
             Volatile.Write(ref _nextCheck, GC.GetTotalAllocatedBytes() + (isTight ? heapBytes / 16 : MiB));
         }
     }

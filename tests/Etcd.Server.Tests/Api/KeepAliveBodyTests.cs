@@ -31,5 +31,21 @@ public sealed class KeepAliveBodyTests
         Assert.Equal(StatusCode.Cancelled, call.ServerCallContext.Status.StatusCode);
     }
 
+    [Fact]
+    public async Task The_end_of_the_requests_can_be_consumed_after_a_reset()
+    {
+        var pipe = new Pipe();
+        var http = new DefaultHttpContext();
+        http.Features.Set<IRequestBodyPipeFeature>(new InnerRequestBody(pipe.Reader));
+        var body = new KeepAliveBody(http);
+        await pipe.Writer.CompleteAsync();
+        ReadResult end = await body.ReadAsync(TestContext.Current.CancellationToken);
+
+        await pipe.Reader.CompleteAsync();
+
+        Assert.True(end.IsCompleted);
+        Assert.Null(Record.Exception(() => body.AdvanceTo(end.Buffer.End)));
+    }
+
     private sealed record CallFeature(ServerCallContext ServerCallContext) : IServerCallContextFeature;
 }
