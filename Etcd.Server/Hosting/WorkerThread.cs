@@ -17,7 +17,9 @@ internal sealed class WorkerThread : IDisposable
 
     private readonly Func<TimeSpan> _step;
     private readonly Thread _thread;
-    private readonly Sleeper _sleeper = Sleeper.Create();
+
+    // A semaphore would spin before it sleeps.
+    private readonly AutoResetEvent _wake = new(initialState: false);
     private int _state = Woken;
     private volatile bool _stopping;
 
@@ -50,8 +52,17 @@ internal sealed class WorkerThread : IDisposable
     public void Wake()
     {
         // Exchange without reading first: the thread that sees the new state must also see the caller's work.
-        if (Interlocked.Exchange(ref _state, Woken) == Asleep)
-            _sleeper.Wake();
+        if (Interlocked.Exchange(ref _state, Woken) != Asleep)
+            return;
+
+        try
+        {
+            _wake.Set();
+        }
+        catch (ObjectDisposedException)
+        {
+            // The thread has timed out and ended meanwhile.
+        }
     }
 
     /// <summary>Ends the thread after its current step and waits for it.</summary>
@@ -62,8 +73,11 @@ internal sealed class WorkerThread : IDisposable
         if (_thread.IsAlive && _thread != Thread.CurrentThread)
             _thread.Join();
 
-        _sleeper.Dispose();
+        _wake.Dispose();
     }
+
+    // Rounds up: a thread that wakes too early would spin through the rest of the millisecond.
+    private static int Milliseconds(TimeSpan time) => time < TimeSpan.Zero ? Timeout.Infinite : (int)Math.Ceiling(time.TotalMilliseconds);
 
     private void Run()
     {
@@ -86,7 +100,7 @@ internal sealed class WorkerThread : IDisposable
             while (next == TimeSpan.Zero && !_stopping);
 
             if (!_stopping && Interlocked.CompareExchange(ref _state, Asleep, Working) == Working)
-                _sleeper.Sleep(next < WaitMax ? next : WaitMax);
+                _wake.WaitOne(Milliseconds(next < WaitMax ? next : WaitMax));
         }
     }
 }

@@ -9,11 +9,4 @@ internal interface IWatchOutput
     /// soon. The implementation may take and write responses here. It must not throw: that would end the member.
     /// </summary>
     void OnAvailable();
-
-    /// <summary>
-    /// May be called shortly before <see cref="OnAvailable"/>, on the same thread, to prefetch the memory that it will touch.
-    /// </summary>
-    void Prefetch()
-    {
-    }
 }

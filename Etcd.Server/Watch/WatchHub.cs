@@ -1,6 +1,5 @@
 using System.Runtime.ExceptionServices;
 using Etcd.Server.Admission;
-using Etcd.Server.Primitives;
 using Etcd.Server.Storage;
 using Microsoft.Extensions.Logging.Abstractions;
 
@@ -297,16 +296,8 @@ internal sealed partial class WatchHub : IEventSink
     {
         public void Execute()
         {
-            for (int i = 0; i < streams.Length; i++)
-            {
-                // Each object holds the pointer to the next one, so prefetch them in order, each a few streams ahead.
-                Prefetch.Object(At(i + 6), lines: 4);
-                At(i + 4)?.PrefetchOutput();
-                At(i + 2)?.PrefetchConnection();
-                streams[i].Notify();
-            }
+            foreach (WatchStream stream in streams)
+                stream.Notify();
         }
-
-        private WatchStream? At(int index) => index < streams.Length ? streams[index] : null;
     }
 }

@@ -1,6 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
 using Etcd.Server.Admission;
-using Etcd.Server.Primitives;
 
 namespace Etcd.Server.Watch;
 
@@ -350,16 +349,6 @@ internal sealed partial class WatchStream
 
     /// <summary>A request turned out to need no answer.</summary>
     internal void DropAnswer() => Interlocked.Decrement(ref _pendingAnswers);
-
-    /// <summary>Prefetches what <see cref="Notify"/> will touch.</summary>
-    internal void PrefetchOutput()
-    {
-        Prefetch.Object(_output, lines: 2);
-        Prefetch.Object(_gate, lines: 1);
-    }
-
-    /// <summary>Prefetches the connection, closer to the call of <see cref="Notify"/>.</summary>
-    internal void PrefetchConnection() => _output.Prefetch();
 
     /// <summary>
     /// Whether the stream must be notified of new responses. False if a notification is already pending; so there is at most one per

@@ -38,9 +38,6 @@ internal sealed class WatchSender(ApiContext api, WatchCallMetrics metrics, Pipe
             Send();
     }
 
-    /// <inheritdoc/>
-    public void Prefetch() => Primitives.Prefetch.Object(body, lines: 1);
-
     /// <summary>Continues sending after a yield.</summary>
     void IThreadPoolWorkItem.Execute() => Send();
 

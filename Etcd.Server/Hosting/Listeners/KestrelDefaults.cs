@@ -64,11 +64,7 @@ internal static class KestrelDefaults
         sockets.NoDelay = true;
         sockets.MaxReadBufferSize = memory.BufferBytes;
 
-        // With fewer queues, a wake-up handles more ready sockets. On two cores and with 100 clients, an empty call costs 4.3 µs of CPU with one
-        // queue, and 5.1 with Kestrel's two; with a single client, 20 and 69.
-        sockets.IOQueueCount = Math.Clamp(Environment.ProcessorCount / 2, 1, 16);
-
-        // Otherwise the thread that polls all sockets would run the handlers and lose its batches: 11 µs.
+        // Otherwise the thread that polls all sockets would run the handlers and lose its batches.
         sockets.UnsafePreferInlineScheduling = false;
 
         // A cluster has thousands of idle connections; they should not hold buffers.

@@ -17,7 +17,7 @@ internal readonly ref struct IndexReader(KeyIndex index, IndexNode root)
     {
         IndexNode node = _root;
         while (node is InnerNode inner)
-            node = inner.Descend(inner.ChildOf(_index.Slabs, key));
+            node = inner.Children[inner.ChildOf(_index.Slabs, key)];
 
         int at = node.Find(_index.Slabs, key);
         handle = at < 0 ? 0 : node.Keys[at];
@@ -33,7 +33,7 @@ internal readonly ref struct IndexReader(KeyIndex index, IndexNode root)
         {
             int child = inner.ChildOf(_index.Slabs, key);
             rank += inner.LiveBelow(child);
-            node = inner.Descend(child);
+            node = inner.Children[child];
         }
 
         var leaf = (LeafNode)node;

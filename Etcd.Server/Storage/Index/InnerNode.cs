@@ -1,5 +1,4 @@
 using System.Runtime.CompilerServices;
-using Etcd.Server.Primitives;
 
 namespace Etcd.Server.Storage.Index;
 
@@ -10,9 +9,6 @@ namespace Etcd.Server.Storage.Index;
 internal sealed class InnerNode : IndexNode
 {
     public const int ChildrenMax = KeysMax;
-
-    // The cache lines of a node up to the end of its handles.
-    private const int KeyLines = 13;
 
     public Nodes64 Children;
 
@@ -38,14 +34,6 @@ internal sealed class InnerNode : IndexNode
     {
         int at = LowerBound(slabs, key, out bool found);
         return found ? at + 1 : at;
-    }
-
-    /// <summary>A child that is about to be searched. A large index is not in the processor's caches, so its keys are asked for all at once.</summary>
-    public IndexNode Descend(int child)
-    {
-        IndexNode node = Children[child];
-        Prefetch.Object(node, KeyLines);
-        return node;
     }
 
     /// <summary>Live keys in the children below a position.</summary>

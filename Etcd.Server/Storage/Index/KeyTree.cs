@@ -38,7 +38,7 @@ internal sealed class KeyTree(Slabs slabs)
             int child = inner.ChildOf(slabs, key);
             _path[_depth] = inner;
             _pathChild[_depth++] = child;
-            node = inner.Descend(child);
+            node = inner.Children[child];
         }
 
         return (LeafNode)node;

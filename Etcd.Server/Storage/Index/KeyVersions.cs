@@ -37,7 +37,6 @@ internal sealed class KeyVersions(Slabs slabs)
         ChunkRef head = ReadHead(key);
         if (head.Count > 0)
         {
-            PrefetchNewest(head);
             VersionChunk chunk = ChunkAt(head.Handle);
             int at = chunk.NewestNotAfter(head.Count, atMain);
             if (at >= 0)
@@ -114,8 +113,6 @@ internal sealed class KeyVersions(Slabs slabs)
     }
 
     private static int CapacityFor(int versions) => versions is 1 or EntriesMax ? versions : versions + 1;
-
-    private void PrefetchNewest(ChunkRef head) => Prefetch.Words(ref slabs.At(head.Handle), VersionChunk.WordsBefore(head.Count) - 1);
 
     private VersionChunk ChunkAt(uint handle) => new(ref slabs.At(handle));
 

@@ -158,8 +158,5 @@ internal readonly ref struct VersionChunk
         slabs.Retire(handle, Words(chunk.Capacity, chunk.HasOlder));
     }
 
-    /// <summary>The words before an entry, without reading the chunk: one too few if it has older ones.</summary>
-    public static int WordsBefore(int at) => Words(at, hasOlder: false);
-
     private static int Words(int capacity, bool hasOlder) => 2 + (hasOlder ? 1 : 0) + (2 * capacity);
 }

@@ -90,12 +90,7 @@ internal static class RecordFetch
         LogSegment segment = segments[number];
         int length = segment.LengthOf(at);
         record = default;
-        if (length > bytesMax || !(segment.TryReadBlock(at, out record) || segment.Extent!.TryReadWithoutWaiting(segment.OffsetOf(at), length, out record)))
-            return false;
-
-        // The processor loads the record while gRPC prepares the response.
-        Prefetch.Beginning(record.Span);
-        return true;
+        return length <= bytesMax && (segment.TryReadBlock(at, out record) || segment.Extent!.TryReadWithoutWaiting(segment.OffsetOf(at), length, out record));
     }
 
     private static bool TryFillFew(LogSegment[] segments, Span<RangeItem> items, long bytesMax, RangeResult result)

@@ -82,18 +82,4 @@ public sealed class WorkerThreadTests
         // Each wake-up causes a step, and a few may be spurious. A thread that spins makes thousands at once.
         Assert.False(SpinWait.SpinUntil(() => Volatile.Read(ref steps) > 1000, TimeSpan.FromMilliseconds(200)));
     }
-
-    [Fact]
-    public void Each_kind_of_sleeper_wakes_for_what_came_before_and_ends_in_time()
-    {
-        foreach (Sleeper sleeper in new[] { Sleeper.Create(), new MonitorSleeper() })
-        {
-            using (sleeper)
-            {
-                sleeper.Wake();
-                sleeper.Sleep(Timeout.InfiniteTimeSpan);
-                sleeper.Sleep(TimeSpan.FromMilliseconds(1));
-            }
-        }
-    }
 }

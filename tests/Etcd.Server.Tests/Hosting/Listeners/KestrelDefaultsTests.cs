@@ -103,7 +103,6 @@ public sealed class KestrelDefaultsTests
 
         KestrelDefaults.Apply(sockets, MemoryBudget.Unlimited);
 
-        Assert.InRange(sockets.IOQueueCount, 1, Math.Max(1, Environment.ProcessorCount / 2));
         Assert.Equal((4096, true, false, true), (sockets.Backlog, sockets.NoDelay, sockets.UnsafePreferInlineScheduling, sockets.WaitForDataBeforeAllocatingBuffer));
     }
 
