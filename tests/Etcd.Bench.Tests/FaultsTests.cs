@@ -5,6 +5,7 @@ using Etcd.Bench.Faults.Application;
 using Etcd.Bench.Faults.Clients;
 using Etcd.Bench.Faults.Neighbor;
 using Etcd.Bench.Faults.Scenarios;
+using Etcd.Client;
 
 namespace Etcd.Bench.Tests;
 
@@ -116,6 +117,8 @@ public sealed class FaultsTests
     [InlineData("--jobs 1 --keep-logs", "RESULTS-faults.md")]
     [InlineData("--application", "RESULTS-application.md")]
     [InlineData("--application --kills 1", null)]
+    [InlineData("--application --election-timeout 300", null)]
+    [InlineData("--application --hang-timeout 500", null)]
     [InlineData("--neighbor", "RESULTS-neighbor.md")]
     [InlineData("--neighbor --flood-seconds 1", null)]
     [InlineData("--faults kill", null)]
@@ -127,9 +130,22 @@ public sealed class FaultsTests
     [Theory]
     [InlineData("--application --members 5")]
     [InlineData("--kills 3")]
+    [InlineData("--election-timeout 300")]
+    [InlineData("--neighbor --hang-timeout 500")]
     [InlineData("--neighbor --application")]
     [InlineData("--flood-seconds 3")]
     public void An_option_of_the_other_measurement_is_refused(string arguments) => Assert.Single(FaultsCommand.Create().Parse(arguments).Errors);
+
+    [Theory]
+    [InlineData("--application", "--election-timeout=1000 --heartbeat-interval=100", 1500)]
+    [InlineData("--application --election-timeout 300 --hang-timeout 500", "--election-timeout=300 --heartbeat-interval=30", 500)]
+    public void Timeouts_become_server_flags_and_client_options(string arguments, string flags, int hangMilliseconds)
+    {
+        FaultOptions options = Read(arguments);
+
+        Assert.Equal(flags, string.Join(' ', options.ElectionFlags()));
+        Assert.Equal(TimeSpan.FromMilliseconds(hangMilliseconds), EtcdClientOptions.Parse(options.ConnectionString([1, 2])).HangTimeout);
+    }
 
     [Fact]
     public void Harm_to_the_application_is_reported_for_both_servers_and_fails_only_ours()

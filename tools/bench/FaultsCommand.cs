@@ -6,6 +6,7 @@ using Etcd.Bench.Faults.Application;
 using Etcd.Bench.Faults.Injection;
 using Etcd.Bench.Faults.Neighbor;
 using Etcd.Bench.Options;
+using Etcd.Client;
 
 namespace Etcd.Bench;
 
@@ -22,6 +23,10 @@ internal static class FaultsCommand
         new("--application") { Description = "instead, measure what an application sees when the leader is lost; needs no root" };
     private static readonly Option<int> Kills = Values.Whole("--kills", "with --application: leader kills; twice as many transfers follow", 9);
     private static readonly Option<int> PauseSeconds = Values.Whole("--pause-seconds", "with --application: how long the leader hangs", 40);
+    private static readonly Option<int> ElectionTimeout =
+        Values.Whole("--election-timeout", "with --application: both servers' election timeout in ms; the heartbeat is a tenth", 1000, 100, 5000);
+    private static readonly Option<int> HangTimeout =
+        Values.Whole("--hang-timeout", "with --application: the SDK's HangTimeout in ms, instead of its default", null, 100, 60_000);
     private static readonly Option<bool> Neighbor =
         new("--neighbor") { Description = "instead, measure what a user sees while another floods the cluster; needs no root" };
     private static readonly Option<int> FloodSeconds = Values.Whole("--flood-seconds", "with --neighbor: how long each flood lasts", 15);
@@ -33,13 +38,13 @@ internal static class FaultsCommand
         var command = new Command(
             "faults", "Injects disk, network and process faults, and reports latency, failures and lost leases per member. Needs root.")
         {
-            Names, Sizes, Jobs, Application, Kills, PauseSeconds, Neighbor, FloodSeconds, KeepLogs, Markdown,
+            Names, Sizes, Jobs, Application, Kills, PauseSeconds, ElectionTimeout, HangTimeout, Neighbor, FloodSeconds, KeepLogs, Markdown,
         };
         command.AddSides();
         command.Validators.Add(result =>
         {
             bool application = result.GetValue(Application);
-            Option[] unused = application ? [Names, Sizes, Jobs] : [Kills, PauseSeconds];
+            Option[] unused = application ? [Names, Sizes, Jobs] : [Kills, PauseSeconds, ElectionTimeout, HangTimeout];
             foreach (Option option in unused.Where(option => result.GetResult(option) is { Implicit: false }))
                 result.AddError($"{option.Name} {(application ? "excludes" : "needs")} --application");
 
@@ -54,7 +59,9 @@ internal static class FaultsCommand
 
     internal static FaultOptions Read(ParseResult typed)
     {
-        bool whole = !typed.HasAny(Names, Sizes, Kills, PauseSeconds, FloodSeconds, ServerOptions.EtcdOnly, ServerOptions.OursOnly, ServerOptions.Server);
+        bool whole = !typed.HasAny(
+            Names, Sizes, Kills, PauseSeconds, ElectionTimeout, HangTimeout, FloodSeconds,
+            ServerOptions.EtcdOnly, ServerOptions.OursOnly, ServerOptions.Server);
         string results = typed.GetValue(Application) ? ResultsFile.OfApplication : typed.GetValue(Neighbor) ? ResultsFile.OfNeighbor : ResultsFile.OfFaults;
         return new FaultOptions(
             [.. FaultCatalog.All.IntersectBy(typed.GetValue(Names)!, fault => fault.Name)],
@@ -69,6 +76,8 @@ internal static class FaultsCommand
             FloodSeconds = typed.GetValue(FloodSeconds),
             Kills = typed.GetValue(Kills),
             Pause = TimeSpan.FromSeconds(typed.GetValue(PauseSeconds)),
+            ElectionMilliseconds = typed.GetValue(ElectionTimeout),
+            HangTimeout = typed.HasAny(HangTimeout) ? TimeSpan.FromMilliseconds(typed.GetValue(HangTimeout)) : new EtcdClientOptions().HangTimeout,
         };
     }
 
@@ -138,8 +147,8 @@ internal static class FaultsCommand
         var runs = new List<ApplicationFigures>();
         foreach (Side side in sides)
         {
-            using var server = RunningServer.StartHealthy(side, ApplicationRun.Members, folder, side.Name, cancellationToken);
-            runs.AddRange(await new ApplicationRun(server, cancellationToken).RunAsync(options.Kills, options.Pause));
+            using var server = RunningServer.StartHealthy(side, ApplicationRun.Members, folder, side.Name, cancellationToken, flags: options.ElectionFlags());
+            runs.AddRange(await new ApplicationRun(server, options, cancellationToken).RunAsync());
         }
 
         Console.WriteLine(ApplicationReport.Table(runs));

@@ -18,6 +18,15 @@ internal sealed record FaultOptions(
 
     public TimeSpan Pause { get; init; }
 
+    public int ElectionMilliseconds { get; init; }
+
+    public TimeSpan HangTimeout { get; init; }
+
+    public string[] ElectionFlags() => [$"--election-timeout={ElectionMilliseconds}", $"--heartbeat-interval={ElectionMilliseconds / 10}"];
+
+    public string ConnectionString(IEnumerable<int> ports) =>
+        $"Endpoints={string.Join(',', ports.Select(port => $"http://127.0.0.1:{port}"))};HangTimeout={HangTimeout:c}";
+
     /// <summary>Groups the runs into batches that run concurrently. The sides are adjacent, so they meet similar conditions.</summary>
     public IEnumerable<FaultCase[]> Batches(IReadOnlyList<Side> sides) =>
         (from fault in Faults from size in Sizes from side in sides select new FaultCase(fault, size, side))

@@ -23,7 +23,8 @@ internal static class ApplicationReport
         # Losing the leader, beside the real etcd
 
         {Conditions(options, machine, sides)}
-        - {ApplicationRun.Members} members with default flags. Both servers are used through the current SDK.
+        - {ApplicationRun.Members} members with `{string.Join(' ', options.ElectionFlags())}`.
+        - Both servers are used through the current SDK, with a `HangTimeout` of {options.HangTimeout.TotalMilliseconds:0} ms.
         - SDK: {SdkLoad.CallsPerSecond} calls/s of each kind; {SdkLoad.Observers} watches and configuration providers.
         - Held locks have TTL {SdkLoad.HolderTtl}. Plain gRPC puts: {ApplicationRun.ForwardedPutsPerSecond}/s.
 

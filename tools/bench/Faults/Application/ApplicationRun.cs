@@ -10,7 +10,7 @@ using Google.Protobuf;
 namespace Etcd.Bench.Faults.Application;
 
 /// <summary>Takes the leader from a cluster of three on loopback in several ways, each under a fresh <see cref="SdkLoad"/>.</summary>
-internal sealed class ApplicationRun(RunningServer server, CancellationToken cancellationToken)
+internal sealed class ApplicationRun(RunningServer server, FaultOptions options, CancellationToken cancellationToken)
 {
     public const int Members = 3;
     public const int ForwardedPutsPerSecond = 100;
@@ -27,12 +27,12 @@ internal sealed class ApplicationRun(RunningServer server, CancellationToken can
     private readonly List<Task<RequestFigures>> _forwarded = [];
     private (long From, long To)? _latePeriod;
 
-    public async Task<ApplicationFigures[]> RunAsync(int kills, TimeSpan pause) =>
+    public async Task<ApplicationFigures[]> RunAsync() =>
     [
-        await MeasureAsync($"{kills} × SIGKILL of the leader", kills, KillAsync),
-        await MeasureAsync($"SIGSTOP of the leader for {pause.TotalSeconds:0} s", 1, () => PauseAsync(pause)),
+        await MeasureAsync($"{options.Kills} × SIGKILL of the leader", options.Kills, KillAsync),
+        await MeasureAsync($"SIGSTOP of the leader for {options.Pause.TotalSeconds:0} s", 1, () => PauseAsync(options.Pause)),
         await MeasureAsync("rolling restart", 1, RestartAllAsync),
-        await MeasureAsync($"{2 * kills} × leadership transfer", 2 * kills, TransferAsync),
+        await MeasureAsync($"{2 * options.Kills} × leadership transfer", 2 * options.Kills, TransferAsync),
     ];
 
     private async Task<ApplicationFigures> MeasureAsync(string fault, int repetitions, Func<Task> inject)
@@ -40,7 +40,7 @@ internal sealed class ApplicationRun(RunningServer server, CancellationToken can
         Console.WriteLine($"{server.Side.Name}: {fault} ...");
         _forwarded.Clear();
         _latePeriod = null;
-        await using var load = new SdkLoad(string.Join(',', server.Members.Select(m => $"http://127.0.0.1:{m.Port}")), cancellationToken);
+        await using var load = new SdkLoad(options.ConnectionString(server.Members.Select(member => member.Port)), cancellationToken);
         await load.StartAsync();
 
         long from = Stopwatch.GetTimestamp();

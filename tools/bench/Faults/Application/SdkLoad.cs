@@ -8,10 +8,10 @@ using Microsoft.Extensions.Primitives;
 namespace Etcd.Bench.Faults.Application;
 
 /// <summary>
-/// An application that uses the SDK with default options and no retry code. One client makes the calls. Several others watch, reload
+/// An application that uses the SDK with no retry code. One client makes the calls. Several others watch, reload
 /// settings and hold locks, so that every member carries some of their streams.
 /// </summary>
-internal sealed class SdkLoad(string endpoints, CancellationToken cancellationToken) : IAsyncDisposable
+internal sealed class SdkLoad(string connectionString, CancellationToken cancellationToken) : IAsyncDisposable
 {
     public const int CallsPerSecond = 10;
     public const int Observers = 10;
@@ -43,7 +43,7 @@ internal sealed class SdkLoad(string endpoints, CancellationToken cancellationTo
 
     public async Task StartAsync()
     {
-        EtcdClient caller = Own(new EtcdClient(endpoints));
+        EtcdClient caller = Own(new EtcdClient(connectionString));
         EtcdSession session = Own(await caller.Leases.CreateSessionAsync(2 * LockTimeout, cancellationToken));
         Repeat(_puts, async () => await caller.Kv.PutAsync(Key, $"{Guid.NewGuid()}", null, cancellationToken));
         Repeat(_reads, async () => await caller.Kv.GetAsync(Key, null, cancellationToken));
@@ -86,14 +86,14 @@ internal sealed class SdkLoad(string endpoints, CancellationToken cancellationTo
 
     private async Task StartObserverAsync()
     {
-        EtcdClient client = Own(new EtcdClient(endpoints));
+        EtcdClient client = Own(new EtcdClient(connectionString));
         _events.Add(new RequestHistory());
         _loops.Add(WatchAsync(Own(await client.Watch.StartAsync(EtcdRange.Single(Key), null, cancellationToken)), _events[^1]));
 
         var settings = new ConfigurationManager();
         _settings.Add(settings);
         _reloads.Add(new RequestHistory());
-        settings.AddEtcd(endpoints, SettingsPrefix, optional: true, reloadOnChange: true);
+        settings.AddEtcd(connectionString, SettingsPrefix, optional: true, reloadOnChange: true);
         ChangeToken.OnChange(((IConfiguration)settings).GetReloadToken, RecordNow, _reloads[^1]);
 
         var ttl = TimeSpan.FromSeconds(HolderTtl);
