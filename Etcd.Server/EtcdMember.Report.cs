@@ -106,7 +106,7 @@ internal sealed partial class EtcdMember
 
     private async Task<bool> HasQuorumAsync(bool catchesUp, CancellationToken cancellation)
     {
-        using var limit = new CancellationTokenSource(TimeSpan.FromMilliseconds(ElectionTimeoutsToProveQuorum * _options.ElectionMilliseconds), _clock);
+        using var limit = new CancellationTokenSource(ElectionTimeoutsToProveQuorum * _options.SafeTimeout, _clock);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellation);
         try
         {

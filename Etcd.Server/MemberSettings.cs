@@ -71,7 +71,7 @@ internal sealed record MemberSettings(ServerOptions Options, MemoryBudget Memory
         RequestBytesMax = Options.MaxRequestBytes,
         RequestTimeout = RequestTimeoutOf(Options),
         ElectionTimeout = TimeSpan.FromMilliseconds(Options.ElectionMilliseconds),
-        StallTicks = Math.Max(1000, Options.ElectionMilliseconds) / Options.HeartbeatMilliseconds,
+        StallTicks = (int)Options.SafeTimeout.TotalMilliseconds / Options.HeartbeatMilliseconds,
         SlowApply = Options.WarningApplyDuration,
         ReadRetryTicks = Math.Max(1, ReadRetryMilliseconds / Options.HeartbeatMilliseconds),
         RememberedWrites = (int)Math.Min(Memory.RememberedBytes / NodeOptions.RememberedWriteBytes, Limits.RememberedWritesMax),

@@ -143,7 +143,7 @@ internal sealed class MemberThreads : IMemberHost
         // An operator who raises the write timeout expects stalls of that length.
         StuckTimeout = options.RaftWriteTimeout.TotalMilliseconds > Limits.PeerStreamTimeoutMilliseconds
             ? options.RaftWriteTimeout
-            : TimeSpan.FromMilliseconds(1.5 * Math.Max(options.ElectionMilliseconds, Limits.ElectionTimeoutMilliseconds)),
+            : 1.5 * options.SafeTimeout,
         LocalAddress = options.LocalAddress,
         Tls = PeerTls.ForClient(options),
         OnRemoved = removed,

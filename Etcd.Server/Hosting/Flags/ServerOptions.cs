@@ -110,6 +110,12 @@ internal sealed record ServerOptions
     /// <summary>The election timeout in milliseconds (--election-timeout).</summary>
     public int ElectionMilliseconds { get; init; } = Limits.ElectionTimeoutMilliseconds;
 
+    /// <summary>
+    /// The election timeout, but at least its default. For waits that must not shrink with it: disks, DNS and TCP get no faster, and the other side
+    /// may have the default.
+    /// </summary>
+    public TimeSpan SafeTimeout => TimeSpan.FromMilliseconds(Math.Max(ElectionMilliseconds, Limits.ElectionTimeoutMilliseconds));
+
     /// <summary>Read timeout for connections between members (--raft-read-timeout).</summary>
     public TimeSpan RaftReadTimeout { get; init; } = TimeSpan.FromMilliseconds(Limits.PeerStreamTimeoutMilliseconds);
 

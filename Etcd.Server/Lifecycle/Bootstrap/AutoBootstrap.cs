@@ -42,7 +42,7 @@ internal sealed class AutoBootstrap
     private bool IsWilling => _planned is not null && _hasListened && _status.Unlisted.Length == 0;
 
     /// <summary>A member with data dials its peers continuously. One attempt at a dead address takes an election timeout and a second.</summary>
-    public static TimeSpan ListeningTime(ServerOptions options) => TimeSpan.FromMilliseconds(3 * options.ElectionMilliseconds);
+    public static TimeSpan ListeningTime(ServerOptions options) => 3 * options.SafeTimeout;
 
     /// <summary>Waits until this member may take part, and returns how. A restore is an order, which cancels the wait.</summary>
     public async Task<ClusterBootstrap> RunAsync(Func<Task> listen, CancellationToken cancellation)

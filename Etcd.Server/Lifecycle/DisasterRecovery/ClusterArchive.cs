@@ -49,7 +49,7 @@ internal sealed class ClusterArchive : IDisposable
     /// the rest covers an election.
     /// </summary>
     public static TimeSpan QuietTime(ServerOptions options) => (options.ArchivePace.Interval * (options.Archive.IsS3 ? 20 : 3))
-        + TimeSpan.FromMilliseconds(5 * options.ElectionMilliseconds);
+        + (5 * options.SafeTimeout);
 
     /// <summary>A text that changes whenever a cluster writes to one of the lineages. Take them from <see cref="BegunLineages"/>.</summary>
     public string ActivityOf(IEnumerable<Lineage> lineages) => string.Join(' ', lineages.SelectMany(static l => l.Timelines).Select(

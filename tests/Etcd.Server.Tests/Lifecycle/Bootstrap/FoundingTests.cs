@@ -94,11 +94,25 @@ public sealed class FoundingTests
             AutoRestore = restores,
             Archive = new ArchivePlace(isMissing ? folder.File("archive") : folder.Path, ""),
         };
-        var parts = new LifecycleParts(options, OsFileSystem.Instance, Calls: null!, Reports: null!, TimeProvider.System, log);
+        var parts = new LifecycleParts(options, OsFileSystem.Instance, Calls: null!, Reports: null!, new HurriedClock(), log);
 
         await new AutoBootstrap(parts, new ProcessStatus(parts)).RunAsync(static () => Task.CompletedTask, Cancel).WaitAsync(Patience, Cancel);
 
         Assert.Equal(restores && isMissing, log.Collector.Warnings.Any(static w => w.Contains("does not exist", StringComparison.Ordinal)));
+    }
+
+    [Fact]
+    public async Task A_short_election_timeout_leaves_an_unlisted_member_time_to_dial()
+    {
+        using var folder = new TempFolder();
+        ServerOptions options = Options("a", "a") with { DataDir = folder.File("a"), UnsafeNoFsync = true, ElectionMilliseconds = 100 };
+        var parts = new LifecycleParts(options, OsFileSystem.Instance, Calls: null!, Reports: null!, TimeProvider.System, NullLogger.Instance);
+        long began = parts.Clock.GetTimestamp();
+
+        await new AutoBootstrap(parts, new ProcessStatus(parts)).RunAsync(static () => Task.CompletedTask, Cancel).WaitAsync(Patience, Cancel);
+
+        // A slow machine only makes it longer.
+        Assert.InRange(parts.Clock.GetElapsedTime(began), TimeSpan.FromSeconds(3), TimeSpan.MaxValue);
     }
 
     private static string Url(string name) => $"https://{name}:2380";
@@ -108,7 +122,6 @@ public sealed class FoundingTests
         Name = name,
         InitialAdvertisePeerUrls = [EtcdUrl.Parse(Url(name))],
         InitialCluster = string.Join(',', listed.Select(static n => $"{n}={Url($"{n}")}")),
-        ElectionMilliseconds = 0,
     };
 
     private static Task<ClusterBootstrap[]> FoundedAsync(Node[] nodes) =>
@@ -121,6 +134,16 @@ public sealed class FoundingTests
         await UntilAsync(() => node.Questions >= enough || node.Result.IsCompleted, "more questions");
         Assert.False(node.Result.IsCompleted);
     }));
+
+    /// <summary>Three seconds pass between readings, so that members have listened for long enough at once.</summary>
+    private sealed class HurriedClock : TimeProvider
+    {
+        private long _now;
+
+        public override long TimestampFrequency => 1;
+
+        public override long GetTimestamp() => Interlocked.Add(ref _now, 3);
+    }
 
     private sealed class Network : IAsyncDisposable
     {
@@ -160,7 +183,7 @@ public sealed class FoundingTests
         public async Task<ClusterBootstrap> RunAsync(string directory, CancellationToken end)
         {
             var parts = new LifecycleParts(
-                options with { DataDir = directory, UnsafeNoFsync = true }, OsFileSystem.Instance, this, Reports: null!, TimeProvider.System, NullLogger.Instance);
+                options with { DataDir = directory, UnsafeNoFsync = true }, OsFileSystem.Instance, this, Reports: null!, new HurriedClock(), NullLogger.Instance);
             Status = new ProcessStatus(parts);
             try
             {
