@@ -20,7 +20,7 @@ internal sealed class ReportCalls(ServerOptions options) : IReportCalls, IDispos
 {
     private const int ResponseBytesMax = 1 << 20;
 
-    private readonly PeerHttp _http = new(TimeSpan.FromMilliseconds(1000 + options.ElectionMilliseconds), PeerTls.ForClient(options), options.LocalAddress);
+    private readonly PeerHttp _http = new(TimeSpan.FromSeconds(1) + options.SafeTimeout, PeerTls.ForClient(options), options.LocalAddress);
 
     /// <summary>The real disk and clock, and these connections.</summary>
     public LifecycleParts PartsWith(ILogger log) => new(
