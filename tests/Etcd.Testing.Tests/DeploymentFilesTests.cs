@@ -19,6 +19,8 @@ public sealed class DeploymentFilesTests
     [InlineData("deploy/compose.yaml", "etcd-dotnet-browser:")]
     [InlineData("deploy/browser.Dockerfile", "etcd-dotnet-browser:")]
     [InlineData("docs/deploy.md", "etcd-dotnet-browser:")]
+    [InlineData("deploy/Dockerfile", "image.version=\"")]
+    [InlineData("deploy/browser.Dockerfile", "image.version=\"")]
     public void The_image_tag_is_the_current_version(string file, string prefix)
     {
         string version = XDocument.Parse(Read("Directory.Build.props")).Descendants("Version").Single().Value;

@@ -1,13 +1,11 @@
 using Etcd.Server.Api.Metrics;
 using Etcd.Server.Hosting.Flags;
-using Etcd.Server.Primitives;
 using Etcd.Server.Tests.Api;
-using Etcd.TestKit;
 using static Etcd.TestKit.GeneratedPage;
 
 namespace Etcd.Server.Tests.Hosting;
 
-/// <summary>Goal: the reference pages list every flag and metric, and all files name the same release.</summary>
+/// <summary>Goal: the reference pages list every flag and metric.</summary>
 public sealed class ReferenceTests
 {
     [Fact]
@@ -50,14 +48,6 @@ public sealed class ReferenceTests
             {Table("Metric | Type | Meaning | OpenTelemetry | Unit", rows.OrderBy(row => row[0], StringComparer.Ordinal))}
             """);
     }
-
-    [Theory]
-    [InlineData("deploy/Dockerfile", "image.version=\"{0}\"")]
-    [InlineData("deploy/chart/Chart.yaml", "appVersion: {0}")]
-    [InlineData("deploy/compose.yaml", "etcd-dotnet:{0}")]
-    [InlineData("docs/deploy.md", "etcd-dotnet:{0}")]
-    public void The_deployments_name_this_release(string file, string text) => Assert.Contains(
-        text.Replace("{0}", Release.Version, StringComparison.Ordinal), File.ReadAllText(Path.Combine(Repository.Root, file)), StringComparison.Ordinal);
 
     private static string Of(IEnumerable<Flag<ServerOptions>> flags) =>
         Table("Flag | Default | Meaning", flags.Select(flag => new[] { Code("--" + flag.Name), Code(flag.Default), Text(flag.Help) }));
