@@ -32,6 +32,9 @@ internal sealed record ScheduleMemory
     /// <summary>All that it has seen stored.</summary>
     public StoredSchedule? Known { get; init; }
 
+    /// <summary>Results of version 0.2.0 that it has seen only in the state. A history that lacks them has not been restored.</summary>
+    public EtcdScheduleRun[] Uncopied { get; init; } = [];
+
     /// <summary>When it first took part.</summary>
     public DateTimeOffset? Joined { get; init; }
 

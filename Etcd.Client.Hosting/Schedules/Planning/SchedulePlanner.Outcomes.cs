@@ -13,6 +13,8 @@ internal sealed partial class SchedulePlanner
         memory = memory with
         {
             Known = known,
+            Uncopied = [.. known.History.Except(found.History)
+                .Where(run => memory.Uncopied.Contains(run) || (run == found.State?.LastRun && memory.Known?.History.Contains(run) != true))],
             Joined = Times.Min(facts.Now, memory.Joined),
             ReconnectedAt = facts.WasReread && memory.Known is not null ? facts.Uptime : memory.ReconnectedAt,
             OrphanedSince = known.State.Running.Keys.All(found.Runs.ContainsKey) ? null : memory.OrphanedSince ?? facts.Uptime,

@@ -40,7 +40,7 @@ internal sealed partial class SchedulePlanner
     private (StoredSchedule Schedule, bool IsRepair) Merge(ScheduleFacts facts, StoredSchedule stored, StoredSchedule known)
     {
         StoredSchedule merged = known.History.Aggregate(stored, Remember).Normalized();
-        bool lacksOutcomes = merged.History.Except(stored.History).Any(static run => run.Result != EtcdRunResult.Unknown);
+        bool lacksOutcomes = merged.History.Except(stored.History).Except(facts.Memory.Uncopied).Any(static run => run.Result != EtcdRunResult.Unknown);
         int order = Nullable.Compare(known.State.Last, stored.State.Last);
         bool isRewound = order > 0 || (order == 0 && (lacksOutcomes || facts.Keys.State is null));
         (StoredSchedule newer, StoredSchedule older) = isRewound ? (known, stored) : (stored, known);
