@@ -29,7 +29,7 @@ internal sealed record ScheduleDecision(ScheduleMemory Memory)
 /// <summary>What a process carries from one decision to the next, across its sessions. The spans are uptimes.</summary>
 internal sealed record ScheduleMemory
 {
-    /// <summary>All that it has seen stored.</summary>
+    /// <summary>All that it has seen stored, and what follows from that.</summary>
     public StoredSchedule? Known { get; init; }
 
     /// <summary>Results of version 0.2.0 that it has seen only in the state. A history that lacks them has not been restored.</summary>

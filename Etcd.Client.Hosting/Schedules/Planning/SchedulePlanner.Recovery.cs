@@ -40,7 +40,9 @@ internal sealed partial class SchedulePlanner
     private (StoredSchedule Schedule, bool IsRepair) Merge(ScheduleFacts facts, StoredSchedule stored, StoredSchedule known)
     {
         StoredSchedule merged = known.History.Aggregate(stored, Remember).Normalized();
-        bool lacksOutcomes = merged.History.Except(stored.History).Except(facts.Memory.Uncopied).Any(static run => run.Result != EtcdRunResult.Unknown);
+        bool hasOlderResult = stored.State.LastRun != known.State.LastRun && (stored.State.LastRun is not { } last || known.History.Contains(last));
+        bool lacksOutcomes = merged.History.Except(stored.History).Except(hasOlderResult ? [] : facts.Memory.Uncopied)
+            .Any(static run => run.Result != EtcdRunResult.Unknown);
         int order = Nullable.Compare(known.State.Last, stored.State.Last);
         bool isRewound = order > 0 || (order == 0 && (lacksOutcomes || facts.Keys.State is null));
         (StoredSchedule newer, StoredSchedule older) = isRewound ? (known, stored) : (stored, known);
@@ -50,6 +52,13 @@ internal sealed partial class SchedulePlanner
             Summary = newer.Summary with { LastSuccess = Enumerable.Max([merged.Summary.LastSuccess, known.Summary.LastSuccess]) },
             Pause = known.Pause?.Serial > (stored.Pause?.Serial ?? 0) ? known.Pause : stored.Pause,
         };
+
+        // Version 0.2.0 finishes runs while the repair is pending, and would repeat one that is put back.
+        foreach ((string key, EtcdScheduleRun run) in merged.State.Running.Where(entry => !facts.Keys.Runs.ContainsKey(entry.Key)))
+        {
+            if (merged.OutcomeOf(run) is { Result: not (EtcdRunResult.Interrupted or EtcdRunResult.Unknown) } ended && ended.Started == run.Started)
+                merged = merged.WithoutRunning(key);
+        }
 
         // No claim may vanish without an outcome.
         foreach (EtcdScheduleRun run in older.Unfinished)

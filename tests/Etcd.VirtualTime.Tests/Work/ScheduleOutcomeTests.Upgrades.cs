@@ -6,8 +6,10 @@ namespace Etcd.VirtualTime.Tests.Work;
 /// <content>Beside the writes of an instance of 0.2.0, which records its results only in the state.</content>
 public sealed partial class ScheduleOutcomeTests
 {
-    [Fact]
-    public async Task Quick_runs_of_an_old_instance_are_not_taken_for_a_restore()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Quick_runs_of_an_old_instance_stay_finished(bool losesHistory)
     {
         await ReachAsync(0);
         WorkInstance instance = await JoinAsync("new");
@@ -19,9 +21,12 @@ public sealed partial class ScheduleOutcomeTests
         // At some of these paces, each attempt to copy a result into the history loses against the next write.
         for (var pace = TimeSpan.FromMilliseconds(0.05); pace < TimeSpan.FromMilliseconds(20); pace *= 1.2)
         {
+            if (losesHistory)
+                await Client.Kv.DeleteAsync(EtcdRange.Prefix($"schedules/{Name}/history/"), null, Token);
             for (int i = 0; i < 3; i++)
                 await RunAsync(Midnight.AddDays(day++).AddHours(3), pace);
             await PassAsync(1);
+            Assert.Equal($"{(24 * (day - 1)) + 3} Succeeded", (await HistoryAsync())[^1]);
         }
 
         // The old instance repeats a run that is put back as running.
@@ -34,6 +39,7 @@ public sealed partial class ScheduleOutcomeTests
         }
 
         Assert.Equal(0, instance.CountLogged(152));
+        Assert.Equal(losesHistory, instance.CountLogged(154) > 0);
 
         async Task RunAsync(DateTimeOffset time, TimeSpan pace)
         {
