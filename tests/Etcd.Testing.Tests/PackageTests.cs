@@ -102,7 +102,8 @@ public sealed class PackageTests
         string libraries = Pin(Version, "Etcd.Client.Hosting", OldId, "Etcd.Configuration.Hosting", "Etcd.DistributedLock");
 
         await RunAsync("Lowest.cs.txt", libraries + Pin("10.0.0", "Microsoft.Extensions.Hosting") + string.Concat(pins[false]), "blue red True Healthy");
-        await RunAsync("Protection.cs.txt", Pin(Version, "Etcd.DataProtection") + pins[true].Single(), "secret");
+        string container = Pin("10.0.0", "Microsoft.Extensions.DependencyInjection");
+        await RunAsync("Protection.cs.txt", Pin(Version, "Etcd.DataProtection") + container + pins[true].Single(), "secret");
 
         async Task RunAsync(string source, string references, string expected)
         {
