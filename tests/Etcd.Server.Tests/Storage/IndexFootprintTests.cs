@@ -6,8 +6,8 @@ using Etcd.Server.Storage.Index;
 namespace Etcd.Server.Tests.Storage;
 
 /// <summary>
-/// Goal: the index stays within its memory per key and version; what reads and writes cost is printed beside it, for
-/// tools/bench/RESULTS.md. ETCD_INDEX_KEYS sets how many keys (default 100,000). Only the memory decides: times depend on what
+/// Goal: the index stays within its memory per key and version; what reads and writes cost is printed beside it.
+/// ETCD_INDEX_KEYS sets how many keys (default 100,000). Only the memory decides: times depend on what
 /// else the machine does.
 /// </summary>
 [Collection(MeasuresTheProcess.Name)]

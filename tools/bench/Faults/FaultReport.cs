@@ -25,7 +25,7 @@ internal static class FaultReport
         """;
 
     public static string Conditions(FaultOptions options, MachineFacts machine, IEnumerable<Side> sides) => $"""
-        Written by `{options.Command}` on {machine.Time}. tools/bench/RESULTS.md describes the method.
+        Written by `{options.Command}` on {machine.Time}. tools/bench/README.md describes the method.
 
         - Machine: {machine.Processor}, {machine.Processors} processors, {machine.Memory}; {machine.System}; {machine.Runtime}.
         - Load average before the run: {machine.LoadBefore}.

@@ -7,8 +7,8 @@ using Etcd.Server.Storage;
 namespace Etcd.Server.Tests.Snapshots.State;
 
 /// <summary>
-/// Measures, when asked for (<c>-p:RunSettingsFilePath= --filter StateSnapshotSpeed</c>), what export and import of 1,000,000 keys of 256 bytes cost; the metrics
-/// stand in tools/bench/RESULTS.md. Asserts nothing about time.
+/// Measures, when asked for (<c>-p:RunSettingsFilePath= --filter StateSnapshotSpeed</c>), what export and import of 1,000,000 keys of 256 bytes cost.
+/// Asserts nothing about time.
 /// </summary>
 public sealed class StateSnapshotSpeed(ITestOutputHelper output)
 {
