@@ -40,6 +40,7 @@ internal sealed partial class SchedulePlanner
     private (StoredSchedule Schedule, bool IsRepair) Merge(ScheduleFacts facts, StoredSchedule stored, StoredSchedule known)
     {
         StoredSchedule merged = known.History.Aggregate(stored, Remember).Normalized();
+        // Only a restore takes the last result back, and then the uncopied results are lost too.
         bool hasOlderResult = stored.State.LastRun != known.State.LastRun && (stored.State.LastRun is not { } last || known.History.Contains(last));
         bool lacksOutcomes = merged.History.Except(stored.History).Except(hasOlderResult ? [] : facts.Memory.Uncopied)
             .Any(static run => run.Result != EtcdRunResult.Unknown);
