@@ -30,8 +30,13 @@ internal sealed class ProofChecker(VolumeCluster cluster, Host host)
         (MemberId member, RecoveredLog log) = (recovered.Id, recovered.Log);
         if (Facts.Member != member || recovered.IsNew)
         {
-            // Only a recovery gives data to a new ID.
-            Facts = new VolumeFacts { Log = recovered.IsNew || log.Applied == default ? CommittedLog.Empty : new([], log.Applied.Value, member) };
+            Facts = new VolumeFacts
+            {
+                // Only a recovery gives data to a new ID.
+                Log = recovered.IsNew || log.Applied == default ? CommittedLog.Empty : new([], log.Applied.Value, member),
+                // An image from just after the join has the ID, but no entries.
+                IsRolledBack = Facts.IsRolledBack && Facts.Member == member,
+            };
         }
 
         if (recovered.Forced is not null)
