@@ -40,8 +40,9 @@ internal sealed partial class SchedulePlanner
     private (StoredSchedule Schedule, bool IsRepair) Merge(ScheduleFacts facts, StoredSchedule stored, StoredSchedule known)
     {
         StoredSchedule merged = known.History.Aggregate(stored, Remember).Normalized();
-        // Only a restore takes the last result back, and then the uncopied results are lost too.
-        bool hasOlderResult = stored.State.LastRun != known.State.LastRun && (stored.State.LastRun is not { } last || known.History.Contains(last));
+        // Only a restore takes the last result back, and then the uncopied results are lost too. The history has finer results than the state.
+        EtcdScheduleRun? last = stored.State.LastRun;
+        bool hasOlderResult = last != known.State.LastRun && (last is null || known.History.Any(run => run with { Result = last.Result } == last));
         bool lacksOutcomes = merged.History.Except(stored.History).Except(hasOlderResult ? [] : facts.Memory.Uncopied)
             .Any(static run => run.Result != EtcdRunResult.Unknown);
         int order = Nullable.Compare(known.State.Last, stored.State.Last);
@@ -57,7 +58,15 @@ internal sealed partial class SchedulePlanner
         // Version 0.2.0 finishes runs while the repair is pending, and would repeat one that is put back.
         foreach ((string key, EtcdScheduleRun run) in merged.State.Running.Where(entry => !facts.Keys.Runs.ContainsKey(entry.Key)))
         {
-            if (merged.OutcomeOf(run) is { Result: not (EtcdRunResult.Interrupted or EtcdRunResult.Unknown) } ended && ended.Started == run.Started)
+            if (merged.OutcomeOf(run) is not { } ended || ended.Started != run.Started)
+                continue;
+            if (ended == last)
+            {
+                IEnumerable<EtcdScheduleRun> repeats = (stored.State.Repeats ?? []).Where(repeat => StoredSchedule.IsSameOccurrence(repeat, run));
+                merged = merged with { State = merged.State with { LastRun = last, Repeats = [.. (merged.State.Repeats ?? []).Union(repeats)] } };
+            }
+
+            if (ended == last || ended.Result is not (EtcdRunResult.Interrupted or EtcdRunResult.Unknown))
                 merged = merged.WithoutRunning(key);
         }
 

@@ -58,4 +58,90 @@ public sealed partial class ScheduleOutcomeTests
             }
         }
     }
+
+    [Theory]
+    [InlineData(EtcdRunResult.Failed)]
+    [InlineData(EtcdRunResult.Interrupted)]
+    public async Task A_repair_keeps_the_result_and_the_repeat_that_an_old_instance_writes_meanwhile(EtcdRunResult result)
+    {
+        await ReachAsync(0);
+        WorkInstance instance = await JoinAsync("new");
+        EtcdLeaseId lease = Keep(await Client.Leases.CreateSessionAsync(TimeSpan.FromMinutes(10), Token)).LeaseId;
+        (string stateKey, string key) = ($"schedules/{Name}/state", $"schedules/{Name}/runs/old");
+        bool repeats = result == EtcdRunResult.Interrupted;
+        int day = -200;
+
+        // At some of these delays, the repair loses against the end of the run.
+        for (var delay = TimeSpan.FromMilliseconds(0.05); delay < TimeSpan.FromMilliseconds(20); delay *= 1.2)
+        {
+            DateTimeOffset time = Midnight.AddDays(day++).AddHours(3);
+            string run = $""" "occurrence":"{time:O}","instance":"old","started":"{time:O}" """;
+            string state = $""" "schedule":"{Nightly} (UTC)","next":"{Midnight.AddHours(3):O}","last":"{time:O}" """;
+            string claimed = $$"""{ {{state}},"running":{ "{{key}}":{ {{run}} } } }""";
+            await Client.Kv.CommitAsync(new EtcdTxn().Then(EtcdOp.Put(stateKey, claimed), EtcdOp.Put(key, $"{{{run}}}", new() { Lease = lease })), null, Token);
+            await PassAsync(1);
+            await Client.Kv.DeleteAsync(EtcdRange.Prefix($"schedules/{Name}/history/"), null, Token);
+            await World.PassAsync(delay);
+
+            run += $""","result":"{result}","ended":"{time:O}" """;
+            string repeat = repeats ? $$"""{ {{run}},"isRepeat":true }""" : "";
+            string ended = $$"""{ {{state}},"running":{},"lastRun":{ {{run}} },"repeats":[{{repeat}}] }""";
+            await Client.Kv.CommitAsync(new EtcdTxn().Then(EtcdOp.Put(stateKey, ended), EtcdOp.Delete(key)), null, Token);
+            await PassAsync(5);
+
+            EtcdScheduleRun? last = (await Client.GetScheduleAsync(Name, Token))!.LastRun;
+            Assert.Equal((time, repeats ? EtcdRunResult.Succeeded : result, repeats), (last?.Occurrence, last?.Result, last?.IsRepeat));
+        }
+
+        Assert.Equal(0, instance.CountLogged(152));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_rollback_is_repaired_before_the_result_of_an_old_instance_is_copied(bool toCrash)
+    {
+        await ReachAsync(0);
+        WorkInstance instance = await JoinAsync("new");
+        string stateKey = $"schedules/{Name}/state";
+        int uncopied = 0;
+
+        // At some of these delays, the instance sees the result, but its copy loses against the rollback.
+        for (var delay = TimeSpan.FromMilliseconds(0.05); delay < TimeSpan.FromMilliseconds(20); delay *= 1.2)
+        {
+            if (toCrash)
+            {
+                await EndAsync(Clock.GetUtcNow(), """ "result":"Interrupted" """);
+                await PassAsync(1);
+            }
+
+            string backup = (await Client.Kv.GetAsync(stateKey, null, Token))!.Value.ToString();
+            int repairs = instance.CountLogged(154);
+            DateTimeOffset time = Clock.GetUtcNow();
+            long ended = await EndAsync(time, $""" "result":"Succeeded","ended":"{time:O}" """);
+            await World.PassAsync(delay);
+
+            string copyKey = $"schedules/{Name}/history/{time.UtcDateTime:O}-triggered";
+            long rolledBack = (await Client.Kv.CommitAsync(new EtcdTxn().Then(EtcdOp.Put(stateKey, backup), EtcdOp.Delete(copyKey)), null, Token)).Revision;
+            await PassAsync(1);
+
+            // The instance cannot put back what it has not seen.
+            EtcdScheduleStatus status = (await Client.GetScheduleAsync(Name, Token))!;
+            if (!status.History.Any(outcome => outcome.Occurrence == time))
+                continue;
+            Assert.Equal(time, status.LastRun?.Occurrence);
+            Assert.Equal(repairs + 1, instance.CountLogged(154));
+            uncopied += rolledBack == ended + 1 ? 1 : 0;
+        }
+
+        Assert.NotEqual(0, uncopied);
+
+        // A triggered run claims no occurrence, so only its result shows that the state went back.
+        async Task<long> EndAsync(DateTimeOffset time, string result)
+        {
+            string run = $""" "occurrence":"{time:O}","instance":"old","started":"{time:O}","isTriggered":true,{result}""";
+            string state = $$"""{ "schedule":"{{Nightly}} (UTC)","next":"{{Midnight.AddHours(3):O}}","running":{},"lastRun":{ {{run}} } }""";
+            return (await Client.Kv.PutAsync(stateKey, state, null, Token)).Revision;
+        }
+    }
 }
