@@ -60,13 +60,14 @@ internal sealed partial class SchedulePlanner
         {
             if (merged.OutcomeOf(run) is not { } ended || ended.Started != run.Started)
                 continue;
-            if (ended == last)
+            bool hasJustEnded = ended == last && !stored.State.Running.ContainsKey(key);
+            if (hasJustEnded)
             {
                 IEnumerable<EtcdScheduleRun> repeats = (stored.State.Repeats ?? []).Where(repeat => StoredSchedule.IsSameOccurrence(repeat, run));
                 merged = merged with { State = merged.State with { LastRun = last, Repeats = [.. (merged.State.Repeats ?? []).Union(repeats)] } };
             }
 
-            if (ended == last || ended.Result is not (EtcdRunResult.Interrupted or EtcdRunResult.Unknown))
+            if (hasJustEnded || ended.Result is not (EtcdRunResult.Interrupted or EtcdRunResult.Unknown))
                 merged = merged.WithoutRunning(key);
         }
 

@@ -1,4 +1,5 @@
 using Etcd.Client;
+using Etcd.Client.Hosting;
 using Etcd.Client.Tests.Suites;
 
 namespace Etcd.VirtualTime.Tests.Work;
@@ -172,6 +173,28 @@ public sealed partial class ScheduleOutcomeTests
             (await RestoreBySdkAsync(backup)).Warnings,
             static warning => Assert.Contains("is now paused", warning, StringComparison.Ordinal),
             static warning => Assert.Contains("in between is unknown", warning, StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task A_waiting_repeat_survives_a_restore_that_revives_the_interrupted_run()
+    {
+        Action<EtcdScheduleOptions> runAgain = static options => options.Interruption = EtcdInterruptionPolicy.RunAgain;
+        _duration = TimeSpan.FromHours(1);
+        await ReachAsync(0);
+        WorkInstance first = await JoinAsync("a", configure: runAgain);
+        await ReachAsync(3);
+        await JoinAsync("b", configure: runAgain);
+        byte[] backup = await SaveAsync();
+        await Client.PauseScheduleAsync(Name, Token);
+        await first.StopAsync();
+        await PassAsync(1);
+
+        await RestoreBySdkAsync(backup, isExact: true);
+        await PassAsync(90);
+        await Client.ResumeScheduleAsync(Name, Token);
+        await PassAsync(5);
+
+        Assert.Equal([("a", false), ("b", true)], _runs.Select(static run => (run.Instance, run.Occurrence.IsRepeat)));
     }
 
     private Task PassNightsAsync(int first, int count) => ReachAsync([.. Enumerable.Range(first, count).Select(static day => 3.0 + (24 * day))]);
