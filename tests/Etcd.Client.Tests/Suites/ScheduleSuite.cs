@@ -153,6 +153,8 @@ public abstract partial class ScheduleSuite : WorkSuite
     [InlineData(EtcdInterruptionPolicy.RunAgain, 2)]
     public async Task A_crash_during_a_run_is_recorded_and_repeated_at_most_once(EtcdInterruptionPolicy policy, int runs)
     {
+        // A long jump makes a watch look stalled. Its instance would then wait a TTL before it records a crash, and this clock stands still.
+        _now = Noon.AddMinutes(-1);
         _job = static stopping => Task.Delay(Timeout.Infinite, stopping);
         for (int i = 0; i < 3; i++)
             await JoinAsync(configure: options => options.Interruption = policy);
