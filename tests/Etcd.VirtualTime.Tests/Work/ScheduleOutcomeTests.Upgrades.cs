@@ -1,11 +1,67 @@
 using Etcd.Client;
 using Etcd.Client.Tests.Suites;
+using Etcd.TestKit;
+using Etcd.TestKit.Network;
 
 namespace Etcd.VirtualTime.Tests.Work;
 
 /// <content>Beside the writes of an instance of 0.2.0, which records its results only in the state.</content>
 public sealed partial class ScheduleOutcomeTests
 {
+    [Fact]
+    [Trait("Category", "Random")]
+    public async Task Repairs_that_race_with_an_old_instance_lose_no_result_and_repeat_only_interrupted_runs()
+    {
+        await ReachAsync(0);
+        VirtualPort port = World.NewPort(Member);
+        WorkInstance instance = await JoinAsync("new", port: port);
+        var old = new OldScheduleInstance(Client, Name, Keep(await Client.Leases.CreateSessionAsync(TimeSpan.FromMinutes(10), Token)).LeaseId);
+        Random random = Seeded.NewRandom();
+        List<long> backups = [];
+        List<string> history = [];
+        List<double> repeats = [];
+        int overtaken = 0;
+
+        for (int day = -300; day < 0; day++)
+        {
+            int hour = (24 * day) + 3;
+            bool isTriggered = random.Next(3) == 0;
+            EtcdRunResult result = random.GetItems([EtcdRunResult.Succeeded, EtcdRunResult.Failed, EtcdRunResult.Interrupted], 1)[0];
+            await StepAsync($"claim {hour}, triggered: {isTriggered}", () => old.ClaimAsync(Midnight.AddHours(hour), isTriggered));
+            await StepAsync($"end as {result}", () => old.EndAsync(result));
+
+            if (result == EtcdRunResult.Interrupted)
+                repeats.Add(hour);
+            history.Add($"{hour} {(result == EtcdRunResult.Interrupted ? EtcdRunResult.Succeeded : result)}");
+            Assert.Equal(repeats, Hours);
+            Assert.Equal(history.TakeLast(50), await HistoryAsync());
+            Assert.Equal(Midnight.AddHours(hour), (await Client.GetScheduleAsync(Name, Token))!.LastRun?.Occurrence);
+            Assert.Equal(0, instance.CountLogged(152));
+        }
+
+        Assert.All(_runs, static run => Assert.True(run.Occurrence.MayBeRepeat));
+        Assert.InRange(overtaken, 50, 400);
+
+        // Ends at rest, because the instance cannot put back what it has not seen.
+        async Task StepAsync(string step, Func<Task<long>> write)
+        {
+            backups.Add((await Client.Kv.PutAsync("backup", "", null, Token)).Revision);
+            (int fault, int age) = (random.Next(3), random.Next(1, Math.Min(6, backups.Count) + 1));
+            TestContext.Current.TestOutputHelper!.WriteLine($"fault {fault}, backup {age}, {step}");
+            port.Hold(ProxyDirection.ToServer);
+            if (fault == 1)
+                await Client.Kv.DeleteAsync(EtcdRange.Prefix($"schedules/{Name}/history/"), null, Token);
+            if (fault == 2)
+                await Client.RollbackAsync(EtcdRange.Prefix($"schedules/{Name}/"), EtcdPointInTime.AtRevision(backups[^age]), new() { KeepLeases = true }, Token);
+            Task<long> written = write();
+            await World.PassAsync(TimeSpan.FromMilliseconds(5 * random.NextDouble()));
+            port.Release();
+            // Only the fault came between the backup and the write.
+            overtaken += await written == backups[^1] + 2 ? 1 : 0;
+            await PassAsync(3);
+        }
+    }
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
