@@ -24,6 +24,7 @@ public sealed class ExportTests
     [InlineData("f1cf85a0", 106, 1874783692)]
     [InlineData("8fabe3d1", 23, 106225418)]
     [InlineData("4a210bdd", 1000000115, 1726322636)]
+    [InlineData("6b9eacd3", 28, 3154229121)]
     [InlineData("etcd-cut-3.7.1", 265, 2713075548)]
     public void A_sound_folder_is_exported_whole_and_not_touched(string name, long revision, uint hash)
     {
